@@ -49,7 +49,7 @@ const shown = [];
 /** Random sequence numbers distinguish our responses from those to another program on the line. */
 const greeting = { seq: 1 + Math.floor(Math.random() * 0x7fff), unanswered: 0, isAnswered: false };
 const command = { seq: greeting.seq + 0x8000, unanswered: 0, isAnswered: !isOff, items: null };
-let isOtherVersionTold = false;
+let hasLoggedVersion = false;
 let piece = [];
 
 new tty.ReadStream(file)
@@ -105,9 +105,9 @@ function take(items) {
   silence.refresh();
   const [version, kind, , seq, boot, now, ...rest] = items;
   if (version !== VERSION) {
-    if (!isOtherVersionTold)
+    if (!hasLoggedVersion)
       print('its firmware is a different version: flash the one from this directory');
-    isOtherVersionTold = true;
+    hasLoggedVersion = true;
     return;
   }
   // The message is sent three times, with a count that starts at 0.

@@ -26,11 +26,11 @@ function howToBuild() {
   const steps = hasTools
     ? 'npm run build'
     : 'npm ci --include=dev --ignore-scripts && npm run build';
-  const isThere = fs.realpathSync(process.cwd()) === fs.realpathSync(home);
+  const isInHome = fs.realpathSync(process.cwd()) === fs.realpathSync(home);
   const relative = path.relative(process.cwd(), home);
   const folder = relative.startsWith('..') ? path.resolve(home) : relative;
   const shown = /^[\w./-]+$/.test(folder) ? folder : `'${folder}'`;
-  return `Picket is not built yet: ${isThere ? '' : `cd ${shown} && `}${steps}`;
+  return `Picket is not built yet: ${isInHome ? '' : `cd ${shown} && `}${steps}`;
 }
 
 /** npm records the origin of locally installed packages, but not of global ones. */

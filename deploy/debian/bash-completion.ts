@@ -16,7 +16,7 @@ _picket() {
     esac
   done
   case $typed in
-${commands.map(branchFor).join('\n')}
+${commands.map(caseBranch).join('\n')}
   esac
   if [[ $current == -* ]]; then
     words=$options
@@ -30,7 +30,7 @@ complete -o default -F _picket picket
 `;
 }
 
-function branchFor({ words, command }: NamedCommand): string {
+function caseBranch({ words, command }: NamedCommand): string {
   const next =
     command.registeredArguments[0]?.argChoices ?? command.commands.map((it) => it.name());
   // `picket cli` parses its own options, which appear only in its usage line.

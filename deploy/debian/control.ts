@@ -3,15 +3,15 @@ import { createHash } from 'node:crypto';
 import fs from 'node:fs';
 import { NODE_VERSION } from './architectures.ts';
 import { inCheckout } from './checkout.ts';
-import { type Edition, MAINTAINER } from './edition.ts';
+import { type PackageTarget, MAINTAINER } from './edition.ts';
 import { EXECUTABLE, type Staging } from './staging.ts';
 
 /** Every Debian system with apt and systemd has these, so `dpkg -i` needs no network. */
 const DEPENDS = ['libc6 (>= 2.28)', 'libgcc-s1', 'libstdc++6 (>= 8)', 'systemd | systemd-sysusers'];
-const DEBIANS_NODE = 'nodejs (>= 20.19)';
+const DEBIAN_NODE = 'nodejs (>= 20.19)';
 
 /** Call after staging all other files. Returns a sentence that states the installed size. */
-export function addControl(staging: Staging, edition: Edition): string {
+export function addControl(staging: Staging, edition: PackageTarget): string {
   const files = staging.files.toSorted();
   const bytes = files.reduce((sum, name) => sum + fs.statSync(staging.pathOf(name)).size, 0);
   const isConffile = (name: string): boolean => name.startsWith('etc/');
@@ -32,14 +32,14 @@ export function megabytes(bytes: number): string {
   return `${(bytes / 1e6).toFixed(1)} MB`;
 }
 
-function control(edition: Edition, bytes: number): string {
+function control(edition: PackageTarget, bytes: number): string {
   const { version, arch, node } = edition;
   return `Package: picket
 Version: ${version}
 Architecture: ${arch}
 Maintainer: ${MAINTAINER}
 Installed-Size: ${Math.ceil(bytes / 1024)}
-Depends: ${(node === null ? [...DEPENDS, DEBIANS_NODE] : DEPENDS).join(', ')}
+Depends: ${(node === null ? [...DEPENDS, DEBIAN_NODE] : DEPENDS).join(', ')}
 Suggests: bash-completion, gpiod, polkitd
 Section: net
 Priority: optional
@@ -52,11 +52,11 @@ Description: ZooKeeper-compatible coordination service for small boards
 `;
 }
 
-function sizeSentence({ node }: Edition, bytes: number): string {
-  const whole = `The installed size is ${megabytes(bytes)}`;
-  if (node === null) return `${whole}. Picket runs on Debian's Node.js.`;
-  const ofNode = megabytes(fs.statSync(node.binary).size);
-  return `${whole}, including ${ofNode} for Node.js ${NODE_VERSION}.`;
+function sizeSentence({ node }: PackageTarget, bytes: number): string {
+  const total = `The installed size is ${megabytes(bytes)}`;
+  if (node === null) return `${total}. Picket runs on Debian's Node.js.`;
+  const nodeSize = megabytes(fs.statSync(node.binary).size);
+  return `${total}, including ${nodeSize} for Node.js ${NODE_VERSION}.`;
 }
 
 function md5Of(file: string): string {

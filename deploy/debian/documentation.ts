@@ -4,13 +4,13 @@ import { commandLine } from '../../node/cli/command-line.ts';
 import { NODE_VERSION } from './architectures.ts';
 import { bashCompletion } from './bash-completion.ts';
 import { checkoutText, inCheckout } from './checkout.ts';
-import { type Edition, MAINTAINER } from './edition.ts';
+import { type PackageTarget, MAINTAINER } from './edition.ts';
 import { manPage } from './man-page.ts';
 import type { Staging } from './staging.ts';
 
 const DOC = 'usr/share/doc/picket';
 
-export function addDocumentation(staging: Staging, edition: Edition): void {
+export function addDocumentation(staging: Staging, edition: PackageTarget): void {
   const picket = commandLine('picket', () => undefined);
   staging.writeCompressed('usr/share/man/man1/picket.1', manPage(picket, edition));
   staging.write('usr/share/bash-completion/completions/picket', bashCompletion(picket));
@@ -27,7 +27,7 @@ export function addDocumentation(staging: Staging, edition: Edition): void {
   if (edition.node === null) return;
   staging.writeCompressed(
     `${DOC}/copyright.node`,
-    fs.readFileSync(edition.node.licenceFile, 'utf8'),
+    fs.readFileSync(edition.node.licenseFile, 'utf8'),
   );
   staging.copy(
     'usr/share/lintian/overrides/picket',
@@ -35,7 +35,7 @@ export function addDocumentation(staging: Staging, edition: Edition): void {
   );
 }
 
-function changelog({ version, date }: Edition): string {
+function changelog({ version, date }: PackageTarget): string {
   return `picket (${version}) unstable; urgency=medium
 
   * NEWS.gz in this directory lists the changes.
@@ -44,13 +44,13 @@ function changelog({ version, date }: Edition): string {
 `;
 }
 
-function copyright({ date, node }: Edition): string {
-  const ofNode = `The licenses of Node.js ${NODE_VERSION} are in copyright.node.gz.\n`;
+function copyright({ date, node }: PackageTarget): string {
+  const nodeLicense = `The licenses of Node.js ${NODE_VERSION} are in copyright.node.gz.\n`;
   return `Copyright ${date.getUTCFullYear()} the authors of Picket
 
 Picket is licensed under the Apache License, Version 2.0:
 /usr/share/common-licenses/Apache-2.0
 
 The program includes code from npm packages, whose licenses are in copyright.npm.gz.
-${node === null ? '' : ofNode}`;
+${node === null ? '' : nodeLicense}`;
 }

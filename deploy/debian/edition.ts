@@ -4,7 +4,7 @@ import type { NodeRuntime } from './node-runtime.ts';
 
 export const MAINTAINER = 'Picket maintainers <maintainers@picket.invalid>';
 
-export interface Edition {
+export interface PackageTarget {
   readonly version: string;
   readonly arch: ArchName;
   readonly date: Date;

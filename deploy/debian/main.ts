@@ -2,7 +2,7 @@
 import path from 'node:path';
 import process from 'node:process';
 import { Command, Option } from 'commander';
-import { shown } from '../../node/cli/invocation.ts';
+import { displayPath } from '../../node/cli/invocation.ts';
 import { packageVersion } from '../../node/cli/package-files.ts';
 import { ARCH_NAMES, type ArchName } from './architectures.ts';
 import { inCheckout } from './checkout.ts';
@@ -18,17 +18,17 @@ const command = new Command('npm run package --')
   .parse();
 const options = command.opts<{ arch?: ArchName; out: string; version: string; quick: boolean }>();
 // npm runs scripts in the checkout's root and passes the original directory in INIT_CWD.
-const { INIT_CWD: typedIn = process.cwd() } = process.env;
-const order = {
-  out: path.resolve(typedIn, options.out),
+const { INIT_CWD: invokedFrom = process.cwd() } = process.env;
+const request = {
+  out: path.resolve(invokedFrom, options.out),
   version: options.version,
   isQuick: options.quick,
 };
 
 try {
   for (const arch of options.arch === undefined ? ARCH_NAMES : [options.arch]) {
-    const { file, sizes } = await makePackage({ ...order, arch });
-    process.stdout.write(`${shown(file, typedIn)}: ${sizes}\n`);
+    const { file, sizes } = await makePackage({ ...request, arch });
+    process.stdout.write(`${displayPath(file, invokedFrom)}: ${sizes}\n`);
   }
 } catch (error) {
   if (!(error instanceof PackagingError)) throw error;

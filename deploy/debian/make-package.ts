@@ -10,7 +10,7 @@ import { addProgram } from './program-files.ts';
 import { Staging } from './staging.ts';
 import { PackagingError, runTool } from './tools.ts';
 
-export interface PackageOrder {
+export interface PackageRequest {
   /** Output directory. */
   readonly out: string;
   readonly version: string;
@@ -19,7 +19,7 @@ export interface PackageOrder {
   readonly isQuick: boolean;
 }
 
-export interface MadePackage {
+export interface BuiltPackage {
   readonly file: string;
   /** Human-readable download and installed sizes. */
   readonly sizes: string;
@@ -30,7 +30,7 @@ export async function makePackage({
   version,
   arch,
   isQuick,
-}: PackageOrder): Promise<MadePackage> {
+}: PackageRequest): Promise<BuiltPackage> {
   if (!/^\d[\dA-Za-z.+~]*$/.test(version)) {
     throw new PackagingError(
       `--version is "${version}": start with a digit and use only letters, digits and . + ~, ` +

@@ -2,7 +2,7 @@
 import type { Command } from 'commander';
 import { exitCodeTable } from '../../node/runtime/exit-codes.ts';
 import { allCommands, type NamedCommand } from './command-tree.ts';
-import type { Edition } from './edition.ts';
+import type { PackageTarget } from './edition.ts';
 
 const SERVICES = {
   'picket.service': 'the server; "systemctl status picket" shows its state',
@@ -16,7 +16,7 @@ const FILES = {
   '/usr/share/doc/picket/docs': 'the manual; start with package.md',
 };
 
-export function manPage(picket: Command, { version, date }: Edition): string {
+export function manPage(picket: Command, { version, date }: PackageTarget): string {
   const runnable = allCommands(picket).filter(({ command }) => command.commands.length === 0);
   return [
     `.TH PICKET 1 ${date.toISOString().slice(0, 10)} "Picket ${version}" "User Commands"`,

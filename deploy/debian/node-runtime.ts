@@ -11,7 +11,7 @@ import { PackagingError, runTool, strip } from './tools.ts';
 
 export interface NodeRuntime {
   readonly binary: string;
-  readonly licenceFile: string;
+  readonly licenseFile: string;
 }
 
 /** Null for an architecture that uses Debian's Node.js. */
@@ -23,7 +23,7 @@ export async function nodeRuntime(architecture: Architecture): Promise<NodeRunti
   const pin = createHash('sha256').update(nodeIntegrity).digest('hex').slice(0, 12);
   const folder = inCheckout(`node_modules/.cache/picket/${spec}-${pin}`);
   if (!fs.existsSync(folder)) await fetchInto(folder, spec, architecture);
-  return { binary: path.join(folder, 'bin/node'), licenceFile: path.join(folder, 'LICENSE') };
+  return { binary: path.join(folder, 'bin/node'), licenseFile: path.join(folder, 'LICENSE') };
 }
 
 /** Creates `folder` atomically. */

@@ -2,7 +2,7 @@
 import fs from 'node:fs';
 import { ARCHITECTURES } from './architectures.ts';
 import { checkoutText, inCheckout } from './checkout.ts';
-import type { Edition } from './edition.ts';
+import type { PackageTarget } from './edition.ts';
 import { EXECUTABLE, type Staging } from './staging.ts';
 import { strip } from './tools.ts';
 
@@ -26,7 +26,7 @@ const COPIED: ReadonlyArray<readonly [string, string, number?]> = [
 
 export async function addProgram(
   staging: Staging,
-  { version, arch, node }: Edition,
+  { version, arch, node }: PackageTarget,
 ): Promise<void> {
   for (const [name, from, mode] of COPIED) staging.copy(name, inCheckout(`deploy/${from}`), mode);
   staging.link('usr/bin/picket', `${HOME}/bin/picket`);

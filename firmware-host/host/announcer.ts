@@ -10,7 +10,7 @@ import type { Timers } from '../../node/core/clock.ts';
 import type { Log } from '../../node/core/log-sink.ts';
 import type { DatagramPort, Network } from '../../node/net/network.ts';
 import { encodeGasp } from '../../node/net/peer/gasp-port.ts';
-import { LastWords, type Names, type Run } from './last-words.ts';
+import { IncarnationTracker, type IncarnationReport, type Incarnation } from './last-words.ts';
 
 export interface AnnouncerOptions {
   readonly config: Pick<PeerConfig, 'sid' | 'servers'>;
@@ -27,7 +27,7 @@ const REMEDY = 'set picket.cluster.keyFile on every board: see docs/failures.md,
 
 export class Announcer {
   private readonly options: AnnouncerOptions;
-  private readonly words = new LastWords();
+  private readonly incarnations = new IncarnationTracker();
   private port: DatagramPort | null = null;
 
   constructor(options: AnnouncerOptions) {
@@ -48,20 +48,20 @@ export class Announcer {
   }
 
   /** Records the incarnations reported by the local server, whose process name is `process`. */
-  told(process: string, names: Names): void {
-    this.words.told(this.options.timers.nowMs(), process, names);
+  recordIncarnations(process: string, report: IncarnationReport): void {
+    this.incarnations.record(this.options.timers.nowMs(), process, report);
   }
 
   /** Call only after the local server's process has definitely exited. */
   processDied(process: string, reason: string): void {
-    this.announce(this.words.gone(process), reason);
+    this.announce(this.incarnations.processExited(process), reason);
   }
 
   /** The board of server `sid` has just lost power. */
   boardDied(sid: number, reason: string): void {
     const { config, timers, log } = this.options;
-    const run = this.words.fell(timers.nowMs(), sid);
-    this.announce(run, reason);
+    const incarnation = this.incarnations.powerLost(timers.nowMs(), sid);
+    this.announce(incarnation, reason);
     if (sid === config.sid) {
       log.warn(
         `the supervisor reports "${reason}", but this host agent runs on that board: check the ` +
@@ -76,23 +76,23 @@ export class Announcer {
     this.port = null;
   }
 
-  private announce(run: Run | null, reason: string): void {
+  private announce(incarnation: Incarnation | null, reason: string): void {
     const { config, clusterKey, timers, log } = this.options;
-    if (run === null || config.servers.length < 2) return;
+    if (incarnation === null || config.servers.length < 2) return;
     if (clusterKey === undefined || this.port === null) {
-      log.warn(`no dying gasp was sent for server ${run.sid} (${reason}): ${REMEDY}`);
+      log.warn(`no dying gasp was sent for server ${incarnation.sid} (${reason}): ${REMEDY}`);
       return;
     }
-    const others = config.servers.filter(({ sid }) => sid !== run.sid);
+    const others = config.servers.filter(({ sid }) => sid !== incarnation.sid);
     for (let count = 0; count < COPIES; count += 1) {
       for (const form of formsOf(clusterKey)) {
-        const bytes = encodeGasp({ ...run, reason }, count, form);
+        const bytes = encodeGasp({ ...incarnation, reason }, count, form);
         for (const server of others) this.port.send(bytes, addressOf(server));
       }
     }
     // Log after the datagrams are sent, because a slow log reader can block the process.
-    timers.afterTurn(() => {
-      log.warn(`sent a dying gasp for server ${run.sid}: ${reason}`, { run: run.boot });
+    timers.afterIteration(() => {
+      log.warn(`sent a dying gasp for server ${incarnation.sid}: ${reason}`, { run: incarnation.boot });
     });
   }
 }

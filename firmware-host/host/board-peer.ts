@@ -6,72 +6,72 @@
 import type { Cancel, Clock } from '../../node/core/clock.ts';
 import type { Log } from '../../node/core/log-sink.ts';
 import type {
-  FactsWord,
+  FactsMessage,
   FromPeer,
-  PeerWord,
-  ReadingsWord,
+  PeerStateMessage,
+  ReadingsMessage,
 } from '../../node/net/local/host-messages.ts';
 import type { Announcer } from './announcer.ts';
-import type { OwnPeer } from './part.ts';
-import { LOOK_MS, PeerJudge } from './peer-judge.ts';
+import type { LocalServer } from './part.ts';
+import { HANG_POLL_MS, HangDetector } from './peer-judge.ts';
 import { PeerLink } from './peer-link.ts';
 import type { WatchedProcess } from './watched-process.ts';
 
-export interface BoardPeerOptions {
+export interface ManagedServerOptions {
   /** The server's dataDir. */
   readonly directory: string;
   readonly clock: Clock;
   readonly log: Log;
-  readonly announcer: Pick<Announcer, 'told' | 'processDied'>;
+  readonly announcer: Pick<Announcer, 'recordIncarnations' | 'processDied'>;
   /** Returns the holder of the directory lock, or null if it is not visible. May block briefly. */
   readonly findOwner: () => WatchedProcess | null;
-  readonly onGone: (process: WatchedProcess) => void;
+  readonly onExit: (process: WatchedProcess) => void;
   /** The server is being stopped and must not be restarted. */
   readonly onStop: () => void;
   /** Allows restarts again. Returns false if this host agent does not start the server. */
-  readonly onStartAgain: () => boolean;
+  readonly onRestart: () => boolean;
 }
 
-const ASK_MS = 1000;
+const PING_INTERVAL_MS = 1000;
 /** After a kill, poll rapidly for the exit, but only for a limited time. */
-const GOING_LOOK_MS = 1;
-const GOING_MS_MAX = 1000;
+const EXIT_POLL_MS = 1;
+const EXIT_WAIT_MS_MAX = 1000;
 /** The server's own shutdown timeout is ten seconds. */
 const STOP_MS_MAX = 15_000;
 
-export class BoardPeer implements OwnPeer {
-  word: PeerWord | null = null;
-  private readonly options: BoardPeerOptions;
+export class ManagedServer implements LocalServer {
+  word: PeerStateMessage | null = null;
+  private readonly options: ManagedServerOptions;
   private readonly link: PeerLink;
   private process: WatchedProcess | null = null;
-  private judge = new PeerJudge();
+  private hangDetector = new HangDetector();
   /** Whether the watched process is at the other end of the link; null while there is no link. */
   private isLinked: boolean | null = null;
   /** Until its first message, the process may be starting, or may not be a server at all. */
-  private hasSpoken = false;
+  private hasReported = false;
   private isStopping = false;
-  private killed: { readonly why: string; readonly atMs: number } | null = null;
-  private askAtMs = 0;
+  private killed: { readonly reason: string; readonly atMs: number } | null = null;
+  private nextPingMs = 0;
   private cancel: Cancel = () => undefined;
-  private readonly awaitingEnd = new Set<() => void>();
+  private readonly exitWaiters = new Set<() => void>();
 
-  constructor(options: BoardPeerOptions) {
+  constructor(options: ManagedServerOptions) {
     this.options = options;
     this.link = new PeerLink({
       directory: options.directory,
       timers: options.clock,
       log: options.log,
-      onWord: (word) => this.heard(word),
-      onEnd: () => {
+      onMessage: (word) => this.handleMessage(word),
+      onClose: () => {
         this.isLinked = null;
-        this.judge.excuse();
+        this.hangDetector.suspend();
       },
     });
   }
 
   start(): void {
     this.link.start();
-    this.look();
+    this.poll();
   }
 
   close(): void {
@@ -84,17 +84,17 @@ export class BoardPeer implements OwnPeer {
   watch(process: WatchedProcess): void {
     if (process.name === this.process?.name) return process.release();
     // The host agent may have been stalled while one server exited and the next one started.
-    if (this.process?.state() === null) this.gone(this.process);
+    if (this.process?.state() === null) this.handleExit(this.process);
     this.process?.release();
     this.process = process;
-    this.judge = new PeerJudge();
-    this.hasSpoken = false;
+    this.hangDetector = new HangDetector();
+    this.hasReported = false;
     this.isStopping = false;
     this.killed = null;
   }
 
-  tell(word: ReadingsWord | FactsWord): void {
-    this.link.tell(word);
+  send(word: ReadingsMessage | FactsMessage): void {
+    this.link.send(word);
   }
 
   powerFails(reason: string): void {
@@ -107,26 +107,26 @@ export class BoardPeer implements OwnPeer {
     this.options.onStop();
     if (this.process === null) return;
     this.isStopping = true;
-    this.judge.excuse();
-    const ended = new Promise<void>((resolve) => this.awaitingEnd.add(resolve));
+    this.hangDetector.suspend();
+    const exited = new Promise<void>((resolve) => this.exitWaiters.add(resolve));
     this.signal('SIGTERM');
     const cancel = this.options.clock.after(STOP_MS_MAX, () => {
       this.kill(`it did not stop within ${STOP_MS_MAX / 1000} s`);
     });
-    await ended;
+    await exited;
     cancel();
   }
 
-  startAgain(): boolean {
-    return this.options.onStartAgain();
+  restart(): boolean {
+    return this.options.onRestart();
   }
 
-  private heard(word: FromPeer): void {
+  private handleMessage(word: FromPeer): void {
     this.isLinked ??= this.identify();
     if (word.type === 'peer') this.word = word;
     if (!this.isLinked || this.process === null || this.word === null) return;
-    if (word.type === 'peer') this.options.announcer.told(this.process.name, word);
-    if (!this.isStopping) this.judge.heard(this.word.leaderSid !== null);
+    if (word.type === 'peer') this.options.announcer.recordIncarnations(this.process.name, word);
+    if (!this.isStopping) this.hangDetector.messageReceived(this.word.leaderSid !== null);
   }
 
   /**
@@ -142,48 +142,48 @@ export class BoardPeer implements OwnPeer {
       return false;
     }
     this.watch(owner);
-    this.hasSpoken = true;
+    this.hasReported = true;
     return true;
   }
 
-  private look(): void {
+  private poll(): void {
     const { clock } = this.options;
     const nowMs = clock.nowMs();
-    if (this.process !== null) this.lookAt(this.process, nowMs);
-    if (nowMs >= this.askAtMs) {
-      this.askAtMs = nowMs + ASK_MS;
-      if (this.link.ask()) this.judge.asked(nowMs);
+    if (this.process !== null) this.checkProcess(this.process, nowMs);
+    if (nowMs >= this.nextPingMs) {
+      this.nextPingMs = nowMs + PING_INTERVAL_MS;
+      if (this.link.ping()) this.hangDetector.pingSent(nowMs);
     }
-    const isGoing = this.killed !== null && nowMs - this.killed.atMs < GOING_MS_MAX;
-    this.cancel = clock.after(isGoing ? GOING_LOOK_MS : LOOK_MS, () => this.look());
+    const isExiting = this.killed !== null && nowMs - this.killed.atMs < EXIT_WAIT_MS_MAX;
+    this.cancel = clock.after(isExiting ? EXIT_POLL_MS : HANG_POLL_MS, () => this.poll());
   }
 
-  private lookAt(process: WatchedProcess, nowMs: number): void {
+  private checkProcess(process: WatchedProcess, nowMs: number): void {
     const state = process.state();
-    if (state === null) return this.gone(process);
-    if (this.killed !== null || !this.hasSpoken) return;
-    const why = this.judge.look(nowMs, state);
-    if (why !== null) this.kill(why);
+    if (state === null) return this.handleExit(process);
+    if (this.killed !== null || !this.hasReported) return;
+    const reason = this.hangDetector.poll(nowMs, state);
+    if (reason !== null) this.kill(reason);
   }
 
-  private kill(why: string): void {
+  private kill(reason: string): void {
     if (this.process === null || this.killed !== null) return;
-    this.killed = { why, atMs: this.options.clock.nowMs() };
+    this.killed = { reason, atMs: this.options.clock.nowMs() };
     this.signal('SIGKILL');
   }
 
-  private gone(process: WatchedProcess): void {
-    const { announcer, clock, log, onGone } = this.options;
+  private handleExit(process: WatchedProcess): void {
+    const { announcer, clock, log, onExit } = this.options;
     const { killed } = this;
     this.process = null;
     this.killed = null;
     if (killed !== null) {
-      announcer.processDied(process.name, killed.why);
-      clock.afterTurn(() => log.error(`killed the server: ${killed.why}`, { pid: process.pid }));
+      announcer.processDied(process.name, killed.reason);
+      clock.afterIteration(() => log.error(`killed the server: ${killed.reason}`, { pid: process.pid }));
     }
-    for (const resolve of this.awaitingEnd) resolve();
-    this.awaitingEnd.clear();
-    onGone(process);
+    for (const resolve of this.exitWaiters) resolve();
+    this.exitWaiters.clear();
+    onExit(process);
   }
 
   private signal(signal: NodeJS.Signals): void {

@@ -8,7 +8,7 @@ import { errorCode } from '../../node/core/system-error.ts';
 import { explainDirectoryError } from '../../node/log/errors.ts';
 import { OsDisk } from '../../node/log/os-disk.ts';
 
-export class PlaceTakenError extends Error {
+export class HostLockedError extends Error {
   override readonly name = 'PlaceTakenError';
 
   constructor(directory: string) {
@@ -17,10 +17,10 @@ export class PlaceTakenError extends Error {
 }
 
 /**
- * Resolves to a function that releases the lock. Rejects with a PlaceTakenError if another host
+ * Resolves to a function that releases the lock. Rejects with a HostLockedError if another host
  * agent holds it. Creates the directory, as a server does on its first start.
  */
-export async function takePlace(directory: string): Promise<() => void> {
+export async function acquireHostLock(directory: string): Promise<() => void> {
   try {
     new OsDisk().makeDirectorySync(directory);
   } catch (error) {
@@ -30,7 +30,7 @@ export async function takePlace(directory: string): Promise<() => void> {
   const server = net.createServer((socket) => socket.destroy());
   await new Promise<void>((resolve, reject) => {
     server.once('error', (error) => {
-      reject(errorCode(error) === 'EADDRINUSE' ? new PlaceTakenError(directory) : error);
+      reject(errorCode(error) === 'EADDRINUSE' ? new HostLockedError(directory) : error);
     });
     server.listen(`\0picket-host-${dev}-${ino}`, resolve);
   });

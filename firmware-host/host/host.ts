@@ -16,13 +16,13 @@ import { lockOwner } from '../../node/log/lock/lock-file.ts';
 import type { Network } from '../../node/net/network.ts';
 import { systemNetwork } from '../../node/net/system-network.ts';
 import { Announcer } from './announcer.ts';
-import { BoardPeer } from './board-peer.ts';
-import { takePlace } from './host-place.ts';
-import type { HostContext, HostPart } from './part.ts';
+import { ManagedServer } from './board-peer.ts';
+import { acquireHostLock } from './host-place.ts';
+import type { HostContext, HostComponent } from './part.ts';
 import { PeerStarter } from './peer-starter.ts';
 import { WatchedProcess } from './watched-process.ts';
 
-export interface HostOptions {
+export interface HostAgentOptions {
   readonly config: PeerConfig;
   readonly clusterKey: ClusterKey | undefined;
   readonly clock: Clock;
@@ -33,24 +33,24 @@ export interface HostOptions {
   readonly finalCodes: ReadonlySet<number>;
   readonly network?: Network;
   /** Creates the other components. They use `announcer` to report a board that has lost power. */
-  readonly parts?: (context: HostContext, announcer: Announcer) => readonly HostPart[];
+  readonly parts?: (context: HostContext, announcer: Announcer) => readonly HostComponent[];
 }
 
-export class Host {
-  private readonly options: HostOptions;
+export class HostAgent {
+  private readonly options: HostAgentOptions;
   private readonly announcer: Announcer;
-  private readonly peer: BoardPeer;
+  private readonly peer: ManagedServer;
   private readonly starter: PeerStarter | null;
-  private readonly parts: readonly HostPart[];
-  private leavePlace: () => void = () => undefined;
+  private readonly parts: readonly HostComponent[];
+  private releaseLock: () => void = () => undefined;
 
-  constructor(options: HostOptions) {
+  constructor(options: HostAgentOptions) {
     const { config, clusterKey, clock, log, command, finalCodes } = options;
     const { dataDir: directory } = config;
     this.options = options;
     const network = options.network ?? systemNetwork;
     this.announcer = new Announcer({ config, clusterKey, network, timers: clock, log });
-    this.peer = new BoardPeer({
+    this.peer = new ManagedServer({
       directory,
       clock,
       log,
@@ -59,9 +59,9 @@ export class Host {
         const pid = lockOwner(directory);
         return typeof pid === 'number' ? WatchedProcess.of(pid) : null;
       },
-      onGone: (process) => this.starter?.gone(process),
+      onExit: (process) => this.starter?.handleExit(process),
       onStop: () => this.starter?.stop(),
-      onStartAgain: () => this.starter?.resume() ?? false,
+      onRestart: () => this.starter?.resume() ?? false,
     });
     const onPeer = (process: WatchedProcess): void => this.peer.watch(process);
     this.starter =
@@ -75,7 +75,7 @@ export class Host {
   /** Rejects with a PlaceTakenError if another host agent manages this server. */
   async start(): Promise<void> {
     const { config, log } = this.options;
-    this.leavePlace = await takePlace(config.dataDir);
+    this.releaseLock = await acquireHostLock(config.dataDir);
     await this.tryTo('send dying gasps', () => this.announcer.start());
     this.peer.start();
     this.starter?.start();
@@ -92,7 +92,7 @@ export class Host {
     this.starter?.stop();
     this.peer.close();
     this.announcer.close();
-    this.leavePlace();
+    this.releaseLock();
   }
 
   /** This board is about to lose power. */

@@ -8,13 +8,13 @@
  */
 
 /** One incarnation of one server. */
-export interface Run {
+export interface Incarnation {
   readonly sid: number;
   readonly boot: string;
 }
 
 /** The incarnations that a server reports. */
-export interface Names {
+export interface IncarnationReport {
   readonly sid: number;
   /** The id of each server's latest incarnation. */
   readonly runs: ReadonlyMap<number, string>;
@@ -24,23 +24,23 @@ export interface Names {
  * Maximum age of a power loss when the host agent is notified. The supervisor link discards reports
  * older than one second, measured on a clock that may be slightly off.
  */
-const FALL_AGE_MS_MAX = 1500;
+const POWER_LOSS_AGE_MS_MAX = 1500;
 
-interface KnownRun {
+interface KnownIncarnation {
   readonly boot: string;
   /** When the host agent first saw it. The incarnation started no later than this. */
   readonly sinceMs: number;
 }
 
-export class LastWords {
-  private readonly known = new Map<number, KnownRun>();
+export class IncarnationTracker {
+  private readonly known = new Map<number, KnownIncarnation>();
   /** The local server's incarnation and the process that reported it. */
-  private own: { readonly process: string; readonly run: Run } | null = null;
+  private own: { readonly process: string; readonly run: Incarnation } | null = null;
   /** For each server, the last incarnation for which a gasp was sent. */
   private readonly announced = new Map<number, string>();
 
   /** Records a report from the local server. `process` uniquely identifies its process. */
-  told(nowMs: number, process: string, { sid, runs }: Names): void {
+  record(nowMs: number, process: string, { sid, runs }: IncarnationReport): void {
     for (const [peer, boot] of runs) {
       if (this.known.get(peer)?.boot !== boot) this.known.set(peer, { boot, sinceMs: nowMs });
     }
@@ -52,7 +52,7 @@ export class LastWords {
    * The local server's process has definitely exited. Returns the incarnation to announce, or null
    * if it is unknown or was already announced.
    */
-  gone(process: string): Run | null {
+  processExited(process: string): Incarnation | null {
     return this.own?.process === process ? this.once(this.own.run) : null;
   }
 
@@ -60,16 +60,16 @@ export class LastWords {
    * The board of server `sid` was just reported to have lost power. Returns the incarnation to
    * announce, or null if no known incarnation must have died with it.
    */
-  fell(nowMs: number, sid: number): Run | null {
+  powerLost(nowMs: number, sid: number): Incarnation | null {
     // This host agent runs on that board, so the report is wrong.
     if (sid === this.own?.run.sid) return null;
     const run = this.known.get(sid);
-    if (run === undefined || nowMs - run.sinceMs <= FALL_AGE_MS_MAX) return null;
+    if (run === undefined || nowMs - run.sinceMs <= POWER_LOSS_AGE_MS_MAX) return null;
     return this.once({ sid, boot: run.boot });
   }
 
   /** Announces each incarnation once, so that a server can rejoin after a false gasp. */
-  private once(run: Run): Run | null {
+  private once(run: Incarnation): Incarnation | null {
     if (this.announced.get(run.sid) === run.boot) return null;
     this.announced.set(run.sid, run.boot);
     return run;

@@ -8,11 +8,11 @@ import type { Log } from '../../node/core/log-sink.ts';
 import { errorCode } from '../../node/core/system-error.ts';
 import {
   decodeFromPeer,
-  encodeWord,
-  type FactsWord,
+  encodeHostMessage,
+  type FactsMessage,
   type FromPeer,
   PEER_SOCKET,
-  type ReadingsWord,
+  type ReadingsMessage,
 } from '../../node/net/local/host-messages.ts';
 import { LocalLink, localAddress } from '../../node/net/local/local-link.ts';
 
@@ -21,16 +21,16 @@ export interface PeerLinkOptions {
   readonly directory: string;
   readonly timers: Timers;
   readonly log: Log;
-  readonly onWord: (word: FromPeer) => void;
+  readonly onMessage: (message: FromPeer) => void;
   /** Called when the link closes. */
-  readonly onEnd: () => void;
+  readonly onClose: () => void;
 }
 
 const RETRY_MS = 500;
 
 export class PeerLink {
   private readonly options: PeerLinkOptions;
-  private readonly told = new Map<string, ReadingsWord | FactsWord>();
+  private readonly latest = new Map<string, ReadingsMessage | FactsMessage>();
   private address: string | null = null;
   private link: LocalLink | null = null;
   private pings = 0;
@@ -53,8 +53,8 @@ export class PeerLink {
       return this.startLater();
     }
     const link = new LocalLink(socket, (fields) => {
-      const word = decodeFromPeer(fields);
-      if (word !== null) this.options.onWord(word);
+      const message = decodeFromPeer(fields);
+      if (message !== null) this.options.onMessage(message);
     });
     socket.once('error', (error) => {
       if (errorCode(error) !== 'EACCES' || this.isRefused) return;
@@ -65,26 +65,26 @@ export class PeerLink {
     });
     socket.once('connect', () => {
       this.link = link;
-      for (const word of this.told.values()) link.send(encodeWord(word));
+      for (const message of this.latest.values()) link.send(encodeHostMessage(message));
     });
     socket.once('close', () => {
       const wasUp = this.link !== null;
       this.link = null;
-      if (wasUp) this.options.onEnd();
+      if (wasUp) this.options.onClose();
       this.startLater();
     });
   }
 
   /** Sends a ping. Returns false if the link is down. */
-  ask(): boolean {
+  ping(): boolean {
     this.pings += 1;
-    this.link?.send(encodeWord({ type: 'ping', count: this.pings }));
+    this.link?.send(encodeHostMessage({ type: 'ping', count: this.pings }));
     return this.link !== null;
   }
 
-  tell(word: ReadingsWord | FactsWord): void {
-    this.told.set(word.type, word);
-    this.link?.send(encodeWord(word));
+  send(message: ReadingsMessage | FactsMessage): void {
+    this.latest.set(message.type, message);
+    this.link?.send(encodeHostMessage(message));
   }
 
   close(): void {

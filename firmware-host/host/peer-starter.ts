@@ -25,7 +25,7 @@ export interface PeerStarterOptions {
   readonly onPeer: (process: WatchedProcess) => void;
 }
 
-interface Found {
+interface LockHolder {
   readonly name: string;
   /** An earlier incarnation of the host agent started it. */
   readonly isOurs: boolean;
@@ -34,18 +34,18 @@ interface Found {
 }
 
 /** A server that was started externally. */
-const SOMEBODYS: Omit<Found, 'name'> = { isOurs: false, isPeer: true };
+const EXTERNAL: Omit<LockHolder, 'name'> = { isOurs: false, isPeer: true };
 
 /** Marks the server's environment, so that a restarted host agent recognizes its own server. */
 const MARK = 'PICKET_STARTED_BY=host';
 /** These belong to the host agent's systemd unit; the server must not send notifications for it. */
 const UNIT_VARIABLES = ['NOTIFY_SOCKET', 'WATCHDOG_USEC', 'WATCHDOG_PID'];
 /** These signals mean that the server was stopped on purpose. */
-const ASKED: ReadonlySet<string> = new Set(['SIGTERM', 'SIGINT', 'SIGHUP']);
+const STOP_SIGNALS: ReadonlySet<string> = new Set(['SIGTERM', 'SIGINT', 'SIGHUP']);
 const PAUSE_MS_MIN = 1000;
 const PAUSE_MS_MAX = 60_000;
 /** After this much uptime, a failure counts as unrelated to the last one and resets the backoff. */
-const SOUND_MS = 60_000;
+const STABLE_MS = 60_000;
 
 export class PeerStarter {
   private readonly options: PeerStarterOptions;
@@ -55,14 +55,14 @@ export class PeerStarter {
   /** Process name of the last server that this host agent started. */
   private childName = '';
   /** The process that held the directory lock when the server was about to be started. */
-  private found: Found | null = null;
+  private lockHolder: LockHolder | null = null;
   private cancel: Cancel = () => undefined;
   /** The server has exited, and a restart is scheduled. */
   private isDue = false;
   private isStopped = false;
   /** This host agent was responsible for starting the server when `stop` was called. */
   private mayResume = false;
-  private hasNamedStranger = false;
+  private hasLoggedForeignHolder = false;
 
   constructor(options: PeerStarterOptions) {
     this.options = options;
@@ -70,7 +70,7 @@ export class PeerStarter {
 
   /** Whether a host agent started the running server. */
   get hasStarted(): boolean {
-    return this.childPid !== undefined || this.found?.isOurs === true;
+    return this.childPid !== undefined || this.lockHolder?.isOurs === true;
   }
 
   /** Starts the server unless the directory is in use. Blocks briefly. */
@@ -83,27 +83,27 @@ export class PeerStarter {
     const owner = pid === null ? null : WatchedProcess.of(pid);
     if (owner === null) {
       const problem = `${directory} is in use by a process that is not visible to the host agent`;
-      if (!this.hasNamedStranger)
+      if (!this.hasLoggedForeignHolder)
         log.warn(`${problem}; the server will start when that process exits`);
-      this.hasNamedStranger = true;
+      this.hasLoggedForeignHolder = true;
       return this.startLater();
     }
-    this.found = {
+    this.lockHolder = {
       name: owner.name,
       isOurs: owner.startedWith('environ').includes(MARK),
       isPeer: owner.startedWith('cmdline').includes('server'),
     };
-    const what = this.found.isPeer ? 'the local server is running' : `${directory} is in use`;
+    const what = this.lockHolder.isPeer ? 'the local server is running' : `${directory} is in use`;
     log.info(`${what} already`, { pid: owner.pid });
     onPeer(owner);
   }
 
   /** Handles the exit of a process that held, or was about to take, the directory lock. */
-  gone({ name, pid }: WatchedProcess): void {
+  handleExit({ name, pid }: WatchedProcess): void {
     if (name === this.childName) return;
-    const { isOurs, isPeer } = this.found?.name === name ? this.found : SOMEBODYS;
-    this.found = null;
-    if (!isPeer || (isOurs && !this.hasEndedInOrder())) return this.startLater();
+    const { isOurs, isPeer } = this.lockHolder?.name === name ? this.lockHolder : EXTERNAL;
+    this.lockHolder = null;
+    if (!isPeer || (isOurs && !this.hasExitedCleanly())) return this.startLater();
     this.options.log.info('the server has exited; the host agent will not restart it', { pid });
   }
 
@@ -134,7 +134,7 @@ export class PeerStarter {
     const [name = '', value] = MARK.split('=');
     env[name] = value;
     this.startedMs = timers.nowMs();
-    this.hasNamedStranger = false;
+    this.hasLoggedForeignHolder = false;
     // Detached, so that Ctrl-C reaches only the host agent, which stops the server gracefully.
     const stdio = ['ignore', 'inherit', 'inherit'] as const;
     const child = spawn(program, args, { env, detached: true, stdio: [...stdio] });
@@ -143,7 +143,7 @@ export class PeerStarter {
       log.error(`cannot start the server: ${error.message}`);
       if (child.pid === undefined) this.startLater();
     });
-    child.once('exit', (code, signal) => this.ended(code, signal));
+    child.once('exit', (code, signal) => this.handleChildExit(code, signal));
     const started = child.pid === undefined ? null : WatchedProcess.of(child.pid);
     if (started === null) return;
     this.childName = started.name;
@@ -151,11 +151,11 @@ export class PeerStarter {
     onPeer(started);
   }
 
-  private ended(code: number | null, signal: string | null): void {
+  private handleChildExit(code: number | null, signal: string | null): void {
     const { finalCodes, log } = this.options;
     this.childPid = undefined;
     if (this.isStopped) return;
-    const isFinal = code === null ? ASKED.has(signal ?? '') : finalCodes.has(code);
+    const isFinal = code === null ? STOP_SIGNALS.has(signal ?? '') : finalCodes.has(code);
     const how = code === null ? `on ${signal}` : `with code ${code}`;
     if (isFinal) {
       log.warn(`the server exited ${how} and will not be restarted: see docs/exit-codes.md`);
@@ -168,7 +168,7 @@ export class PeerStarter {
   private startLater(): void {
     const { timers } = this.options;
     if (this.isStopped) return;
-    if (timers.nowMs() - this.startedMs > SOUND_MS) this.pauseMs = PAUSE_MS_MIN;
+    if (timers.nowMs() - this.startedMs > STABLE_MS) this.pauseMs = PAUSE_MS_MIN;
     this.cancel();
     this.isDue = true;
     this.cancel = timers.after(this.pauseMs, () => this.start());
@@ -176,7 +176,7 @@ export class PeerStarter {
   }
 
   /** A server that was killed or had to halt leaves the lock file non-empty. */
-  private hasEndedInOrder(): boolean {
+  private hasExitedCleanly(): boolean {
     try {
       return fs.statSync(path.join(this.options.directory, KERNEL_LOCK_NAME)).size === 0;
     } catch {

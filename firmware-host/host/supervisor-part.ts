@@ -1,9 +1,9 @@
 /** Sends a board's dying gasp as soon as the supervisor reports that its 5 V rail has dropped. */
 import { SupervisorLink } from '../serial/supervisor-link.ts';
 import type { Announcer } from './announcer.ts';
-import type { HostContext, HostPart } from './part.ts';
+import type { HostContext, HostComponent } from './part.ts';
 
-export class SupervisorPart implements HostPart {
+export class SupervisorComponent implements HostComponent {
   /** Shared with the relays, because only one process can hold the port. Null if there is none. */
   readonly link: SupervisorLink | null;
 
@@ -16,13 +16,13 @@ export class SupervisorPart implements HostPart {
     for (const [server, line] of power) {
       if (line.driver === 'supervisor') sids.set(line.board, server);
     }
-    const onFell = (board: number): void => {
+    const onPowerLoss = (board: number): void => {
       const server = sids.get(board);
       if (server !== undefined) announcer.boardDied(server, 'its board lost power');
     };
     const onState = (): void => undefined;
     this.link =
-      path === undefined ? null : new SupervisorLink({ path, sid, timers, log, onFell, onState });
+      path === undefined ? null : new SupervisorLink({ path, sid, timers, log, onPowerLoss: onPowerLoss, onState });
   }
 
   async start(): Promise<void> {

@@ -6,7 +6,7 @@ import process from 'node:process';
 const STATE_FIELD = 0;
 const START_TIME_FIELD = 19;
 /** States of a dead process, including a zombie. */
-const GONE: ReadonlySet<string> = new Set(['Z', 'X', 'x', '']);
+const DEAD_STATES: ReadonlySet<string> = new Set(['Z', 'X', 'x', '']);
 const STAT_BYTES_MAX = 1024;
 
 export class WatchedProcess {
@@ -15,7 +15,7 @@ export class WatchedProcess {
   readonly name: string;
   private readonly fd: number;
   private readonly bytes = Buffer.alloc(STAT_BYTES_MAX);
-  private isGone = false;
+  private hasExited = false;
 
   /** Returns null if the process is not running or not visible. */
   static of(pid: number): WatchedProcess | null {
@@ -37,10 +37,10 @@ export class WatchedProcess {
 
   /** Returns the state letter, or null once the process has definitely exited. */
   state(): string | null {
-    const state = this.isGone ? '' : (this.fields()[STATE_FIELD] ?? '');
-    if (!GONE.has(state)) return state;
-    if (!this.isGone) fs.closeSync(this.fd);
-    this.isGone = true;
+    const state = this.hasExited ? '' : (this.fields()[STATE_FIELD] ?? '');
+    if (!DEAD_STATES.has(state)) return state;
+    if (!this.hasExited) fs.closeSync(this.fd);
+    this.hasExited = true;
     return null;
   }
 
@@ -60,8 +60,8 @@ export class WatchedProcess {
 
   /** Stops watching the process. */
   release(): void {
-    if (!this.isGone) fs.closeSync(this.fd);
-    this.isGone = true;
+    if (!this.hasExited) fs.closeSync(this.fd);
+    this.hasExited = true;
   }
 
   private fields(): readonly string[] {

@@ -1,28 +1,28 @@
 /** Driver for the Devantech USB-RLY02, USB-RLY08 and USB-RLY16: one-byte commands and state. */
 import type { Timers } from '../../node/core/clock.ts';
-import type { Output } from './output.ts';
+import type { RelayOutput } from './output.ts';
 import { RelayError } from './relay.ts';
-import { type Talk, talkTo } from './serial-talk.ts';
+import { type SerialExchange, withSerialDevice } from './serial-talk.ts';
 
 /** Add the relay number to these opcodes. */
 const ON = 0x64;
 const OFF = 0x6e;
 const GET_STATES = 0x5b;
 
-export function devantechOutput(port: string, relay: number, timers: Timers): Output {
+export function devantechOutput(port: string, relay: number, timers: Timers): RelayOutput {
   const name = `relay ${relay} of the Devantech at ${port}`;
   const device = { port, baudRate: 19_200, timers };
-  const read = async (to: Talk): Promise<boolean> => {
-    const states = await to.ask(Uint8Array.of(GET_STATES), (answer) => answer.at(0));
+  const read = async (to: SerialExchange): Promise<boolean> => {
+    const states = await to.request(Uint8Array.of(GET_STATES), (answer) => answer.at(0));
     return (states & (1 << (relay - 1))) !== 0;
   };
   return {
     name,
     hasTimer: false,
-    read: () => talkTo(device, read),
+    read: () => withSerialDevice(device, read),
     set: (isOn) =>
-      talkTo(device, async (to) => {
-        await to.say(Uint8Array.of((isOn ? ON : OFF) + relay));
+      withSerialDevice(device, async (to) => {
+        await to.send(Uint8Array.of((isOn ? ON : OFF) + relay));
         if ((await read(to)) !== isOn)
           throw new RelayError(`${name} did not switch; check that it exists`);
       }),

@@ -34,8 +34,8 @@ export class DigestLogin {
     const secret = hash(username, realm, password);
     const response = hash(secret, nonce, count, cnonce, 'auth', hash(method, path));
     const quoted = { username, realm, nonce, uri: path, response, cnonce };
-    const said = Object.entries(quoted).map(([name, value]) => `${name}="${value}"`);
-    return `Digest ${said.join(', ')}, algorithm=${algorithm}, qop=auth, nc=${count}`;
+    const pairs = Object.entries(quoted).map(([name, value]) => `${name}="${value}"`);
+    return `Digest ${pairs.join(', ')}, algorithm=${algorithm}, qop=auth, nc=${count}`;
   }
 }
 

@@ -19,10 +19,10 @@ export function parsed(text: string): unknown {
 const LENGTH_MAX = 120;
 
 /** Truncates the text and replaces control characters. */
-export function said(text: string): string {
+export function sanitized(text: string): string {
   return text.slice(0, LENGTH_MAX).replace(/\p{C}/gu, '?');
 }
 
 export function reasonOf(error: unknown): string {
-  return said(errorMessage(error).replace(/^Error:? /, ''));
+  return sanitized(errorMessage(error).replace(/^Error:? /, ''));
 }

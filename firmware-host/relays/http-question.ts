@@ -5,25 +5,25 @@ import { reasonOf } from './fields.ts';
 import type { NetworkDevice } from './network-device.ts';
 import { RelayError } from './relay.ts';
 
-const ANSWER_MS = 5000;
-const ANSWER_BYTES_MAX = 65_536;
+const TIMEOUT_MS = 5000;
+const RESPONSE_BYTES_MAX = 65_536;
 /** Too Many Requests and Service Unavailable: the device did not execute the request. */
 const BUSY: ReadonlySet<number> = new Set([429, 503]);
 const BUSY_PAUSE_MS = 1000;
 /** Shelly's firmware 2.0 throttles for two seconds at a time. */
 const BUSY_RETRIES = 5;
-const LOOK = 'check whether it switched, and ';
+const CHECK_STATE = 'check whether it switched, and ';
 
-export interface HttpQuestion {
+export interface RelayHttpRequest {
   /** Includes the query. It may contain a password, so it must not appear in any message. */
   readonly path: string;
   /** Sent by POST. */
   readonly body?: string;
   /** The request switches the relay, so without a response the relay's state is unknown. */
-  readonly isOrder: boolean;
+  readonly isSwitch: boolean;
 }
 
-interface HttpAnswer {
+interface RelayHttpResponse {
   readonly status: number;
   /** The `WWW-Authenticate` header. */
   readonly challenge: string | undefined;
@@ -31,12 +31,12 @@ interface HttpAnswer {
 }
 
 /** Resolves to the device's JSON response. Rejects with a RelayError. */
-export async function askOverHttp(device: NetworkDevice, question: HttpQuestion): Promise<unknown> {
+export async function requestOverHttp(device: NetworkDevice, question: RelayHttpRequest): Promise<unknown> {
   const { password, timers, url } = device;
-  let answer = await loggedIn(device, question);
+  let answer = await sendWithLogin(device, question);
   for (let retry = 0; BUSY.has(answer.status) && retry < BUSY_RETRIES; retry += 1) {
     await new Promise<void>((resolve) => timers.after(BUSY_PAUSE_MS, resolve));
-    answer = await loggedIn(device, question);
+    answer = await sendWithLogin(device, question);
   }
   if (BUSY.has(answer.status)) {
     const remedy = 'check its password, and whether another program floods it with requests';
@@ -58,15 +58,15 @@ export async function askOverHttp(device: NetworkDevice, question: HttpQuestion)
 }
 
 /** Answers a challenge once. A rejected request was not executed, so it is safe to repeat. */
-async function loggedIn(device: NetworkDevice, question: HttpQuestion): Promise<HttpAnswer> {
+async function sendWithLogin(device: NetworkDevice, question: RelayHttpRequest): Promise<RelayHttpResponse> {
   const { username = 'admin', password, digest } = device;
-  if (password === undefined) return await answered(device, question, undefined);
+  if (password === undefined) return await send(device, question, undefined);
   const method = question.body === undefined ? 'GET' : 'POST';
   const header = (): string | undefined => digest.header(method, question.path, username, password);
-  const answer = await answered(device, question, header());
+  const answer = await send(device, question, header());
   if (answer.status !== 401) return answer;
   const basic = `Basic ${Buffer.from(`${username}:${password}`).toString('base64')}`;
-  const second = await answered(
+  const second = await send(
     device,
     question,
     digest.accept(answer.challenge) ? header() : basic,
@@ -76,24 +76,24 @@ async function loggedIn(device: NetworkDevice, question: HttpQuestion): Promise<
   return second;
 }
 
-async function answered(
+async function send(
   device: NetworkDevice,
-  question: HttpQuestion,
+  question: RelayHttpRequest,
   login: string | undefined,
-): Promise<HttpAnswer> {
+): Promise<RelayHttpResponse> {
   try {
     return await exchange(device, question, login);
   } catch (error) {
-    const remedy = `${question.isOrder ? LOOK : ''}check its address and Wi-Fi`;
+    const remedy = `${question.isSwitch ? CHECK_STATE : ''}check its address and Wi-Fi`;
     throw new RelayError(`${device.url} does not respond (${reasonOf(error)}); ${remedy}`);
   }
 }
 
 function exchange(
   { url, timers }: NetworkDevice,
-  { path, body }: HttpQuestion,
+  { path, body }: RelayHttpRequest,
   login: string | undefined,
-): Promise<HttpAnswer> {
+): Promise<RelayHttpResponse> {
   return new Promise((resolve, reject) => {
     const options = {
       method: body === undefined ? 'GET' : 'POST',
@@ -104,12 +104,12 @@ function exchange(
       agent: false,
     };
     const { request } = url.startsWith('https:') ? https : http;
-    const asked = request(`${url}${path}`, options, (response) => {
+    const outgoing = request(`${url}${path}`, options, (response) => {
       let text = '';
       response.setEncoding('utf8');
       response.on('data', (piece: string) => {
         text += piece;
-        if (text.length > ANSWER_BYTES_MAX) response.destroy(new Error('response too long'));
+        if (text.length > RESPONSE_BYTES_MAX) response.destroy(new Error('response too long'));
       });
       response.on('error', reject);
       response.on('end', () => {
@@ -117,12 +117,12 @@ function exchange(
         resolve({ status, challenge: headers['www-authenticate'], text });
       });
     });
-    const cancel = timers.after(ANSWER_MS, () => {
-      reject(new Error(`timed out after ${ANSWER_MS / 1000} s`));
-      asked.destroy();
+    const cancel = timers.after(TIMEOUT_MS, () => {
+      reject(new Error(`timed out after ${TIMEOUT_MS / 1000} s`));
+      outgoing.destroy();
     });
-    asked.on('close', cancel);
-    asked.on('error', reject);
-    asked.end(body);
+    outgoing.on('close', cancel);
+    outgoing.on('error', reject);
+    outgoing.end(body);
   });
 }

@@ -3,26 +3,26 @@
  * vary between boards, so the relay state is unknown.
  */
 import type { Timers } from '../../node/core/clock.ts';
-import type { Output } from './output.ts';
-import { talkTo } from './serial-talk.ts';
+import type { RelayOutput } from './output.ts';
+import { withSerialDevice } from './serial-talk.ts';
 
 const START = 0xa0;
 /** The bytes take 4 ms, then the contacts move. An immediate next command could be lost. */
 const SETTLE_MS = 100;
 
-export function lcusOutput(port: string, relay: number, timers: Timers): Output {
+export function lcusOutput(port: string, relay: number, timers: Timers): RelayOutput {
   const device = { port, baudRate: 9600, timers };
   return {
     name: `relay ${relay} of the LCUS at ${port}`,
     hasTimer: false,
     // Opening the port is the only evidence that the relay is plugged into this board.
-    read: () => talkTo(device, async () => null),
+    read: () => withSerialDevice(device, async () => null),
     set: async (isOn) => {
       const operation = isOn ? 1 : 0;
       const sum = (START + relay + operation) & 0xff;
       const command = Uint8Array.of(START, relay, operation, sum);
-      await talkTo(device, async (to) => {
-        await to.say(command);
+      await withSerialDevice(device, async (to) => {
+        await to.send(command);
         await new Promise<void>((resolve) => timers.after(SETTLE_MS, resolve));
       });
     },

@@ -7,40 +7,40 @@ import { randomBytes } from 'node:crypto';
 import type { MqttClient } from 'mqtt';
 import { withIpv6Brackets } from '../../node/core/broker-url.ts';
 import { reasonOf } from './fields.ts';
-import { type NetworkDevice, placeOf } from './network-device.ts';
+import { type NetworkDevice, deviceAddress } from './network-device.ts';
 import { RelayError } from './relay.ts';
 
 const CONNECT_MS = 5000;
-const ANSWER_MS = 5000;
-const LOOK = 'check whether it switched, and ';
+const TIMEOUT_MS = 5000;
+const CHECK_STATE = 'check whether it switched, and ';
 
-export interface MqttQuestion<Answer> {
+export interface RelayMqttRequest<Answer> {
   readonly topic: string;
   readonly payload: string;
   /** The request switches the relay, so without a response the relay's state is unknown. */
-  readonly isOrder: boolean;
+  readonly isSwitch: boolean;
   /** The topic filter for responses. */
-  readonly answers: string;
+  readonly responseFilter: string;
   /** Returns undefined for a payload that is not the response to this request. */
   readonly read: (payload: string) => Answer | undefined;
 }
 
 /** Rejects with a RelayError. */
-export async function askOverMqtt<Answer>(
+export async function requestOverMqtt<Answer>(
   device: NetworkDevice,
-  question: MqttQuestion<Answer>,
+  request: RelayMqttRequest<Answer>,
 ): Promise<Answer> {
   const client = await connected(device);
   try {
-    let isAsked = false;
-    const answer = heardBy(client, device, {
-      ...question,
-      read: (payload) => (isAsked ? question.read(payload) : undefined),
+    let isSent = false;
+    const answer = awaitResponse(client, device, {
+      ...request,
+      read: (payload) => (isSent ? request.read(payload) : undefined),
     });
     // The response timeout also covers a broker that never confirms the subscription.
-    await Promise.race([client.subscribeAsync(question.answers, { qos: 0 }), answer]);
-    isAsked = true;
-    await client.publishAsync(question.topic, question.payload, { qos: 0, retain: false });
+    await Promise.race([client.subscribeAsync(request.responseFilter, { qos: 0 }), answer]);
+    isSent = true;
+    await client.publishAsync(request.topic, request.payload, { qos: 0, retain: false });
     return await answer;
   } catch (error) {
     if (error instanceof RelayError) throw error;
@@ -81,18 +81,18 @@ async function connected({ url, username, password }: NetworkDevice): Promise<Mq
   }
 }
 
-function heardBy<Answer>(
+function awaitResponse<Answer>(
   client: MqttClient,
   device: NetworkDevice,
-  { isOrder, read }: MqttQuestion<Answer>,
+  { isSwitch, read }: RelayMqttRequest<Answer>,
 ): Promise<Answer> {
   const answer = new Promise<Answer>((resolve, reject) => {
     const fail = (reason: string): void => {
-      const remedy = `${isOrder ? LOOK : ''}check its topic and Wi-Fi`;
-      reject(new RelayError(`${placeOf(device)} does not respond (${reason}); ${remedy}`));
+      const remedy = `${isSwitch ? CHECK_STATE : ''}check its topic and Wi-Fi`;
+      reject(new RelayError(`${deviceAddress(device)} does not respond (${reason}); ${remedy}`));
     };
-    const cancel = device.timers.after(ANSWER_MS, () =>
-      fail(`timed out after ${ANSWER_MS / 1000} s`),
+    const cancel = device.timers.after(TIMEOUT_MS, () =>
+      fail(`timed out after ${TIMEOUT_MS / 1000} s`),
     );
     client.once('close', () => {
       cancel();

@@ -23,7 +23,7 @@ export function networkDevice(access: NetworkAccess, timers: Timers): NetworkDev
 }
 
 /** The device's address for messages. */
-export function placeOf({ url, topic }: NetworkDevice): string {
+export function deviceAddress({ url, topic }: NetworkDevice): string {
   return topic === undefined ? url : `${topic} at ${url}`;
 }
 

@@ -5,7 +5,7 @@
 import type { Contact } from '../../node/config/keys/power-line.ts';
 import { type Relay, RelayError } from './relay.ts';
 
-export interface Output {
+export interface RelayOutput {
   readonly name: string;
   readonly hasTimer: boolean;
   /** Null if the device cannot report its state. */
@@ -16,7 +16,7 @@ export interface Output {
   set(isOn: boolean, forMs: number | null): Promise<void>;
 }
 
-export function relayOf(output: Output, contact: Contact): Relay {
+export function relayOf(output: RelayOutput, contact: Contact): Relay {
   /** The output state in which the board has power. */
   const powered = contact === 'no';
   return {

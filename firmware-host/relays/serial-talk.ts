@@ -4,11 +4,11 @@
  */
 import type { Timers } from '../../node/core/clock.ts';
 import { type OpenPort, openPort } from '../serial/open-port.ts';
-import { inTurn } from '../serial/turns.ts';
+import { withDeviceLock } from '../serial/turns.ts';
 import { reasonOf } from './fields.ts';
 import { RelayError } from './relay.ts';
 
-const ANSWER_MS = 2000;
+const TIMEOUT_MS = 2000;
 
 export interface SerialDevice {
   readonly port: string;
@@ -16,29 +16,29 @@ export interface SerialDevice {
   readonly timers: Timers;
 }
 
-export interface Talk {
+export interface SerialExchange {
   /** Resolves when the bytes have been transmitted. */
-  say(bytes: Uint8Array): Promise<void>;
+  send(bytes: Uint8Array): Promise<void>;
   /** Sends a request. `read` parses the bytes so far, and returns undefined if it needs more. */
-  ask<Answer>(bytes: Uint8Array, read: (answer: Buffer) => Answer | undefined): Promise<Answer>;
+  request<Answer>(bytes: Uint8Array, read: (answer: Buffer) => Answer | undefined): Promise<Answer>;
 }
 
 /** Rejects with a RelayError. */
-export function talkTo<Result>(
+export function withSerialDevice<Result>(
   device: SerialDevice,
-  talk: (to: Talk) => Promise<Result>,
+  run: (to: SerialExchange) => Promise<Result>,
 ): Promise<Result> {
-  return inTurn(device.port, device.timers, async () => {
-    const ears = new Ears(device);
-    const port = await opened(device, ears);
+  return withDeviceLock(device.port, device.timers, async () => {
+    const reader = new ResponseReader(device);
+    const port = await opened(device, reader);
     let isDone = false;
     try {
-      const result = await talk({
-        say: (bytes) => ears.within(sayTo(port, bytes)),
-        ask: async (bytes, read) => {
-          const answer = ears.hear(read);
-          await ears.within(sayTo(port, bytes));
-          return await ears.within(answer);
+      const result = await run({
+        send: (bytes) => reader.within(transmit(port, bytes)),
+        request: async (bytes, read) => {
+          const answer = reader.expect(read);
+          await reader.within(transmit(port, bytes));
+          return await reader.within(answer);
         },
       });
       isDone = true;
@@ -49,9 +49,9 @@ export function talkTo<Result>(
   });
 }
 
-async function opened({ port, baudRate }: SerialDevice, ears: Ears): Promise<OpenPort> {
+async function opened({ port, baudRate }: SerialDevice, reader: ResponseReader): Promise<OpenPort> {
   try {
-    return await openPort(port, baudRate, ears);
+    return await openPort(port, baudRate, reader);
   } catch (error) {
     const remedy =
       'check that it is plugged in, not in use, and accessible to this user (group dialout)';
@@ -59,41 +59,41 @@ async function opened({ port, baudRate }: SerialDevice, ears: Ears): Promise<Ope
   }
 }
 
-async function sayTo(port: OpenPort, bytes: Uint8Array): Promise<void> {
+async function transmit(port: OpenPort, bytes: Uint8Array): Promise<void> {
   if (!port.send(bytes)) throw new Error('the port is closed');
   await port.sent();
 }
 
 /** Buffers the device's response, and detects disconnects and timeouts. */
-class Ears {
+class ResponseReader {
   private readonly device: SerialDevice;
-  private heard = Buffer.alloc(0);
-  private look: () => void = () => undefined;
-  private readonly gone: Promise<never>;
-  private leave: (error: Error) => void = () => undefined;
+  private received = Buffer.alloc(0);
+  private tryParse: () => void = () => undefined;
+  private readonly closed: Promise<never>;
+  private rejectClosed: (error: Error) => void = () => undefined;
 
   constructor(device: SerialDevice) {
     this.device = device;
-    this.gone = new Promise((_, reject) => {
-      this.leave = reject;
+    this.closed = new Promise((_, reject) => {
+      this.rejectClosed = reject;
     });
-    this.gone.catch(() => undefined);
+    this.closed.catch(() => undefined);
   }
 
   onData(bytes: Uint8Array): void {
-    this.heard = Buffer.concat([this.heard, bytes]);
-    this.look();
+    this.received = Buffer.concat([this.received, bytes]);
+    this.tryParse();
   }
 
   onClose(reason: string): void {
-    this.leave(new Error(reason));
+    this.rejectClosed(new Error(reason));
   }
 
-  hear<Answer>(read: (answer: Buffer) => Answer | undefined): Promise<Answer> {
-    this.heard = Buffer.alloc(0);
+  expect<Answer>(read: (answer: Buffer) => Answer | undefined): Promise<Answer> {
+    this.received = Buffer.alloc(0);
     return new Promise((resolve) => {
-      this.look = () => {
-        const answer = read(this.heard);
+      this.tryParse = () => {
+        const answer = read(this.received);
         if (answer !== undefined) resolve(answer);
       };
     });
@@ -103,10 +103,10 @@ class Ears {
     const { port, timers } = this.device;
     let cancel = (): void => undefined;
     const limit = new Promise<never>((_, reject) => {
-      cancel = timers.after(ANSWER_MS, () => reject(new Error('timed out')));
+      cancel = timers.after(TIMEOUT_MS, () => reject(new Error('timed out')));
     });
     try {
-      return await Promise.race([step, limit, this.gone]);
+      return await Promise.race([step, limit, this.closed]);
     } catch (error) {
       const remedy = 'check whether it switched, and that it is the device configured in zoo.cfg';
       throw new RelayError(`${port} does not respond (${reasonOf(error)}); ${remedy}`);

@@ -1,16 +1,16 @@
 /** Driver for generation 1 Shelly devices, over HTTP. With `timer`, the device reverts itself. */
-import { inTurn } from '../serial/turns.ts';
+import { withDeviceLock } from '../serial/turns.ts';
 import { fieldOf } from './fields.ts';
-import { askOverHttp } from './http-question.ts';
+import { requestOverHttp } from './http-question.ts';
 import type { NetworkDevice } from './network-device.ts';
-import type { Output } from './output.ts';
+import type { RelayOutput } from './output.ts';
 import { RelayError } from './relay.ts';
 
-export function shelly1Output(device: NetworkDevice, relay: number): Output {
+export function shelly1Output(device: NetworkDevice, relay: number): RelayOutput {
   const name = `relay ${relay} of the Shelly ${device.url}`;
   const ask = async (query: string): Promise<boolean> => {
-    const question = { path: `/relay/${relay}${query}`, isOrder: query !== '' };
-    const isOn = fieldOf(await askOverHttp(device, question), 'ison');
+    const request = { path: `/relay/${relay}${query}`, isSwitch: query !== '' };
+    const isOn = fieldOf(await requestOverHttp(device, request), 'ison');
     if (typeof isOn === 'boolean') return isOn;
     throw new RelayError(
       `${name} does not report its state; check the generation and the relay number`,
@@ -24,7 +24,7 @@ export function shelly1Output(device: NetworkDevice, relay: number): Output {
   return {
     name,
     hasTimer: true,
-    read: () => inTurn(device.url, device.timers, () => ask('')),
-    set: (isOn, forMs) => inTurn(device.url, device.timers, () => set(isOn, forMs)),
+    read: () => withDeviceLock(device.url, device.timers, () => ask('')),
+    set: (isOn, forMs) => withDeviceLock(device.url, device.timers, () => set(isOn, forMs)),
   };
 }

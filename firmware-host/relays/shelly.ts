@@ -3,20 +3,20 @@
  * `toggle_after`, the device reverts by itself.
  */
 import { randomBytes } from 'node:crypto';
-import { inTurn } from '../serial/turns.ts';
-import { fieldOf, parsed, said } from './fields.ts';
-import { askOverHttp } from './http-question.ts';
-import { askOverMqtt } from './mqtt-question.ts';
-import { type NetworkDevice, placeOf } from './network-device.ts';
-import type { Output } from './output.ts';
+import { withDeviceLock } from '../serial/turns.ts';
+import { fieldOf, parsed, sanitized } from './fields.ts';
+import { requestOverHttp } from './http-question.ts';
+import { requestOverMqtt } from './mqtt-question.ts';
+import { type NetworkDevice, deviceAddress } from './network-device.ts';
+import type { RelayOutput } from './output.ts';
 import { RelayError } from './relay.ts';
 
 /** A timer configured on the device would cut the power soon after the board is switched on. */
 const TIMER_REMEDY =
   'will switch back by itself; disable its Auto-ON and Auto-OFF timers, then try again';
 
-export function shellyOutput(device: NetworkDevice, relay: number): Output {
-  const name = `relay ${relay} of the Shelly ${placeOf(device)}`;
+export function shellyOutput(device: NetworkDevice, relay: number): RelayOutput {
+  const name = `relay ${relay} of the Shelly ${deviceAddress(device)}`;
   const status = async (): Promise<{ isOn: boolean; hasTimer: boolean }> => {
     const answer = await call(device, 'Switch.GetStatus', { id: relay });
     const isOn = fieldOf(answer, 'output');
@@ -35,8 +35,8 @@ export function shellyOutput(device: NetworkDevice, relay: number): Output {
   return {
     name,
     hasTimer: true,
-    read: () => inTurn(placeOf(device), device.timers, async () => (await status()).isOn),
-    set: (isOn, forMs) => inTurn(placeOf(device), device.timers, () => set(isOn, forMs)),
+    read: () => withDeviceLock(deviceAddress(device), device.timers, async () => (await status()).isOn),
+    set: (isOn, forMs) => withDeviceLock(deviceAddress(device), device.timers, () => set(isOn, forMs)),
   };
 }
 
@@ -44,21 +44,21 @@ export function shellyOutput(device: NetworkDevice, relay: number): Output {
 async function call(device: NetworkDevice, method: string, params: object): Promise<unknown> {
   const src = `picket-power-${randomBytes(4).toString('hex')}`;
   const body = JSON.stringify({ id: 1, src, method, params });
-  const isOrder = method === 'Switch.Set';
+  const isSwitch = method === 'Switch.Set';
   const answer =
     device.topic === undefined
-      ? await askOverHttp(device, { path: '/rpc', body, isOrder })
-      : await askOverMqtt(device, {
+      ? await requestOverHttp(device, { path: '/rpc', body, isSwitch })
+      : await requestOverMqtt(device, {
           topic: `${device.topic}/rpc`,
           payload: body,
-          isOrder,
-          answers: `${src}/rpc`,
+          isSwitch,
+          responseFilter: `${src}/rpc`,
           read: (payload) => parsed(payload),
         });
   const result = fieldOf(answer, 'result');
   if (result !== undefined) return result;
   const why = fieldOf(fieldOf(answer, 'error') ?? answer, 'message') ?? 'unrecognized response';
   throw new RelayError(
-    `${placeOf(device)} responded: ${said(String(why))}; check the relay number`,
+    `${deviceAddress(device)} responded: ${sanitized(String(why))}; check the relay number`,
   );
 }

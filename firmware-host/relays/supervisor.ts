@@ -9,7 +9,7 @@ export function supervisorRelay(link: SupervisorLink, board: number): Relay {
     hasTimer: true,
     isOn: async () => {
       const power = link.state?.boards[board - 1];
-      if (power !== undefined && link.isHeard) return power.state !== 'off';
+      if (power !== undefined && link.isReceiving) return power.state !== 'off';
       const what =
         power === undefined
           ? 'does not respond; check its power supply and cable'

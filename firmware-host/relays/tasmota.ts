@@ -2,25 +2,25 @@
  * Driver for Tasmota plugs and relays, over MQTT or HTTP. `TimedPower` (Tasmota 13.4 and later)
  * switches immediately and reverts on a timer in the device.
  */
-import { inTurn } from '../serial/turns.ts';
-import { fieldOf, parsed, said } from './fields.ts';
-import { askOverHttp } from './http-question.ts';
-import { askOverMqtt } from './mqtt-question.ts';
-import { type NetworkDevice, placeOf } from './network-device.ts';
-import type { Output } from './output.ts';
+import { withDeviceLock } from '../serial/turns.ts';
+import { fieldOf, parsed, sanitized } from './fields.ts';
+import { requestOverHttp } from './http-question.ts';
+import { requestOverMqtt } from './mqtt-question.ts';
+import { type NetworkDevice, deviceAddress } from './network-device.ts';
+import type { RelayOutput } from './output.ts';
 import { RelayError } from './relay.ts';
 
 /** The `PowerOnState` in which the device ignores all switch commands. */
 const ALWAYS_ON = 4;
 
-export function tasmotaOutput(device: NetworkDevice, relay: number): Output {
-  const name = `relay ${relay} of the Tasmota ${placeOf(device)}`;
+export function tasmotaOutput(device: NetworkDevice, relay: number): RelayOutput {
+  const name = `relay ${relay} of the Tasmota ${deviceAddress(device)}`;
   const tooOld = (command: string): RelayError => {
     return new RelayError(
       `${name} does not support ${command}; update it to Tasmota 13.4 or later`,
     );
   };
-  const order = async (command: string, argument: string, wanted?: boolean): Promise<boolean> => {
+  const sendCommand = async (command: string, argument: string, wanted?: boolean): Promise<boolean> => {
     const answer = await ask(device, `${command}${relay}`, argument, (json) => {
       const state = stateIn(json, relay);
       // Over MQTT, responses to other clients arrive too: accept only one with the requested state.
@@ -46,16 +46,16 @@ export function tasmotaOutput(device: NetworkDevice, relay: number): Output {
     const state = isOn ? '1' : '0';
     const isOnNow =
       forMs === null
-        ? await order('Power', state, isOn)
-        : await order('TimedPower', `${Math.ceil(forMs)},${state}`, isOn);
+        ? await sendCommand('Power', state, isOn)
+        : await sendCommand('TimedPower', `${Math.ceil(forMs)},${state}`, isOn);
     if (isOnNow !== isOn) throw new RelayError(`${name} did not switch; check its PowerLock`);
   };
   return {
     name,
     hasTimer: true,
-    read: () => inTurn(placeOf(device), device.timers, () => order('Power', '')),
-    checkOff: () => inTurn(placeOf(device), device.timers, checkOff),
-    set: (isOn, forMs) => inTurn(placeOf(device), device.timers, () => set(isOn, forMs)),
+    read: () => withDeviceLock(deviceAddress(device), device.timers, () => sendCommand('Power', '')),
+    checkOff: () => withDeviceLock(deviceAddress(device), device.timers, checkOff),
+    set: (isOn, forMs) => withDeviceLock(deviceAddress(device), device.timers, () => set(isOn, forMs)),
   };
 }
 
@@ -70,13 +70,13 @@ async function ask<Answer>(
     return fieldOf(json, 'Command') === 'Unknown' ? null : read(json);
   };
   const { topic, username = 'admin', password } = device;
-  const isOrder = argument !== '';
+  const isSwitch = argument !== '';
   if (topic !== undefined) {
-    return await askOverMqtt(device, {
+    return await requestOverMqtt(device, {
       topic: `cmnd/${topic}/${command}`,
       payload: argument,
-      isOrder,
-      answers: `stat/${topic}/+`,
+      isSwitch,
+      responseFilter: `stat/${topic}/+`,
       read: (payload) => answerIn(parsed(payload)),
     });
   }
@@ -86,11 +86,11 @@ async function ask<Answer>(
   });
   // Tasmota does not decode + as a space.
   const path = `/cm?${query.toString().replaceAll('+', '%20')}`;
-  const json = await askOverHttp(device, { path, isOrder });
+  const json = await requestOverHttp(device, { path, isSwitch });
   const answer = answerIn(json);
   if (answer !== undefined) return answer;
-  const words = said(JSON.stringify(json));
-  throw new RelayError(`${device.url} responded ${words}; check the password and the relay number`);
+  const excerpt = sanitized(JSON.stringify(json));
+  throw new RelayError(`${device.url} responded ${excerpt}; check the password and the relay number`);
 }
 
 /** Returns undefined if the message is not about this relay. */

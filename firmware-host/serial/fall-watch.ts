@@ -4,21 +4,21 @@
  * of the supervisor, is no proof, because the board may be running again. The next status then
  * decides.
  */
-import type { Fell, Status } from './messages.ts';
+import type { PowerLossMessage, SupervisorStatus } from './messages.ts';
 import { SupervisorClock, sinceThen } from './supervisor-clock.ts';
 
 /** A board that lost power cannot restart its server within this time. */
 const LATE_MS = 1000;
 /** Minimum time between two power losses of one board. */
-const BETWEEN_FALLS_MS = 50;
+const BETWEEN_LOSSES_MS = 50;
 
-export class FallWatch {
+export class PowerLossDetector {
   private run: SupervisorClock | null = null;
   /** Boards that had power in the last status. */
   private readonly powered = new Set<number>();
   /** The time of each board's last power loss, on the supervisor's clock. */
   private readonly fellAt = new Map<number, number>();
-  private readonly doubtful = new Set<number>();
+  private readonly unconfirmed = new Set<number>();
 
   /** The clock of the supervisor's current incarnation; null before its first status. */
   get clock(): SupervisorClock | null {
@@ -26,20 +26,20 @@ export class FallWatch {
   }
 
   /** Whether a status is needed to confirm a power loss. */
-  get isInDoubt(): boolean {
-    return this.doubtful.size > 0;
+  get needsConfirmation(): boolean {
+    return this.unconfirmed.size > 0;
   }
 
   /** Returns whether this message is the first proof that its board lost power. */
-  fell({ boot, board, now }: Fell, atMs: number): boolean {
+  fell({ boot, board, now }: PowerLossMessage, atMs: number): boolean {
     const isTimely = this.run?.boot === boot && this.run.latenessOf(now, atMs) < LATE_MS;
     if (!isTimely) {
-      this.doubtful.add(board);
+      this.unconfirmed.add(board);
       return false;
     }
     const last = this.fellAt.get(board);
-    if (last !== undefined && sinceThen(last, now) < BETWEEN_FALLS_MS) return false;
-    this.note(board, now);
+    if (last !== undefined && sinceThen(last, now) < BETWEEN_LOSSES_MS) return false;
+    this.recordLoss(board, now);
     return true;
   }
 
@@ -48,13 +48,13 @@ export class FallWatch {
    * answers a request that was just sent. Any other status may be stale, which only the clock of a
    * known incarnation can reveal.
    */
-  status({ boot, now, boards }: Status, atMs: number, isFresh = true): number[] {
+  status({ boot, now, boards }: SupervisorStatus, atMs: number, isFresh = true): number[] {
     if (this.run?.boot !== boot) {
       if (!isFresh) return [];
       this.forget();
       this.run = new SupervisorClock(boot, now, atMs);
     }
-    this.run.heard(now, atMs);
+    this.run.observe(now, atMs);
     const isTimely = this.run.latenessOf(now, atMs) < LATE_MS;
     const fallen: number[] = [];
     for (const [index, { state }] of boards.entries()) {
@@ -64,12 +64,12 @@ export class FallWatch {
       if (state === 'powered') this.powered.add(board);
       else if (!isNews) this.powered.delete(board);
       if (!isTimely) continue;
-      if (isNews || (isWithoutPower && this.doubtful.has(board))) {
-        this.note(board, now);
+      if (isNews || (isWithoutPower && this.unconfirmed.has(board))) {
+        this.recordLoss(board, now);
         fallen.push(board);
       }
     }
-    if (isTimely) this.doubtful.clear();
+    if (isTimely) this.unconfirmed.clear();
     return fallen;
   }
 
@@ -80,9 +80,9 @@ export class FallWatch {
     this.fellAt.clear();
   }
 
-  private note(board: number, now: number): void {
+  private recordLoss(board: number, now: number): void {
     this.fellAt.set(board, now);
     this.powered.delete(board);
-    this.doubtful.delete(board);
+    this.unconfirmed.delete(board);
   }
 }

@@ -19,16 +19,16 @@ const POWER_STATES = ['unseen', 'powered', 'fallen', 'off', 'unknown'] as const;
  * - `off`: switched off by the supervisor.
  * - `unknown`: the wire to the board's 5 V rail is broken, or no board is connected.
  */
-export type PowerState = (typeof POWER_STATES)[number];
+export type RailState = (typeof POWER_STATES)[number];
 
 export interface BoardPower {
-  readonly state: PowerState;
+  readonly state: RailState;
   readonly millivolts: number;
   /** Seconds until the power returns; 0 for a board that is not switched off. */
   readonly backS: number;
 }
 
-export interface Status {
+export interface SupervisorStatus {
   readonly kind: 'status';
   /** The sender and sequence number of the request; both are 0 in an unsolicited status. */
   readonly to: number;
@@ -40,7 +40,7 @@ export interface Status {
   readonly boards: readonly BoardPower[];
 }
 
-export interface Fell {
+export interface PowerLossMessage {
   readonly kind: 'fell';
   readonly boot: number;
   readonly count: number;
@@ -48,7 +48,7 @@ export interface Fell {
   readonly now: number;
 }
 
-export interface Refusal {
+export interface SupervisorRefusal {
   readonly kind: 'refusal';
   readonly to: number;
   readonly seq: number;
@@ -57,9 +57,9 @@ export interface Refusal {
   readonly reason: number;
 }
 
-export type SupervisorMessage = Status | Fell | Refusal;
+export type SupervisorMessage = SupervisorStatus | PowerLossMessage | SupervisorRefusal;
 
-export interface Command {
+export interface SupervisorCommand {
   readonly from: number;
   readonly seq: number;
   readonly boot: number;
@@ -75,7 +75,7 @@ export function encodeHello(from: number, seq: number): Uint8Array {
   return encodeItems([VERSION, KINDS.hello, from, seq]);
 }
 
-export function encodeCommand(command: Command): Uint8Array {
+export function encodeCommand(command: SupervisorCommand): Uint8Array {
   const { from, seq, boot, until, board, isOff, back } = command;
   const what = [from, seq, boot, until, board, isOff ? 1 : 0, back];
   return encodeItems([VERSION, KINDS.command, ...what]);
@@ -84,7 +84,7 @@ export function encodeCommand(command: Command): Uint8Array {
 /** Returns null for an unknown kind, or a message from another host agent. */
 export function readMessage([, kind, ...rest]: readonly number[]): SupervisorMessage | null {
   if (kind === KINDS.status) return readStatus(rest);
-  if (kind === KINDS.fell) return readFell(rest);
+  if (kind === KINDS.fell) return readPowerLoss(rest);
   return kind === KINDS.refusal ? readRefusal(rest) : null;
 }
 
@@ -118,7 +118,7 @@ function isBoard(number: number): boolean {
   return number >= 1 && number <= BOARDS_MAX;
 }
 
-function readStatus(items: readonly number[]): Status | null {
+function readStatus(items: readonly number[]): SupervisorStatus | null {
   const [to = 0, seq = 0, boot = 0, now = 0, errors = 0, ...rest] = items;
   const boards: BoardPower[] = [];
   for (let at = 0; at < 3 * BOARDS_MAX; at += 3) {
@@ -130,14 +130,14 @@ function readStatus(items: readonly number[]): Status | null {
   return { kind: 'status', to, seq, boot, now, errors, boards };
 }
 
-function readFell([boot, count, board, now]: readonly number[]): Fell | null {
+function readPowerLoss([boot, count, board, now]: readonly number[]): PowerLossMessage | null {
   if (boot === undefined || count === undefined || board === undefined || now === undefined) {
     return null;
   }
   return isBoard(board) ? { kind: 'fell', boot, count, board, now } : null;
 }
 
-function readRefusal(items: readonly number[]): Refusal | null {
+function readRefusal(items: readonly number[]): SupervisorRefusal | null {
   const [to, seq, boot, now, reason] = items;
   if (to === undefined || seq === undefined || boot === undefined || now === undefined) return null;
   return reason === undefined ? null : { kind: 'refusal', to, seq, boot, now, reason };

@@ -45,9 +45,9 @@ export class OpenPort {
     });
   }
 
-  /** With `isGivenUp`, unsent bytes are discarded. */
-  async close(isGivenUp = false): Promise<void> {
-    if (this.port.isOpen && isGivenUp) {
+  /** With `discardsUnsent`, unsent bytes are discarded. */
+  async close(discardsUnsent = false): Promise<void> {
+    if (this.port.isOpen && discardsUnsent) {
       await new Promise<void>((resolve) => this.port.flush(() => resolve()));
     }
     await new Promise<void>((resolve) => {

@@ -32,7 +32,7 @@ export class SupervisorClock {
   }
 
   /** Makes a message the new reference if it arrived about as fast as the current one. */
-  heard(now: number, atMs: number): void {
+  observe(now: number, atMs: number): void {
     if (this.latenessOf(now, atMs) > (atMs - this.atMs) * DRIFT) return;
     this.now = now;
     this.atMs = atMs;

@@ -7,32 +7,32 @@
  */
 import type { Cancel, Timers } from '../../node/core/clock.ts';
 import type { Log } from '../../node/core/log-sink.ts';
-import { FallWatch } from './fall-watch.ts';
+import { PowerLossDetector } from './fall-watch.ts';
 import { encodeFrame, FrameReader } from './frames.ts';
 import {
   type BoardPower,
   decodeItems,
   encodeCommand,
   encodeHello,
-  type Fell,
-  type Refusal,
+  type PowerLossMessage,
+  type SupervisorRefusal,
   readMessage,
-  type Status,
+  type SupervisorStatus,
   type SupervisorMessage,
 } from './messages.ts';
 import { RelayError } from './relay-error.ts';
 import { type PortSource, SerialLine } from './serial-line.ts';
 import { later } from './supervisor-clock.ts';
-import { inTurn } from './turns.ts';
+import { withDeviceLock } from './turns.ts';
 
 const BAUD_RATE = 115_200;
 const HELLO_MS = 500;
-const SILENCE_MS = 1500;
+const TIMEOUT_MS = 1500;
 /** Six hello intervals, because a hello may collide with the other host agent's. */
-const UNHEARD_MS = 3000;
+const UNANSWERED_MS = 3000;
 /** A timer that fires this late means that this process was stalled, not the supervisor. */
-const HELD_UP_MS = 100;
-const ANSWER_MS = 100;
+const STALL_MS = 100;
+const RESPONSE_TIMEOUT_MS = 100;
 /** A slower response is useless as a reference for the delay of other messages. */
 const FRESH_MS = 400;
 const REPEATS_MAX = 5;
@@ -70,14 +70,14 @@ export interface SupervisorLinkOptions {
   /** Replaces the system's serial ports. */
   readonly ports?: PortSource;
   /** Called in the same event-loop iteration that read the first proof of a power loss. */
-  onFell(board: number): void;
+  onPowerLoss(board: number): void;
   /** Called for each status, and once with null when the supervisor times out. */
   onState(state: SupervisorState | null): void;
 }
 
 interface Waiting {
   readonly seq: number;
-  readonly settle: (answer: Status | Refusal | null) => void;
+  readonly settle: (answer: SupervisorStatus | SupervisorRefusal | null) => void;
 }
 
 export class SupervisorLink {
@@ -88,20 +88,20 @@ export class SupervisorLink {
   private readonly reader = new FrameReader((bytes) => {
     const items = decodeItems(bytes);
     const message = readMessage(items ?? []);
-    if (message !== null) this.heard(message);
+    if (message !== null) this.handleMessage(message);
     return items !== null;
   });
-  private readonly watch = new FallWatch();
+  private readonly detector = new PowerLossDetector();
   private known: SupervisorState | null = null;
-  private heardMs = 0;
+  private receivedAtMs = 0;
   private answeredMs = Number.NEGATIVE_INFINITY;
   /** Starts at a random value, so that responses to an earlier process do not match. */
   private seq: number;
-  private greeting = { seq: -1, atMs: 0 };
+  private hello = { seq: -1, atMs: 0 };
   private waiting: Waiting | null = null;
   private isStopped = false;
   private cancelHello: Cancel = () => undefined;
-  private cancelSilence: Cancel = () => undefined;
+  private cancelTimeout: Cancel = () => undefined;
 
   constructor(options: SupervisorLinkOptions) {
     this.options = options;
@@ -114,7 +114,7 @@ export class SupervisorLink {
       timers: options.timers,
       log: options.log,
       ...(options.ports === undefined ? {} : { ports: options.ports }),
-      onOpen: () => this.greet(),
+      onOpen: () => this.sendHello(),
       onData: (bytes) => this.reader.push(bytes),
     });
   }
@@ -125,8 +125,8 @@ export class SupervisorLink {
   }
 
   /** Only responses, not unsolicited reports, prove that commands reach the supervisor. */
-  get isHeard(): boolean {
-    return this.heardMs - this.answeredMs < UNHEARD_MS;
+  get isReceiving(): boolean {
+    return this.receivedAtMs - this.answeredMs < UNANSWERED_MS;
   }
 
   start(): void {
@@ -136,7 +136,7 @@ export class SupervisorLink {
   async close(): Promise<void> {
     this.isStopped = true;
     this.cancelHello();
-    this.cancelSilence();
+    this.cancelTimeout();
     this.waiting?.settle(null);
     await this.line.close();
   }
@@ -156,13 +156,13 @@ export class SupervisorLink {
 
   private command(board: number, offMs: number | null): Promise<void> {
     const { path, timers } = this.options;
-    return inTurn(`the supervisor at ${path}`, timers, () => this.ask(board, offMs));
+    return withDeviceLock(`the supervisor at ${path}`, timers, () => this.transmit(board, offMs));
   }
 
   /** Sends a command and retransmits it until the supervisor responds. */
-  private async ask(board: number, offMs: number | null): Promise<void> {
+  private async transmit(board: number, offMs: number | null): Promise<void> {
     const { path, sid, timers } = this.options;
-    const { clock } = this.watch;
+    const { clock } = this.detector;
     if (this.known === null || clock === null || this.isStopped) {
       throw new RelayError(
         `the supervisor at ${path} does not respond; check its power supply and cable`,
@@ -195,14 +195,14 @@ export class SupervisorLink {
     );
   }
 
-  private answerTo(seq: number): Promise<Status | Refusal | null> {
+  private answerTo(seq: number): Promise<SupervisorStatus | SupervisorRefusal | null> {
     return new Promise((resolve) => {
-      const settle = (answer: Status | Refusal | null): void => {
+      const settle = (answer: SupervisorStatus | SupervisorRefusal | null): void => {
         cancel();
         this.waiting = null;
         resolve(answer);
       };
-      const cancel = this.options.timers.after(ANSWER_MS, () => settle(null));
+      const cancel = this.options.timers.after(RESPONSE_TIMEOUT_MS, () => settle(null));
       this.waiting = { seq, settle };
     });
   }
@@ -218,62 +218,62 @@ export class SupervisorLink {
   }
 
   /** Sends a hello now and every half second. The supervisor responds immediately. */
-  private greet(): void {
+  private sendHello(): void {
     this.cancelHello();
     if (this.isStopped) return;
     const seq = this.nextSeq();
-    this.greeting = { seq, atMs: this.options.timers.nowMs() };
+    this.hello = { seq, atMs: this.options.timers.nowMs() };
     this.line.send(encodeFrame(encodeHello(this.options.sid, seq)));
     // Jitter keeps two host agents from colliding forever.
     const delayMs = HELLO_MS * (0.9 + this.random() / 5);
-    this.cancelHello = this.options.timers.after(delayMs, () => this.greet());
+    this.cancelHello = this.options.timers.after(delayMs, () => this.sendHello());
   }
 
-  private heard(message: SupervisorMessage): void {
+  private handleMessage(message: SupervisorMessage): void {
     if (this.isStopped) return;
-    this.heardMs = this.options.timers.nowMs();
-    if (message.kind === 'fell') this.heardFell(message);
+    this.receivedAtMs = this.options.timers.nowMs();
+    if (message.kind === 'fell') this.handlePowerLoss(message);
     else {
-      if (message.kind === 'status') this.heardStatus(message);
+      if (message.kind === 'status') this.handleStatus(message);
       const isOurs = message.to === this.options.sid && message.seq === this.waiting?.seq;
       if (isOurs) this.waiting?.settle(message);
     }
-    this.awaitSilence();
+    this.restartTimeout();
   }
 
-  private heardFell(message: Fell): void {
-    const wasInDoubt = this.watch.isInDoubt;
-    if (this.watch.fell(message, this.heardMs)) this.options.onFell(message.board);
-    else if (this.watch.isInDoubt && !wasInDoubt) this.greet();
+  private handlePowerLoss(message: PowerLossMessage): void {
+    const wasUnconfirmed = this.detector.needsConfirmation;
+    if (this.detector.fell(message, this.receivedAtMs)) this.options.onPowerLoss(message.board);
+    else if (this.detector.needsConfirmation && !wasUnconfirmed) this.sendHello();
   }
 
-  private heardStatus(status: Status): void {
+  private handleStatus(status: SupervisorStatus): void {
     const { boot, errors, boards, to, seq } = status;
-    const { greeting, heardMs, options } = this;
-    const isAnswer = to === options.sid && seq === greeting.seq;
-    if (to === options.sid && seq !== 0) this.answeredMs = heardMs;
-    const isFresh = isAnswer && heardMs - greeting.atMs < FRESH_MS;
-    for (const board of this.watch.status(status, heardMs, isFresh)) options.onFell(board);
+    const { hello, receivedAtMs, options } = this;
+    const isAnswer = to === options.sid && seq === hello.seq;
+    if (to === options.sid && seq !== 0) this.answeredMs = receivedAtMs;
+    const isFresh = isAnswer && receivedAtMs - hello.atMs < FRESH_MS;
+    for (const board of this.detector.status(status, receivedAtMs, isFresh)) options.onPowerLoss(board);
     // The status may be stale; the response to the next hello decides.
-    if (this.watch.clock?.boot !== boot) return;
+    if (this.detector.clock?.boot !== boot) return;
     this.known = { boot, errors, boards };
     this.options.onState(this.known);
   }
 
-  private awaitSilence(): void {
+  private restartTimeout(): void {
     const { timers } = this.options;
-    this.cancelSilence();
-    const dueMs = timers.nowMs() + SILENCE_MS;
-    this.cancelSilence = timers.after(SILENCE_MS, () => {
+    this.cancelTimeout();
+    const dueMs = timers.nowMs() + TIMEOUT_MS;
+    this.cancelTimeout = timers.after(TIMEOUT_MS, () => {
       // Messages that arrived during the stall have not been read yet.
-      if (timers.nowMs() - dueMs > HELD_UP_MS) this.awaitSilence();
-      else this.silent();
+      if (timers.nowMs() - dueMs > STALL_MS) this.restartTimeout();
+      else this.handleTimeout();
     });
   }
 
-  private silent(): void {
+  private handleTimeout(): void {
     const { path, log, onState } = this.options;
-    this.watch.forget();
+    this.detector.forget();
     if (this.known === null) return;
     this.known = null;
     log.warn('the supervisor does not respond; check its power supply and cable', { path });

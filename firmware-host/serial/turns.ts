@@ -11,7 +11,7 @@ const WAIT_MS_MAX = 10_000;
 const last = new Map<string, Promise<unknown>>();
 
 /** Runs `job` after all earlier jobs for this device have finished. */
-export async function inTurn<Result>(
+export async function withDeviceLock<Result>(
   device: string,
   timers: Timers,
   job: () => Promise<Result>,

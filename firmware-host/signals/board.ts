@@ -22,13 +22,13 @@ import { findMains } from './sources/mains.ts';
 import { findMemory } from './sources/memory.ts';
 import { findPeerTime, type LongestMs } from './sources/peer-time.ts';
 import { findPoe } from './sources/poe.ts';
-import { type Found, type Source, unknown } from './sources/source.ts';
+import { type SourceLookup, type SignalSource, unknown } from './sources/source.ts';
 import { findThrottling } from './sources/throttling.ts';
 import type { RunProgram } from './sources/vcgencmd.ts';
 import { findVoltage } from './sources/voltage.ts';
 import { findWear } from './sources/wear.ts';
 
-export interface BoardOptions {
+export interface BoardSensorsOptions {
   readonly rules: FaultRules;
   readonly timers: Timers;
   /** The directory that contains `sys` and `proc`. */
@@ -48,17 +48,17 @@ export interface BoardOptions {
 }
 
 /** The kernel reports undervoltage for only two seconds, so a longer interval would miss events. */
-export const LOOK_EVERY_MS = 1000;
+export const SENSOR_POLL_MS = 1000;
 /** A sensor that takes longer is reported as unknown. */
-const PATIENCE_MS = 1000;
+const TIMEOUT_MS = 1000;
 /** Node.js has four threads for file I/O, and the journal needs some of them. */
 const HUNG_MAX = 2;
 
 const HANGS: Reading = unknown('the sensor timed out');
 const NOT_YET: Reading = unknown('not read yet');
-const SPARED: Reading = unknown('not read: other sensors are hung');
+const SKIPPED: Reading = unknown('not read: other sensors are hung');
 
-export class Board {
+export class BoardSensors {
   readonly model: BoardModel;
   /** The kernel's name for the journal's disk, such as `mmcblk0`; null if unknown. */
   readonly medium: string | null;
@@ -70,14 +70,14 @@ export class Board {
   private readonly readings = new Map<SignalName, Reading>();
   /** The host agent's readings that the policy has already counted. */
   private readonly counted = new WeakSet<Reading>();
-  private lookedAtMs = Number.NEGATIVE_INFINITY;
+  private polledAtMs = Number.NEGATIVE_INFINITY;
 
-  static async open(options: BoardOptions): Promise<Board> {
+  static async open(options: BoardSensorsOptions): Promise<BoardSensors> {
     const { root = '/', timers, device, wallMs = Date.now, run, host } = options;
     const model = await readBoardModel(root);
     const medium = device === null ? null : blockDeviceOf(root, device);
     const heat = await findHeat(root);
-    const found: Record<SignalName, Found> = {
+    const found: Record<SignalName, SourceLookup> = {
       heat,
       voltage: await findVoltage(root, model),
       inputVoltage: findInputVoltage(model, run),
@@ -95,13 +95,13 @@ export class Board {
     };
     const criticalCelsius = 'criticalCelsius' in heat ? heat.criticalCelsius : null;
     const policy = new FaultPolicy({ model, rules: options.rules, criticalCelsius });
-    return new Board(timers, { model, medium: medium?.name ?? null, policy }, found, host);
+    return new BoardSensors(timers, { model, medium: medium?.name ?? null, policy }, found, host);
   }
 
   private constructor(
     timers: Timers,
-    facts: Pick<Board, 'model' | 'medium' | 'policy'>,
-    found: Readonly<Record<SignalName, Found>>,
+    facts: Pick<BoardSensors, 'model' | 'medium' | 'policy'>,
+    found: Readonly<Record<SignalName, SourceLookup>>,
     host: HostReadings | undefined,
   ) {
     this.timers = timers;
@@ -123,20 +123,20 @@ export class Board {
 
   /**
    * Reads the sensors that are due, sequentially, so that at most one thread is busy. Call every
-   * `LOOK_EVERY_MS`, but only after the previous call has resolved.
+   * `SENSOR_POLL_MS`, but only after the previous call has resolved.
    */
-  async look(): Promise<BoardState> {
+  async poll(): Promise<BoardState> {
     const fresh = new Map<SignalName, Reading>();
     for (const sensor of this.sensors) {
       if (!sensor.isDue) continue;
-      const reading = this.mayAsk(sensor) ? await sensor.ask() : SPARED;
+      const reading = this.mayRead(sensor) ? await sensor.read() : SKIPPED;
       fresh.set(sensor.signal, reading);
       this.readings.set(sensor.signal, reading);
     }
     const readings = this.withHost(fresh);
     const nowMs = this.timers.nowMs();
-    this.lookedAtMs = nowMs;
-    const findings = this.policy.judge(nowMs, fresh, this.host?.alarm);
+    this.polledAtMs = nowMs;
+    const findings = this.policy.evaluate(nowMs, fresh, this.host?.alarm);
     const awaitsHost = this.host?.isAwaited === true;
     return { readings, findings, critical: this.policy.critical(nowMs), awaitsHost };
   }
@@ -144,7 +144,7 @@ export class Board {
   /** The sensors have just been read, no reading is critical, and none is outstanding. */
   get isClear(): boolean {
     const nowMs = this.timers.nowMs();
-    if (nowMs - this.lookedAtMs > LOOK_EVERY_MS || this.host?.isAwaited === true) return false;
+    if (nowMs - this.polledAtMs > SENSOR_POLL_MS || this.host?.isAwaited === true) return false;
     return this.host?.alarm === undefined && this.policy.critical(nowMs) === undefined;
   }
 
@@ -158,33 +158,33 @@ export class Board {
     const readings = new Map(this.readings);
     for (const signal of HOST_READS) {
       const own = readings.get(signal)?.state;
-      const told = this.host?.current(signal);
-      if (told === undefined || own === 'known') continue;
-      if (own === 'unknown' && told.state === 'unsupported') continue;
-      readings.set(signal, told);
+      const reported = this.host?.current(signal);
+      if (reported === undefined || own === 'known') continue;
+      if (own === 'unknown' && reported.state === 'unsupported') continue;
+      readings.set(signal, reported);
       // Otherwise one bad reading would count again at every poll.
-      if (told.state === 'known' && this.counted.has(told)) fresh.delete(signal);
-      else fresh.set(signal, told);
-      this.counted.add(told);
+      if (reported.state === 'known' && this.counted.has(reported)) fresh.delete(signal);
+      else fresh.set(signal, reported);
+      this.counted.add(reported);
     }
     return readings;
   }
 
-  private mayAsk(sensor: Sensor): boolean {
-    const hung = this.sensors.filter(({ isAsked }) => isAsked).length;
-    return hung < HUNG_MAX || sensor.isAsked || sensor.source.needsNoFile === true;
+  private mayRead(sensor: Sensor): boolean {
+    const hung = this.sensors.filter(({ isPending }) => isPending).length;
+    return hung < HUNG_MAX || sensor.isPending || sensor.source.needsNoFile === true;
   }
 }
 
 class Sensor {
   readonly signal: SignalName;
-  readonly source: Source;
+  readonly source: SignalSource;
   /** A read is outstanding. */
-  isAsked = false;
+  isPending = false;
   private readonly timers: Timers;
-  private askedAtMs = Number.NEGATIVE_INFINITY;
+  private readAtMs = Number.NEGATIVE_INFINITY;
 
-  constructor(signal: SignalName, source: Source, timers: Timers) {
+  constructor(signal: SignalName, source: SignalSource, timers: Timers) {
     this.signal = signal;
     this.source = source;
     this.timers = timers;
@@ -192,20 +192,20 @@ class Sensor {
 
   /** Polls jitter, so read half an interval early rather than a whole interval late. */
   get isDue(): boolean {
-    const elapsedMs = this.timers.nowMs() - this.askedAtMs;
-    return elapsedMs >= this.source.everyMs - LOOK_EVERY_MS / 2;
+    const elapsedMs = this.timers.nowMs() - this.readAtMs;
+    return elapsedMs >= this.source.everyMs - SENSOR_POLL_MS / 2;
   }
 
   /** A hung sensor is not read again until the outstanding read completes. */
-  ask(): Promise<Reading> {
-    if (this.isAsked) return Promise.resolve(HANGS);
-    this.askedAtMs = this.timers.nowMs();
+  read(): Promise<Reading> {
+    if (this.isPending) return Promise.resolve(HANGS);
+    this.readAtMs = this.timers.nowMs();
     if (this.source.needsNoFile === true) return this.source.read();
-    this.isAsked = true;
+    this.isPending = true;
     return new Promise((resolve) => {
-      const cancel = this.timers.after(PATIENCE_MS, () => resolve(HANGS));
+      const cancel = this.timers.after(TIMEOUT_MS, () => resolve(HANGS));
       const answer = (reading: Reading): void => {
-        this.isAsked = false;
+        this.isPending = false;
         cancel();
         resolve(reading);
       };

@@ -18,7 +18,7 @@ type Readings = ReadonlyMap<SignalName, Reading>;
 
 export class FaultPolicy {
   readonly rows: readonly FaultRow[];
-  private readonly watches: readonly RowWatch[];
+  private readonly states: readonly RuleState[];
   /** An alarm does not depend on the model's limits, so it also applies on unknown boards. */
   private readonly heedsAlarms: boolean;
   private readonly lastKnown = new Map<SignalName, { reading: Reading; atMs: number }>();
@@ -26,7 +26,7 @@ export class FaultPolicy {
 
   constructor(options: PolicyOptions) {
     this.rows = faultTable(options);
-    this.watches = this.rows.map((row) => new RowWatch(row));
+    this.states = this.rows.map((row) => new RuleState(row));
     this.heedsAlarms = !options.rules.isTrial && mayHalt(options.rules, 'battery');
   }
 
@@ -34,15 +34,15 @@ export class FaultPolicy {
    * `readings` holds only the new readings, and `alarm` is the current UPS alarm. Returns one
    * finding per bad signal, the most severe first.
    */
-  judge(nowMs: number, readings: Readings, alarm?: UpsAlarm): Finding[] {
+  evaluate(nowMs: number, readings: Readings, alarm?: UpsAlarm): Finding[] {
     for (const [signal, reading] of readings) {
       if (reading.state === 'known') this.lastKnown.set(signal, { reading, atMs: nowMs });
     }
     const current = this.current(nowMs);
-    for (const watch of this.watches) watch.take(nowMs, readings.get(watch.row.signal), current);
+    for (const state of this.states) state.take(nowMs, readings.get(state.row.signal), current);
     this.alarm = alarm && this.heedsAlarms ? findingOfAlarm(alarm, nowMs) : undefined;
     const confirmed = this.alarm && (alarm?.count ?? 0) >= ALARM_CONFIRMED ? [this.alarm] : [];
-    return gathered([...confirmed, ...this.watches.flatMap((watch) => watch.found(current) ?? [])]);
+    return merged([...confirmed, ...this.states.flatMap((state) => state.found(current) ?? [])]);
   }
 
   /** Returns any single current reading that, if it persisted, would halt without permission. */
@@ -59,8 +59,8 @@ export class FaultPolicy {
    * has been good for long enough. By itself, this only degrades the board.
    */
   resume(signal: SignalName, reason: string, nowMs: number): void {
-    const watch = this.watches.find(({ row }) => row.signal === signal && row.action === 'degrade');
-    if (watch !== undefined) watch.finding = { ...findingOf(watch.row, nowMs, ''), reason };
+    const state = this.states.find(({ row }) => row.signal === signal && row.action === 'degrade');
+    if (state !== undefined) state.finding = { ...findingOf(state.row, nowMs, ''), reason };
   }
 
   /** Returns the first finding that each signal would produce if the readings stayed the same. */
@@ -75,7 +75,7 @@ export class FaultPolicy {
     }
     const rows = [...next.values()];
     const found = rows.map((row) => findingOf(row, nowMs, textOf(readings.get(row.signal))));
-    return gathered(this.alarm === undefined ? found : [...found, this.alarm]);
+    return merged(this.alarm === undefined ? found : [...found, this.alarm]);
   }
 
   /** The last known reading of each signal, unless it has expired. */
@@ -99,7 +99,7 @@ interface Span {
 }
 
 /** The state of one rule. Each reading applies until the next one. */
-class RowWatch {
+class RuleState {
   finding: Finding | null = null;
   readonly row: FaultRow;
   private last: { readonly side: Side; readonly atMs: number } = { side: null, atMs: 0 };
@@ -189,23 +189,23 @@ function findingOfAlarm({ reason }: UpsAlarm, sinceMs: number): Finding {
 }
 
 /** Merges the findings of each signal into one, and sorts them by descending severity. */
-function gathered(found: readonly Finding[]): Finding[] {
+function merged(found: readonly Finding[]): Finding[] {
   const bySignal = new Map<SignalName, Finding>();
   for (const finding of found) {
     const other = bySignal.get(finding.signal) ?? finding;
-    const { endsInMs: _ofOneRow, ...graver } = gravity(finding) > gravity(other) ? finding : other;
+    const { endsInMs: _ofOneRow, ...moreSevere } = severity(finding) > severity(other) ? finding : other;
     const endsInMs = Math.max(finding.endsInMs ?? Infinity, other.endsInMs ?? Infinity);
     bySignal.set(finding.signal, {
-      ...graver,
+      ...moreSevere,
       ...(endsInMs === Infinity ? {} : { endsInMs }),
       holdsSnapshots: finding.holdsSnapshots || other.holdsSnapshots,
       sinceMs: Math.min(finding.sinceMs, other.sinceMs),
     });
   }
-  return [...bySignal.values()].sort((a, b) => gravity(b) - gravity(a));
+  return [...bySignal.values()].sort((a, b) => severity(b) - severity(a));
 }
 
 /** Halting without permission is more severe than halting with it. */
-function gravity({ action, asksFirst }: Finding): number {
+function severity({ action, asksFirst }: Finding): number {
   return ACTIONS.indexOf(action) + (action === 'halt' && !asksFirst ? 1 : 0);
 }

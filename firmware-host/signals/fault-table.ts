@@ -228,8 +228,8 @@ export function faultTable({ model, rules, criticalCelsius }: PolicyOptions): Fa
       rows.some((row) => row.signal === signal && row.action === action && action !== rule.action)
     )
       continue;
-    const { bad, slack, unit, range, limit: usual } = LIMITS[signal];
-    const own = rules.limits.get(signal) ?? (signal === 'heat' ? model.hotCelsius : usual);
+    const { bad, slack, unit, range, limit: defaultLimit } = LIMITS[signal];
+    const own = rules.limits.get(signal) ?? (signal === 'heat' ? model.hotCelsius : defaultLimit);
     const limit = (isAboutCriticalHeat ? (criticalCelsius ?? 0) : own) + offset;
     const limitText = range === null ? unit : `${limit} ${unit}`;
     rows.push({
@@ -253,7 +253,7 @@ export function faultTable({ model, rules, criticalCelsius }: PolicyOptions): Fa
 }
 
 /** Returns the most severe action that a signal can trigger. */
-export function gravestOf(signal: SignalName): FaultAction {
+export function maxActionOf(signal: SignalName): FaultAction {
   const actions = RULES.filter((rule) => rule.signal === signal).map(({ action }) => action);
   return ACTIONS.findLast((action) => actions.includes(action)) ?? 'observe';
 }

@@ -37,7 +37,7 @@ export interface JournalTotals {
   readonly journalBytes: number;
 }
 
-const LOOK_MS = 600_000;
+const POLL_MS = 600_000;
 /** Write amplification is reported only after this many bytes of transactions. */
 const AMPLIFIED_BYTES_MIN = 1_000_000;
 const DAY_MS = 86_400_000;
@@ -83,15 +83,15 @@ export class FlashMonitor {
         { device: device.name, rated: bytesText(estimate.ratedBytes ?? 0) },
       );
     }
-    this.beginDay(device);
+    this.startDay(device);
     let cancel: Cancel = () => undefined;
-    const look = (): void => {
-      cancel = timers.after(LOOK_MS, () => {
+    const schedule = (): void => {
+      cancel = timers.after(POLL_MS, () => {
         this.check();
-        look();
+        schedule();
       });
     };
-    look();
+    schedule();
     return () => cancel();
   }
 
@@ -139,7 +139,7 @@ export class FlashMonitor {
     return estimateWear(device, this.options.config, this.options.upSeconds());
   }
 
-  private beginDay(device: FlashDevice): void {
+  private startDay(device: FlashDevice): void {
     this.dayStartMs = this.options.timers.nowMs();
     this.bytesAtDayStart = device.writtenBytes;
     this.hasWarned = false;
@@ -161,6 +161,6 @@ export class FlashMonitor {
         ...(daysLeft === null ? {} : { lifeLeftAtThisRate: daysText(daysLeft) }),
       });
     }
-    if (timers.nowMs() - this.dayStartMs >= DAY_MS) this.beginDay(device);
+    if (timers.nowMs() - this.dayStartMs >= DAY_MS) this.startDay(device);
   }
 }

@@ -3,7 +3,7 @@ import type { BoardFacts } from '../../node/core/boards/board-facts.ts';
 import type { FaultRow } from './fault-table.ts';
 import type { BoardState, Finding, SignalName } from './signal.ts';
 
-export interface PolicyWords {
+export interface PolicyRowText {
   readonly signal: string;
   /** The limit, such as `80 °C`. */
   readonly from: string;
@@ -12,24 +12,24 @@ export interface PolicyWords {
   readonly follows: string;
 }
 
-export function policyWords(row: FaultRow): PolicyWords {
+export function formatPolicyRow(row: FaultRow): PolicyRowText {
   const { signal, limitText: from, badMs, withinMs } = row;
   return {
     signal,
     from,
     lasting: `${time(badMs)} in ${time(withinMs)}`,
-    follows: whatFollows(row),
+    follows: formatAction(row),
   };
 }
 
 /** Describes the action as a verb phrase whose subject is the server: `transfers leadership`. */
-export function whatFollows(
+export function formatAction(
   found: Pick<Finding, 'action' | 'asksFirst' | 'holdsSnapshots'>,
 ): string {
   const { action, asksFirst, holdsSnapshots } = found;
   if (action === 'halt') return asksFirst ? 'halts if it is safe to take down' : 'halts';
-  const words = action === 'observe' ? 'observes it (log only)' : 'transfers leadership';
-  return holdsSnapshots ? `${words}, holds snapshots` : words;
+  const text = action === 'observe' ? 'observes it (log only)' : 'transfers leadership';
+  return holdsSnapshots ? `${text}, holds snapshots` : text;
 }
 
 function time(ms: number): string {
@@ -46,9 +46,9 @@ const SUPPLY: readonly (readonly [signal: SignalName, word: string])[] = [
 
 /** For example `voltage good, battery 80 %`. Empty if the board has no such sensor. */
 export function supplyFact(state: BoardState | null): BoardFacts {
-  const known = SUPPLY.flatMap(([signal, word]) => {
+  const known = SUPPLY.flatMap(([signal, label]) => {
     const reading = state?.readings.get(signal);
-    return reading?.state === 'known' ? [`${word} ${reading.text}`] : [];
+    return reading?.state === 'known' ? [`${label} ${reading.text}`] : [];
   });
   return known.length === 0 ? {} : { supply: known.join(', ') };
 }

@@ -12,38 +12,38 @@ import { isLoopback } from '../net/names.ts';
 export class AdminSite implements Site {
   private readonly config: AdminConfig;
   private readonly commands: Site;
-  private readonly openPage: () => Promise<Site>;
-  private opening: Promise<Site> | null = null;
-  private page: Site | null = null;
+  private readonly loadWebUi: () => Promise<Site>;
+  private loading: Promise<Site> | null = null;
+  private webUi: Site | null = null;
 
-  /** `openPage` runs on the first web UI request, so health checks never load the web UI. */
-  constructor(config: AdminConfig, commands: Site, openPage: () => Promise<Site>) {
+  /** `loadWebUi` runs on the first web UI request, so health checks never load the web UI. */
+  constructor(config: AdminConfig, commands: Site, loadWebUi: () => Promise<Site>) {
     this.config = config;
     this.commands = commands;
-    this.openPage = openPage;
+    this.loadWebUi = loadWebUi;
   }
 
-  isForPrograms(path: string): boolean {
+  isApiPath(path: string): boolean {
     return `${path}/`.startsWith(`${this.config.commandUrl}/`);
   }
 
-  async answer(exchange: Exchange): Promise<void> {
-    if (this.isForPrograms(exchange.path)) {
-      this.expectCommandsOpen(exchange);
-      return await this.commands.answer(exchange);
+  async handle(exchange: Exchange): Promise<void> {
+    if (this.isApiPath(exchange.path)) {
+      this.checkCommandAccess(exchange);
+      return await this.commands.handle(exchange);
     }
-    this.expectPageOpen(exchange);
-    this.opening ??= this.openPage().catch(explainUpgrade);
-    this.page ??= await this.opening;
-    return await this.page.answer(exchange);
+    this.checkWebUiAccess(exchange);
+    this.loading ??= this.loadWebUi().catch(explainUpgrade);
+    this.webUi ??= await this.loading;
+    return await this.webUi.handle(exchange);
   }
 
   close(): void {
-    this.page?.close?.();
+    this.webUi?.close?.();
   }
 
   /** Exposing the web UI to the network must not also expose the commands. */
-  private expectCommandsOpen({ source }: Exchange): void {
+  private checkCommandAccess({ source }: Exchange): void {
     const { address, page } = this.config;
     const areOpen = address !== undefined && address !== 'localhost' && !isLoopback(address);
     if (source.isLoopback || areOpen || !isOnNetwork(page)) return;
@@ -51,7 +51,7 @@ export class AdminSite implements Site {
     throw new HttpError(403, `The commands are available only on localhost; ${remedy}.`);
   }
 
-  private expectPageOpen({ source, method }: Exchange): void {
+  private checkWebUiAccess({ source, method }: Exchange): void {
     const { page, commandUrl } = this.config;
     if (page === 'off') {
       throw new HttpError(404, `The web UI is off (picket.page); commands are at ${commandUrl}.`);

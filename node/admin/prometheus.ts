@@ -45,22 +45,22 @@ type ByKey = Iterable<readonly [key: string | undefined, summary: SummaryView]>;
 
 export class PrometheusPort {
   private readonly options: PrometheusOptions;
-  private readonly ofProcess = new Registry();
+  private readonly processRegistry = new Registry();
   private readonly server: http.Server;
   private readonly listener: Listener;
 
   constructor(options: PrometheusOptions) {
     this.options = options;
-    this.server = http.createServer((request, response) => this.answer(request, response));
+    this.server = http.createServer((request, response) => this.handle(request, response));
     this.server.maxConnections = CONNECTIONS_MAX;
     const setting = 'metricsProvider.httpPort or httpHost';
     this.listener = new Listener(this.server, { ...options, purpose: 'metrics', setting });
     if (options.hasProcessMetrics) {
       collectDefaultMetrics({
-        register: this.ofProcess,
+        register: this.processRegistry,
         eventLoopMonitoringPrecision: DELAY_SAMPLE_MS,
       });
-      addHeapMetrics(this.ofProcess);
+      addHeapMetrics(this.processRegistry);
     }
   }
 
@@ -79,7 +79,7 @@ export class PrometheusPort {
     await closed;
   }
 
-  private answer(request: http.IncomingMessage, response: http.ServerResponse): void {
+  private handle(request: http.IncomingMessage, response: http.ServerResponse): void {
     const [path] = (request.url ?? '').split('?', 1);
     if (path !== '/metrics') return end(response, 404, 'the metrics are at /metrics\n');
     if (request.method !== 'GET' && request.method !== 'HEAD') {
@@ -88,12 +88,12 @@ export class PrometheusPort {
     }
     this.collect().then(
       (text) => {
-        response.setHeader('Content-Type', this.ofProcess.contentType);
+        response.setHeader('Content-Type', this.processRegistry.contentType);
         end(response, 200, text);
       },
       (error: unknown) => {
         if (error instanceof InvariantError) throw error;
-        this.trouble(error);
+        this.logError(error);
         end(response, 500, 'the metrics could not be collected; see the log\n');
       },
     );
@@ -101,10 +101,10 @@ export class PrometheusPort {
 
   /** Async, so that an error while reading the view also becomes a rejection. */
   private async collect(): Promise<string> {
-    return await Registry.merge([registryOf(this.options.view()), this.ofProcess]).metrics();
+    return await Registry.merge([registryOf(this.options.view()), this.processRegistry]).metrics();
   }
 
-  private trouble(error: unknown): void {
+  private logError(error: unknown): void {
     this.options.log.error('cannot collect the metrics', { error: String(error) });
   }
 }

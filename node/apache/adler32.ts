@@ -1,14 +1,14 @@
 /** Adler-32 (RFC 1950), the checksum of ZooKeeper's files. Node does not expose zlib's version. */
 const BASE = 65_521;
 /** Maximum number of bytes to sum before a sum leaves V8's fast small-integer range. */
-const RUN_BYTES = 3800;
+const CHUNK_BYTES = 3800;
 
 /** Extends the checksum `before` with `bytes`. The checksum of no bytes is 1. */
 export function adler32(bytes: Uint8Array, before = 1): number {
   let low = before & 0xffff;
   let high = before >>> 16;
   for (let at = 0; at < bytes.length; ) {
-    const end = Math.min(at + RUN_BYTES, bytes.length);
+    const end = Math.min(at + CHUNK_BYTES, bytes.length);
     for (; at < end; at += 1) {
       low += bytes[at] ?? 0;
       high += low;

@@ -33,10 +33,10 @@ export function isBackupFile(file: string): boolean {
       'Decompress it with gunzip first',
     );
   }
-  const refusal = /^\{[^}]*"error" ?: ?(".*"|null)/.exec(head.toString())?.[1];
-  if (refusal === undefined) return head.readInt32BE() === SNAPSHOT_MAGIC;
+  const errorText = /^\{[^}]*"error" ?: ?(".*"|null)/.exec(head.toString())?.[1];
+  if (errorText === undefined) return head.readInt32BE() === SNAPSHOT_MAGIC;
   throw new NotApacheDataError(
-    `${file} is an error response, not a backup: ${refusal}`,
+    `${file} is an error response, not a backup: ${errorText}`,
     FETCH_AGAIN,
   );
 }

@@ -33,7 +33,7 @@ export interface ApacheFiles {
   readonly sid: number | null;
 }
 
-const NAME_THE_SOURCE =
+const SPECIFY_SOURCE =
   "Specify the server's zoo.cfg or dataDir, and check that its disk is mounted";
 
 const SNAPSHOT = /^snapshot\.([0-9a-f]{1,16})(?:\.gz|\.snappy)?$/;
@@ -41,15 +41,15 @@ const LOG = /^log\.([0-9a-f]{1,16})$/;
 
 /** `dataLogDir` defaults to `dataDir`. Either path may end in `version-2`. */
 export function findApacheFiles(dataDir: string, dataLogDir = dataDir): ApacheFiles {
-  const home = homeOf(dataDir);
+  const home = stripVersionDirectory(dataDir);
   const snapshotDirectory = versionDirectoryOf(home);
   const snapshots = filesIn(snapshotDirectory, SNAPSHOT).reverse();
-  const logDirectory = versionDirectoryOf(homeOf(dataLogDir));
+  const logDirectory = versionDirectoryOf(stripVersionDirectory(dataLogDir));
   const logs = filesIn(logDirectory, LOG);
   if (snapshots.length + logs.length === 0) {
     throw new NotApacheDataError(
       `${snapshotDirectory} contains no ZooKeeper snapshot or log`,
-      NAME_THE_SOURCE,
+      SPECIFY_SOURCE,
     );
   }
   return {
@@ -72,7 +72,7 @@ export function isApacheLog(name: string): boolean {
 }
 
 /** Strips a trailing `version-2` from `directory`. */
-export function homeOf(directory: string): string {
+export function stripVersionDirectory(directory: string): string {
   const full = path.resolve(directory);
   return path.basename(full) === VERSION_DIRECTORY ? path.dirname(full) : full;
 }
@@ -87,7 +87,7 @@ function versionDirectoryOf(home: string): string {
   const problem = exists(home)
     ? `${home} is not a ZooKeeper data directory: it has no ${VERSION_DIRECTORY}`
     : `${home} does not exist`;
-  throw new NotApacheDataError(problem, NAME_THE_SOURCE);
+  throw new NotApacheDataError(problem, SPECIFY_SOURCE);
 }
 
 /** Throws if access is denied, so that this is not reported as a missing file. */

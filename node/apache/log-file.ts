@@ -10,7 +10,7 @@
  * not be skipped.
  */
 import fs from 'node:fs';
-import { Inflow } from '../jute/inflow.ts';
+import { InputBuffer } from '../jute/inflow.ts';
 import { TXN_HEADER_BYTES } from '../jute/txns.ts';
 import { adler32 } from './adler32.ts';
 import { ApacheDataDamagedError, NotApacheDataError } from './errors.ts';
@@ -36,7 +36,7 @@ export class ApacheLogReader {
   private readonly file: string;
   private readonly fd: number;
   private readonly onBytes: (count: number) => void;
-  private readonly inflow = new Inflow();
+  private readonly input = new InputBuffer();
   private readAt = 0;
 
   constructor(file: string, onBytes: (count: number) => void = () => {}) {
@@ -52,13 +52,13 @@ export class ApacheLogReader {
   next(): Buffer | null {
     if (this.offset === 0 && !this.readHeader()) return null;
     if (!this.fill(RECORD_HEAD_BYTES)) return this.end();
-    const length = this.inflow.bytes.readInt32BE(this.inflow.start + 8);
+    const length = this.input.bytes.readInt32BE(this.input.start + 8);
     const recordBytes = RECORD_HEAD_BYTES + length + 1;
     const isPlausible = length >= TXN_HEADER_BYTES && length <= RECORD_BYTES_MAX;
     if (!isPlausible || !this.fill(recordBytes)) return this.end();
-    const { bytes, start } = this.inflow;
+    const { bytes, start } = this.input;
     if (!isRecord(bytes, start, start + recordBytes)) return this.end();
-    const record = this.inflow.take(recordBytes);
+    const record = this.input.take(recordBytes);
     this.offset += recordBytes;
     return record.subarray(RECORD_HEAD_BYTES, recordBytes - 1);
   }
@@ -69,12 +69,12 @@ export class ApacheLogReader {
 
   /** Returns false for a file without a header, which a server leaves when the disk is full. */
   private readHeader(): boolean {
-    const isWhole = this.fill(FILE_HEADER_BYTES);
-    if (!isWhole || this.inflow.bytes.readInt32BE(this.inflow.start) === 0) {
+    const isComplete = this.fill(FILE_HEADER_BYTES);
+    if (!isComplete || this.input.bytes.readInt32BE(this.input.start) === 0) {
       this.end();
       return false;
     }
-    if (this.inflow.take(FILE_HEADER_BYTES).readInt32BE(0) !== LOG_MAGIC) {
+    if (this.input.take(FILE_HEADER_BYTES).readInt32BE(0) !== LOG_MAGIC) {
       throw new NotApacheDataError(
         `${this.file} does not have a ZooKeeper log header`,
         'If that file is not a log, move it out of the directory',
@@ -86,10 +86,10 @@ export class ApacheLogReader {
 
   /** Reads until `count` bytes are buffered. Returns false at the end of the file. */
   private fill(count: number): boolean {
-    while (this.inflow.length < count) {
-      const chunk = this.read(this.readAt, Math.max(READ_BYTES, count - this.inflow.length));
+    while (this.input.length < count) {
+      const chunk = this.read(this.readAt, Math.max(READ_BYTES, count - this.input.length));
       if (chunk.length === 0) return false;
-      this.inflow.push(chunk);
+      this.input.push(chunk);
       this.readAt += chunk.length;
       this.onBytes(chunk.length);
     }

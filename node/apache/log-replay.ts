@@ -13,7 +13,7 @@ import { JuteError } from '../jute/errors.ts';
 import { type DecodedTxn, decodeTxn } from '../jute/txns.ts';
 import { ApacheDataDamagedError } from './errors.ts';
 import { ApacheLogReader } from './log-file.ts';
-import type { SnapshotDigest, SnapshotFacts } from './snapshot-file.ts';
+import type { SnapshotDigest, ApacheSnapshotInfo } from './snapshot-file.ts';
 import { readTxnDigest, type TreeDigest } from './tree-digest.ts';
 
 interface Difference {
@@ -42,7 +42,7 @@ export class LogReplay {
   private difference: Difference | null = null;
 
   /** `snapshot` is null for an empty tree, to which every transaction must apply cleanly. */
-  constructor(tree: DataTree, snapshot: SnapshotFacts | null) {
+  constructor(tree: DataTree, snapshot: ApacheSnapshotInfo | null) {
     this.tree = tree;
     this.replay = snapshot === null ? tree : new FuzzyReplay(tree);
     this.digest = snapshot?.digest ?? null;
@@ -51,7 +51,7 @@ export class LogReplay {
   }
 
   /** Replays one log file. Throws ApacheDataDamagedError. */
-  take(file: string, onProgress: (bytes: number) => void): void {
+  replayFile(file: string, onProgress: (bytes: number) => void): void {
     let bytes = 0;
     const reader = new ApacheLogReader(file, (count) => {
       bytes += count;
@@ -60,7 +60,7 @@ export class LogReplay {
     let isEmpty = true;
     try {
       for (let txn = reader.next(); txn !== null; txn = reader.next()) {
-        this.takeTxn(file, txn);
+        this.replayTxn(file, txn);
         isEmpty = false;
       }
     } finally {
@@ -109,7 +109,7 @@ export class LogReplay {
     );
   }
 
-  private takeTxn(file: string, bytes: Buffer): void {
+  private replayTxn(file: string, bytes: Buffer): void {
     const { header, txn, rest } = decode(file, bytes);
     const { lastZxid } = this.tree;
     this.hasLoggedDigests ||= rest.length > 0;

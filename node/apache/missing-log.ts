@@ -13,7 +13,7 @@ import type { ApacheFiles } from './files.ts';
 /** Allowed difference between related timestamps, to cover a slow disk or clock skew. */
 const TOLERANCE_MS = 1000;
 
-export interface Reached {
+export interface ReplayProgress {
   /** The last logged zxid and the leader's timestamp for it; 0 if there is none. */
   readonly lastLogged: Zxid;
   readonly lastLoggedMs: number;
@@ -24,18 +24,18 @@ export interface Reached {
    * log has digests. Versions that write digests refuse to start with a second log next to their
    * snapshots.
    */
-  readonly isPlaceCertain: boolean;
+  readonly isLogDirCertain: boolean;
 }
 
 /** Throws ApacheDataMissingError if part of the log may be missing. */
-export function expectWholeLog(files: ApacheFiles, reached: Reached): void {
-  const { lastLogged, lastZxid, isPlaceCertain } = reached;
+export function expectCompleteLog(files: ApacheFiles, progress: ReplayProgress): void {
+  const { lastLogged, lastZxid, isLogDirCertain } = progress;
   const [newest] = files.snapshots;
   const snapshotZxid = newest?.zxid ?? 0;
   const epoch = files.currentEpoch ?? 0;
   if (files.logs.length === 0) {
     // A standalone server creates its log on the first write.
-    if (isPlaceCertain && snapshotZxid === 0 && epoch === 0) return;
+    if (isLogDirCertain && snapshotZxid === 0 && epoch === 0) return;
     throw missing(
       `${files.logDirectory} contains no log: all writes after ${formatZxid(snapshotZxid)} ` +
         'would be missing',
@@ -49,7 +49,7 @@ export function expectWholeLog(files: ApacheFiles, reached: Reached): void {
   }
   const hasLaterEpoch = epoch > epochOf(Math.max(snapshotZxid, lastLogged));
   if (snapshotZxid <= lastLogged && !hasLaterEpoch) return;
-  if (isPlaceCertain && hasBeenQuiet(files, reached)) return;
+  if (isLogDirCertain && timestampsShowNoGap(files, progress)) return;
   const [file, where] = hasLaterEpoch
     ? [path.join(files.snapshotDirectory, 'currentEpoch'), `epoch ${epoch}`]
     : [newest?.path, formatZxid(snapshotZxid)];
@@ -72,7 +72,7 @@ const ELSEWHERE =
  * True if the timestamps show that these are the server's original files, not a partial copy, and
  * that no file in the log directory was created or deleted since the last snapshot or epoch change.
  */
-function hasBeenQuiet(files: ApacheFiles, { lastLoggedMs }: Reached): boolean {
+function timestampsShowNoGap(files: ApacheFiles, { lastLoggedMs }: ReplayProgress): boolean {
   const { snapshots, logs, snapshotDirectory, logDirectory } = files;
   const [log, snapshot] = [logs.at(-1), snapshots[0]];
   if (log === undefined) return false;

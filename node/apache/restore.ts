@@ -25,8 +25,8 @@ import {
 import { type ApacheFile, type ApacheFiles, findApacheFiles } from './files.ts';
 import { writerOf } from './live-server.ts';
 import { LogReplay } from './log-replay.ts';
-import { expectWholeLog } from './missing-log.ts';
-import { readApacheSnapshot, type SnapshotFacts } from './snapshot-file.ts';
+import { expectCompleteLog } from './missing-log.ts';
+import { readApacheSnapshot, type ApacheSnapshotInfo } from './snapshot-file.ts';
 
 export interface RestoreOptions {
   readonly dataDir: string;
@@ -68,7 +68,7 @@ export async function restoreApacheTree(options: RestoreOptions): Promise<Restor
   const { tree, file, facts } = start;
   const replay = new LogReplay(tree, facts);
   for (const log of logsSince(files.logs, tree.lastZxid)) {
-    replay.take(log.path, (bytes) => options.onProgress(log.path, bytes / log.bytes));
+    replay.replayFile(log.path, (bytes) => options.onProgress(log.path, bytes / log.bytes));
   }
   if (file !== null) replay.expectExactTree(file.path);
   const difference = replay.digestProblem();
@@ -81,7 +81,7 @@ export async function restoreApacheTree(options: RestoreOptions): Promise<Restor
     }
     warnings.push(difference);
   }
-  if (options.isLogComplete !== true) expectAll(files, start, replay, options);
+  if (options.isLogComplete !== true) expectNothingMissing(files, start, replay, options);
   warnings.push(...replay.warnings, ...prepareToServe(tree));
   const currentEpoch = Math.max(files.currentEpoch ?? 0, epochOf(tree.lastZxid));
   return {
@@ -100,7 +100,7 @@ export async function restoreApacheTree(options: RestoreOptions): Promise<Restor
 
 /** Performs the cleanup that ZooKeeper does after loading a tree. Returns warnings. */
 export function prepareToServe(tree: DataTree): string[] {
-  const warnings = [...endDeadSessions(tree), ...aclWarnings(tree)];
+  const warnings = [...deleteOrphanedEphemerals(tree), ...aclWarnings(tree)];
   tree.quotas.rebuild();
   return warnings;
 }
@@ -109,7 +109,7 @@ interface Start {
   readonly tree: DataTree;
   /** Both are null when a complete log is replayed onto an empty tree. */
   readonly file: ApacheFile | null;
-  readonly facts: SnapshotFacts | null;
+  readonly facts: ApacheSnapshotInfo | null;
 }
 
 async function loadNewest(
@@ -153,7 +153,7 @@ function withoutSnapshot(first: Zxid): ApacheDataMissingError {
   );
 }
 
-function expectAll(
+function expectNothingMissing(
   files: ApacheFiles,
   { tree, facts }: Start,
   replay: LogReplay,
@@ -167,9 +167,9 @@ function expectAll(
   // The snapshot comes from `picket export` and ZooKeeper has not started an epoch since, so there
   // is no log yet.
   if (facts?.exportEpoch != null && facts.exportEpoch === files.currentEpoch) return;
-  const isPlaceCertain = dataLogDir !== undefined || hasLoggedDigests;
+  const isLogDirCertain = dataLogDir !== undefined || hasLoggedDigests;
   const { lastZxid } = tree;
-  expectWholeLog(files, { lastLogged, lastLoggedMs, lastZxid, isPlaceCertain });
+  expectCompleteLog(files, { lastLogged, lastLoggedMs, lastZxid, isLogDirCertain });
 }
 
 /** The last log that starts no later than the first zxid after the snapshot, and all later logs. */
@@ -179,7 +179,7 @@ function logsSince(logs: readonly ApacheFile[], snapshot: Zxid): readonly Apache
 }
 
 /** Deletes ephemerals without a session, as a starting server does. */
-function endDeadSessions(tree: DataTree): string[] {
+function deleteOrphanedEphemerals(tree: DataTree): string[] {
   const dead = new SessionMap<number>();
   for (const { isEphemeral, ephemeralOwner } of tree.all()) {
     if (!isEphemeral || tree.sessions.has(ephemeralOwner)) continue;

@@ -6,7 +6,7 @@ import { Transform, type TransformCallback } from 'node:stream';
 import { snappyUncompressor } from 'hysnappy';
 import { errorMessage } from '../core/system-error.ts';
 import { JuteError } from '../jute/errors.ts';
-import { Inflow } from '../jute/inflow.ts';
+import { InputBuffer } from '../jute/inflow.ts';
 
 const MAGIC = Buffer.from('\x82SNAPPY\0', 'latin1');
 /** The magic and two versions. */
@@ -15,12 +15,12 @@ const HEADER_BYTES = 16;
 const BLOCK_BYTES_MAX = 64 * 1024 * 1024;
 
 export class SnappyDecoder extends Transform {
-  private readonly inflow = new Inflow();
+  private readonly input = new InputBuffer();
   private readonly uncompress = snappyUncompressor();
   private hasHeader = false;
 
   override _transform(chunk: Buffer, _encoding: string, done: TransformCallback): void {
-    this.inflow.push(chunk);
+    this.input.push(chunk);
     try {
       this.readBlocks();
       done();
@@ -30,26 +30,26 @@ export class SnappyDecoder extends Transform {
   }
 
   override _flush(done: TransformCallback): void {
-    const isWhole = this.hasHeader && this.inflow.length === 0;
-    done(isWhole ? null : new JuteError('the compressed data ends in the middle of a block'));
+    const isComplete = this.hasHeader && this.input.length === 0;
+    done(isComplete ? null : new JuteError('the compressed data ends in the middle of a block'));
   }
 
   private readBlocks(): void {
-    const { inflow } = this;
+    const { input } = this;
     if (!this.hasHeader) {
-      if (inflow.length < HEADER_BYTES) return;
-      if (!inflow.take(HEADER_BYTES).subarray(0, MAGIC.length).equals(MAGIC)) {
+      if (input.length < HEADER_BYTES) return;
+      if (!input.take(HEADER_BYTES).subarray(0, MAGIC.length).equals(MAGIC)) {
         throw new JuteError('the file does not have a snappy-java header');
       }
       this.hasHeader = true;
     }
-    while (inflow.length >= 4) {
-      const length = inflow.bytes.readInt32BE(inflow.start);
+    while (input.length >= 4) {
+      const length = input.bytes.readInt32BE(input.start);
       if (length < 1 || length > BLOCK_BYTES_MAX) {
         throw new JuteError(`invalid compressed block length ${length}`);
       }
-      if (inflow.length < 4 + length) return;
-      const block = inflow.take(4 + length).subarray(4);
+      if (input.length < 4 + length) return;
+      const block = input.take(4 + length).subarray(4);
       this.push(this.inflate(block));
     }
   }

@@ -20,7 +20,7 @@ import { errorCode, errorMessage } from '../core/system-error.ts';
 import { BadTreeImageError } from '../core/tree/tree-image.ts';
 import type { Zxid } from '../core/zxid.ts';
 import { JuteError } from '../jute/errors.ts';
-import { Inflow } from '../jute/inflow.ts';
+import { InputBuffer } from '../jute/inflow.ts';
 import { JuteReader } from '../jute/reader.ts';
 import { SnapshotBody, type SnapshotParts } from '../jute/snapshot-body.ts';
 import { readZxid } from '../jute/zxid-field.ts';
@@ -51,7 +51,7 @@ export interface SnapshotDigest extends TreeDigest {
 }
 
 /** Snapshot metadata. */
-export interface SnapshotFacts {
+export interface ApacheSnapshotInfo {
   /** Null when the file has no digest, or one of an unknown version. */
   readonly digest: SnapshotDigest | null;
   /** The last transaction that the tree may partly reflect, according to the file. */
@@ -69,7 +69,7 @@ export async function readApacheSnapshot(
   sink: SnapshotParts,
   onBytes: (count: number) => void = () => {},
   compression: 'by name' | 'none' = 'by name',
-): Promise<SnapshotFacts> {
+): Promise<ApacheSnapshotInfo> {
   const reader = new SnapshotFileReader(sink);
   const source = fs.createReadStream(file, { highWaterMark: READ_BYTES });
   async function* counted(chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
@@ -104,7 +104,7 @@ async function decoderOf(file: string): Promise<Duplex> {
 }
 
 class SnapshotFileReader {
-  private readonly inflow = new Inflow();
+  private readonly input = new InputBuffer();
   private readonly body: SnapshotBody;
   private phase: 'header' | 'tree' | 'end' = 'header';
   private checksum = 1;
@@ -115,11 +115,11 @@ class SnapshotFileReader {
   }
 
   take(chunk: Buffer): void {
-    const { inflow } = this;
-    inflow.push(chunk);
+    const { input } = this;
+    input.push(chunk);
     if (this.phase === 'header') {
-      if (inflow.length < FILE_HEADER_BYTES) return;
-      const header = this.covered(inflow.take(FILE_HEADER_BYTES));
+      if (input.length < FILE_HEADER_BYTES) return;
+      const header = this.covered(input.take(FILE_HEADER_BYTES));
       if (header.int() !== SNAPSHOT_MAGIC) throw new JuteError('it does not start with ZKSN');
       header.int();
       const { hi, lo } = header.session();
@@ -127,42 +127,42 @@ class SnapshotFileReader {
       this.phase = 'tree';
     }
     if (this.phase === 'tree') {
-      const { bytes, start, length } = inflow;
-      const isOver = this.body.take(inflow);
-      const taken = length - inflow.length;
+      const { bytes, start, length } = input;
+      const isDone = this.body.take(input);
+      const taken = length - input.length;
       this.checksum = adler32(bytes.subarray(start, start + taken), this.checksum);
-      if (isOver) this.phase = 'end';
+      if (isDone) this.phase = 'end';
     }
-    if (this.phase === 'end' && inflow.length > SEAL_BYTES + DIGEST_BYTES + LAST_ZXID_BYTES) {
+    if (this.phase === 'end' && input.length > SEAL_BYTES + DIGEST_BYTES + LAST_ZXID_BYTES) {
       throw new JuteError('it has trailing bytes');
     }
   }
 
-  finish(): SnapshotFacts {
-    const { inflow } = this;
+  finish(): ApacheSnapshotInfo {
+    const { input } = this;
     if (this.phase !== 'end') throw new JuteError('it is truncated');
     this.expectSeal();
     let digest: SnapshotDigest | null = null;
     let writtenUntil = 0;
-    const rest = inflow.length;
+    const rest = input.length;
     if (rest === DIGEST_BYTES || rest === DIGEST_BYTES + LAST_ZXID_BYTES) {
-      digest = readDigest(this.covered(inflow.take(DIGEST_BYTES - SEAL_BYTES)));
+      digest = readDigest(this.covered(input.take(DIGEST_BYTES - SEAL_BYTES)));
       writtenUntil = digest?.zxid ?? 0;
       this.expectSeal();
     }
-    if (inflow.length === LAST_ZXID_BYTES) {
-      const last = readZxid(this.covered(inflow.take(LAST_ZXID_BYTES - SEAL_BYTES)), 'last zxid');
+    if (input.length === LAST_ZXID_BYTES) {
+      const last = readZxid(this.covered(input.take(LAST_ZXID_BYTES - SEAL_BYTES)), 'last zxid');
       writtenUntil = Math.max(writtenUntil, last);
       this.expectSeal();
     }
-    if (inflow.length > 0) throw new JuteError(`${rest} unexpected bytes follow its checksum`);
+    if (input.length > 0) throw new JuteError(`${rest} unexpected bytes follow its checksum`);
     return { digest, writtenUntil, exportEpoch: this.exportEpoch };
   }
 
   private expectSeal(): void {
-    const { checksum, inflow } = this;
-    if (inflow.length < SEAL_BYTES) throw new JuteError('it ends before its checksum');
-    const seal = this.covered(inflow.take(SEAL_BYTES));
+    const { checksum, input } = this;
+    if (input.length < SEAL_BYTES) throw new JuteError('it ends before its checksum');
+    const seal = this.covered(input.take(SEAL_BYTES));
     if (seal.long() !== checksum || seal.string() !== '/') {
       throw new JuteError('its checksum is wrong');
     }

@@ -7,7 +7,7 @@ import type { DataTree } from '../core/tree/data-tree.ts';
 import { DIGEST_VERSION } from '../core/tree/digest/digest.ts';
 import type { TreeWalk } from '../core/tree/tree-walk.ts';
 import type { Zxid } from '../core/zxid.ts';
-import { type SnapshotSource, snapshotChunks } from '../jute/snapshot-stream.ts';
+import { type SnapStreamSource, snapshotChunks } from '../jute/snapshot-stream.ts';
 import { JuteWriter } from '../jute/writer.ts';
 import { adler32 } from './adler32.ts';
 import { EXPORT_MARK, SNAPSHOT_MAGIC } from './snapshot-file.ts';
@@ -52,7 +52,7 @@ export class ApacheSnapshot {
   readonly digest: TreeDigest & { readonly text: string };
   private readonly options: ApacheSnapshotOptions;
   private readonly walk: TreeWalk;
-  private readonly source: SnapshotSource;
+  private readonly source: SnapStreamSource;
 
   constructor(tree: DataTree, options: ApacheSnapshotOptions) {
     const { high, low, text } = tree.digest;

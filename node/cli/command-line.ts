@@ -7,16 +7,16 @@ import process from 'node:process';
 import { Argument, Command } from 'commander';
 import { OFF_MS_MAX, OFF_MS_MIN } from '../../firmware-host/host/power/orders.ts';
 import { DEFAULT_BASE } from '../config/keys/mqtt-base.ts';
-import { likelyMeant } from '../config/spelling.ts';
+import { suggestSpelling } from '../config/spelling.ts';
 import { printableLines } from '../core/printable.ts';
 import { ExitCode } from '../runtime/exit-codes.ts';
 import type { BenchOptions } from './bench/bench-command.ts';
-import type { BoardOptions } from './board/board-command.ts';
+import type { BoardCommandOptions } from './board/board-command.ts';
 import { addLabCommands } from './lab/lab-options.ts';
 import { addMqttCommands } from './mqtt/mqtt-options.ts';
 import { packageVersion } from './package-files.ts';
 import { duration } from './power/duration.ts';
-import type { Action, PowerOptions } from './power/power-command.ts';
+import type { PowerCliAction, PowerCommandOptions } from './power/power-command.ts';
 import type { SpareOptions } from './spare/spare-command.ts';
 import type { StatusOptions } from './status/status-command.ts';
 import type { MembersOptions } from './storage/members-command.ts';
@@ -25,22 +25,22 @@ import { BASE_PORT_DEFAULT, DIR_DEFAULT, PEERS_DEFAULT, PEERS_MAX, PORT_MAX } fr
 import type { UpArguments } from './up/up-command.ts';
 import { wholeNumber } from './whole-number.ts';
 
-/** `name` is the command as the user types it. `end` receives the subcommand's exit code. */
-export function commandLine(name: string, end: (exitCode: number) => void): Command {
+/** `name` is the command as the user types it. `setExitCode` receives the subcommand's exit code. */
+export function commandLine(name: string, setExitCode: (exitCode: number) => void): Command {
   const program = new Command(name)
     .description('A ZooKeeper-compatible coordination service for single-board computers')
     .version(packageVersion())
     .addHelpText('after', '\nExample:\n  picket up --peers 3')
     .enablePositionalOptions()
     .exitOverride()
-    .configureOutput({ outputError: (text, write) => write(usageError(text)) })
+    .configureOutput({ outputError: (text, write) => write(filterSuggestions(text)) })
     .hook('preAction', (_program, command) => {
       // A server must keep running when the reader of its log exits.
-      if (!['server', 'host', 'up'].includes(command.name())) endWithOutput();
+      if (!['server', 'host', 'up'].includes(command.name())) exitOnClosedOutput();
     });
 
   program.commandsGroup('Getting started:');
-  addUpCommand(program, end);
+  addUpCommand(program, setExitCode);
 
   program
     .command('status')
@@ -51,7 +51,7 @@ export function commandLine(name: string, end: (exitCode: number) => void): Comm
     .addHelpText('after', '\nExample:\n  picket status --server board1:2181')
     .action(async (options: StatusOptions) => {
       const { runStatus } = await import('./status/status-command.ts');
-      end(await runStatus(options));
+      setExitCode(await runStatus(options));
     });
 
   program
@@ -66,7 +66,7 @@ export function commandLine(name: string, end: (exitCode: number) => void): Comm
     .addHelpText('after', '\nExample:\n  picket cli -server board1:2181 ls /')
     .action(async (args: string[]) => {
       const { runCli } = await import('./shell/cli-command.ts');
-      end(await runCli(args));
+      setExitCode(await runCli(args));
     });
 
   program.commandsGroup('Running a server:');
@@ -77,7 +77,7 @@ export function commandLine(name: string, end: (exitCode: number) => void): Comm
     .addHelpText('after', '\nExample:\n  picket server /etc/picket/zoo.cfg')
     .action(async (file: string) => {
       const { runServer } = await import('./daemon/server-command.ts');
-      end(await runServer(file));
+      setExitCode(await runServer(file));
     });
 
   program
@@ -88,7 +88,7 @@ export function commandLine(name: string, end: (exitCode: number) => void): Comm
     .addHelpText('after', '\nExample:\n  picket host /etc/picket/zoo.cfg')
     .action(async (file: string, options: { watch: boolean }) => {
       const { runHost } = await import('./daemon/host-command.ts');
-      end(await runHost(file, options));
+      setExitCode(await runHost(file, options));
     });
 
   program
@@ -99,7 +99,7 @@ export function commandLine(name: string, end: (exitCode: number) => void): Comm
     .addHelpText('after', '\nExample:\n  picket check /etc/picket/zoo.cfg')
     .action(async (file: string, options: { json: boolean }) => {
       const { runCheck } = await import('./check/check-command.ts');
-      end(await runCheck(file, options));
+      setExitCode(await runCheck(file, options));
     });
 
   program
@@ -110,7 +110,7 @@ export function commandLine(name: string, end: (exitCode: number) => void): Comm
     .addHelpText('after', '\nExample:\n  picket setting /etc/picket/zoo.cfg dataDir clientPort')
     .action(async (file: string, keys: string[]) => {
       const { runSetting } = await import('./check/setting-command.ts');
-      end(runSetting(file, keys));
+      setExitCode(runSetting(file, keys));
     });
 
   program.commandsGroup('Operating an ensemble:');
@@ -123,7 +123,7 @@ export function commandLine(name: string, end: (exitCode: number) => void): Comm
     .addHelpText('after', '\nExample:\n  picket spare board2 --server board1:2181')
     .action(async (board: string, options: SpareOptions) => {
       const { runSpare } = await import('./spare/spare-command.ts');
-      end(await runSpare(board, options));
+      setExitCode(await runSpare(board, options));
     });
 
   program
@@ -133,19 +133,19 @@ export function commandLine(name: string, end: (exitCode: number) => void): Comm
     .option('--json', 'print the result as JSON', false)
     .option('--clear', 'clear the record of why servers on this board stopped', false)
     .addHelpText('after', '\nExample:\n  picket board /etc/picket/zoo.cfg')
-    .action(async (file: string | undefined, options: BoardOptions) => {
+    .action(async (file: string | undefined, options: BoardCommandOptions) => {
       const { runBoard } = await import('./board/board-command.ts');
-      end(await runBoard(file, options));
+      setExitCode(await runBoard(file, options));
     });
 
   withPowerOptions(program.command('power')).action(
-    async (action: Action, board: string | undefined, options: PowerOptions) => {
+    async (action: PowerCliAction, board: string | undefined, options: PowerCommandOptions) => {
       const { runPower } = await import('./power/power-command.ts');
-      end(await runPower(action, board, options));
+      setExitCode(await runPower(action, board, options));
     },
   );
 
-  addMqttCommands(program, end);
+  addMqttCommands(program, setExitCode);
 
   program
     .command('members')
@@ -159,11 +159,11 @@ export function commandLine(name: string, end: (exitCode: number) => void): Comm
     .addHelpText('after', '\nExample:\n  picket members /etc/picket/zoo.cfg')
     .action(async (file: string, options: MembersOptions) => {
       const { runMembers } = await import('./storage/members-command.ts');
-      end(await runMembers(file, options));
+      setExitCode(await runMembers(file, options));
     });
 
   program.commandsGroup('Managing data:');
-  addStorageCommands(program, end);
+  addStorageCommands(program, setExitCode);
 
   program
     .command('set-aside')
@@ -172,18 +172,18 @@ export function commandLine(name: string, end: (exitCode: number) => void): Comm
     .addHelpText('after', '\nExample:\n  picket set-aside /etc/picket/zoo.cfg')
     .action(async (file: string) => {
       const { runSetAside } = await import('./storage/set-aside-command.ts');
-      end(await runSetAside(file));
+      setExitCode(await runSetAside(file));
     });
 
   program.commandsGroup('Testing:');
   withBenchOptions(program.command('bench')).action(
     async (loads: string[], options: BenchOptions) => {
       const { runBench } = await import('./bench/bench-command.ts');
-      end(await runBench(loads, options));
+      setExitCode(await runBench(loads, options));
     },
   );
 
-  addLabCommands(program, end);
+  addLabCommands(program, setExitCode);
 
   return program.commandsGroup('Help:').helpCommand(true);
 }
@@ -233,7 +233,7 @@ function withBenchOptions(command: Command): Command {
  * Exits when the output is closed. In `picket log dump … | head`, the reader exits early, which is
  * not an error. Any other output error, such as a full disk, is reported in one line.
  */
-function endWithOutput(): void {
+function exitOnClosedOutput(): void {
   for (const stream of [process.stdout, process.stderr]) {
     stream.on('error', (error: NodeJS.ErrnoException) => {
       if (error.code === 'EPIPE') process.exit(ExitCode.ok);
@@ -246,15 +246,15 @@ function endWithOutput(): void {
 const GUESS = /(unknown (?:option|command) '(.*)')\n\(Did you mean (?:one of )?(.*)\?\)/;
 
 /** Drops misleading suggestions: by edit distance, Commander offers `--forget` for `--force`. */
-function usageError(text: string): string {
+function filterSuggestions(text: string): string {
   const checked = text.replace(GUESS, (_all, error: string, typed: string, guesses: string) => {
-    const meant = likelyMeant(typed.split('=')[0] ?? '', guesses.split(', '));
+    const meant = suggestSpelling(typed.split('=')[0] ?? '', guesses.split(', '));
     return `${error}\n(${meant === undefined ? 'See --help.' : `Did you mean ${meant}?`})`;
   });
   return printableLines(checked);
 }
 
-function addUpCommand(program: Command, end: (exitCode: number) => void): void {
+function addUpCommand(program: Command, setExitCode: (exitCode: number) => void): void {
   program
     .command('up')
     .description('run a local ensemble with an MQTT broker')
@@ -276,6 +276,6 @@ function addUpCommand(program: Command, end: (exitCode: number) => void): void {
     .addHelpText('after', '\nExample:\n  picket up --peers 5')
     .action(async (options: UpArguments) => {
       const { runUp } = await import('./up/up-command.ts');
-      end(await runUp(options));
+      setExitCode(await runUp(options));
     });
 }

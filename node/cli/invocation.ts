@@ -7,14 +7,14 @@
 import fs from 'node:fs';
 import path from 'node:path';
 import process from 'node:process';
-import { quoted } from '../config/shell-word.ts';
+import { shellQuote } from '../config/shell-word.ts';
 import { PACKAGE_DIR } from './package-files.ts';
 
 const SUBCOMMANDS =
   'server|host|check|status|spare|power|board|up|cli|bench|import|export|log|lab|mqtt|members|' +
   'set-aside';
 
-export interface Surroundings {
+export interface InvocationContext {
   readonly directory: string;
   /** The value of PATH. */
   readonly searchPath: string;
@@ -22,33 +22,33 @@ export interface Surroundings {
   readonly program: string;
 }
 
-export function ownCommand(here: Surroundings = surroundings()): string {
+export function ownCommand(here: InvocationContext = currentContext()): string {
   const program = realPath(here.program) ?? here.program;
   const folders = here.searchPath.split(path.delimiter).filter((it) => path.isAbsolute(it));
   // npm prepends these folders to the PATH only while it runs a script.
-  const lasting = folders.filter((it) => !it.endsWith(path.join('node_modules', '.bin')));
-  const first = lasting.map((it) => path.join(it, 'picket')).find((it) => fs.existsSync(it));
+  const permanent = folders.filter((it) => !it.endsWith(path.join('node_modules', '.bin')));
+  const first = permanent.map((it) => path.join(it, 'picket')).find((it) => fs.existsSync(it));
   if (first !== undefined && realPath(first) === program) return 'picket';
   const local = path.join(npmFolder(here.directory), 'node_modules/.bin/picket');
   if (realPath(local) === program) return 'npx picket';
-  if (!program.endsWith('.js')) return quoted(program);
-  return `node ${quoted(shown(program, here.directory))}`;
+  if (!program.endsWith('.js')) return shellQuote(program);
+  return `node ${shellQuote(displayPath(program, here.directory))}`;
 }
 
 /** Rewrites each `picket` command in `text` to the form that works here. */
-export function asTyped(text: string): string {
+export function withOwnCommand(text: string): string {
   return text.replace(new RegExp(`(?<![\\w/.-])picket (?=(?:${SUBCOMMANDS})\\b)`, 'g'), () => {
     return `${ownCommand()} `;
   });
 }
 
 /** Returns the path relative to `directory` if it is inside it, otherwise unchanged. */
-export function shown(file: string, directory = process.cwd()): string {
+export function displayPath(file: string, directory = process.cwd()): string {
   const relative = path.relative(directory, file);
   return relative !== '' && !relative.startsWith('..') ? relative : file;
 }
 
-function surroundings(): Surroundings {
+function currentContext(): InvocationContext {
   const { PATH: searchPath = '' } = process.env;
   // Only the Debian package has this launcher, which selects the Node.js binary.
   const launcher = path.join(PACKAGE_DIR, 'bin/picket');

@@ -3,7 +3,7 @@
  * the connection, so the reason must be requested with `srvr`.
  */
 import type { HostPort } from '../client/connect-string.ts';
-import { askWord, parseMode } from '../client/four-letter-word.ts';
+import { sendFourLetterWord, parseMode } from '../client/four-letter-word.ts';
 import { printable } from '../core/printable.ts';
 
 const TIMEOUT_MS = 1000;
@@ -19,7 +19,7 @@ export async function refusalReason(
   if ('syscall' in failure && failure.syscall !== 'read' && failure.syscall !== 'write') {
     return failure.message;
   }
-  const answer = await askWord('srvr', { ...server, timeoutMs: TIMEOUT_MS, signal });
+  const answer = await sendFourLetterWord('srvr', { ...server, timeoutMs: TIMEOUT_MS, signal });
   if (parseMode(answer) === 'read-only') {
     return 'the server has no quorum and accepts only read-only clients';
   }

@@ -15,7 +15,7 @@ import type { JuteReader } from '../jute/reader.ts';
 import { decodeEmptyReply, decodeWatcherEvent } from '../jute/reply-decoder.ts';
 import { hasCode, ZooKeeperError } from './client-error.ts';
 import { pathProblem, prependChroot, stripChroot } from './client-path.ts';
-import type { ClientSession } from './client-session.ts';
+import type { ZooKeeperSession } from './client-session.ts';
 import { isSequentialMode } from './create-request.ts';
 import {
   type WatchEvent,
@@ -38,12 +38,12 @@ const EVENT_TYPES = new Map<number, WatchEventType>([
 ]);
 
 export class ClientCalls {
-  private readonly session: () => ClientSession;
+  private readonly session: () => ZooKeeperSession;
   private readonly chroot: string;
   private readonly defaultWatcher: Watcher;
   private readonly watches = new WatchRegistry();
 
-  constructor(session: () => ClientSession, chroot: string, defaultWatcher: Watcher) {
+  constructor(session: () => ZooKeeperSession, chroot: string, defaultWatcher: Watcher) {
     this.session = session;
     this.chroot = chroot;
     this.defaultWatcher = defaultWatcher;
@@ -58,9 +58,9 @@ export class ClientCalls {
   ): Promise<T> {
     return new Promise((resolve, reject) => {
       const flags = 'flags' in request ? request.flags : CreateMode.persistent;
-      const refusal = path === undefined ? undefined : badPath(path, flags);
-      if (refusal !== undefined) {
-        reject(refusal);
+      const pathError = path === undefined ? undefined : badPath(path, flags);
+      if (pathError !== undefined) {
+        reject(pathError);
         return;
       }
       this.session().submit(
@@ -87,10 +87,10 @@ export class ClientCalls {
     const request = { type, path: serverPath, watch: watch !== false } as const;
     if (watch === false) return this.call(request, path, decode);
     const watcher = this.watcherOf(watch);
-    const isOfChildren = type === OpCode.getChildren || type === OpCode.getChildren2;
+    const isChildWatch = type === OpCode.getChildren || type === OpCode.getChildren2;
     return this.call(request, path, decode, (err) => {
       // The server sets the watch only for these results.
-      if (err === 0) this.watches.add(isOfChildren ? 'child' : 'data', serverPath, watcher);
+      if (err === 0) this.watches.add(isChildWatch ? 'child' : 'data', serverPath, watcher);
       else if (err === ErrorCode.noNode && type === OpCode.exists) {
         this.watches.add('exist', serverPath, watcher);
       }
@@ -120,8 +120,8 @@ export class ClientCalls {
     watcher: Watcher | undefined,
     isLocalEnough: boolean,
   ): Promise<void> {
-    const refusal = badPath(path, CreateMode.persistent);
-    if (refusal !== undefined) throw refusal;
+    const pathError = badPath(path, CreateMode.persistent);
+    if (pathError !== undefined) throw pathError;
     const serverPath = this.prepend(path);
     if (!this.watches.has(group, serverPath, watcher)) {
       throw new ZooKeeperError(ErrorCode.noWatcher, path);
@@ -146,7 +146,7 @@ export class ClientCalls {
     // Ignore event types that this client never requests.
     if (eventType === undefined) return;
     const event: WatchEvent = { type: eventType, path: this.strip(path) };
-    this.tell(this.watches.take({ type: eventType, path }), event);
+    this.notify(this.watches.take({ type: eventType, path }), event);
   }
 
   /** The requests that restore all watches on a new connection. */
@@ -181,11 +181,11 @@ export class ClientCalls {
     watcher: Watcher | undefined,
   ): void {
     for (const { type, watchers } of this.watches.remove(group, serverPath, watcher)) {
-      this.tell(watchers, { type, path });
+      this.notify(watchers, { type, path });
     }
   }
 
-  private tell(watchers: readonly Watcher[], event: WatchEvent): void {
+  private notify(watchers: readonly Watcher[], event: WatchEvent): void {
     // Like all user callbacks, watchers run in microtasks, so that an exception in user code cannot
     // close the connection in the middle of a frame.
     for (const watcher of watchers) queueMicrotask(() => watcher(event));

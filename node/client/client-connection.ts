@@ -33,16 +33,16 @@ export interface ConnectionEvents {
   readonly onEnd: (reason: Error) => void;
 }
 
-export class ClientConnection {
+export class ServerConnection {
   readonly server: string;
   private readonly socket: Transport;
   private readonly parser = new FrameParser(REPLY_BYTES_MAX);
   private readonly events: ConnectionEvents;
   private timer: NodeJS.Timeout | undefined;
-  private isGreeted = false;
+  private isHandshakeDone = false;
   private isEnded = false;
   private readTimeoutMs = 0;
-  private heardAtMs = 0;
+  private receivedAtMs = 0;
   private sentAtMs = 0;
 
   /** Connects immediately. `connectTimeoutMs` covers connecting and the handshake. */
@@ -82,40 +82,40 @@ export class ClientConnection {
   }
 
   private onData(chunk: Buffer): void {
-    this.heardAtMs = performance.now();
+    this.receivedAtMs = performance.now();
     try {
       this.parser.push(chunk);
       for (;;) {
         const frame = this.isEnded ? null : this.parser.next();
         if (frame === null) return;
-        if (this.isGreeted) this.events.onFrame(frame);
-        else this.greet(frame);
+        if (this.isHandshakeDone) this.events.onFrame(frame);
+        else this.handleHandshake(frame);
       }
     } catch (error) {
       this.end(error instanceof Error ? error : new Error(String(error)));
     }
   }
 
-  private greet(frame: Buffer): void {
+  private handleHandshake(frame: Buffer): void {
     const response = decodeConnectResponse(frame);
-    this.isGreeted = true;
+    this.isHandshakeDone = true;
     clearTimeout(this.timer);
     this.readTimeoutMs = Math.floor((response.timeoutMs * 2) / 3);
-    if (response.timeoutMs > 0) this.watchOver();
+    if (response.timeoutMs > 0) this.checkLiveness();
     this.events.onHandshake(response);
   }
 
   /** Pings when idle, closes the connection on a read timeout, and schedules the next check. */
-  private watchOver(): void {
+  private checkLiveness(): void {
     const nowMs = performance.now();
-    const silentMs = nowMs - this.heardAtMs;
-    if (silentMs >= this.readTimeoutMs) {
-      this.end(new Error(`no data from ${this.server} for ${Math.round(silentMs)} ms`));
+    const sinceReceivedMs = nowMs - this.receivedAtMs;
+    if (sinceReceivedMs >= this.readTimeoutMs) {
+      this.end(new Error(`no data from ${this.server} for ${Math.round(sinceReceivedMs)} ms`));
       return;
     }
     if (this.pingInMs(nowMs) <= 0) this.send(PING);
-    const nextMs = Math.min(this.readTimeoutMs - silentMs, this.pingInMs(nowMs));
-    this.timer = setTimeout(() => this.watchOver(), Math.max(1, Math.ceil(nextMs)));
+    const nextMs = Math.min(this.readTimeoutMs - sinceReceivedMs, this.pingInMs(nowMs));
+    this.timer = setTimeout(() => this.checkLiveness(), Math.max(1, Math.ceil(nextMs)));
     // The socket keeps the process alive, not this timer.
     this.timer.unref();
   }

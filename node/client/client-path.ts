@@ -7,17 +7,17 @@ const SLASH = 0x2f;
 
 /** Returns why the path is invalid, or undefined. `isSequential`: the server will append digits. */
 export function pathProblem(path: string, isSequential = false): string | undefined {
-  const whole = isSequential ? `${path}1` : path;
-  if (whole.length === 0) return 'Path length must be > 0';
-  if (!whole.startsWith('/')) return 'Path must start with / character';
-  if (whole.length === 1) return undefined;
-  if (whole.endsWith('/')) return 'Path must not end with / character';
+  const fullPath = isSequential ? `${path}1` : path;
+  if (fullPath.length === 0) return 'Path length must be > 0';
+  if (!fullPath.startsWith('/')) return 'Path must start with / character';
+  if (fullPath.length === 1) return undefined;
+  if (fullPath.endsWith('/')) return 'Path must not end with / character';
   let start = 1;
-  for (let at = 1; at <= whole.length; at += 1) {
-    const unit = at < whole.length ? whole.charCodeAt(at) : SLASH;
+  for (let at = 1; at <= fullPath.length; at += 1) {
+    const unit = at < fullPath.length ? fullPath.charCodeAt(at) : SLASH;
     const isEnd = unit === SLASH;
-    const cause = isEnd ? segmentProblem(whole.slice(start, at), at) : unitProblem(unit, at);
-    if (cause !== undefined) return `Invalid path string "${whole}" caused by ${cause}`;
+    const cause = isEnd ? segmentProblem(fullPath.slice(start, at), at) : unitProblem(unit, at);
+    if (cause !== undefined) return `Invalid path string "${fullPath}" caused by ${cause}`;
     if (isEnd) start = at + 1;
   }
   return undefined;

@@ -18,7 +18,7 @@ import { decodeReplyHeader } from '../jute/reply-decoder.ts';
 import { encodeRequestFrame } from '../jute/requests.ts';
 import { JuteWriter } from '../jute/writer.ts';
 import { Xid } from '../jute/xids.ts';
-import { ClientConnection } from './client-connection.ts';
+import { ServerConnection } from './client-connection.ts';
 import { ZooKeeperError } from './client-error.ts';
 import type { HostPort } from './connect-string.ts';
 import { HostRotation } from './host-rotation.ts';
@@ -88,12 +88,12 @@ const TRIES_MIN = 3;
 const STABLE_MS = 1_000;
 const CLOSE_TIMEOUT_MS_MAX = 3_000;
 
-export class ClientSession {
+export class ZooKeeperSession {
   private readonly options: SessionOptions;
   private readonly rotation: HostRotation;
   private readonly search: ReadWriteSearch;
   private readonly writer = new JuteWriter(1024);
-  private connection: ClientConnection | undefined;
+  private connection: ServerConnection | undefined;
   private dialTimer: NodeJS.Timeout | undefined;
   private connectedAtMs = 0;
   private id: SessionId = NO_SESSION;
@@ -106,7 +106,7 @@ export class ClientSession {
   private grantedTimeoutMs: number;
   private lastZxidSeen = 0;
   private lastXid = 0;
-  private stateNow: ClientState = 'NOT_CONNECTED';
+  private currentState: ClientState = 'NOT_CONNECTED';
   /** Requests that were sent, in order of their xids. */
   private inFlight: Call[] = [];
   /** Requests that wait for a connection. */
@@ -128,7 +128,7 @@ export class ClientSession {
   }
 
   get state(): ClientState {
-    return this.stateNow;
+    return this.currentState;
   }
 
   get sessionId(): SessionId {
@@ -152,8 +152,8 @@ export class ClientSession {
 
   /** Starts connecting. Later calls do nothing. */
   open(): void {
-    if (this.stateNow !== 'NOT_CONNECTED' || this.closing !== undefined) return;
-    this.stateNow = 'CONNECTING';
+    if (this.currentState !== 'NOT_CONNECTED' || this.closing !== undefined) return;
+    this.currentState = 'CONNECTING';
     this.dial();
   }
 
@@ -164,9 +164,9 @@ export class ClientSession {
     onReply: OnReply,
     onFailure: (error: ZooKeeperError) => void,
   ): void {
-    const refusal = this.refusal();
-    if (refusal !== undefined) {
-      onFailure(new ZooKeeperError(refusal, path));
+    const rejectionCode = this.rejectionCode();
+    if (rejectionCode !== undefined) {
+      onFailure(new ZooKeeperError(rejectionCode, path));
       return;
     }
     const call: Call = { request, path, onReply, onFailure, xid: 0, timer: undefined };
@@ -180,9 +180,9 @@ export class ClientSession {
     onDone: () => void,
     onFailure: (error: ZooKeeperError) => void,
   ): void {
-    const refusal = this.refusal();
-    if (refusal !== undefined) {
-      onFailure(new ZooKeeperError(refusal));
+    const rejectionCode = this.rejectionCode();
+    if (rejectionCode !== undefined) {
+      onFailure(new ZooKeeperError(rejectionCode));
       return;
     }
     const authentication = { request, onDone, onFailure };
@@ -206,11 +206,11 @@ export class ClientSession {
 
   private async closeOnce(): Promise<void> {
     if (this.isDone) return;
-    if (this.isConnected) await this.sayGoodbye();
+    if (this.isConnected) await this.sendCloseSession();
     this.detach();
   }
 
-  private sayGoodbye(): Promise<void> {
+  private sendCloseSession(): Promise<void> {
     return new Promise((resolve) => {
       const timer = setTimeout(resolve, Math.min(this.grantedTimeoutMs, CLOSE_TIMEOUT_MS_MAX));
       const done = () => {
@@ -229,15 +229,15 @@ export class ClientSession {
   }
 
   private get isConnected(): boolean {
-    return this.stateNow === 'CONNECTED' || this.stateNow === 'CONNECTEDREADONLY';
+    return this.currentState === 'CONNECTED' || this.currentState === 'CONNECTEDREADONLY';
   }
 
   private get isDone(): boolean {
-    return this.stateNow === 'CLOSED' || this.stateNow === 'AUTH_FAILED';
+    return this.currentState === 'CLOSED' || this.currentState === 'AUTH_FAILED';
   }
 
-  private refusal(): ErrorCode | undefined {
-    if (this.stateNow === 'AUTH_FAILED') return ErrorCode.authFailed;
+  private rejectionCode(): ErrorCode | undefined {
+    if (this.currentState === 'AUTH_FAILED') return ErrorCode.authFailed;
     if (this.isDone || this.closing !== undefined) return ErrorCode.sessionExpired;
     const calls = this.waiting.length + this.inFlight.length;
     return calls >= CALLS_MAX ? ErrorCode.throttledOp : undefined;
@@ -252,7 +252,7 @@ export class ClientSession {
   private dial(): void {
     const { host, delayMs } = this.rotation.next();
     this.dialTimer = setTimeout(() => {
-      const connection = new ClientConnection(
+      const connection = new ServerConnection(
         this.options.dial,
         host,
         Math.ceil(this.grantedTimeoutMs / Math.max(TRIES_MIN, this.options.hosts.length)),
@@ -287,7 +287,7 @@ export class ClientSession {
     this.password = Uint8Array.from(response.password ?? []);
     this.grantedTimeoutMs = response.timeoutMs;
     this.connectedAtMs = performance.now();
-    this.stateNow = response.readOnly ? 'CONNECTEDREADONLY' : 'CONNECTED';
+    this.currentState = response.readOnly ? 'CONNECTEDREADONLY' : 'CONNECTED';
     for (const authentication of this.auths) this.sendAuthentication(authentication);
     for (const request of this.options.watchesSince(this.lastZxidSeen)) {
       this.sendFrame(Xid.setWatches, request);
@@ -324,12 +324,12 @@ export class ClientSession {
     else this.finish('AUTH_FAILED', 'AuthFailed', ErrorCode.authFailed);
   }
 
-  private onEnd(connection: ClientConnection, reason: Error): void {
+  private onEnd(connection: ServerConnection, reason: Error): void {
     if (this.isDone || connection !== this.connection) return;
     this.search.stop();
     this.connection = undefined;
     const wasConnected = this.isConnected;
-    this.stateNow = 'CONNECTING';
+    this.currentState = 'CONNECTING';
     if (wasConnected && performance.now() - this.connectedAtMs >= STABLE_MS) this.rotation.reset();
     this.authsInFlight = [];
     this.failInFlight(ErrorCode.connectionLoss);
@@ -339,7 +339,7 @@ export class ClientSession {
   }
 
   private finish(state: ClientState, event: SessionEvent, code: ErrorCode): void {
-    this.stateNow = state;
+    this.currentState = state;
     this.search.stop();
     clearTimeout(this.dialTimer);
     const { connection } = this;

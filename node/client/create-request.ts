@@ -19,7 +19,7 @@ export function createRequest(
   return {
     type: opCodeOf(flags, plain),
     path,
-    data: bytesOf(data),
+    data: toData(data),
     acl: options.acl ?? OPEN_ACL_UNSAFE,
     flags,
     ttlMs: options.ttlMs ?? 0,
@@ -35,7 +35,7 @@ export function isSequentialMode(flags: number): boolean {
 }
 
 /** Encodes strings as UTF-8. */
-export function bytesOf(data: Data | string): Data {
+export function toData(data: Data | string): Data {
   return typeof data === 'string' ? Buffer.from(data) : data;
 }
 

@@ -3,7 +3,7 @@ import { type Dial, dialTcp } from './transport.ts';
 
 const ANSWER_BYTES_MAX = 64 * 1024;
 
-export interface Asked {
+export interface FourLetterWordOptions {
   readonly host: string;
   readonly port: number;
   readonly timeoutMs: number;
@@ -16,9 +16,9 @@ export interface Asked {
 /**
  * Resolves to the response, which may be truncated or empty after a timeout or connection error.
  */
-export function askWord(
+export function sendFourLetterWord(
   word: string,
-  { dial = dialTcp, timeoutMs, signal, ...to }: Asked,
+  { dial = dialTcp, timeoutMs, signal, ...to }: FourLetterWordOptions,
 ): Promise<string> {
   return new Promise((resolve) => {
     let answer = '';

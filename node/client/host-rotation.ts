@@ -9,7 +9,7 @@ import type { HostPort } from './connect-string.ts';
 const PAUSE_MS_MIN = 100;
 const PAUSE_MS_MAX = 1_000;
 
-export interface Attempt {
+export interface ConnectAttempt {
   readonly host: HostPort;
   readonly delayMs: number;
 }
@@ -27,7 +27,7 @@ export class HostRotation {
     this.random = random;
   }
 
-  next(): Attempt {
+  next(): ConnectAttempt {
     const { preferred } = this;
     this.preferred = undefined;
     if (preferred !== undefined) return { host: preferred, delayMs: 0 };

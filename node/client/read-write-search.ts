@@ -4,7 +4,7 @@
  * one minute.
  */
 import type { HostPort } from './connect-string.ts';
-import { askWord } from './four-letter-word.ts';
+import { sendFourLetterWord } from './four-letter-word.ts';
 import { type Dial, dialTcp } from './transport.ts';
 
 const PAUSE_MS_MIN = 100;
@@ -25,13 +25,13 @@ export interface ReadWriteSearchOptions {
   /** Default: TCP. */
   readonly dial?: Dial;
   readonly after?: After;
-  readonly ask?: IsReadWrite;
+  readonly probe?: IsReadWrite;
 }
 
 export class ReadWriteSearch {
   private readonly options: ReadWriteSearchOptions;
   private readonly after: After;
-  private readonly ask: IsReadWrite;
+  private readonly probe: IsReadWrite;
   private at = 0;
   private pauseMs = PAUSE_MS_MIN;
   /** Generation of the current search. Responses to earlier searches are ignored. */
@@ -41,7 +41,7 @@ export class ReadWriteSearch {
   constructor(options: ReadWriteSearchOptions) {
     this.options = options;
     this.after = options.after ?? afterDelay;
-    this.ask = options.ask ?? ((host) => isReadWrite(host, options.dial));
+    this.probe = options.probe ?? ((host) => isReadWrite(host, options.dial));
   }
 
   start(): void {
@@ -58,22 +58,22 @@ export class ReadWriteSearch {
 
   private schedule(): void {
     const { search } = this;
-    this.cancel = this.after(this.pauseMs, () => this.askNext(search));
+    this.cancel = this.after(this.pauseMs, () => this.probeNext(search));
     this.pauseMs = Math.min(this.pauseMs * 2, PAUSE_MS_MAX);
   }
 
-  private askNext(search: number): void {
+  private probeNext(search: number): void {
     const { hosts, onFound } = this.options;
     const host = hosts[this.at % hosts.length];
     this.at += 1;
     if (host === undefined) return;
-    const heard = (canWrite: boolean): void => {
+    const onResult = (canWrite: boolean): void => {
       if (search !== this.search) return;
       if (!canWrite) return this.schedule();
       this.stop();
       onFound(host);
     };
-    this.ask(host).then(heard, () => heard(false));
+    this.probe(host).then(onResult, () => onResult(false));
   }
 }
 
@@ -84,6 +84,6 @@ const afterDelay: After = (delayMs, action) => {
 
 /** Never rejects. */
 export async function isReadWrite({ host, port }: HostPort, dial = dialTcp): Promise<boolean> {
-  const answer = await askWord('isro', { host, port, timeoutMs: ANSWER_TIMEOUT_MS, dial });
+  const answer = await sendFourLetterWord('isro', { host, port, timeoutMs: ANSWER_TIMEOUT_MS, dial });
   return answer.trimEnd() === 'rw';
 }

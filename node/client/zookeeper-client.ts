@@ -47,9 +47,9 @@ import {
   shuffled,
   type ZooKeeperClientOptions,
 } from './client-options.ts';
-import { ClientSession, type ClientState, type SessionEvent } from './client-session.ts';
+import { ZooKeeperSession, type ClientState, type SessionEvent } from './client-session.ts';
 import { parseConnectString } from './connect-string.ts';
-import { bytesOf, createRequest } from './create-request.ts';
+import { toData, createRequest } from './create-request.ts';
 import { dialTcp } from './transport.ts';
 import type { Watcher, WatchGroup } from './watch-registry.ts';
 
@@ -76,7 +76,7 @@ export interface Reconfiguration {
 const CONFIG_PATH = '/zookeeper/config';
 
 export class ZooKeeperClient {
-  private readonly session: ClientSession;
+  private readonly session: ZooKeeperSession;
   private readonly calls: ClientCalls;
   private readonly onState: (event: SessionEvent) => void;
   private readonly connecting = new Set<() => void>();
@@ -93,7 +93,7 @@ export class ZooKeeperClient {
       chroot,
       (event) => onWatch?.(event),
     );
-    this.session = new ClientSession({
+    this.session = new ZooKeeperSession({
       dial: options.dial ?? dialTcp,
       hosts: (options.shuffle ?? shuffled)(hosts),
       sessionTimeoutMs: options.sessionTimeoutMs ?? SESSION_TIMEOUT_MS_DEFAULT,
@@ -210,7 +210,7 @@ export class ZooKeeperClient {
     const request = {
       type: OpCode.setData,
       path: this.calls.prepend(path),
-      data: bytesOf(data),
+      data: toData(data),
       version,
     } as const;
     return this.calls.call(request, path, decodeStatReply);
@@ -357,7 +357,7 @@ export class ZooKeeperClient {
   /** Resolves when the server accepts the credentials. Rejection ends the session (AuthFailed). */
   addAuth(scheme: string, auth: Data | string): Promise<void> {
     return new Promise((resolve, reject) => {
-      const request = { type: OpCode.auth, scheme, auth: bytesOf(auth) } as const;
+      const request = { type: OpCode.auth, scheme, auth: toData(auth) } as const;
       this.session.authenticate(request, resolve, reject);
     });
   }

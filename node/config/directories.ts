@@ -5,7 +5,7 @@
 
 import path from 'node:path';
 import { findKnownKey } from './keys/known-keys.ts';
-import { placeholderRemark } from './near-misses.ts';
+import { placeholderHint } from './near-misses.ts';
 import type { Settings } from './settings.ts';
 
 export interface Directories {
@@ -23,7 +23,7 @@ const DROPPED_BACKSLASH = /(?<!\\)(?:\\\\)*\\[^\\utnrf]/;
 export function readDirectories(settings: Settings): Directories {
   const isForTrial = settings.boolean('picket.trial', false);
   const dataDir = readDirectory(settings, 'dataDir', isForTrial);
-  if (dataDir === undefined && !settings.isRefused('dataDir')) {
+  if (dataDir === undefined && !settings.isInvalid('dataDir')) {
     settings.problem('dataDir', `is not set; ${remedyForDataDir(settings)}`);
   }
   const dataLogDir = readDirectory(settings, 'dataLogDir', isForTrial);
@@ -63,7 +63,7 @@ function readDirectory(settings: Settings, key: string, isForTrial: boolean): st
     settings.warn(key, `is read as ${value}: a backslash is an escape; ${useSlash(rawValue)}`);
   }
   if (absolute !== path.normalize(value).replace(/(?<=.)[\\/]$/, '')) {
-    const now = `it currently resolves to ${absolute}${placeholderRemark(value)}`;
+    const now = `it currently resolves to ${absolute}${placeholderHint(value)}`;
     settings.warn(key, `${value} is relative to the server's working directory; ${now}`);
   }
   if (isForTrial) return absolute;

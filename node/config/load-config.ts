@@ -18,17 +18,17 @@ import { checkHostPort, readHost } from './keys/host-keys.ts';
 import { readHttp } from './keys/http-keys.ts';
 import { readMetrics } from './keys/metrics-keys.ts';
 import {
-  readElectionPatience,
+  readElectionGrace,
   readFlash,
   readHeartbeats,
-  readJournalShape,
+  readJournalConfig,
   readMemoryLimits,
   readMqtt,
 } from './keys/picket-keys.ts';
 import { readPower, readSupervisorPort } from './keys/power-keys.ts';
 import { readSupplies } from './keys/supply-keys.ts';
 import { readThrottles } from './keys/throttle-keys.ts';
-import { nameUnusedKeys } from './keys/unused-keys.ts';
+import { reportUnusedKeys } from './keys/unused-keys.ts';
 import {
   readClientLimits,
   readClientListener,
@@ -47,11 +47,11 @@ import { CLUSTER_KEY } from './secret-file.ts';
 import { parseRole } from './server-line.ts';
 import { Findings, Settings } from './settings.ts';
 import {
-  readTextIfThere,
-  readWrittenBytes,
-  readWrittenFile,
-  savedAs,
-  WrittenFileError,
+  readTextIfExists,
+  readFileBytes,
+  readTextFile,
+  findWithExtension,
+  TextFileError,
 } from './written-text.ts';
 
 export interface LoadOptions extends Partial<Machine> {
@@ -67,7 +67,7 @@ export interface LoadedConfig {
 }
 
 /** The result of a best-effort read, in which defaults replace invalid values. */
-export interface ConfigReading extends Omit<LoadedConfig, 'warnings'> {
+export interface ConfigReadResult extends Omit<LoadedConfig, 'warnings'> {
   readonly ownSid: OwnSid;
   readonly findings: Findings;
   /** For adding further findings at the line of their key. */
@@ -87,8 +87,8 @@ export function readConfigText(file: string, readText?: ReadText): string {
   try {
     return textOf(file, readText);
   } catch (error) {
-    if (!(error instanceof WrittenFileError)) throw error;
-    const isMissing = error.code === 'ENOENT' && savedAs(file) === undefined;
+    if (!(error instanceof TextFileError)) throw error;
+    const isMissing = error.code === 'ENOENT' && findWithExtension(file) === undefined;
     const message = isMissing ? 'cannot be read; specify an existing zoo.cfg' : error.reason;
     throw new ConfigError([{ file, line: undefined, key: 'file', value: undefined, message }]);
   }
@@ -102,7 +102,7 @@ export function loadConfig(text: string, options: LoadOptions): LoadedConfig {
   return { config, warnings, note };
 }
 
-export function readConfig(text: string, options: LoadOptions): ConfigReading {
+export function readConfig(text: string, options: LoadOptions): ConfigReadResult {
   const { readText } = options;
   const findings = new Findings();
   const settings = new Settings(options.file, text, findings);
@@ -110,18 +110,18 @@ export function readConfig(text: string, options: LoadOptions): ConfigReading {
   const standaloneEnabled = settings.boolean('standaloneEnabled', true);
   const membership = readEnsemble(settings, findings, standaloneEnabled, readText);
   const { servers, groups, weights, configVersion, isReplicated } = membership;
-  const machine = { readText: readTextIfThere, ...options };
+  const machine = { readText: readTextIfExists, ...options };
   const ownSid = readOwnSid(settings, membership, dataDir, machine);
   const sid = typeof ownSid === 'number' ? ownSid : 1;
   const mqtt = readMqtt(settings);
   const self = servers.find((server) => server.sid === ownSid);
-  const isOwnLineInDoubt = self === undefined && mayHoldOwnSettings(membership);
+  const isOwnLineUnknown = self === undefined && mayHoldOwnSettings(membership);
   const faults = readFaults(settings);
   const config: PeerConfig = {
     file: options.file,
     mode: isReplicated ? 'replicated' : 'standalone',
     sid,
-    isObserver: readIsObserver(settings, self, isOwnLineInDoubt),
+    isObserver: readIsObserver(settings, self, isOwnLineUnknown),
     servers,
     groups,
     weights,
@@ -129,7 +129,7 @@ export function readConfig(text: string, options: LoadOptions): ConfigReading {
     domains: readDomains(settings, membership),
     dataDir,
     dataLogDir,
-    journal: readJournalShape(settings),
+    journal: readJournalConfig(settings),
     mayStartEmpty: settings.flag('db.autocreate', true),
     ...readMemoryLimits(settings, availableMemory()),
     heartbeats: readHeartbeats(settings),
@@ -137,8 +137,8 @@ export function readConfig(text: string, options: LoadOptions): ConfigReading {
     ...readTimes(settings, isReplicated),
     localSessions: readLocalSessions(settings, isReplicated),
     readOnlyMode: readReadOnlyMode(settings, isReplicated),
-    electionPatienceMs: readElectionPatience(settings),
-    ...readClientListener(settings, self, isOwnLineInDoubt),
+    electionPatienceMs: readElectionGrace(settings),
+    ...readClientListener(settings, self, isOwnLineUnknown),
     ...readClientLimits(settings),
     ...readThrottles(settings),
     ...readElection(settings),
@@ -160,22 +160,22 @@ export function readConfig(text: string, options: LoadOptions): ConfigReading {
   const listensOnLine = isReplicated && !config.quorumListenOnAllIps;
   checkHosts(membership, self?.sid, (it) => isElsewhere || (it === ownSid && listensOnLine));
   checkSecrets(settings, config, isElsewhere, (file) => {
-    return readText === undefined ? readWrittenBytes(file) : Buffer.from(textOf(file, readText));
+    return readText === undefined ? readFileBytes(file) : Buffer.from(textOf(file, readText));
   });
-  return { config, ownSid, findings, settings, note: nameUnusedKeys(settings) };
+  return { config, ownSid, findings, settings, note: reportUnusedKeys(settings) };
 }
 
 /** Whether this server's line, which was not found, could set a client port or a role. */
 function mayHoldOwnSettings({ servers, isComplete, isReplicated }: ReadMembership): boolean {
-  const saysMore = (it: ServerSpec): boolean =>
+  const hasOwnSettings = (it: ServerSpec): boolean =>
     it.clientPort !== undefined || it.role === 'observer';
-  return !isComplete || (isReplicated && servers.some(saysMore));
+  return !isComplete || (isReplicated && servers.some(hasOwnSettings));
 }
 
-/** Reads a required file. Throws WrittenFileError. */
+/** Reads a required file. Throws TextFileError. */
 function textOf(file: string, readText: ReadText | undefined): string {
-  const text = readText === undefined ? readWrittenFile(file).text : readText(file);
-  if (text === undefined) throw new WrittenFileError(file, 'does not exist', 'ENOENT');
+  const text = readText === undefined ? readTextFile(file).text : readText(file);
+  if (text === undefined) throw new TextFileError(file, 'does not exist', 'ENOENT');
   return text;
 }
 
@@ -195,7 +195,7 @@ function readEnsemble(
   try {
     dynamic = new Settings(file, textOf(file, readText), findings);
   } catch (error) {
-    if (!(error instanceof WrittenFileError)) throw error;
+    if (!(error instanceof TextFileError)) throw error;
     settings.problem('dynamicConfigFile', `${error.reason}; it must contain the server lines`);
     return { ...readMembership(new Settings(file, '', findings), true, 0), isComplete: false };
   }
@@ -219,7 +219,7 @@ function readEnsemble(
 function readIsObserver(
   settings: Settings,
   self: ServerSpec | undefined,
-  isInDoubt: boolean,
+  isOwnLineUnknown: boolean,
 ): boolean {
   const text = settings.text('peerType');
   const peerType = text === undefined ? undefined : parseRole(text);
@@ -227,7 +227,7 @@ function readIsObserver(
     settings.problem('peerType', 'must be participant or observer');
   }
   const role = self?.role ?? 'participant';
-  if (peerType !== undefined && peerType !== role && !isInDoubt) {
+  if (peerType !== undefined && peerType !== role && !isOwnLineUnknown) {
     settings.warn(
       'peerType',
       `differs from the role in the server line (${role}), which takes precedence`,

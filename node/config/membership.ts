@@ -31,7 +31,7 @@ export function readMembership(
   const servers = readServers(settings);
   const refused = [...settings.entries()]
     .map(([key]) => key)
-    .filter((key) => key.startsWith('server.') && settings.isRefused(key));
+    .filter((key) => key.startsWith('server.') && settings.isInvalid(key));
   const read = { servers, configVersion, isComplete: refused.length === 0, source: settings };
   checkPortsDiffer(settings, servers);
   // Validating the ensemble without the invalid lines would report spurious errors.
@@ -41,7 +41,7 @@ export function readMembership(
   }
   const groups = readGroups(settings, servers);
   const weights = readWeights(settings, servers, groups);
-  const isReplicated = judgeSize(settings, servers, standaloneEnabled, groups.size > 0);
+  const isReplicated = checkSize(settings, servers, standaloneEnabled, groups.size > 0);
   return { ...read, groups, weights, isReplicated };
 }
 
@@ -56,7 +56,7 @@ export function checkHosts(
 ): void {
   for (const [key, sid] of numbered(source, 'server')) {
     const host = servers.find((server) => server.sid === sid)?.host;
-    if (host === undefined || source.isRefused(key)) continue;
+    if (host === undefined || source.isInvalid(key)) continue;
     const limit = `the id of a Picket server must be ${SID_RANGE}`;
     if (sid > SID_MAX && sid === ownSid) source.problem(key, limit);
     else if (sid > SID_MAX) source.warn(key, `can only be an Apache ZooKeeper server: ${limit}`);
@@ -132,7 +132,7 @@ function readGroups(settings: Settings, servers: readonly ServerSpec[]): Map<num
       members.push(server.sid);
     }
     if (members.length > 0) groups.set(group, members);
-    else if (!settings.isRefused(key)) settings.problem(key, 'has no participant; remove it');
+    else if (!settings.isInvalid(key)) settings.problem(key, 'has no participant; remove it');
   }
   if (groups.size > 0) {
     for (const { sid, role } of servers) {
@@ -174,7 +174,7 @@ function readWeights(
 }
 
 /** Checks the ensemble size as ZooKeeper does. Returns true for replicated mode. */
-function judgeSize(
+function checkSize(
   settings: Settings,
   servers: readonly ServerSpec[],
   standaloneEnabled: boolean,

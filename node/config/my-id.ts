@@ -10,9 +10,9 @@ import type { ReadMembership } from './membership.ts';
 import { nearMiss } from './near-misses.ts';
 import type { Settings } from './settings.ts';
 import { myIdLine, parseSid, SID_RANGE } from './sid.ts';
-import { savedAs, WrittenFileError } from './written-text.ts';
+import { findWithExtension, TextFileError } from './written-text.ts';
 
-/** Returns the text of a file, or undefined if it does not exist. May throw WrittenFileError. */
+/** Returns the text of a file, or undefined if it does not exist. May throw TextFileError. */
 export type ReadText = (file: string) => string | undefined;
 
 export interface Machine {
@@ -35,11 +35,11 @@ export function readOwnSid(
   if (dataDir === '') return 'unknown';
   const { servers, isComplete, isReplicated } = membership;
   const file = path.join(dataDir, 'myid');
-  const noted = readMyId(file, machine.readText);
+  const stored = readMyId(file, machine.readText);
   if (!isReplicated) {
     // A valid myid is still used, because the journal is tagged with it.
-    if (typeof noted === 'number') return noted;
-    if (noted !== undefined) {
+    if (typeof stored === 'number') return stored;
+    if (stored !== undefined) {
       settings.warn(
         'dataDir',
         `${file} does not contain an id ${SID_RANGE}; a standalone server does not need one`,
@@ -47,12 +47,12 @@ export function readOwnSid(
     }
     return servers.find(({ sid }) => sid <= SID_MAX)?.sid ?? 1;
   }
-  if (noted === undefined) return deriveSid(settings, membership, file, machine);
-  if (typeof noted === 'string') settings.problemBehind('dataDir', noted);
-  else if (!isComplete || servers.some(({ sid }) => sid === noted)) return noted;
+  if (stored === undefined) return deriveSid(settings, membership, file, machine);
+  if (typeof stored === 'string') settings.problemWithTarget('dataDir', stored);
+  else if (!isComplete || servers.some(({ sid }) => sid === stored)) return stored;
   else {
-    const says = `${file} contains ${noted}, but there is no line server.${noted}`;
-    settings.problemBehind('dataDir', says);
+    const message = `${file} contains ${stored}, but there is no line server.${stored}`;
+    settings.problemWithTarget('dataDir', message);
   }
   return 'unknown';
 }
@@ -63,7 +63,7 @@ export function readMyId(file: string, readText: ReadText): number | string | un
   try {
     text = readText(file);
   } catch (error) {
-    if (error instanceof WrittenFileError) return `${file}: ${error.reason}`;
+    if (error instanceof TextFileError) return `${file}: ${error.reason}`;
     throw error;
   }
   if (text === undefined) return undefined;
@@ -82,11 +82,11 @@ function deriveSid(
   { hostNames = localNames(), mayBeElsewhere = false }: Machine,
 ): OwnSid {
   const local = new Set(hostNames.map((name) => name.toLowerCase()));
-  const fitting = servers.filter(({ host }) => local.has(host.toLowerCase()));
-  const saved = savedAs(file);
+  const matches = servers.filter(({ host }) => local.has(host.toLowerCase()));
+  const saved = findWithExtension(file);
   const missing = `${file} is missing${saved === undefined ? '' : ` (rename ${saved} to myid)`}`;
-  const [only] = fitting;
-  if (only !== undefined && fitting.length === 1) {
+  const [only] = matches;
+  if (only !== undefined && matches.length === 1) {
     const remedy = `write ${only.sid} into it to pin this server's id`;
     const found = `server.${only.sid} (${only.host}) is this board`;
     settings.warn('dataDir', `${missing}; ${found}; ${remedy}`);
@@ -94,20 +94,20 @@ function deriveSid(
   }
   // The invalid line may be this machine's.
   if (!isComplete) return 'unknown';
-  const lines = fitting.map(({ sid }) => `server.${sid}`).join(', ');
+  const lines = matches.map(({ sid }) => `server.${sid}`).join(', ');
   const found = lines === '' ? 'no server line matches' : `${lines} match`;
   const names = hostNames.slice(0, 6);
   if (servers.some(({ host }) => host === 'localhost'))
     names.push('localhost does not identify a machine');
   const what = `${missing} and ${found} this machine (${names.join(', ')})`;
-  if (mayBeElsewhere && fitting.length === 0 && !fs.existsSync(path.dirname(file))) {
+  if (mayBeElsewhere && matches.length === 0 && !fs.existsSync(path.dirname(file))) {
     settings.warn('dataDir', `${what}, so no server would start here; only the file is checked`);
     return 'elsewhere';
   }
-  const toDo =
-    fitting.length > 0
+  const advice =
+    matches.length > 0
       ? 'write the N of one of them into the file'
       : "put this machine's name in its server.N line, or write that N into the file";
-  settings.problemBehind('dataDir', `${what}; ${toDo}`);
+  settings.problemWithTarget('dataDir', `${what}; ${advice}`);
   return 'unknown';
 }

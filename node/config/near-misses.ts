@@ -49,7 +49,7 @@ export function templateIn(text: string): string | undefined {
 }
 
 /** A hint to append to an error about a value like CLIENT_PORT. Empty for other values. */
-export function placeholderRemark(value: string): string {
+export function placeholderHint(value: string): string {
   const word = /^[A-Z_]{6,}(?=\/|$)/.exec(value)?.[0];
   return word === undefined ? '' : `; is ${word} an unexpanded template?`;
 }

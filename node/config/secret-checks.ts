@@ -20,13 +20,13 @@ export function checkSecrets(
   for (const [file, kind] of secretFilesOf(config)) {
     if (file === undefined) continue;
     try {
-      const { doubt } = readSecret(file, kind, read);
+      const { warning: doubt } = readSecret(file, kind, read);
       if (doubt !== undefined) settings.warn(kind.key, `${file} ${doubt}`);
     } catch (error) {
       if (!(error instanceof SecretFileError)) throw error;
       // Often only the server's user can read a secret, and another user runs the check.
       if (isElsewhere || error.code === 'EACCES') settings.warn(kind.key, error.reason);
-      else settings.problemBehind(kind.key, error.reason);
+      else settings.problemWithTarget(kind.key, error.reason);
     }
   }
 }

@@ -3,11 +3,11 @@
  * first non-empty line, trimmed, regardless of the file's encoding.
  */
 import {
-  decodeWritten,
+  decodeText,
   otherFormat,
   plainPunctuation,
-  readWrittenBytes,
-  WrittenFileError,
+  readFileBytes,
+  TextFileError,
 } from './written-text.ts';
 
 const SECRET_BYTES_MAX = 4096;
@@ -41,7 +41,7 @@ export interface Secret {
    */
   readonly verbatim: string | undefined;
   /** A warning about possibly unintended content. It never includes part of the secret. */
-  readonly doubt: string | undefined;
+  readonly warning: string | undefined;
 }
 
 /** The message includes the key, the file and the remedy. */
@@ -66,14 +66,14 @@ export type ReadBytes = (file: string) => Buffer;
 export function readSecret(
   file: string,
   kind: SecretFile,
-  read: ReadBytes = readWrittenBytes,
+  read: ReadBytes = readFileBytes,
 ): Secret {
   const { what, bytesMin } = kind;
   let bytes: Buffer;
   try {
     bytes = read(file);
   } catch (error) {
-    if (!(error instanceof WrittenFileError)) throw error;
+    if (!(error instanceof TextFileError)) throw error;
     const problem = `${error.message}; its first line must contain the ${what}`;
     throw new SecretFileError(kind, problem, error.code);
   }
@@ -81,18 +81,18 @@ export function readSecret(
     Buffer.byteLength(text) >= bytesMin && Buffer.byteLength(text) <= SECRET_BYTES_MAX;
   const verbatim = bytes.toString('utf8').split(/\r?\n/, 1)[0] ?? '';
   const line =
-    decodeWritten(bytes)
+    decodeText(bytes)
       .text.split('\n')
       .find((it) => it.trim() !== '') ?? '';
   const text = line.trim();
   const isText = !/[^\P{Cc}\t\x80-\x9f]/u.test(text);
   if (isText && fits(text)) {
     const differs = verbatim !== text && fits(verbatim);
-    return { text, verbatim: differs ? verbatim : undefined, doubt: doubtAbout(line) };
+    return { text, verbatim: differs ? verbatim : undefined, warning: secretWarning(line) };
   }
   if (text !== '' && fits(verbatim)) {
-    const doubt = `is ${isText ? 'too short as text' : 'binary'}, so its first line is used as is`;
-    return { text: verbatim, verbatim: undefined, doubt };
+    const warning = `is ${isText ? 'too short as text' : 'binary'}, so its first line is used as is`;
+    return { text: verbatim, verbatim: undefined, warning };
   }
   const size = `${bytesMin} to ${SECRET_BYTES_MAX} bytes`;
   const is = text === '' ? ', but the file is empty' : '';
@@ -102,7 +102,7 @@ export function readSecret(
   );
 }
 
-function doubtAbout(line: string): string | undefined {
+function secretWarning(line: string): string | undefined {
   const text = line.trim();
   const format = otherFormat(text);
   if (format !== undefined)

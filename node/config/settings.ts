@@ -5,7 +5,7 @@
 
 import { type ConfigProblem, type FindingCode, formatProblem } from './config-error.ts';
 import { canonicalKey, findKnownKey } from './keys/known-keys.ts';
-import { nearMiss, placeholderRemark, windowsPathIn } from './near-misses.ts';
+import { nearMiss, placeholderHint, windowsPathIn } from './near-misses.ts';
 import { type Property, parseProperties } from './properties.ts';
 import { plainPunctuation } from './written-text.ts';
 
@@ -115,7 +115,7 @@ export class Settings {
     const value = parseInteger(text);
     if (value >= min && value <= max) return value;
     const used = value > max ? max : fallback;
-    const why = this.explain(key) ?? mustBe(what, min, max) + placeholderRemark(text);
+    const why = this.explain(key) ?? mustBe(what, min, max) + placeholderHint(text);
     this.warn(key, `${why}; ${used} is used`);
     return used;
   }
@@ -178,7 +178,7 @@ export class Settings {
   }
 
   /** Warns about a near miss in an otherwise valid value. */
-  warnOfNearMiss(key: string): void {
+  warnAboutNearMiss(key: string): void {
     const why = this.#explained.has(key) ? undefined : this.explain(key);
     if (why !== undefined) this.warn(key, why);
   }
@@ -186,7 +186,7 @@ export class Settings {
   /** Records an invalid or missing key. A near miss in its line replaces `message`. */
   problem(key: string, message: string): void {
     const value = SECRETS.has(key) ? undefined : this.text(key);
-    const why = this.explain(key) ?? `${message}${placeholderRemark(value ?? '')}`;
+    const why = this.explain(key) ?? `${message}${placeholderHint(value ?? '')}`;
     this.#refused.add(key);
     this.#findings.add('problem', { ...this.#finding(key, why), value });
   }
@@ -194,16 +194,16 @@ export class Settings {
   /** Like `problem`, but never prints the value, which contains a secret. */
   problemWithoutValue(key: string, message: string): void {
     this.#explained.add(key);
-    this.problemBehind(key, message);
+    this.problemWithTarget(key, message);
   }
 
   /** Records a problem with the file, directory or port that a valid value refers to. */
-  problemBehind(key: string, message: string): void {
+  problemWithTarget(key: string, message: string): void {
     this.#findings.add('problem', this.#finding(key, message));
   }
 
   /** Whether the key's value is invalid. Callers use this to suppress follow-up errors. */
-  isRefused(key: string): boolean {
+  isInvalid(key: string): boolean {
     return this.#refused.has(key);
   }
 

@@ -9,9 +9,9 @@ const OPTIONAL = [/^picket/, /acknowledged/, /(?:ms|file|name)$/];
 const LENGTH_MAX = 200;
 
 /** The choice that `text` misspells. Undefined unless there is exactly one. */
-export function likelyMeant(text: string, choices: readonly string[]): string | undefined {
+export function suggestSpelling(text: string, choices: readonly string[]): string | undefined {
   if (text.length > LENGTH_MAX) return undefined;
-  const typed = wordsOf(text);
+  const typed = splitIntoWords(text);
   const letters = typed.join('');
   if (letters === '') return undefined;
   const tests: ((words: readonly string[]) => boolean)[] = [
@@ -23,7 +23,7 @@ export function likelyMeant(text: string, choices: readonly string[]): string | 
       typed.every((word, i) => word === words[i] || isTypo(word, words[i] ?? '')),
   ];
   for (const fits of tests) {
-    const found = new Set(choices.filter((choice) => fits(wordsOf(choice))));
+    const found = new Set(choices.filter((choice) => fits(splitIntoWords(choice))));
     if (found.size > 0) return found.size === 1 ? [...found][0] : undefined;
   }
   return undefined;
@@ -56,7 +56,7 @@ function hasOneTypo(letters: string, words: readonly string[]): boolean {
   });
 }
 
-function wordsOf(text: string): string[] {
+function splitIntoWords(text: string): string[] {
   const spaced = text.replace(/(?<=[a-z])(?=[A-Z])/g, ' ').toLowerCase();
   return (spaced.match(/-?\d[\d.]*|\p{L}+/gu) ?? []).filter((word) => !ARTICLES.includes(word));
 }

@@ -7,16 +7,16 @@ import { isUtf8 } from 'node:buffer';
 import fs from 'node:fs';
 import { errorCode } from '../core/system-error.ts';
 
-const WRITTEN_BYTES_MAX = 4 * 1024 * 1024;
+const FILE_BYTES_MAX = 4 * 1024 * 1024;
 
-export interface WrittenText {
+export interface DecodedText {
   /** Line endings are normalized to \n, preserving line numbers. Byte-order marks are removed. */
   readonly text: string;
   readonly encoding: 'UTF-8' | 'UTF-16' | 'Latin-1';
   readonly hasByteOrderMark: boolean;
 }
 
-export class WrittenFileError extends Error {
+export class TextFileError extends Error {
   override readonly name = 'WrittenFileError';
   /** The system error code, such as ENOENT; undefined if the content is the problem. */
   readonly code: string | undefined;
@@ -30,21 +30,21 @@ export class WrittenFileError extends Error {
   }
 }
 
-/** Throws WrittenFileError. */
-export function readWrittenFile(file: string, bytesMax = WRITTEN_BYTES_MAX): WrittenText {
-  const written = decodeWritten(readWrittenBytes(file, bytesMax));
+/** Throws TextFileError. */
+export function readTextFile(file: string, bytesMax = FILE_BYTES_MAX): DecodedText {
+  const written = decodeText(readFileBytes(file, bytesMax));
   const format = otherFormat(written.text);
   if (format === undefined) return written;
-  throw new WrittenFileError(file, `is ${format}; save it as plain text (UTF-8)`);
+  throw new TextFileError(file, `is ${format}; save it as plain text (UTF-8)`);
 }
 
-/** Returns undefined if the file does not exist. Throws WrittenFileError. */
-export function readTextIfThere(file: string): string | undefined {
-  return fs.existsSync(file) ? readWrittenFile(file).text : undefined;
+/** Returns undefined if the file does not exist. Throws TextFileError. */
+export function readTextIfExists(file: string): string | undefined {
+  return fs.existsSync(file) ? readTextFile(file).text : undefined;
 }
 
 /** Stops at the size limit, so an endless device file is rejected too. */
-export function readWrittenBytes(file: string, bytesMax = WRITTEN_BYTES_MAX): Buffer {
+export function readFileBytes(file: string, bytesMax = FILE_BYTES_MAX): Buffer {
   const chunks: Buffer[] = [];
   let fd: number | undefined;
   try {
@@ -58,35 +58,35 @@ export function readWrittenBytes(file: string, bytesMax = WRITTEN_BYTES_MAX): Bu
     }
   } catch (error) {
     const code = errorCode(error) || 'unknown error';
-    throw new WrittenFileError(file, whyUnreadable(file, code), code);
+    throw new TextFileError(file, whyUnreadable(file, code), code);
   } finally {
     if (fd !== undefined) fs.closeSync(fd);
   }
-  throw new WrittenFileError(file, `is larger than ${bytesMax} bytes; is it the right file?`);
+  throw new TextFileError(file, `is larger than ${bytesMax} bytes; is it the right file?`);
 }
 
 function whyUnreadable(file: string, code: string): string {
   if (code === 'EISDIR') return 'is a directory; specify a file';
   if (code === 'EACCES') return 'cannot be read (EACCES); give this user read permission';
   if (code !== 'ENOENT') return `cannot be read (${code})`;
-  const saved = savedAs(file);
+  const saved = findWithExtension(file);
   return saved === undefined ? 'does not exist' : `does not exist, but ${saved} does; rename it`;
 }
 
 /** Finds the file under the extra extension that Notepad and TextEdit append and hide. */
-export function savedAs(file: string): string | undefined {
+export function findWithExtension(file: string): string | undefined {
   return ['.txt', '.TXT', '.rtf'].map((end) => file + end).find((it) => fs.existsSync(it));
 }
 
 /** Never fails: as in Java, bytes that are neither UTF-16 nor valid UTF-8 are read as Latin-1. */
-export function decodeWritten(bytes: Uint8Array): WrittenText {
+export function decodeText(bytes: Uint8Array): DecodedText {
   const [decoded, encoding] = decode(Buffer.from(bytes));
   // Files that were joined with `cat` also have byte-order marks at the start of later lines.
   const text = decoded.replace(/\r\n?/g, '\n').replace(/^\ufeff+/gm, '');
   return { text, encoding, hasByteOrderMark: decoded.startsWith('\ufeff') };
 }
 
-function decode(bytes: Buffer): [string, WrittenText['encoding']] {
+function decode(bytes: Buffer): [string, DecodedText['encoding']] {
   const saved = withoutAppendedLines(bytes);
   const order = utf16Order(saved);
   if (order !== undefined) {

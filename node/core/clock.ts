@@ -11,7 +11,7 @@ export interface Timers {
   /** Runs `action` once after `delayMs`, unless canceled. */
   after(delayMs: number, action: () => void): Cancel;
   /** Runs `action` after the event loop has read the pending input. */
-  afterTurn(action: () => void): void;
+  afterIteration(action: () => void): void;
 }
 
 export interface Clock extends Timers {
@@ -22,12 +22,12 @@ export interface Clock extends Timers {
 }
 
 /** How long the offset between the two clocks is cached. */
-const READING_MS = 1000;
+const OFFSET_CACHE_MS = 1000;
 
 /** Converts monotonic time to wall-clock time without reading a clock for every packet. */
 export class WallTime {
   private readonly clock: Pick<Clock, 'monotonicMs' | 'wallMs'>;
-  private aheadMs = 0;
+  private offsetMs = 0;
   private nextReadingMs = Number.NEGATIVE_INFINITY;
 
   constructor(clock: Pick<Clock, 'monotonicMs' | 'wallMs'>) {
@@ -37,9 +37,9 @@ export class WallTime {
   /** Whole milliseconds since the Unix epoch. `nowMs` must be the current monotonic time. */
   at(nowMs: number): number {
     if (nowMs >= this.nextReadingMs) {
-      this.nextReadingMs = nowMs + READING_MS;
-      this.aheadMs = this.clock.wallMs() - this.clock.monotonicMs();
+      this.nextReadingMs = nowMs + OFFSET_CACHE_MS;
+      this.offsetMs = this.clock.wallMs() - this.clock.monotonicMs();
     }
-    return Math.round(nowMs + this.aheadMs);
+    return Math.round(nowMs + this.offsetMs);
   }
 }

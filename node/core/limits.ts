@@ -52,13 +52,13 @@ export interface Limits {
   /** Memory for the watches of all connections. */
   readonly watchBytesMax: number;
   /** In-process clients, one per identity. Above this, an idle one is closed. */
-  readonly innerClientsMax: number;
+  readonly inProcessClientsMax: number;
   /** Closed sessions that a leader remembers, to distinguish late writes from local sessions. */
-  readonly endedSessionsMax: number;
+  readonly closedSessionsMax: number;
   /** Znodes that a snapshot writes in one time slice. */
   readonly snapshotSliceNodes: number;
   /** Work spent on large reads per event-loop iteration, measured in child names. */
-  readonly turnUnitsMax: number;
+  readonly iterationUnitsMax: number;
   /** Namespaces with separate metrics. Any others are counted together. */
   readonly metricKeysMax: number;
   /** File descriptors that clients cannot use: for journal, snapshots, peers and monitoring. */
@@ -86,20 +86,20 @@ export const LIMITS: Limits = {
   connectionPendingMax: 4096,
   connectionWatchBytesMax: 64 * MIB,
   watchBytesMax: 128 * MIB,
-  innerClientsMax: 64,
-  endedSessionsMax: 16_384,
+  inProcessClientsMax: 64,
+  closedSessionsMax: 16_384,
   snapshotSliceNodes: 500,
-  turnUnitsMax: 16_384,
+  iterationUnitsMax: 16_384,
   metricKeysMax: 128,
   reservedFiles: 256,
 };
 
 /** A packet's type, zxid and lengths, plus the session, cxid and op code of its request. */
-const PACKET_HEAD_BYTES = 64;
+const PACKET_HEADER_BYTES = 64;
 
 /** Maximum packet size in either direction, except for transactions that predate the limit. */
 export function packetBytesMaxOf(limits: Limits, frameBytesMax: number): number {
-  return Math.max(frameBytesMax + limits.packetExtraBytes, limits.txnBytesMax + PACKET_HEAD_BYTES);
+  return Math.max(frameBytesMax + limits.packetExtraBytes, limits.txnBytesMax + PACKET_HEADER_BYTES);
 }
 
 /** Size of the recent transactions that a learner receives in one burst when it connects. */
@@ -200,7 +200,7 @@ function checkTxnLimits(limits: Limits, frameBytesMax: number, packetBytesMax: n
   });
   // A closeSession cannot be refused.
   invariant(
-    txnBytesMax >= closeSessionBytesMax + PACKET_HEAD_BYTES,
+    txnBytesMax >= closeSessionBytesMax + PACKET_HEADER_BYTES,
     'a closeSession with its paths fits in a transaction',
     { txnBytesMax, closeSessionBytesMax },
   );
@@ -209,7 +209,7 @@ function checkTxnLimits(limits: Limits, frameBytesMax: number, packetBytesMax: n
     packetBytesMax,
   });
   invariant(
-    limits.packetExtraBytes >= limits.connectionIdsBytesMax + PACKET_HEAD_BYTES,
+    limits.packetExtraBytes >= limits.connectionIdsBytesMax + PACKET_HEADER_BYTES,
     'a request and the ids of its connection fit in a packet',
     { packetExtraBytes: limits.packetExtraBytes, ids: limits.connectionIdsBytesMax },
   );

@@ -4,7 +4,7 @@
  */
 
 /** Excludes joiners and right-to-left marks, which names and emoji need. */
-const COMMANDING = /[\p{Cc}\p{Zl}\p{Zp}\u202a-\u202e\u2066-\u2069]/gu;
+const CONTROL_CHARS = /[\p{Cc}\p{Zl}\p{Zp}\u202a-\u202e\u2066-\u2069]/gu;
 const NAMED: Readonly<Record<string, string>> = {
   '\t': '\\t',
   '\n': '\\n',
@@ -14,12 +14,12 @@ const NAMED: Readonly<Record<string, string>> = {
 
 /** Escapes text onto one line. Uses JSON escapes, so a line of JSON keeps its meaning. */
 export function printable(text: string): string {
-  return text.replace(COMMANDING, escaped);
+  return text.replace(CONTROL_CHARS, escaped);
 }
 
 /** Keeps tabs, LF and CRLF. Escapes a lone CR, which could overwrite a line. */
 export function printableLines(text: string): string {
-  return text.replace(COMMANDING, (char, at: number) => {
+  return text.replace(CONTROL_CHARS, (char, at: number) => {
     const isLayout = char === '\n' || char === '\t' || text.startsWith('\r\n', at);
     return isLayout ? char : escaped(char);
   });

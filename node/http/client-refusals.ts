@@ -3,7 +3,7 @@ import type { ZooKeeperError } from '../client/client-error.ts';
 import { ErrorCode } from '../core/request/error-code.ts';
 import { HttpError } from './http-error.ts';
 
-export function refusalOf(error: ZooKeeperError): HttpError {
+export function toHttpError(error: ZooKeeperError): HttpError {
   const znode = error.path === undefined ? 'the znode' : error.path;
   const reason = error.cause instanceof Error ? error.cause.message : error.message;
   switch (error.code) {

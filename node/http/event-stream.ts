@@ -6,7 +6,7 @@ import type { ServerResponse } from 'node:http';
 import type { HttpLimits } from './limits.ts';
 
 /** The subset of `Exchange` that a stream uses. */
-interface Carrier {
+interface StreamTransport {
   readonly response: ServerResponse;
   hold(bytes: number): boolean;
   release(bytes: number): void;
@@ -23,22 +23,22 @@ export function encodeEvent(name: string, value: unknown): Buffer {
 }
 
 export class EventStream {
-  private readonly carrier: Carrier;
+  private readonly transport: StreamTransport;
   private readonly bytesMax: number;
 
-  constructor(carrier: Carrier, limits: HttpLimits) {
-    this.carrier = carrier;
+  constructor(transport: StreamTransport, limits: HttpLimits) {
+    this.transport = transport;
     this.bytesMax = limits.streamBytesMax;
-    const everyMs = Math.min(HEARTBEAT_MS, limits.idleTimeoutMs / 2 || HEARTBEAT_MS);
-    const timer = setInterval(() => this.isBehind || this.write(HEARTBEAT), everyMs).unref();
-    carrier.onClose(() => clearInterval(timer));
-    if (carrier.response.req.method === 'HEAD') this.close();
+    const intervalMs = Math.min(HEARTBEAT_MS, limits.idleTimeoutMs / 2 || HEARTBEAT_MS);
+    const timer = setInterval(() => this.isBehind || this.write(HEARTBEAT), intervalMs).unref();
+    transport.onClose(() => clearInterval(timer));
+    if (transport.response.req.method === 'HEAD') this.close();
     else this.write(HEARTBEAT);
   }
 
   /** Whether earlier events are still unsent. A sender can coalesce updates in the meantime. */
   get isBehind(): boolean {
-    return this.carrier.response.writableNeedDrain;
+    return this.transport.response.writableNeedDrain;
   }
 
   send(name: string, value: unknown): void {
@@ -47,18 +47,18 @@ export class EventStream {
 
   /** Sends the output of `encodeEvent`. Does nothing on a closed stream. */
   write(event: Buffer): void {
-    const { carrier } = this;
-    const { response } = carrier;
+    const { transport } = this;
+    const { response } = transport;
     if (response.writableEnded || response.destroyed) return;
-    if (response.writableLength > this.bytesMax || !carrier.hold(event.length)) response.destroy();
-    else response.write(event, () => carrier.release(event.length));
+    if (response.writableLength > this.bytesMax || !transport.hold(event.length)) response.destroy();
+    else response.write(event, () => transport.release(event.length));
   }
 
   onClose(action: () => void): void {
-    this.carrier.onClose(action);
+    this.transport.onClose(action);
   }
 
   close(): void {
-    this.carrier.response.end();
+    this.transport.response.end();
   }
 }

@@ -6,7 +6,7 @@ import { isUtf8 } from 'node:buffer';
 import type { IncomingMessage, OutgoingHttpHeaders, ServerResponse } from 'node:http';
 import { EventStream } from './event-stream.ts';
 import { HttpError } from './http-error.ts';
-import { jsonMistake } from './json-mistake.ts';
+import { jsonSyntaxError } from './json-mistake.ts';
 import type { HttpLimits } from './limits.ts';
 import type { Caller, Logins } from './logins.ts';
 import { type Source, sourceOf } from './source.ts';
@@ -83,20 +83,20 @@ export class Exchange {
       let bytes = 0;
       const refuse = (error: HttpError): void => {
         // Drain the rest: many clients read the response only after sending the whole body.
-        request.off('data', take).resume();
+        request.off('data', onData).resume();
         chunks.length = 0;
         reject(error);
       };
-      const take = (chunk: Buffer): void => {
+      const onData = (chunk: Buffer): void => {
         bytes += chunk.length;
         if (bytes > bytesMax) refuse(tooLarge(bytesMax));
         else if (this.hold(chunk.length)) chunks.push(chunk);
         else refuse(busy());
       };
       if (Number(request.headers['content-length']) > bytesMax) return refuse(tooLarge(bytesMax));
-      const forget = this.onClose(() => refuse(new HttpError(400, 'The body is incomplete.')));
-      request.on('data', take).on('end', () => {
-        forget();
+      const unregister = this.onClose(() => refuse(new HttpError(400, 'The body is incomplete.')));
+      request.on('data', onData).on('end', () => {
+        unregister();
         resolve(Buffer.concat(chunks.splice(0)));
       });
     });
@@ -111,7 +111,7 @@ export class Exchange {
     try {
       return body.length === 0 ? undefined : JSON.parse(text);
     } catch {
-      throw new HttpError(400, `The body has invalid JSON at ${jsonMistake(text)}.`);
+      throw new HttpError(400, `The body has invalid JSON at ${jsonSyntaxError(text)}.`);
     }
   }
 
@@ -127,30 +127,30 @@ export class Exchange {
   ): void {
     const bytes = Buffer.byteLength(body);
     if (status < 400 && bytes > SMALL_BYTES && !this.hold(bytes)) throw busy();
-    this.begin(status, { 'Content-Type': type, 'Content-Length': bytes, ...headers });
+    this.writeHead(status, { 'Content-Type': type, 'Content-Length': bytes, ...headers });
     this.response.end(body);
   }
 
   /** Sends a response without a body, such as 204. */
   empty(status: number, headers: OutgoingHttpHeaders = {}): void {
-    this.begin(status, headers);
+    this.writeHead(status, headers);
     this.response.end();
   }
 
   /** Starts a streamed response: `write` the chunks, then call `response.end()`. */
-  begin(status: number, headers: OutgoingHttpHeaders): void {
+  writeHead(status: number, headers: OutgoingHttpHeaders): void {
     const common = this.source.isIngress ? INGRESS_HEADERS : HEADERS;
     this.response.writeHead(status, { ...common, ...headers });
   }
 
   /** Resolves on a later tick, once the chunk is flushed. Rejects if the client disconnects. */
-  write(piece: string | Uint8Array): Promise<void> {
+  write(chunk: string | Uint8Array): Promise<void> {
     return new Promise((resolve, reject) => {
-      const bytes = Buffer.byteLength(piece);
+      const bytes = Buffer.byteLength(chunk);
       if (!this.hold(bytes)) return reject(busy());
-      const forget = this.onClose(() => reject(new HttpError(400, 'The client disconnected.')));
-      this.response.write(piece, () => {
-        forget();
+      const unregister = this.onClose(() => reject(new HttpError(400, 'The client disconnected.')));
+      this.response.write(chunk, () => {
+        unregister();
         this.release(bytes);
         setImmediate(resolve);
       });
@@ -169,7 +169,7 @@ export class Exchange {
       port.streams -= 1;
     });
     // X-Accel-Buffering disables nginx's response buffering.
-    this.begin(200, { 'Content-Type': 'text/event-stream', 'X-Accel-Buffering': 'no' });
+    this.writeHead(200, { 'Content-Type': 'text/event-stream', 'X-Accel-Buffering': 'no' });
     return new EventStream(this, port.limits);
   }
 

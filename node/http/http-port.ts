@@ -20,7 +20,7 @@ export interface HttpPortOptions {
 const NOT_LOADED =
   'Cannot load the HTTP server. If Picket was upgraded while this server was running, restart it.';
 /** Time that a rejected client gets to read the error. */
-const REFUSAL_MS = 1000;
+const LINGER_MS = 1000;
 
 export class HttpPort {
   private readonly options: HttpPortOptions;
@@ -55,21 +55,21 @@ export class HttpPort {
   private accept(socket: net.Socket): void {
     const { connectionsMax } = this.options;
     const address = socket.remoteAddress ?? '';
-    const ofAddress = this.perAddress.get(address) ?? 0;
-    if (address === '' || this.sockets.size >= connectionsMax || ofAddress >= connectionsMax / 2) {
+    const addressCount = this.perAddress.get(address) ?? 0;
+    if (address === '' || this.sockets.size >= connectionsMax || addressCount >= connectionsMax / 2) {
       socket.destroy();
       return;
     }
     this.sockets.add(socket);
-    this.perAddress.set(address, ofAddress + 1);
+    this.perAddress.set(address, addressCount + 1);
     socket.on('error', () => undefined);
     socket.on('close', () => this.forget(socket, address));
     // Limit keep-alive so that idle connections do not crowd out other clients.
-    const mayStay = this.sockets.size <= connectionsMax / 4;
+    const keepAlive = this.sockets.size <= connectionsMax / 4;
     this.service ??= this.load();
     void this.service.then((service) => {
       if (service === null) refuse(socket);
-      else if (!socket.destroyed) service.take(socket, mayStay);
+      else if (!socket.destroyed) service.accept(socket, keepAlive);
     });
   }
 
@@ -94,5 +94,5 @@ function refuse(socket: net.Socket): void {
   const head = 'HTTP/1.1 503 Service Unavailable\r\nContent-Type: application/json';
   socket.end(`${head}\r\nConnection: close\r\n\r\n${JSON.stringify({ error: NOT_LOADED })}`);
   socket.resume();
-  setTimeout(() => socket.destroy(), REFUSAL_MS).unref();
+  setTimeout(() => socket.destroy(), LINGER_MS).unref();
 }

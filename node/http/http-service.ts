@@ -9,12 +9,12 @@ import { InvariantError } from '../core/invariant.ts';
 import type { Log } from '../core/log-sink.ts';
 import { LogBurst } from '../net/log-burst.ts';
 import { systemTimers } from '../net/system-clock.ts';
-import { refusalOf } from './client-refusals.ts';
+import { toHttpError } from './client-refusals.ts';
 import { Exchange, type PortState } from './exchange.ts';
 import { HttpError } from './http-error.ts';
 import { HTTP_LIMITS, type HttpLimits } from './limits.ts';
 import type { Logins } from './logins.ts';
-import type { OwnNames } from './own-names.ts';
+import type { OriginGuard } from './own-names.ts';
 
 /**
  * The request handler of a port. A site may modify the tree only on PUT and DELETE: browsers send
@@ -22,23 +22,23 @@ import type { OwnNames } from './own-names.ts';
  */
 export interface Site {
   /** May throw HttpError or ZooKeeperError. */
-  answer(exchange: Exchange): void | Promise<void>;
+  handle(exchange: Exchange): void | Promise<void>;
   /** Whether this is an API path. On those, only browsers must use a known host name. */
-  isForPrograms?(path: string): boolean;
+  isApiPath?(path: string): boolean;
   close?(): void;
 }
 
 export interface HttpServiceOptions {
   readonly site: Site;
   readonly logins: Logins;
-  readonly names: OwnNames;
+  readonly names: OriginGuard;
   readonly log: Log;
   readonly limits?: Partial<HttpLimits>;
 }
 
 interface Connection {
   /** Whether keep-alive is allowed. */
-  readonly mayStay: boolean;
+  readonly keepAlive: boolean;
   readonly open: Set<Exchange>;
 }
 
@@ -61,16 +61,16 @@ export class HttpService {
         keepAliveTimeout: limits.idleTimeoutMs,
         connectionsCheckingInterval: limits.headersTimeoutMs,
       },
-      (request, response) => this.begin(request, response),
+      (request, response) => this.onRequest(request, response),
     );
     this.server.timeout = limits.idleTimeoutMs;
     // This server never calls `listen`, and Node enforces timeouts only after this event.
     this.server.emit('listening');
   }
 
-  take(socket: net.Socket, mayStay: boolean): void {
+  accept(socket: net.Socket, keepAlive: boolean): void {
     const open = new Set<Exchange>();
-    this.connections.set(socket, { mayStay, open });
+    this.connections.set(socket, { keepAlive, open });
     // Node does not close a pipelined response that is queued behind another.
     socket.on('close', () => {
       for (const exchange of open) exchange.finish();
@@ -84,13 +84,13 @@ export class HttpService {
     this.options.site.close?.();
   }
 
-  private begin(request: http.IncomingMessage, response: http.ServerResponse): void {
+  private onRequest(request: http.IncomingMessage, response: http.ServerResponse): void {
     const connection = this.connections.get(request.socket);
     if (connection === undefined || connection.open.size >= this.port.limits.pipelinedMax) {
       request.socket.destroy();
       return;
     }
-    if (!connection.mayStay) response.shouldKeepAlive = false;
+    if (!connection.keepAlive) response.shouldKeepAlive = false;
     const exchange = new Exchange(request, response, this.port);
     connection.open.add(exchange);
     response.on('close', () => {
@@ -101,27 +101,27 @@ export class HttpService {
     response.on('timeout', () => {
       if (response.headersSent || !request.complete) request.socket.destroy();
     });
-    void this.answer(exchange);
+    void this.handle(exchange);
   }
 
-  private async answer(exchange: Exchange): Promise<void> {
+  private async handle(exchange: Exchange): Promise<void> {
     const { site, names } = this.options;
     try {
-      names.check(exchange, site.isForPrograms?.(exchange.path) ?? false);
-      await site.answer(exchange);
+      names.check(exchange, site.isApiPath?.(exchange.path) ?? false);
+      await site.handle(exchange);
     } catch (error) {
       if (error instanceof InvariantError) throw error;
       if (exchange.isClosed) return;
-      const refusal = this.refusalFor(error);
+      const httpError = this.httpErrorFor(error);
       // Once the headers are sent, only closing the connection can signal a failure.
       if (exchange.response.headersSent) exchange.response.destroy();
-      else refuse(exchange, refusal);
+      else sendError(exchange, httpError);
     }
   }
 
-  private refusalFor(error: unknown): HttpError {
+  private httpErrorFor(error: unknown): HttpError {
     if (error instanceof HttpError) return error;
-    if (error instanceof ZooKeeperError) return refusalOf(error);
+    if (error instanceof ZooKeeperError) return toHttpError(error);
     const hidden = this.bursts.open('failed');
     const stack = error instanceof Error ? error.stack : String(error);
     if (hidden !== null) this.options.log.error('HTTP request failed', { stack, hidden });
@@ -130,10 +130,10 @@ export class HttpService {
 }
 
 /** Sends the error as plain text to a browser and as JSON to programs. */
-function refuse(exchange: Exchange, { status, message, headers }: HttpError): void {
+function sendError(exchange: Exchange, { status, message, headers }: HttpError): void {
   const { accept = '', 'accept-language': language } = exchange.request.headers;
   // Java also accepts HTML, but sends no Accept-Language.
-  const isPerson = accept.startsWith('text/html') && language !== undefined;
-  if (isPerson) exchange.send(status, 'text/plain; charset=utf-8', `${message}\n`, headers);
+  const isBrowser = accept.startsWith('text/html') && language !== undefined;
+  if (isBrowser) exchange.send(status, 'text/plain; charset=utf-8', `${message}\n`, headers);
   else exchange.json(status, { error: message }, headers);
 }

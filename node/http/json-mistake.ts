@@ -12,7 +12,7 @@ const ESCAPE = /\\(?:["\\/bfnrt]|u[\da-fA-F]{4})/y;
 const QUOTES = 'names and strings need straight double quotes';
 
 /** The first error, such as "line 1, column 8: remove the trailing comma". Null if valid. */
-export function jsonMistake(text: string): string | null {
+export function jsonSyntaxError(text: string): string | null {
   const found = (at: number, problem: string): string => {
     const lines = text.slice(0, at).split('\n');
     return `line ${lines.length}, column ${(lines.at(-1)?.length ?? 0) + 1}: ${problem}`;

@@ -20,11 +20,11 @@ export const HTTP_LIMITS = {
   streamsMax: 256,
   /** Unsent bytes per event stream. Above this, the next event closes the stream. */
   streamBytesMax: MIB,
-  /** Distinct failed logins per address within `guessWindowMs`. */
-  guessesMax: 10,
-  guessWindowMs: 60_000,
+  /** Distinct failed logins per address within `failedLoginWindowMs`. */
+  failedLoginsMax: 10,
+  failedLoginWindowMs: 60_000,
   /** Addresses whose failed logins are tracked. */
-  guessersMax: 4096,
+  failedLoginAddressesMax: 4096,
 };
 
 export type HttpLimits = Readonly<typeof HTTP_LIMITS>;

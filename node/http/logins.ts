@@ -12,7 +12,7 @@ import { HttpError } from './http-error.ts';
 import { HTTP_LIMITS } from './limits.ts';
 import type { Source } from './source.ts';
 
-/** Can be passed to `InnerClients.clientFor`. */
+/** Can be passed to `InProcessClients.clientFor`. */
 export interface Caller extends Identity {
   /** The ids of the caller's in-process client, for `checkAcl`. */
   readonly ids: Ids;
@@ -28,7 +28,7 @@ export interface LoginsOptions {
   readonly timers: Pick<Timers, 'nowMs'>;
 }
 
-interface Guesses {
+interface FailedLogins {
   /** Distinct failed logins. A service that retries one wrong password must not lock others out. */
   readonly hashes: Set<string>;
   readonly untilMs: number;
@@ -44,7 +44,7 @@ const REFUSED =
 export class Logins {
   private readonly options: LoginsOptions;
   /** By address, oldest first. */
-  private readonly guesses = new Map<string, Guesses>();
+  private readonly failures = new Map<string, FailedLogins>();
 
   constructor(options: LoginsOptions) {
     this.options = options;
@@ -57,19 +57,19 @@ export class Logins {
   callerOf(source: Source, authorization: string | undefined): Caller {
     const address = source.isProxied ? UNKNOWN_ADDRESS : source.remote;
     const ids = [{ scheme: 'ip', id: address }];
-    const login = loginIn(authorization);
+    const login = parseLogin(authorization);
     if (login === null) return { address, auth: [], ids, user: null, isSuper: false };
     const { digestAlgorithm, superDigest } = this.options.config;
     if (digestAlgorithm === null) {
       throw new HttpError(401, 'Login is disabled: DigestAuthenticationProvider.enabled is off.');
     }
     // Failed logins through a local proxy must not lock out local users.
-    const guesser = source.isLoopback ? 'loopback' : source.remote;
-    this.expectGuessLeft(guesser, source.isProxied ? 'through this proxy' : 'from your address');
+    const origin = source.isLoopback ? 'loopback' : source.remote;
+    this.checkRateLimit(origin, source.isProxied ? 'through this proxy' : 'from your address');
     const digest = digestOf(login, digestAlgorithm);
     const isSuper = digest === superDigest;
     if (!(isSuper ? source.isLoopback : this.options.isNamed(digest))) {
-      this.noteGuess(guesser, login);
+      this.recordFailure(origin, login);
       throw new HttpError(401, REFUSED);
     }
     if (isSuper) ids.push({ scheme: 'super', id: '' });
@@ -78,29 +78,29 @@ export class Logins {
     return { address, auth: [{ scheme: 'digest', auth: login }], ids, user, isSuper };
   }
 
-  private expectGuessLeft(guesser: string, whence: string): void {
+  private checkRateLimit(origin: string, originText: string): void {
     const nowMs = this.options.timers.nowMs();
-    for (const [address, { untilMs }] of this.guesses) {
-      if (untilMs > nowMs && this.guesses.size < HTTP_LIMITS.guessersMax) break;
-      this.guesses.delete(address);
+    for (const [address, { untilMs }] of this.failures) {
+      if (untilMs > nowMs && this.failures.size < HTTP_LIMITS.failedLoginAddressesMax) break;
+      this.failures.delete(address);
     }
-    const known = this.guesses.get(guesser);
-    if (known === undefined || known.hashes.size < HTTP_LIMITS.guessesMax) return;
+    const known = this.failures.get(origin);
+    if (known === undefined || known.hashes.size < HTTP_LIMITS.failedLoginsMax) return;
     const seconds = String(Math.ceil((known.untilMs - nowMs) / 1000));
-    const message = `Too many failed logins ${whence}; try again in ${seconds} s.`;
+    const message = `Too many failed logins ${originText}; try again in ${seconds} s.`;
     throw new HttpError(429, message, { 'Retry-After': seconds });
   }
 
-  private noteGuess(guesser: string, login: string): void {
-    const untilMs = this.options.timers.nowMs() + HTTP_LIMITS.guessWindowMs;
-    const known = this.guesses.get(guesser) ?? { hashes: new Set(), untilMs };
+  private recordFailure(origin: string, login: string): void {
+    const untilMs = this.options.timers.nowMs() + HTTP_LIMITS.failedLoginWindowMs;
+    const known = this.failures.get(origin) ?? { hashes: new Set(), untilMs };
     known.hashes.add(createHash('sha256').update(login).digest('base64'));
-    this.guesses.set(guesser, known);
+    this.failures.set(origin, known);
   }
 }
 
 /** Returns `user:password`, or null if the caller authenticates by address only. */
-function loginIn(authorization: string | undefined): string | null {
+function parseLogin(authorization: string | undefined): string | null {
   if (authorization === undefined) return null;
   const [word = ''] = authorization.split(' ', 1);
   const scheme = word.toLowerCase();

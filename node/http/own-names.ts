@@ -7,7 +7,7 @@ import { isIP } from 'node:net';
 import type { Exchange } from './exchange.ts';
 import { HttpError } from './http-error.ts';
 
-export class OwnNames {
+export class OriginGuard {
   private readonly known: ReadonlySet<string>;
   private readonly listed: ReadonlySet<string>;
 
@@ -18,10 +18,10 @@ export class OwnNames {
     this.known = new Set(['localhost', ...names, ...names.map(registryName), ...this.listed]);
   }
 
-  /** Throws 421 or 403. If `isForPrograms`, only browsers must use a known host name. */
-  check({ request: { headers }, source }: Exchange, isForPrograms: boolean): void {
+  /** Throws 421 or 403. If `isApiPath`, only browsers must use a known host name. */
+  check({ request: { headers }, source }: Exchange, isApiPath: boolean): void {
     const hosts = hostsOf(headers);
-    if (!isForPrograms || isBrowser(headers)) {
+    if (!isApiPath || isBrowser(headers)) {
       // DNS rebinding needs a host name, so any IP address is safe.
       const name = hosts.map(nameOf).find((it) => !this.known.has(it) && isIP(it) === 0);
       if (name !== undefined) {
@@ -39,8 +39,8 @@ export class OwnNames {
   private isForeign(headers: IncomingHttpHeaders, hosts: string[], isProxied: boolean): boolean {
     // Images and scripts are fetched without an Origin. Links from other sites are allowed.
     const site = headers['sec-fetch-site'];
-    const isFromElsewhere = site === 'cross-site' || site === 'same-site';
-    if (isFromElsewhere && headers['sec-fetch-mode'] !== 'navigate') return true;
+    const isCrossSite = site === 'cross-site' || site === 'same-site';
+    if (isCrossSite && headers['sec-fetch-mode'] !== 'navigate') return true;
     if (headers.origin === undefined) return false;
     const origin = /^https?:\/\/(.+)$/.exec(headers.origin.toLowerCase())?.[1];
     if (origin === undefined) return true;

@@ -22,13 +22,13 @@ import type { Znode } from '../core/tree/table/znode.ts';
 import { HttpError } from '../http/http-error.ts';
 import type { Caller } from '../http/logins.ts';
 import type { PeerRuntime } from '../runtime/peer-runtime.ts';
-import type { InnerClients } from '../sessions/inner-clients.ts';
-import { Gate } from './gate.ts';
+import type { InProcessClients } from '../sessions/inner-clients.ts';
+import { Semaphore } from './gate.ts';
 import { SPRING_PAYLOAD } from './java-readers.ts';
-import { fieldsOf, type JsonObject, valueIn } from './json.ts';
+import { fieldsOf, type JsonObject, parseZnodeData } from './json.ts';
 import { REGISTRY_LIMITS } from './limits.ts';
 import { ROOT } from './paths.ts';
-import { encodeInstance, isStored, leaseIn, type Registration } from './service-instance.ts';
+import { encodeInstance, isStored, leaseOf, type Registration } from './service-instance.ts';
 
 export interface Lease extends Registration {
   readonly path: string;
@@ -37,13 +37,13 @@ export interface Lease extends Registration {
 
 export type Outcome = 'created' | 'replaced' | 'unchanged';
 
-export class Entries {
+export class RegistryWriter {
   private readonly runtime: PeerRuntime;
-  private readonly inner: InnerClients;
-  private readonly opening = new Gate(REGISTRY_LIMITS.openingMax);
-  private readonly full = new FullTree(() => this.tree.memoryBytes);
+  private readonly inner: InProcessClients;
+  private readonly opening = new Semaphore(REGISTRY_LIMITS.openingMax);
+  private readonly full = new TreeFullCache(() => this.tree.memoryBytes);
 
-  constructor(runtime: PeerRuntime, inner: InnerClients) {
+  constructor(runtime: PeerRuntime, inner: InProcessClients) {
     this.runtime = runtime;
     this.inner = inner;
   }
@@ -53,12 +53,12 @@ export class Entries {
     const node = this.tree.get(path);
     const text = JSON.stringify(data ?? {});
     if (node === undefined) {
-      const ops = this.creation(caller, path, text, CreateMode.persistent);
+      const ops = this.createOps(caller, path, text, CreateMode.persistent);
       await this.full.grow(() => this.inner.clientFor(caller).multi(ops));
       return 'created';
     }
-    this.expectRight(caller, node, Perms.write);
-    if (data === undefined || isDeepStrictEqual(valueIn(node.dataView), data)) return 'unchanged';
+    this.checkPermission(caller, node, Perms.write);
+    if (data === undefined || isDeepStrictEqual(parseZnodeData(node.dataView), data)) return 'unchanged';
     const write = (): Promise<unknown> => this.inner.clientFor(caller).setData(path, text);
     const isLarger = Buffer.byteLength(text) > (node.dataView?.length ?? 0);
     await (isLarger ? this.full.grow(write) : write());
@@ -71,12 +71,12 @@ export class Entries {
     const node = this.tree.get(path);
     const { upstream } = this.runtime.clients;
     if (node === undefined || upstream === null) return false;
-    this.expectRight(caller, node, Perms.write);
+    this.checkPermission(caller, node, Perms.write);
     const owner = node.ephemeralOwner;
-    const value = valueIn(node.dataView);
+    const value = parseZnodeData(node.dataView);
     // Only at version 0 is the lease marker known to come from the owner. Otherwise anyone could
     // add one to a dead client's znode and keep its session, and its locks, alive forever.
-    if (node.version !== 0 || leaseIn(value) !== String(owner)) return false;
+    if (node.version !== 0 || leaseOf(value) !== String(owner)) return false;
     if (!isStored(value, lease, this.payloadClassFor(lease))) return false;
     if (this.tree.sessions.get(owner) !== ttlMs) return false;
     upstream.touch(owner, ttlMs);
@@ -86,7 +86,7 @@ export class Entries {
   /** `isWanted` is checked after queuing, because the caller may have moved to another server. */
   async register(caller: Caller, lease: Lease, isWanted: () => boolean): Promise<Outcome> {
     if (this.renew(caller, lease)) return 'unchanged';
-    return await this.opening.pass(async () => {
+    return await this.opening.run(async () => {
       if (!isWanted() || this.renew(caller, lease)) return 'unchanged';
       return await this.open(caller, lease);
     });
@@ -95,7 +95,7 @@ export class Entries {
   async remove(caller: Caller, path: string): Promise<void> {
     const node = this.tree.get(path);
     if (node === undefined) throw new HttpError(404, `Cannot delete ${path}: it does not exist.`);
-    this.expectRight(caller, node.parent, Perms.delete);
+    this.checkPermission(caller, node.parent, Perms.delete);
     if (node.numChildren > 0) throw new ZooKeeperError(ErrorCode.notEmpty, path);
     await this.inner.clientFor(caller).delete(path);
   }
@@ -104,7 +104,7 @@ export class Entries {
   payloadClassFor({ path, data }: Lease): string {
     // Most renewals have no payload and can skip parsing the declaration.
     const service = 'payload' in data ? this.tree.get(parentOf(path)) : undefined;
-    const { payloadClass } = fieldsOf(valueIn(service?.dataView ?? null));
+    const { payloadClass } = fieldsOf(parseZnodeData(service?.dataView ?? null));
     return typeof payloadClass === 'string' ? payloadClass : SPRING_PAYLOAD;
   }
 
@@ -125,9 +125,9 @@ export class Entries {
       if (this.renew(caller, lease)) return 'unchanged';
       const session = String(SessionId.fromBigInt(client.sessionId));
       const text = encodeInstance(path, lease, session, this.payloadClassFor(lease));
-      const removal = this.removalOfLease(caller, path);
+      const removal = this.leaseDeleteOps(caller, path);
       // Use one transaction, so that no lookup sees the instance missing.
-      const ops = [...removal, ...this.creation(caller, path, text, CreateMode.ephemeral)];
+      const ops = [...removal, ...this.createOps(caller, path, text, CreateMode.ephemeral)];
       await this.full.grow(() => client.multi(ops));
       client.detach();
       return removal.length === 0 ? 'created' : 'replaced';
@@ -136,12 +136,12 @@ export class Entries {
     }
   }
 
-  private removalOfLease(caller: Caller, path: string): MultiOp[] {
+  private leaseDeleteOps(caller: Caller, path: string): MultiOp[] {
     const node = this.tree.get(path);
     if (node === undefined) return [];
-    this.expectRight(caller, node, Perms.write);
-    this.expectRight(caller, node.parent, Perms.delete);
-    if (leaseIn(valueIn(node.dataView)) !== String(node.ephemeralOwner)) {
+    this.checkPermission(caller, node, Perms.write);
+    this.checkPermission(caller, node.parent, Perms.delete);
+    if (leaseOf(parseZnodeData(node.dataView)) !== String(node.ephemeralOwner)) {
       const remedy = 'choose another id, or DELETE it first';
       throw new HttpError(409, `A ZooKeeper client created ${path}; ${remedy}.`);
     }
@@ -149,7 +149,7 @@ export class Entries {
   }
 
   /** Also creates missing parents. All new znodes inherit the ACL of the nearest ancestor. */
-  private creation(caller: Caller, path: string, text: string, flags: number): MultiOp[] {
+  private createOps(caller: Caller, path: string, text: string, flags: number): MultiOp[] {
     const { entriesMax } = REGISTRY_LIMITS;
     if ((this.tree.get(ROOT)?.descendants ?? 0) >= entriesMax) {
       throw new HttpError(507, `Registry limit (${entriesMax}) reached; delete unused entries.`);
@@ -161,9 +161,9 @@ export class Entries {
         missing.unshift(above);
         continue;
       }
-      this.expectRight(caller, node, Perms.create);
+      this.checkPermission(caller, node, Perms.create);
       if (node.isEphemeral) throw new ZooKeeperError(ErrorCode.noChildrenForEphemerals, path);
-      this.expectRoom(path, text);
+      this.checkQuota(path, text);
       const acl = this.tree.get(path)?.acl ?? node.acl;
       const parents = missing.map((parent) => createRequest(OpCode.create, parent, '{}', { acl }));
       return [...parents, createRequest(OpCode.create, path, text, { acl, flags })];
@@ -171,13 +171,13 @@ export class Entries {
   }
 
   /** Checks locally: a rejection by the leader writes to every disk, and services keep retrying. */
-  private expectRoom(path: string, text: string): void {
+  private checkQuota(path: string, text: string): void {
     if (!this.runtime.config.enforceQuota) return;
     if (this.tree.quotas.check(path, Buffer.byteLength(text), 1) !== 'hardExceeded') return;
     throw new ZooKeeperError(ErrorCode.quotaExceeded, path);
   }
 
-  private expectRight({ ids }: Caller, node: Znode, perm: number): void {
+  private checkPermission({ ids }: Caller, node: Znode, perm: number): void {
     if (this.runtime.config.skipAcl || checkAcl(node.acl, perm, ids)) return;
     throw new ZooKeeperError(ErrorCode.noAuth, node.path);
   }
@@ -187,7 +187,7 @@ export class Entries {
  * Caches the leader's "tree is full" result. Only the leader's limit applies, so a learner cannot
  * check in advance. But every rejection writes to all disks, and services keep retrying.
  */
-class FullTree {
+class TreeFullCache {
   private readonly treeBytes: () => number;
   private refusedAtBytes = 0;
   private refusedUntilMs = 0;
@@ -199,18 +199,18 @@ class FullTree {
   /** Runs a write that grows the tree, unless the tree was recently full at this size. */
   async grow(write: () => Promise<unknown>): Promise<void> {
     const bytes = this.treeBytes();
-    if (performance.now() < this.refusedUntilMs && bytes >= this.refusedAtBytes) throw refusal();
+    if (performance.now() < this.refusedUntilMs && bytes >= this.refusedAtBytes) throw treeFullError();
     try {
       await write();
     } catch (error) {
       if (!hasCode(error, ErrorCode.systemError)) throw error;
       this.refusedAtBytes = Math.max(bytes, this.treeBytes());
       this.refusedUntilMs = performance.now() + REGISTRY_LIMITS.fullTreeMs;
-      throw refusal();
+      throw treeFullError();
     }
   }
 }
 
-function refusal(): HttpError {
+function treeFullError(): HttpError {
   return new HttpError(507, 'The tree is full; delete znodes, or raise picket.tree.bytesMax.');
 }

@@ -1,16 +1,16 @@
 /** A FIFO semaphore that limits the number of concurrent tasks. */
 import { PendingQueue } from '../core/pending-queue.ts';
 
-export class Gate {
+export class Semaphore {
   private free: number;
   /** Bounded by the port's limit on open requests. */
   private readonly waiting = new PendingQueue<() => void>();
 
-  constructor(atOnce: number) {
-    this.free = atOnce;
+  constructor(concurrency: number) {
+    this.free = concurrency;
   }
 
-  async pass<T>(task: () => Promise<T>): Promise<T> {
+  async run<T>(task: () => Promise<T>): Promise<T> {
     if (this.free > 0) this.free -= 1;
     else await new Promise<void>((resolve) => this.waiting.push(resolve));
     try {

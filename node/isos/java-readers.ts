@@ -28,7 +28,7 @@ export function javaUri(endpoint: string): string {
 }
 
 /** Throws 400 for input that would break a Java reader and cannot be escaped. */
-export function expectReadable(endpoint: string, data: JsonObject): void {
+export function checkJavaReadable(endpoint: string, data: JsonObject): void {
   const [, , user = '', host = ''] = URL_PARTS.exec(endpoint) ?? [];
   // URL parsers disagree on whether a backslash ends the host.
   const [character] = /["\\`{}]/.exec(host) ?? /\\/.exec(user) ?? [];
@@ -36,7 +36,7 @@ export function expectReadable(endpoint: string, data: JsonObject): void {
     const remedy = 'use a host name or an IP address';
     throw new HttpError(400, `The host of the endpoint cannot contain ${character}; ${remedy}.`);
   }
-  expectFieldNames(data);
+  checkFieldNames(data);
   const { payload } = data;
   if (classOf(payload) !== SPRING_PAYLOAD) return;
   const { id, name, metadata = {} } = fieldsOf(payload);
@@ -54,13 +54,13 @@ export function classOf(payload: unknown): unknown {
   return fieldsOf(payload)['@class'];
 }
 
-function expectFieldNames(value: unknown): void {
+function checkFieldNames(value: unknown): void {
   if (typeof value !== 'object' || value === null) return;
   for (const [name, inner] of Object.entries(value)) {
     if (Buffer.byteLength(name) > FIELD_NAME_BYTES_MAX || /\p{Cs}/u.test(name)) {
       const rule = `valid Unicode of at most ${FIELD_NAME_BYTES_MAX} bytes`;
       throw new HttpError(400, `Field names must be ${rule}; rename "${name.slice(0, 40)}".`);
     }
-    expectFieldNames(inner);
+    checkFieldNames(inner);
   }
 }

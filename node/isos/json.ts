@@ -23,7 +23,7 @@ export function checkedBody(body: unknown): JsonObject {
 }
 
 /** Returns non-JSON data as a string. */
-export function valueIn(data: Data): unknown {
+export function parseZnodeData(data: Data): unknown {
   if (data === null || data.length === 0) return {};
   const text = Buffer.from(data.buffer, data.byteOffset, data.length).toString('utf8');
   try {

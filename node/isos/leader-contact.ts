@@ -6,11 +6,11 @@
 import type { ZooKeeperClient } from '../client/zookeeper-client.ts';
 import { HttpError } from '../http/http-error.ts';
 import type { PeerRuntime } from '../runtime/peer-runtime.ts';
-import type { InnerClients } from '../sessions/inner-clients.ts';
+import type { InProcessClients } from '../sessions/inner-clients.ts';
 
 /** How long requests wait for an election. Elections normally take less. */
 const ELECTION_MS = 3000;
-const LOOK_MS = 100;
+const POLL_MS = 100;
 /** A renewal can rely on a successful `sync` that started within this time. */
 const RECENT_MS = 500;
 /** The longest that a lookup waits for the leader: slightly stale data is better than none. */
@@ -18,14 +18,14 @@ const CATCH_UP_MS = 250;
 
 export class LeaderContact {
   private readonly runtime: PeerRuntime;
-  private readonly inner: InnerClients;
+  private readonly inner: InProcessClients;
   /** A separate session, because a `sync` delays later reads in the same session. */
   private client: ZooKeeperClient | null = null;
   private running: Promise<unknown> = Promise.resolve();
   private next: Promise<void> | null = null;
   private confirmedAtMs = Number.NEGATIVE_INFINITY;
 
-  constructor(runtime: PeerRuntime, inner: InnerClients) {
+  constructor(runtime: PeerRuntime, inner: InProcessClients) {
     this.runtime = runtime;
     this.inner = inner;
   }
@@ -39,7 +39,7 @@ export class LeaderContact {
     if (this.isLost) return Promise.reject(noQuorum());
     return new Promise((resolve, reject) => {
       const result = work();
-      const timer = setInterval(() => this.isLost && reject(noQuorum()), LOOK_MS).unref();
+      const timer = setInterval(() => this.isLost && reject(noQuorum()), POLL_MS).unref();
       result.finally(() => clearInterval(timer)).then(resolve, reject);
     });
   }
@@ -49,7 +49,7 @@ export class LeaderContact {
     if (this.next !== null) return this.next;
     const next = this.running.then(() => {
       this.next = null;
-      return this.askLeader();
+      return this.syncWithLeader();
     });
     this.next = next;
     this.running = next.catch(() => undefined);
@@ -73,13 +73,13 @@ export class LeaderContact {
     return role === 'looking' && (roleMs > ELECTION_MS || clients.isReadOnly);
   }
 
-  private async askLeader(): Promise<void> {
-    const askedAtMs = performance.now();
+  private async syncWithLeader(): Promise<void> {
+    const startedAtMs = performance.now();
     if (this.client === null || this.client.state === 'CLOSED') {
       this.client = this.inner.separateClient({ address: '0.0.0.0', auth: [] });
     }
     await this.client.sync('/');
-    this.confirmedAtMs = askedAtMs;
+    this.confirmedAtMs = startedAtMs;
   }
 }
 

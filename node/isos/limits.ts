@@ -10,7 +10,7 @@ export const REGISTRY_LIMITS = {
   /** A learner lists all renewed sessions in one ping, and a ZooKeeper leader accepts 1 MiB. */
   sessionsMax: 50_000,
   /** Total size of names and data in one lookup. */
-  answerBytesMax: 16 * 1024 * 1024,
+  responseBytesMax: 16 * 1024 * 1024,
   /** Leases opened concurrently. Each uses a connection that counts toward maxClientCnxns. */
   openingMax: 16,
   /** Concurrent declarations and removals. Each occupies an in-process client. */
@@ -18,9 +18,9 @@ export const REGISTRY_LIMITS = {
   /** How long the tree counts as full unless it shrinks. The next leader may allow more. */
   fullTreeMs: 60_000,
   /** Znodes per lookup batch, and the number of concurrent batches. */
-  portionEntries: 32,
-  portionsMax: 4,
+  batchEntries: 32,
+  batchesMax: 4,
   /** With more changes between two events, a subscriber receives the whole tree again. */
   liveChangesMax: 5000,
-  liveEveryMs: 500,
+  liveIntervalMs: 500,
 } as const;

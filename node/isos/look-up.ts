@@ -8,29 +8,29 @@ import { ErrorCode } from '../core/request/error-code.ts';
 import { nameOf, parentOf } from '../core/tree/path.ts';
 import type { Exchange } from '../http/exchange.ts';
 import { HttpError } from '../http/http-error.ts';
-import type { InnerClients } from '../sessions/inner-clients.ts';
+import type { InProcessClients } from '../sessions/inner-clients.ts';
 import type { Instance, RegistryChange, RegistryElement } from './answers.ts';
-import type { Gate } from './gate.ts';
-import { fieldsOf, valueIn } from './json.ts';
+import type { Semaphore } from './gate.ts';
+import { fieldsOf, parseZnodeData } from './json.ts';
 import { REGISTRY_LIMITS } from './limits.ts';
 import { Level, levelOf, ROOT } from './paths.ts';
 import { decodeInstance } from './service-instance.ts';
 
-interface Reading {
+interface EntryRead {
   readonly state: RegistryChange;
   /** The paths of the children, sorted. */
   readonly below: readonly string[];
 }
 
-export class LookUp {
-  private readonly inner: InnerClients;
-  private readonly portions: Gate;
+export class RegistryLookup {
+  private readonly inner: InProcessClients;
+  private readonly batches: Semaphore;
   private readonly exchange: Exchange;
   private bytes = 0;
 
-  constructor(inner: InnerClients, portions: Gate, exchange: Exchange) {
+  constructor(inner: InProcessClients, batches: Semaphore, exchange: Exchange) {
     this.inner = inner;
-    this.portions = portions;
+    this.batches = batches;
     this.exchange = exchange;
   }
 
@@ -40,7 +40,7 @@ export class LookUp {
     let paths = [top];
     for (let level = levelOf(top); paths.length > 0; level += 1) {
       const next: string[] = [];
-      const goesOn = level === Level.service || level + 1 < levelOf(top) + depth;
+      const descends = level === Level.service || level + 1 < levelOf(top) + depth;
       for await (const { state, below } of this.readAll(paths, level < Level.instance)) {
         if (state.gone) continue;
         const parent = found.get(parentOf(state.path));
@@ -48,10 +48,10 @@ export class LookUp {
           parent?.instances?.push(state.instance);
           continue;
         }
-        const element = elementOf({ state, below }, goesOn);
+        const element = elementOf({ state, below }, descends);
         found.set(state.path, element);
         parent?.children?.push(element);
-        if (goesOn) for (const path of below) next.push(path);
+        if (descends) for (const path of below) next.push(path);
       }
       paths = next;
     }
@@ -100,22 +100,22 @@ export class LookUp {
     this.bytes = 0;
   }
 
-  private async *readAll(paths: readonly string[], withChildren: boolean): AsyncGenerator<Reading> {
-    const { portionEntries } = REGISTRY_LIMITS;
+  private async *readAll(paths: readonly string[], withChildren: boolean): AsyncGenerator<EntryRead> {
+    const { batchEntries: portionEntries } = REGISTRY_LIMITS;
     for (let at = 0; at < paths.length; at += portionEntries) {
-      const portion = paths.slice(at, at + portionEntries);
-      yield* await this.portions.pass(() => {
-        return Promise.all(portion.map((path) => this.read(path, withChildren)));
+      const batch = paths.slice(at, at + portionEntries);
+      yield* await this.batches.run(() => {
+        return Promise.all(batch.map((path) => this.read(path, withChildren)));
       });
     }
   }
 
   /** Also queues, because there can be more callers than in-process clients. */
-  private readOne(path: string, withChildren: boolean): Promise<Reading> {
-    return this.portions.pass(() => this.read(path, withChildren));
+  private readOne(path: string, withChildren: boolean): Promise<EntryRead> {
+    return this.batches.run(() => this.read(path, withChildren));
   }
 
-  private async read(path: string, withChildren: boolean): Promise<Reading> {
+  private async read(path: string, withChildren: boolean): Promise<EntryRead> {
     const client = this.inner.clientFor(this.exchange.caller(), 'reading');
     const id = levelOf(path) === Level.instance ? nameOf(path) : null;
     try {
@@ -125,7 +125,7 @@ export class LookUp {
       ]);
       const below = names.sort().map((name) => `${path}/${name}`);
       this.count(below.reduce((sum, child) => sum + child.length, data?.length ?? 0));
-      const value = valueIn(data);
+      const value = parseZnodeData(data);
       const state = id === null ? { data: value } : { instance: decodeInstance(id, value) };
       return { state: { path, ...state }, below };
     } catch (error) {
@@ -137,7 +137,7 @@ export class LookUp {
   }
 
   private count(bytes: number): void {
-    if (this.bytes + bytes > REGISTRY_LIMITS.answerBytesMax) {
+    if (this.bytes + bytes > REGISTRY_LIMITS.responseBytesMax) {
       throw new HttpError(413, 'The response is too large; request one system, or add ?depth=1.');
     }
     if (!this.exchange.hold(bytes))
@@ -155,7 +155,7 @@ function whyUnusable({ hidden, endpoint }: Instance): string {
   return endpoint === null ? 'has no URL; register it with one' : 'is out of service';
 }
 
-function elementOf({ state, below }: Reading, areChildrenRead: boolean): RegistryElement {
+function elementOf({ state, below }: EntryRead, areChildrenRead: boolean): RegistryElement {
   if (state.hidden) return state;
   const level = levelOf(state.path);
   const isIncomplete = below.length === 0 && (level === Level.system || level === Level.ces);

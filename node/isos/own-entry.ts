@@ -5,15 +5,15 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { ZooKeeperError } from '../client/client-error.ts';
 import type { Log } from '../core/log-sink.ts';
-import { refusalOf } from '../http/client-refusals.ts';
+import { toHttpError } from '../http/client-refusals.ts';
 import { HttpError } from '../http/http-error.ts';
 import type { Caller } from '../http/logins.ts';
-import { OWN_SERVICE } from './paths.ts';
+import { REGISTRY_SERVICE } from './paths.ts';
 import { TTL_MS_DEFAULT } from './query.ts';
 import type { Registry } from './registry.ts';
 import { registrationOf } from './service-instance.ts';
 
-export interface OwnEntry {
+export interface SelfRegistration {
   readonly sid: number;
   /** Called on every renewal, because the address can change. Null while the port is not ready. */
   readonly endpoint: () => string | null;
@@ -22,7 +22,7 @@ export interface OwnEntry {
 }
 
 const LOOPBACK = '127.0.0.1';
-const THIS_BOARD: Caller = {
+const LOCAL_CALLER: Caller = {
   address: LOOPBACK,
   auth: [],
   ids: [{ scheme: 'ip', id: LOOPBACK }],
@@ -33,25 +33,25 @@ const WAITING_MS = 100;
 /** Retry slowly: even a write that the leader rejects is journaled on every disk. */
 const REFUSED_MS = 60_000;
 
-export async function keepOwnEntry(registry: Registry, own: OwnEntry): Promise<void> {
-  const path = `${OWN_SERVICE}/server${own.sid}`;
-  const ttlMs = registry.granted(TTL_MS_DEFAULT);
-  let said = '';
+export async function keepSelfRegistered(registry: Registry, own: SelfRegistration): Promise<void> {
+  const path = `${REGISTRY_SERVICE}/server${own.sid}`;
+  const ttlMs = registry.clampTtl(TTL_MS_DEFAULT);
+  let loggedReason = '';
   while (own.isWanted()) {
     const endpoint = own.endpoint();
     let pauseMs = endpoint === null ? WAITING_MS : ttlMs / 3;
     try {
       const lease = endpoint === null ? null : { path, ttlMs, ...registrationOf({ endpoint }) };
-      if (lease !== null) await registry.register(THIS_BOARD, lease, own.isWanted);
+      if (lease !== null) await registry.register(LOCAL_CALLER, lease, own.isWanted);
     } catch (error) {
-      const refusal = error instanceof ZooKeeperError ? refusalOf(error) : error;
-      if (!(refusal instanceof HttpError)) throw error;
-      const { status, message } = refusal;
+      const httpError = error instanceof ZooKeeperError ? toHttpError(error) : error;
+      if (!(httpError instanceof HttpError)) throw error;
+      const { status, message } = httpError;
       if (status !== 503) {
         const why = status === 403 ? `the parent's ACL must allow ip:${LOOPBACK}:cdrw` : message;
-        if (why !== said)
+        if (why !== loggedReason)
           own.log.warn(`the service registry cannot register itself as ${path}: ${why}`);
-        said = why;
+        loggedReason = why;
         if (status !== 403) pauseMs = REFUSED_MS;
       }
     }

@@ -5,9 +5,9 @@ import { REGISTRY_LIMITS } from './limits.ts';
 
 export const ROOT = '/ISoS';
 /** The service under which servers register their own registry endpoints. */
-export const OWN_SERVICE = `${ROOT}/ISystem0/CES0/Service0`;
+export const REGISTRY_SERVICE = `${ROOT}/ISystem0/CES0/Service0`;
 export const Level = { root: 0, system: 1, ces: 2, service: 3, instance: 4 } as const;
-export const FORM = `${ROOT}/SYSTEM/CES/SERVICE/ID`;
+export const INSTANCE_PATH_TEMPLATE = `${ROOT}/SYSTEM/CES/SERVICE/ID`;
 
 export function levelOf(path: string): number {
   return path.split('/').length - 2;
@@ -24,7 +24,7 @@ export function znodePathOf(urlPath: string): string {
   }
   const names = urlPath.replace(/\/$/, '').split('/').slice(2);
   if (names.length > Level.instance) {
-    throw new HttpError(400, `The longest path is ${FORM}; a name cannot contain a slash.`);
+    throw new HttpError(400, `The longest path is ${INSTANCE_PATH_TEMPLATE}; a name cannot contain a slash.`);
   }
   return [ROOT, ...names.map(decodedName)].join('/');
 }

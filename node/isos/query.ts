@@ -1,12 +1,12 @@
 /** Parses query parameters. A parameter that would have no effect is rejected. */
 import { HttpError } from '../http/http-error.ts';
-import { FORM, Level } from './paths.ts';
+import { INSTANCE_PATH_TEMPLATE, Level } from './paths.ts';
 
 const USES = new Map([
   ['any', 'must be used alone, with GET on a service, /ISoS/SYSTEM/CES/SERVICE'],
   ['depth', 'must be used alone, with GET on /ISoS, a system, a CES or a service'],
   ['live', 'must be used alone, with GET on /ISoS, a system, a CES or a service'],
-  ['ttl', `applies only to PUT on an instance, whose path ends with its id: ${FORM}`],
+  ['ttl', `applies only to PUT on an instance, whose path ends with its id: ${INSTANCE_PATH_TEMPLATE}`],
 ]);
 export const TTL_MS_DEFAULT = 15_000;
 export const DEPTH_MAX = Level.instance;
@@ -20,7 +20,7 @@ export function allowOnly(query: URLSearchParams, allowed?: string): void {
   }
 }
 
-export function ttlMsIn(query: URLSearchParams): number {
+export function parseTtlMs(query: URLSearchParams): number {
   allowOnly(query, 'ttl');
   const text = query.get('ttl');
   if (text === null) return TTL_MS_DEFAULT;
@@ -28,7 +28,7 @@ export function ttlMsIn(query: URLSearchParams): number {
   throw new HttpError(400, 'The ttl must be a number of seconds above 0, as in ?ttl=15.');
 }
 
-export function depthIn(query: URLSearchParams): number {
+export function parseDepth(query: URLSearchParams): number {
   allowOnly(query, 'depth');
   const text = query.get('depth') ?? String(DEPTH_MAX);
   if (/^[1-9]\d*$/.test(text)) return Number(text);

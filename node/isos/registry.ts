@@ -14,21 +14,21 @@ import { HttpError } from '../http/http-error.ts';
 import type { Site } from '../http/http-service.ts';
 import type { Caller } from '../http/logins.ts';
 import type { PeerRuntime } from '../runtime/peer-runtime.ts';
-import type { InnerClients } from '../sessions/inner-clients.ts';
-import { Entries, type Lease, type Outcome } from './entries.ts';
-import { Gate } from './gate.ts';
+import type { InProcessClients } from '../sessions/inner-clients.ts';
+import { RegistryWriter, type Lease, type Outcome } from './entries.ts';
+import { Semaphore } from './gate.ts';
 import { classOf } from './java-readers.ts';
 import { checkedBody, type JsonObject } from './json.ts';
 import { LeaderContact } from './leader-contact.ts';
 import { REGISTRY_LIMITS } from './limits.ts';
 import { LiveChanges, type LiveReader } from './live-changes.ts';
-import { LookUp, notFound } from './look-up.ts';
-import { FORM, Level, levelOf, ROOT, znodePathOf } from './paths.ts';
-import { allowOnly, DEPTH_MAX, depthIn, ttlMsIn } from './query.ts';
+import { RegistryLookup, notFound } from './look-up.ts';
+import { INSTANCE_PATH_TEMPLATE, Level, levelOf, ROOT, znodePathOf } from './paths.ts';
+import { allowOnly, DEPTH_MAX, parseDepth, parseTtlMs } from './query.ts';
 import { registrationOf } from './service-instance.ts';
 
 /** Errors caused by a concurrent write or an election. The request is retried. */
-const PASSING = [
+const RETRYABLE = [
   ...[ErrorCode.nodeExists, ErrorCode.noNode, ErrorCode.badVersion],
   ...[ErrorCode.connectionLoss, ErrorCode.sessionExpired],
 ];
@@ -36,26 +36,26 @@ const ATTEMPTS_MAX = 8;
 
 export class Registry implements Site {
   private readonly runtime: PeerRuntime;
-  private readonly inner: InnerClients;
+  private readonly inner: InProcessClients;
   private readonly leader: LeaderContact;
-  private readonly entries: Entries;
+  private readonly entries: RegistryWriter;
   private readonly changes: LiveChanges;
-  private readonly portions = new Gate(REGISTRY_LIMITS.portionsMax);
-  private readonly changing = new Gate(REGISTRY_LIMITS.changingMax);
+  private readonly batches = new Semaphore(REGISTRY_LIMITS.batchesMax);
+  private readonly changing = new Semaphore(REGISTRY_LIMITS.changingMax);
 
-  constructor(runtime: PeerRuntime, inner: InnerClients) {
+  constructor(runtime: PeerRuntime, inner: InProcessClients) {
     this.runtime = runtime;
     this.inner = inner;
     this.leader = new LeaderContact(runtime, inner);
-    this.entries = new Entries(runtime, inner);
+    this.entries = new RegistryWriter(runtime, inner);
     this.changes = new LiveChanges(runtime);
   }
 
-  isForPrograms(): boolean {
+  isApiPath(): boolean {
     return true;
   }
 
-  async answer(exchange: Exchange): Promise<void> {
+  async handle(exchange: Exchange): Promise<void> {
     const path = znodePathOf(exchange.path);
     exchange.allow('GET', ...(path === ROOT ? [] : ['PUT', 'DELETE']));
     const caller = exchange.caller();
@@ -74,14 +74,14 @@ export class Registry implements Site {
       const result = await this.change(() => this.entries.declare(caller, path, body), isWanted);
       return exchange.json(statusOf(result), { path, result, hint: missingIdHint(path, body) });
     }
-    const lease = { path, ttlMs: this.granted(ttlMsIn(query)), ...registrationOf(body ?? {}) };
+    const lease = { path, ttlMs: this.clampTtl(parseTtlMs(query)), ...registrationOf(body ?? {}) };
     const result = await this.register(caller, lease, isWanted);
     const hint = payloadHint(lease, this.entries.payloadClassFor(lease));
     exchange.json(statusOf(result), { path, result, ttl: lease.ttlMs / 1000, hint });
   }
 
   /** A lease is a session, so its TTL is clamped to the session timeout limits. */
-  granted(ttlMs: number): number {
+  clampTtl(ttlMs: number): number {
     const { minSessionTimeoutMs, maxSessionTimeoutMs } = this.runtime.config;
     return Math.min(Math.max(ttlMs, minSessionTimeoutMs), maxSessionTimeoutMs);
   }
@@ -98,17 +98,17 @@ export class Registry implements Site {
     const next = (): Promise<readonly [string, unknown] | null> => {
       const { changed } = reader;
       reader.changed = new Set();
-      return this.read(exchange, async (lookUp) => {
-        if (changed === null) return ['tree', await lookUp.element(top, DEPTH_MAX)];
+      return this.read(exchange, async (lookup) => {
+        if (changed === null) return ['tree', await lookup.element(top, DEPTH_MAX)];
         // Sorting puts parents before their children.
-        return changed.size === 0 ? null : ['changes', await lookUp.states([...changed].sort())];
+        return changed.size === 0 ? null : ['changes', await lookup.states([...changed].sort())];
       });
     };
     let event = await next();
     const stream = exchange.events();
     while (!exchange.isClosed) {
       if (event !== null) stream.send(...event);
-      await delay(REGISTRY_LIMITS.liveEveryMs, null, { ref: false });
+      await delay(REGISTRY_LIMITS.liveIntervalMs, null, { ref: false });
       event = stream.isBehind ? null : await next();
     }
   }
@@ -119,29 +119,29 @@ export class Registry implements Site {
     if (this.runtime.role !== 'looking') await this.leader.catchUp();
     if (level === Level.instance) {
       allowOnly(query);
-      exchange.json(200, await this.read(exchange, (lookUp) => lookUp.instance(path)));
+      exchange.json(200, await this.read(exchange, (lookup) => lookup.instance(path)));
     } else if (level === Level.service && query.has('any')) {
       allowOnly(query, 'any');
-      const endpoint = await this.read(exchange, (lookUp) => lookUp.any(path));
+      const endpoint = await this.read(exchange, (lookup) => lookup.any(path));
       exchange.send(200, 'text/plain; charset=utf-8', endpoint);
     } else if (query.has('live')) {
       allowOnly(query, 'live');
       await this.live(exchange, path);
     } else {
-      const depth = depthIn(query);
-      const element = await this.read(exchange, (lookUp) => lookUp.element(path, depth));
+      const depth = parseDepth(query);
+      const element = await this.read(exchange, (lookup) => lookup.element(path, depth));
       if (element === null) throw notFound(path);
       exchange.json(200, element);
     }
   }
 
-  private read<T>(exchange: Exchange, work: (lookUp: LookUp) => Promise<T>): Promise<T> {
-    const lookUp = new LookUp(this.inner, this.portions, exchange);
-    return this.attempt(() => work(lookUp).finally(() => lookUp.release()));
+  private read<T>(exchange: Exchange, work: (lookup: RegistryLookup) => Promise<T>): Promise<T> {
+    const lookup = new RegistryLookup(this.inner, this.batches, exchange);
+    return this.attempt(() => work(lookup).finally(() => lookup.release()));
   }
 
   private change<T>(work: () => Promise<T>, isWanted: () => boolean): Promise<T> {
-    return this.changing.pass(() => this.write(work, isWanted));
+    return this.changing.run(() => this.write(work, isWanted));
   }
 
   private write<T>(work: () => Promise<T>, isWanted: () => boolean): Promise<T> {
@@ -158,7 +158,7 @@ export class Registry implements Site {
       try {
         return await this.leader.whileServing(work);
       } catch (error) {
-        if (attempt === ATTEMPTS_MAX || !PASSING.some((code) => hasCode(error, code))) throw error;
+        if (attempt === ATTEMPTS_MAX || !RETRYABLE.some((code) => hasCode(error, code))) throw error;
       }
     }
   }
@@ -171,7 +171,7 @@ function statusOf(outcome: Outcome): number {
 /** Warns about a declaration that looks like a registration. Declarations accept any object. */
 function missingIdHint(path: string, body: JsonObject = {}): string | undefined {
   if (!('endpoint' in body || ('address' in body && 'port' in body))) return undefined;
-  const missing = FORM.split('/').slice(levelOf(path) + 2);
+  const missing = INSTANCE_PATH_TEMPLATE.split('/').slice(levelOf(path) + 2);
   const remedy = `PUT {"endpoint":"URL"} to ${path}/${missing.join('/')}`;
   return `No instance was registered, because the instance id is missing; ${remedy}.`;
 }

@@ -7,7 +7,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { nameOf, parentOf } from '../core/tree/path.ts';
 import { HttpError } from '../http/http-error.ts';
 import type { Instance } from './answers.ts';
-import { classOf, expectReadable, javaUri } from './java-readers.ts';
+import { classOf, checkJavaReadable, javaUri } from './java-readers.ts';
 import { fieldsOf, isObject, type JsonObject } from './json.ts';
 import { REGISTRY_LIMITS } from './limits.ts';
 
@@ -18,7 +18,7 @@ export interface Registration {
 }
 
 const EXAMPLE = '{"endpoint":"http://pi3.local:2060/Vector"}';
-const USUAL_PORTS = new Map([
+const DEFAULT_PORTS = new Map([
   ['http:', 80],
   ['ws:', 80],
   ['https:', 443],
@@ -52,7 +52,7 @@ export function registrationOf({ endpoint, ...data }: JsonObject): Registration 
       '"payload" is reserved for Curator and needs "@class"; add it or rename the field.',
     );
   }
-  expectReadable(endpoint, data);
+  checkJavaReadable(endpoint, data);
   return { endpoint, data };
 }
 
@@ -115,7 +115,7 @@ function sharedFields(
 }
 
 /** The lease's session id stored in the entry; undefined for entries written by Curator. */
-export function leaseIn(value: unknown): unknown {
+export function leaseOf(value: unknown): unknown {
   const { isos } = fieldsOf(value);
   const { lease } = fieldsOf(isos);
   return lease;
@@ -129,7 +129,7 @@ export function decodeInstance(id: string, value: unknown): Instance {
   const { metadata } = fieldsOf(data.payload);
   const { instance_status: status } = fieldsOf(metadata);
   const isUp = enabled !== false && /^(up)?$/i.test(textOf(status));
-  const built = endpointIn(fields);
+  const built = buildEndpoint(fields);
   const endpoint = typeof sent === 'string' && javaUri(sent) === built ? sent : built;
   return {
     id,
@@ -140,7 +140,7 @@ export function decodeInstance(id: string, value: unknown): Instance {
 }
 
 /** Like Curator's `buildUriSpec`. Falls back to address and port if there is no `uriSpec`. */
-function endpointIn(fields: JsonObject): string {
+function buildEndpoint(fields: JsonObject): string {
   const { name, id, address, port, sslPort = null, uriSpec } = fields;
   const { registrationTimeUTC, serviceType } = fields;
   const scheme = sslPort === null ? 'http' : 'https';
@@ -175,7 +175,7 @@ function isEndpoint(text: string): boolean {
 }
 
 function portOf({ port, protocol }: URL): number | undefined {
-  return port === '' ? USUAL_PORTS.get(protocol) : Number(port);
+  return port === '' ? DEFAULT_PORTS.get(protocol) : Number(port);
 }
 
 function textOf(value: unknown): string {

@@ -6,8 +6,8 @@ import { Encoder } from 'cbor-x/encode';
 import { boardFactsOf } from '../core/boards/board-facts.ts';
 import {
   BOARD_ROLES,
-  type BoardEnd,
-  type BoardNews,
+  type BoardHalt,
+  type BoardSummary,
   type BoardReport,
   HEALTHS,
   type Health,
@@ -20,8 +20,8 @@ const codec = new Encoder({ useRecords: false, variableMapSize: true, tagUint8Ar
 const TEXT_CHARS_MAX = 300;
 
 export function encodeBoardBody(report: BoardReport): Uint8Array {
-  const ends = report.ends.map((end) => ({ ...end, reason: cut(end.reason) }));
-  return codec.encode({ ...report, reason: cut(report.reason), card: cut(report.card), ends });
+  const ends = report.ends.map((end) => ({ ...end, reason: truncate(end.reason) }));
+  return codec.encode({ ...report, reason: truncate(report.reason), card: truncate(report.card), ends });
 }
 
 export function decodeBoardBody(bytes: Uint8Array): BoardReport {
@@ -43,7 +43,7 @@ export function decodeBoardBody(bytes: Uint8Array): BoardReport {
   };
 }
 
-function endIn(fields: ReadonlyMap<string, unknown>): BoardEnd {
+function endIn(fields: ReadonlyMap<string, unknown>): BoardHalt {
   return {
     sid: count(fields, 'sid'),
     reason: text(fields, 'reason'),
@@ -52,7 +52,7 @@ function endIn(fields: ReadonlyMap<string, unknown>): BoardEnd {
 }
 
 export function encodeBoardsBody({ news, mayFail, mayGo }: BoardsMessage): Uint8Array {
-  const boards = news.map((board) => ({ ...board, reason: cut(board.reason) }));
+  const boards = news.map((board) => ({ ...board, reason: truncate(board.reason) }));
   return codec.encode({ news: boards, mayFail, mayGo });
 }
 
@@ -67,7 +67,7 @@ export function decodeBoardsBody(bytes: Uint8Array): Omit<BoardsMessage, 'type'>
   };
 }
 
-function newsIn(fields: ReadonlyMap<string, unknown>): BoardNews {
+function newsIn(fields: ReadonlyMap<string, unknown>): BoardSummary {
   const role = BOARD_ROLES.find((known) => known === fields.get('role'));
   if (role === undefined) throw new JuteError('board status has no role');
   const card = fields.get('card');
@@ -78,7 +78,7 @@ function newsIn(fields: ReadonlyMap<string, unknown>): BoardNews {
     reason: text(fields, 'reason'),
     forMs: numberOrNull(fields, 'forMs'),
     celsius: numberOrNull(fields, 'celsius'),
-    card: typeof card === 'string' ? cut(card) : null,
+    card: typeof card === 'string' ? truncate(card) : null,
     facts: boardFactsOf(fields.get('facts')),
     behind: numberOrNull(fields, 'behind'),
     boot: text(fields, 'boot') || null,
@@ -117,7 +117,7 @@ function numberOrNull(fields: ReadonlyMap<string, unknown>, name: string): numbe
 
 function text(fields: ReadonlyMap<string, unknown>, name: string): string {
   const value = fields.get(name);
-  return typeof value === 'string' ? cut(value) : '';
+  return typeof value === 'string' ? truncate(value) : '';
 }
 
 function list(fields: ReadonlyMap<string, unknown>, name: string): readonly unknown[] {
@@ -125,6 +125,6 @@ function list(fields: ReadonlyMap<string, unknown>, name: string): readonly unkn
   return Array.isArray(value) ? value : [];
 }
 
-function cut(value: string): string {
+function truncate(value: string): string {
   return value.slice(0, TEXT_CHARS_MAX);
 }

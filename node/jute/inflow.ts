@@ -6,7 +6,7 @@
 const EMPTY = Buffer.alloc(0);
 const GATHER_BYTES_MIN = 1024;
 
-export class Inflow {
+export class InputBuffer {
   /** The unparsed bytes are those from `start` to `end`. */
   bytes: Buffer = EMPTY;
   start = 0;
@@ -27,8 +27,8 @@ export class Inflow {
     }
     // Only a buffer that we allocated can have spare capacity; a caller's chunk has none.
     if (this.bytes.length - this.end < chunk.length) {
-      const room = Math.max(left + chunk.length, left * 2, GATHER_BYTES_MIN);
-      const grown = Buffer.allocUnsafe(room);
+      const capacity = Math.max(left + chunk.length, left * 2, GATHER_BYTES_MIN);
+      const grown = Buffer.allocUnsafe(capacity);
       this.bytes.copy(grown, 0, this.start, this.end);
       this.bytes = grown;
       this.start = 0;

@@ -63,7 +63,7 @@ export function encodeMessage(writer: JuteWriter, message: ZabMessage): JuteWrit
     case 'succeed':
       return packet(writer, PacketType[message.type], message.zxid, null);
     case 'proposal':
-      for (const { zxid, txn } of message.run ?? [message]) {
+      for (const { zxid, txn } of message.batch ?? [message]) {
         packet(writer, PacketType.proposal, zxid, txn);
       }
       return writer;

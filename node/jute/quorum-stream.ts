@@ -6,10 +6,10 @@
 import { invariant } from '../core/invariant.ts';
 import type { SnapMessage, ZabMessage } from '../core/zab/messages.ts';
 import { JuteError } from './errors.ts';
-import { Inflow } from './inflow.ts';
+import { InputBuffer } from './inflow.ts';
 import { decodeFromLeader, decodeFromLearner } from './quorum-packet.ts';
-import { type Layout, RecordScanner } from './record-scanner.ts';
-import { SnapshotBody, type SnapshotSink } from './snapshot-body.ts';
+import { type RecordLayout, RecordScanner } from './record-scanner.ts';
+import { SnapshotBody, type SnapStreamSink } from './snapshot-body.ts';
 
 export interface QuorumStreamOptions {
   /** Which side sends this stream. */
@@ -17,17 +17,17 @@ export interface QuorumStreamOptions {
   /** Maximum size of a packet or a snapshot record. */
   readonly packetBytesMax: number;
   /** Creates the sink for the tree after a SNAP. Not called for a stream from a learner. */
-  readonly newImage: () => SnapshotSink;
+  readonly newImage: () => SnapStreamSink;
 }
 
 /** int type, long zxid, buffer data, vector<Id> authinfo. */
-const PACKET: Layout = { name: 'QuorumPacket', head: [12, 'bytes'], items: ['bytes', 'bytes'] };
+const PACKET: RecordLayout = { name: 'QuorumPacket', head: [12, 'bytes'], items: ['bytes', 'bytes'] };
 
 export class QuorumStream {
   private readonly options: QuorumStreamOptions;
   private readonly scanner: RecordScanner;
-  private readonly inflow = new Inflow();
-  private snap: { message: SnapMessage; sink: SnapshotSink; body: SnapshotBody } | null = null;
+  private readonly input = new InputBuffer();
+  private snap: { message: SnapMessage; sink: SnapStreamSink; body: SnapshotBody } | null = null;
   private hasFailed = false;
 
   constructor(options: QuorumStreamOptions) {
@@ -37,7 +37,7 @@ export class QuorumStream {
 
   /** Bytes buffered for an incomplete packet. */
   get buffered(): number {
-    return this.inflow.length;
+    return this.input.length;
   }
 
   /** True while a tree is being received. No messages arrive until it is complete. */
@@ -47,7 +47,7 @@ export class QuorumStream {
 
   /** Takes ownership of the chunk. Call `next` until it returns null before pushing another. */
   push(chunk: Buffer): void {
-    this.inflow.push(chunk);
+    this.input.push(chunk);
   }
 
   /**
@@ -61,17 +61,17 @@ export class QuorumStream {
       return this.parse();
     } catch (error) {
       this.hasFailed = true;
-      this.inflow.clear();
+      this.input.clear();
       throw error;
     }
   }
 
   private parse(): ZabMessage | null {
     if (this.snap !== null) return this.continueSnapshot();
-    const { inflow } = this;
-    const length = this.scanner.scan(inflow.bytes, inflow.start, inflow.end);
+    const { input } = this;
+    const length = this.scanner.scan(input.bytes, input.start, input.end);
     if (length === null) return null;
-    const packet = inflow.take(length);
+    const packet = input.take(length);
     if (this.options.from === 'learner') return decodeFromLearner(packet);
     const message = decodeFromLeader(packet);
     if (message.type !== 'snap') return message;
@@ -84,7 +84,7 @@ export class QuorumStream {
 
   private continueSnapshot(): ZabMessage | null {
     const { snap } = this;
-    if (snap === null || !snap.body.take(this.inflow)) return null;
+    if (snap === null || !snap.body.take(this.input)) return null;
     this.snap = null;
     return { ...snap.message, image: snap.sink.finish(snap.message.zxid) };
   }

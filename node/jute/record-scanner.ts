@@ -5,29 +5,29 @@
 import { JuteError } from './errors.ts';
 
 /** A fixed size in bytes, or 'bytes' for a field with an int32 length prefix (-1 for null). */
-export type Field = number | 'bytes';
+export type LayoutField = number | 'bytes';
 
 /**
  * A record consists of the `head` fields and, unless `items` is null, a counted vector of those.
  */
-export interface Layout {
+export interface RecordLayout {
   readonly name: string;
-  readonly head: readonly Field[];
-  readonly items: readonly Field[] | null;
+  readonly head: readonly LayoutField[];
+  readonly items: readonly LayoutField[] | null;
 }
 
 const LENGTH_BYTES = 4;
 
 export class RecordScanner {
-  private readonly layout: Layout;
+  private readonly layout: RecordLayout;
   private readonly bytesMax: number;
-  private fields: readonly Field[];
+  private fields: readonly LayoutField[];
   private index = 0;
   private itemsLeft: number | null = null;
   private scanned = 0;
 
   /** A record of more than `bytesMax` bytes is refused as soon as its length is known. */
-  constructor(layout: Layout, bytesMax: number) {
+  constructor(layout: RecordLayout, bytesMax: number) {
     this.layout = layout;
     this.bytesMax = bytesMax;
     this.fields = layout.head;

@@ -19,9 +19,9 @@ import { type AclList, OPEN_ACL_UNSAFE } from '../core/tree/acl/acl.ts';
 import type { ZnodeRecord } from '../core/tree/table/znode.ts';
 import type { Zxid } from '../core/zxid.ts';
 import { JuteError } from './errors.ts';
-import type { Inflow } from './inflow.ts';
+import type { InputBuffer } from './inflow.ts';
 import { JuteReader } from './reader.ts';
-import { type Layout, RecordScanner } from './record-scanner.ts';
+import { type RecordLayout, RecordScanner } from './record-scanner.ts';
 import { readAclList } from './records.ts';
 import { readZxid } from './zxid-field.ts';
 
@@ -34,7 +34,7 @@ export interface SnapshotParts {
  * Receives the parts of a snapshot (a TreeImage). The result of `finish` becomes the image of the
  * SNAP message. If a method throws, the connection is closed.
  */
-export interface SnapshotSink extends SnapshotParts {
+export interface SnapStreamSink extends SnapshotParts {
   finish(zxid: Zxid): unknown;
 }
 
@@ -46,16 +46,16 @@ export const OPEN_ACL_ID = -1n;
 
 export const SIGNATURE = 'BenWasHere';
 
-const COUNT: Layout = { name: 'count', head: [4], items: null };
-const SESSION: Layout = { name: 'session', head: [12], items: null };
-const ACL: Layout = { name: 'ACL', head: [8], items: [4, 'bytes', 'bytes'] };
-const PATH: Layout = { name: 'path', head: ['bytes'], items: null };
+const COUNT: RecordLayout = { name: 'count', head: [4], items: null };
+const SESSION: RecordLayout = { name: 'session', head: [12], items: null };
+const ACL: RecordLayout = { name: 'ACL', head: [8], items: [4, 'bytes', 'bytes'] };
+const PATH: RecordLayout = { name: 'path', head: ['bytes'], items: null };
 /** aclId, then StatPersisted: 8 + 60 bytes. */
-const NODE: Layout = { name: 'znode', head: ['bytes', 68], items: null };
+const NODE: RecordLayout = { name: 'znode', head: ['bytes', 68], items: null };
 
 type State = 'sessionCount' | 'sessions' | 'aclCount' | 'acls' | 'path' | 'node' | 'signature';
 
-const LAYOUTS: Readonly<Record<State, Layout>> = {
+const LAYOUTS: Readonly<Record<State, RecordLayout>> = {
   sessionCount: COUNT,
   sessions: SESSION,
   aclCount: COUNT,
@@ -85,11 +85,11 @@ export class SnapshotBody {
   }
 
   /** Consumes the available input. Returns true once the end has been read. */
-  take(inflow: Inflow): boolean {
+  take(input: InputBuffer): boolean {
     while (!this.isComplete) {
-      const length = this.scanner.scan(inflow.bytes, inflow.start, inflow.end);
+      const length = this.scanner.scan(input.bytes, input.start, input.end);
       if (length === null) return false;
-      const record = inflow.take(length);
+      const record = input.take(length);
       const next = this.read(new JuteReader(record));
       if (next === this.state) continue;
       this.state = next;

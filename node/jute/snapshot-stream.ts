@@ -17,7 +17,7 @@ import { JuteWriter } from './writer.ts';
  * A TreeWalk plus the tree's ACLs at the start of the walk, because the format puts all ACLs before
  * the first znode.
  */
-export interface SnapshotSource {
+export interface SnapStreamSource {
   readonly zxid: Zxid;
   readonly sessions: Iterable<{ readonly id: SessionId; readonly timeoutMs: number }>;
   /** Every ACL of a walked znode, by identity. Duplicates are allowed. */
@@ -29,7 +29,7 @@ export interface SnapshotSource {
 }
 
 const CHUNK_BYTES = 64 * 1024;
-const NODES_A_SLICE = 256;
+const NODES_PER_SLICE = 256;
 const OPEN_ACL_ID = -1;
 
 /**
@@ -37,7 +37,7 @@ const OPEN_ACL_ID = -1;
  * bytes without the signature.
  */
 export function* snapshotChunks(
-  source: SnapshotSource,
+  source: SnapStreamSource,
   chunkBytes = CHUNK_BYTES,
   hasSignature = true,
 ): Generator<Buffer, void> {
@@ -47,7 +47,7 @@ export function* snapshotChunks(
     const acls = new AclIds(source.acls);
     acls.write(writer);
     for (;;) {
-      const nodes = source.next(NODES_A_SLICE);
+      const nodes = source.next(NODES_PER_SLICE);
       if (nodes.length === 0) break;
       for (const node of nodes) {
         writeNode(writer, node, acls);
@@ -62,7 +62,7 @@ export function* snapshotChunks(
   }
 }
 
-function writeSessions(writer: JuteWriter, sessions: SnapshotSource['sessions']): void {
+function writeSessions(writer: JuteWriter, sessions: SnapStreamSource['sessions']): void {
   const at = writer.reserveInt();
   let count = 0;
   for (const { id, timeoutMs } of sessions) {

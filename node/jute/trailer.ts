@@ -29,8 +29,8 @@ export function encodeTrailer(trailer: Trailer): Uint8Array {
     history: trailer.history,
     aheadOf: trailer.aheadOf,
   };
-  const said = Object.entries(fields).filter(([, value]) => value !== undefined);
-  return said.length === 0 ? NOTHING : codec.encode(Object.fromEntries(said));
+  const present = Object.entries(fields).filter(([, value]) => value !== undefined);
+  return present.length === 0 ? NOTHING : codec.encode(Object.fromEntries(present));
 }
 
 export function decodeTrailer(bytes: Uint8Array): Trailer {
@@ -62,7 +62,7 @@ export function decodeTrailer(bytes: Uint8Array): Trailer {
     ...(typeof followsSuccessor === 'boolean' ? { followsSuccessor } : {}),
     ...(typeof hearsOfBoards === 'boolean' ? { hearsOfBoards } : {}),
     ...(typeof voters === 'string' ? { voters } : {}),
-    ...(isListOfTexts(remembers) ? { remembers } : {}),
+    ...(isStringList(remembers) ? { remembers } : {}),
     ...(typeof keyProof === 'string' ? { keyProof } : {}),
     ...(typeof keyDiffers === 'boolean' ? { keyDiffers } : {}),
     ...(ensemble === undefined ? {} : { ensemble }),
@@ -92,7 +92,7 @@ function isHeartbeat(value: unknown): value is number {
   return value >= 1 && value <= HEARTBEAT_MS_MAX;
 }
 
-function isListOfTexts(value: unknown): value is string[] {
+function isStringList(value: unknown): value is string[] {
   return Array.isArray(value) && value.every((item) => typeof item === 'string');
 }
 

@@ -151,8 +151,8 @@ function writeSingle(writer: JuteWriter, txn: SingleTxn): void {
   }
 }
 
-/** `isAlone`: not part of a multi, so a create may have the older layout. */
-function readSingle(type: number, reader: JuteReader, isAlone: boolean): SingleTxn {
+/** `isTopLevel`: not part of a multi, so a create may have the older layout. */
+function readSingle(type: number, reader: JuteReader, isTopLevel: boolean): SingleTxn {
   switch (type) {
     case OpCode.create:
     case OpCode.create2: {
@@ -160,7 +160,7 @@ function readSingle(type: number, reader: JuteReader, isAlone: boolean): SingleT
       const data = reader.bufferOrNull();
       const acl = readAclList(reader) ?? [];
       const ephemeral = reader.boolean();
-      const isV0 = isAlone && type === OpCode.create && reader.remaining === 0;
+      const isV0 = isTopLevel && type === OpCode.create && reader.remaining === 0;
       const parentCversion = isV0 ? -1 : reader.int();
       return { type, path, data, acl, ephemeral, parentCversion };
     }

@@ -45,7 +45,7 @@ export class JuteWriter {
   }
 
   int(value: number): this {
-    const at = this.room(4);
+    const at = this.reserve(4);
     putInt32(this.bytes, at, value);
     return this;
   }
@@ -55,7 +55,7 @@ export class JuteWriter {
    * Long.MAX_VALUE.
    */
   long(value: number): this {
-    const at = this.room(8);
+    const at = this.reserve(8);
     const isMax = value >= LONG_MAX;
     const high = isMax ? 0x7fffffff : Math.floor(value / WORD);
     putInt32(this.bytes, at, high);
@@ -64,14 +64,14 @@ export class JuteWriter {
   }
 
   session(id: SessionId): this {
-    const at = this.room(8);
+    const at = this.reserve(8);
     putInt32(this.bytes, at, id.hi);
     putInt32(this.bytes, at + 4, id.lo);
     return this;
   }
 
   boolean(value: boolean): this {
-    const at = this.room(1);
+    const at = this.reserve(1);
     this.bytes[at] = value ? 1 : 0;
     return this;
   }
@@ -79,7 +79,7 @@ export class JuteWriter {
   string(value: string | null): this {
     if (value === null) return this.int(-1);
     // A UTF-16 unit takes at most three bytes in UTF-8.
-    const at = this.room(4 + value.length * 3);
+    const at = this.reserve(4 + value.length * 3);
     const length = this.putAscii(value, at + 4)
       ? value.length
       : this.bytes.write(value, at + 4, 'utf8');
@@ -90,7 +90,7 @@ export class JuteWriter {
 
   /** Writes `length` Latin-1 bytes as a UTF-8 string. */
   latin1(bytes: Uint8Array, start: number, length: number): this {
-    const begin = this.room(4 + length * 2);
+    const begin = this.reserve(4 + length * 2);
     const target = this.bytes;
     let at = begin + 4;
     for (let i = start; i < start + length; i += 1) {
@@ -121,14 +121,14 @@ export class JuteWriter {
 
   /** Writes bytes without a length prefix. */
   raw(value: Uint8Array): this {
-    const at = this.room(value.length);
+    const at = this.reserve(value.length);
     this.bytes.set(value, at);
     return this;
   }
 
   /** Reserves four bytes for `patchInt` and returns their position. */
   reserveInt(): number {
-    return this.room(4) - this.start;
+    return this.reserve(4) - this.start;
   }
 
   patchInt(position: number, value: number): this {
@@ -164,7 +164,7 @@ export class JuteWriter {
   }
 
   /** Reserves `count` bytes and returns their offset. */
-  private room(count: number): number {
+  private reserve(count: number): number {
     if (this.at + count > this.bytes.length) this.grow(count);
     const { at } = this;
     this.at = at + count;

@@ -12,7 +12,7 @@ export interface RunRecord extends RunHeading {
   /** In order of completion. */
   readonly requests: readonly TimedRequest[];
   /** The guarantees. Scenario files and this released format call them promises. */
-  readonly promises: readonly JudgedPromise[];
+  readonly promises: readonly GuaranteeResult[];
   readonly exhibits: readonly Exhibit[];
   /**
    * `broken`: a guarantee that was expected to hold was violated. `not tried`: the run could not
@@ -67,7 +67,7 @@ export type BoardState =
 /** In order: start the boards, run the steps under load, repair all faults, check guarantees. */
 export type Phase = 'starting' | 'running' | 'settling' | 'judging';
 
-export type Happening =
+export type EventBody =
   | { readonly type: 'phase'; readonly phase: Phase }
   /** The state lasts until the board's next event. `detail` gives, for example, the exit code. */
   | {
@@ -106,7 +106,7 @@ export type Happening =
     }
   | { readonly type: 'note'; readonly text: string };
 
-export type RunEvent = Happening & { readonly atMs: number };
+export type RunEvent = EventBody & { readonly atMs: number };
 
 export interface TimedRequest {
   readonly client: string;
@@ -131,7 +131,7 @@ export interface Finding {
   readonly atMs?: number;
 }
 
-export interface JudgedPromise extends Finding {
+export interface GuaranteeResult extends Finding {
   /** The guarantee as written in the scenario file: "no acknowledged write is lost". */
   readonly promise: string;
   /** `broken` if the scenario is meant to demonstrate a violation. */

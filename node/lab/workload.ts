@@ -5,7 +5,7 @@
 import type { ZooKeeperClient } from '../client/zookeeper-client.ts';
 import type { Prng } from '../core/prng.ts';
 import type { HistoryEntry } from '../core/zab/history.ts';
-import type { Board, OverheardVote, Readable } from './boards/boards.ts';
+import type { Board, CapturedVote, ValueOrReason } from './boards/boards.ts';
 import type { Fault } from './boards/faults.ts';
 import type { Finding, RunEvent, TimedRequest } from './record.ts';
 import type { Exhibit } from './report/exhibit.ts';
@@ -16,17 +16,17 @@ import type { Maybe } from './run/run-clock.ts';
 export interface Workload {
   readonly name: string;
   /** Sentences that a scenario may list under `must hold` or `must break`. */
-  readonly promises: readonly string[];
+  readonly guarantees: readonly string[];
   /** Guarantees that break even without a fault. `the usual promises` excludes them. */
-  readonly meantToBreak?: readonly string[];
+  readonly expectedToBreak?: readonly string[];
   /** Sentences that a scenario may list under `steps`. */
   readonly steps?: readonly string[];
   /** The clients do not write continuously, so write availability cannot be checked. */
-  readonly writesSeldom?: boolean;
+  readonly writesRarely?: boolean;
   /** A model runs without boards. Its scenario has no `boards` key and only the model's steps. */
   readonly isModel?: boolean;
   /** Enables `Stage.votes`. Off by default, because capturing votes slows the servers down. */
-  readonly hearsVotes?: boolean;
+  readonly capturesVotes?: boolean;
   /** The reason why it cannot run on real boards, such as `captures election messages`. */
   readonly localOnly?: string;
   /** zoo.cfg keys that open an additional port, which then appears in `Board.ports`. */
@@ -34,7 +34,7 @@ export interface Workload {
   /** Returns null if these boards are suitable; otherwise a description of the required boards. */
   needs?(boards: readonly Pick<Board, 'sid' | 'isObserver'>[]): string | null;
   /** Called once the boards are serving. The steps start when it resolves with running clients. */
-  start(stage: Stage): Promise<RunningWorkload>;
+  start(context: WorkloadContext): Promise<RunningWorkload>;
 }
 
 export interface RunningWorkload {
@@ -52,29 +52,29 @@ export interface WorkloadResult {
   readonly findings: Readonly<Record<string, Finding>>;
   readonly exhibits?: readonly Exhibit[];
   /** Boards whose data the workload corrupted, so that their servers are expected to halt. */
-  readonly falsified?: readonly number[];
+  readonly corrupted?: readonly number[];
   /** Additional checks that need the final state of the boards. */
-  judgeRemains?(remains: Remains): Readonly<Record<string, Finding>>;
+  checkFinalState?(finalState: FinalState): Readonly<Record<string, Finding>>;
 }
 
 /** The final state of the boards. */
-export interface Remains {
+export interface FinalState {
   /** The tree of each serving board. */
   readonly trees: ReadonlyMap<number, Znodes>;
   /** Every committed transaction, from a journal. */
-  readonly committed: Readable<readonly HistoryEntry[]>;
+  readonly committed: ValueOrReason<readonly HistoryEntry[]>;
   readonly isPicketOnly: boolean;
 }
 
 /** The context that a run passes to its workload. */
-export interface Stage {
+export interface WorkloadContext {
   readonly prng: Prng;
   readonly boardIds: readonly number[];
   /** `boards` and `recorder` are for workloads that use a custom client. */
   readonly boards: readonly Board[];
   readonly recorder: Pick<Recorder, 'connection' | 'request'>;
   /** The timeout for anything that must eventually happen. */
-  readonly patienceMs: number;
+  readonly waitTimeoutMs: number;
   /** The `clients` value from the scenario file. */
   readonly clientCount: number;
   /** The events recorded so far. */
@@ -93,8 +93,8 @@ export interface Stage {
   /** Injects and records a fault. Resolves to its repair function, or null if unsupported. */
   inject(fault: Fault): Promise<(() => Promise<void>) | null>;
   /** The active faults. */
-  lastingFaults(): readonly Fault[];
-  dataDir(board: number): Readable<string>;
+  activeFaults(): readonly Fault[];
+  dataDir(board: number): ValueOrReason<string>;
   /** Adds a note to the timeline. */
   note(text: string): void;
   /** Resolves early if the run finishes. */
@@ -104,5 +104,5 @@ export interface Stage {
   /** A board's response to a four-letter word; empty if it does not respond. */
   askWord(board: number, word: string): Promise<string>;
   /** The election messages captured so far, with times relative to the start of the run. */
-  readonly votes: readonly OverheardVote[];
+  readonly votes: readonly CapturedVote[];
 }

@@ -34,8 +34,8 @@ export class BlockingDisk implements SubmitDisk {
     complete(() => this.disk.syncDirectorySync(directory), undefined, done);
   }
 
-  readMedium(path: string, offset: number, length: number, done: ReadDone): void {
-    complete(() => this.disk.readMediumSync(path, offset, length), null, done);
+  readDirect(path: string, offset: number, length: number, done: ReadDone): void {
+    complete(() => this.disk.readDirectSync(path, offset, length), null, done);
   }
 }
 

@@ -56,7 +56,7 @@ export function readInteger(
   return number;
 }
 
-export function readText(value: unknown, what: string): string {
+export function readCborString(value: unknown, what: string): string {
   if (typeof value !== 'string') throw new CborError(`a string for ${what}`);
   return value;
 }

@@ -22,7 +22,7 @@ import {
   JournalElsewhereError,
 } from './errors.ts';
 import { nearestExisting } from './file-system.ts';
-import { isWitness } from './journal/journal-witness.ts';
+import { isHighWaterMarkFile } from './journal/journal-witness.ts';
 import { segmentSeq } from './journal/segment-header.ts';
 import { type DirectoryLock, type LockOptions, lockDirectories } from './lock/lock-file.ts';
 import { OsDisk } from './os-disk.ts';
@@ -31,10 +31,10 @@ import { OsDisk } from './os-disk.ts';
 const APACHE_DIRECTORY = 'version-2';
 
 /** Staging directory of an import. The first server to start removes it. */
-export const UNFINISHED_NAME = 'picket.unfinished';
+export const STAGING_NAME = 'picket.unfinished';
 
 /** Entries that file systems and desktops create on an otherwise empty disk. */
-const OF_MEDIUM = /^(\.|lost\+found$|System Volume Information$|\$RECYCLE\.BIN$)/;
+const SYSTEM_ENTRY = /^(\.|lost\+found$|System Volume Information$|\$RECYCLE\.BIN$)/;
 
 const { R_OK, W_OK, X_OK } = fs.constants;
 const READ_WRITE_ENTER = R_OK | W_OK | X_OK;
@@ -77,7 +77,7 @@ export function openDataDirs(dirs: DataDirs, options?: LockOptions): OpenedDataD
     expectOwnFiles(journalDirectory, snapshotDirectory);
     // Left by an import that was killed after publishing everything. The data now belongs to this
     // server, so a later import must not treat it as leftovers.
-    for (const directory of directories) removeUnfinished(path.join(directory, UNFINISHED_NAME));
+    for (const directory of directories) removeStaging(path.join(directory, STAGING_NAME));
   } catch (error) {
     lock.release();
     throw error;
@@ -105,7 +105,7 @@ function expectOwnFiles(journalDirectory: string, snapshotDirectory: string): vo
     if (fs.existsSync(directory)) expectAccess(directory);
   }
   // An inaccessible file may be recycled much later and would then stop a running server.
-  const names = new OsDisk().listSync(journalDirectory).filter((name) => !OF_MEDIUM.test(name));
+  const names = new OsDisk().listSync(journalDirectory).filter((name) => !SYSTEM_ENTRY.test(name));
   const denied = deniedFiles(journalDirectory, names);
   if (denied.length > 0) throw new FilesDeniedError(journalDirectory, denied);
   expectJournal(journalDirectory, snapshotDirectory);
@@ -128,10 +128,10 @@ function expectAccess(directory: string): void {
 export function expectJournal(journalDirectory: string, snapshotDirectory: string): void {
   if (holdsJournal(journalDirectory)) return;
   for (const inside of [snapshotDirectory, journalDirectory]) {
-    const unfinished = path.join(path.dirname(inside), UNFINISHED_NAME);
-    if (fs.existsSync(unfinished)) throw new ImportUnfinishedError(journalDirectory, unfinished);
+    const staging = path.join(path.dirname(inside), STAGING_NAME);
+    if (fs.existsSync(staging)) throw new ImportUnfinishedError(journalDirectory, staging);
   }
-  if (!new OsDisk().listSync(snapshotDirectory).some(isWitness)) return;
+  if (!new OsDisk().listSync(snapshotDirectory).some(isHighWaterMarkFile)) return;
   throw new JournalElsewhereError(journalDirectory, snapshotDirectory);
 }
 
@@ -140,7 +140,7 @@ function isLink(directory: string): boolean {
   return fs.existsSync(directory) && fs.lstatSync(directory).isSymbolicLink();
 }
 
-function removeUnfinished(directory: string): void {
+function removeStaging(directory: string): void {
   try {
     fs.rmSync(directory, { recursive: true, force: true });
   } catch (error) {
@@ -152,7 +152,7 @@ function expectNoApacheData(directory: string, journalDirectory: string): void {
   const inside = path.join(directory, APACHE_DIRECTORY);
   try {
     if (!fs.existsSync(inside) || holdsJournal(journalDirectory)) return;
-    if (fs.readdirSync(inside).every((name) => OF_MEDIUM.test(name))) return;
+    if (fs.readdirSync(inside).every((name) => SYSTEM_ENTRY.test(name))) return;
   } catch (error) {
     throw explainDirectoryError(error, directory);
   }

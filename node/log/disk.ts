@@ -68,8 +68,8 @@ export interface Disk {
    * without storing them. Offset and length are multiples of 4096. Falls back to the cache if the
    * file system cannot bypass it.
    */
-  readMedium(path: string, offset: number, length: number, done: ReadDone): void;
-  readMediumSync(path: string, offset: number, length: number): Uint8Array;
+  readDirect(path: string, offset: number, length: number, done: ReadDone): void;
+  readDirectSync(path: string, offset: number, length: number): Uint8Array;
   /** Raw deflate at the fastest level. `bytes` must not change until it completes. */
   deflate(bytes: Uint8Array, done: ReadDone): void;
 }

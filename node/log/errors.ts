@@ -88,15 +88,15 @@ export class ApacheDataError extends StorageError {
   }
 }
 
-/** The journal is missing, although the file or directory `witness` shows that it existed. */
+/** The journal is missing, although the file or directory `evidence` shows that it existed. */
 export class JournalElsewhereError extends StorageError {
-  constructor(journal: string, witness: string, remedy = findJournalOf(witness)) {
-    super('JournalElsewhereError', `${journal} contains no journal, but ${witness} exists`, remedy);
+  constructor(journal: string, evidence: string, remedy = missingJournalRemedy(evidence)) {
+    super('JournalElsewhereError', `${journal} contains no journal, but ${evidence} exists`, remedy);
   }
 }
 
 /** The journal may be on a separate disk that is not mounted. */
-function findJournalOf(snapshots: string): string {
+function missingJournalRemedy(snapshots: string): string {
   return (
     'Mount the disk for dataLogDir, or correct that key. After an import without --to-log-dir, ' +
     'or if dataLogDir was just added, the journal is in dataDir: move its directory into ' +
@@ -118,9 +118,9 @@ const STOP_THE_OTHER =
 export class DataDirLockedError extends StorageError {
   /** `pid` is null if the process is not visible from here. */
   constructor(file: string, pid: number | null, remedy = STOP_THE_OTHER) {
-    const who =
+    const holder =
       pid === null ? 'a process in another container or on another board' : `process ${pid}`;
-    super('DataDirLockedError', `${who} is using this directory (${file})`, remedy);
+    super('DataDirLockedError', `${holder} is using this directory (${file})`, remedy);
   }
 }
 
@@ -136,11 +136,11 @@ export class LockNotAFileError extends StorageError {
 
 /** The journal was restored from an old copy, or the disk with the current one is not mounted. */
 export class OldJournalError extends StorageError {
-  /** `witness` is the file that records the journal's high-water mark. */
-  constructor(journal: string, witness: string) {
+  /** `evidence` is the file that records the journal's high-water mark. */
+  constructor(journal: string, evidence: string) {
     super(
       'OldJournalError',
-      `${journal} contains an older journal than the one that ${witness} was written with`,
+      `${journal} contains an older journal than the one that ${evidence} was written with`,
       'Mount the disk for dataLogDir, or correct that key. If the newer journal is lost, move ' +
         'the journal and snapshots directories away: the server then copies everything from the ' +
         'leader. For a standalone server, restore a backup of both instead',

@@ -117,7 +117,7 @@ export class OsDisk implements Disk {
     });
   }
 
-  readMedium(file: string, offset: number, length: number, done: ReadDone): void {
+  readDirect(file: string, offset: number, length: number, done: ReadDone): void {
     const read = (flags: number): void => {
       fs.open(file, flags, (openError, fd) => {
         if (flags !== O_RDONLY && errorCode(openError) === 'EINVAL') return read(O_RDONLY);
@@ -131,8 +131,8 @@ export class OsDisk implements Disk {
     read(O_RDONLY | O_DIRECT);
   }
 
-  readMediumSync(file: string, offset: number, length: number): Uint8Array {
-    const fd = openPastCache(file);
+  readDirectSync(file: string, offset: number, length: number): Uint8Array {
+    const fd = openDirect(file);
     try {
       const bytes = alignedMemory(length);
       return bytes.subarray(0, new OsFile(file, fd).readSync(bytes, offset));
@@ -153,7 +153,7 @@ export class OsDisk implements Disk {
   }
 }
 
-function openPastCache(file: string): number {
+function openDirect(file: string): number {
   try {
     return fs.openSync(file, O_RDONLY | O_DIRECT);
   } catch (error) {

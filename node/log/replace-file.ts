@@ -6,13 +6,13 @@ import { TEMPORARY_SUFFIX } from './journal/segment-pool.ts';
 /**
  * Calls `done` once the file is durable, or with an error if the old file is still in place. Calls
  * for one file must not overlap, and any temporary file from an earlier incarnation must be gone.
- * Once `isGivenUp` returns true, nothing more is written and `done` is not called.
+ * Once `isAbandoned` returns true, nothing more is written and `done` is not called.
  */
 export function replaceFile(
   disk: Disk,
   target: string,
   buffers: readonly Uint8Array[],
-  isGivenUp: () => boolean,
+  isAbandoned: () => boolean,
   done: Done,
 ): void {
   const temporary = `${target}${TEMPORARY_SUFFIX}`;
@@ -24,15 +24,15 @@ export function replaceFile(
       (next) => disk.rename(temporary, target, next),
       (next) => disk.syncDirectory(path.dirname(target), next),
     ];
-    const goOn = (error: Error | null): void => {
-      if (isGivenUp()) return;
+    const nextStep = (error: Error | null): void => {
+      if (isAbandoned()) return;
       const step = steps.shift();
-      if (error === null && step !== undefined) return step(goOn);
+      if (error === null && step !== undefined) return step(nextStep);
       file.close(() => {
         if (error === null) return done(null);
         disk.remove(temporary, () => done(error));
       });
     };
-    goOn(null);
+    nextStep(null);
   });
 }

@@ -4,26 +4,26 @@
  */
 import type { Zxid } from '../core/zxid.ts';
 
-const REACH = 4096;
+const RING_SIZE = 4096;
 
 export class AckTimes {
-  private readonly zxids = new Float64Array(REACH);
-  private readonly timesMs = new Float64Array(REACH);
+  private readonly zxids = new Float64Array(RING_SIZE);
+  private readonly timesMs = new Float64Array(RING_SIZE);
 
   proposed(zxid: Zxid, timeMs: number): void {
-    const at = placeOf(zxid);
+    const at = slotOf(zxid);
     this.zxids[at] = zxid;
     this.timesMs[at] = timeMs;
   }
 
   /** When the zxid was proposed; null if unknown or evicted. */
   timeOf(zxid: Zxid): number | null {
-    const at = placeOf(zxid);
+    const at = slotOf(zxid);
     return zxid > 0 && this.zxids[at] === zxid ? (this.timesMs[at] ?? null) : null;
   }
 }
 
 /** `zxid % REACH` on the low 32 bits, which is several times faster. REACH divides 2^32. */
-function placeOf(zxid: Zxid): number {
-  return (zxid >>> 0) % REACH;
+function slotOf(zxid: Zxid): number {
+  return (zxid >>> 0) % RING_SIZE;
 }

@@ -2,18 +2,18 @@
 export class LatencyStats {
   private count = 0;
   private sum = 0;
-  private least = Number.POSITIVE_INFINITY;
-  private most = 0;
+  private min = Number.POSITIVE_INFINITY;
+  private max = 0;
 
-  note(latencyMs: number): void {
+  record(latencyMs: number): void {
     this.count += 1;
     this.sum += latencyMs;
-    if (latencyMs < this.least) this.least = latencyMs;
-    if (latencyMs > this.most) this.most = latencyMs;
+    if (latencyMs < this.min) this.min = latencyMs;
+    if (latencyMs > this.max) this.max = latencyMs;
   }
 
   get minMs(): number {
-    return this.count === 0 ? 0 : this.least;
+    return this.count === 0 ? 0 : this.min;
   }
 
   get averageMs(): number {
@@ -21,13 +21,13 @@ export class LatencyStats {
   }
 
   get maxMs(): number {
-    return this.most;
+    return this.max;
   }
 
   reset(): void {
     this.count = 0;
     this.sum = 0;
-    this.least = Number.POSITIVE_INFINITY;
-    this.most = 0;
+    this.min = Number.POSITIVE_INFINITY;
+    this.max = 0;
   }
 }

@@ -11,7 +11,7 @@ const STAT_BYTES = 68;
 
 export class MetricsRegistry {
   /** Inputs for this board's health report. */
-  readonly longest = { pause: new Longest(), flush: new Longest() };
+  readonly longest = { pause: new MaxDuration(), flush: new MaxDuration() };
   readonly counters = zeroCounters();
 
   /** In milliseconds unless noted otherwise. */
@@ -130,17 +130,17 @@ export class MetricsRegistry {
   }
 
   /** Records a read of `path` that returned `bytes` of data or names. */
-  noteRead(path: string, bytes: number): void {
+  recordRead(path: string, bytes: number): void {
     const namespace = namespaceOf(path);
     if (namespace === null) return;
     const size = path.length + bytes + STAT_BYTES;
-    this.namespaces.read_per_namespace.note(namespace, size);
+    this.namespaces.read_per_namespace.record(namespace, size);
   }
 
-  noteWrite(path: string, bytes: number): void {
+  recordWrite(path: string, bytes: number): void {
     const namespace = namespaceOf(path);
     if (namespace === null) return;
-    this.namespaces.write_per_namespace.note(namespace, path.length + bytes);
+    this.namespaces.write_per_namespace.record(namespace, path.length + bytes);
   }
 }
 
@@ -198,10 +198,10 @@ function zeroCounters() {
 }
 
 /** Tracks the maximum duration since the last `take`. */
-class Longest {
+class MaxDuration {
   private ms = 0;
 
-  note(ms: number): void {
+  record(ms: number): void {
     this.ms = Math.max(this.ms, ms);
   }
 

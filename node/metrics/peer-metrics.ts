@@ -47,12 +47,12 @@ export class PeerMetrics {
       case 'message':
         return this.message(input.link, input.message, nowMs);
       case 'propose':
-        for (const { zxid } of input.run ?? [input]) this.acks.proposed(zxid, nowMs);
+        for (const { zxid } of input.batch ?? [input]) this.acks.proposed(zxid, nowMs);
         return;
       case 'durable':
         return this.durable(input.token, nowMs);
       case 'linkDown':
-        return this.linkOver(input.link);
+        return this.linkClosed(input.link);
       default:
     }
   }
@@ -60,11 +60,11 @@ export class PeerMetrics {
   output(output: Output, nowMs: number): void {
     switch (output.type) {
       case 'sendSnapshot':
-        return this.syncs.begun(output.link, true);
+        return this.syncs.started(output.link, true);
       case 'send':
         // A TRUNC also starts an incremental synchronization.
         if (output.message.type === 'diff' || output.message.type === 'trunc') {
-          this.syncs.begun(output.link, false);
+          this.syncs.started(output.link, false);
         }
         return;
       case 'append':
@@ -78,7 +78,7 @@ export class PeerMetrics {
         if (output.role === 'leading') this.sid = String(output.leader);
         return this.enter(output.role, nowMs);
       case 'close':
-        return this.linkOver(output.link);
+        return this.linkClosed(output.link);
       default:
     }
   }
@@ -88,7 +88,7 @@ export class PeerMetrics {
     if (!this.isElecting || state === PeerState.looking) return;
     this.isElecting = false;
     this.electedAtMs = nowMs;
-    this.metrics.summaries.election_time.note(Math.floor(nowMs - this.lookingSinceMs));
+    this.metrics.summaries.election_time.record(Math.floor(nowMs - this.lookingSinceMs));
   }
 
   /**
@@ -99,15 +99,15 @@ export class PeerMetrics {
     // Clock skew between boards can make the delay negative.
     const propagationMs = Math.max(0, delayMs);
     const { counters, detailed } = this.metrics;
-    detailed.propagation_latency.note(propagationMs);
+    detailed.propagation_latency.record(propagationMs);
     this.commits.applied(isLocal);
     if (!isLeader) {
       // A learner applies a transaction in the same step that receives its commit.
-      detailed.commit_propagation_latency.note(propagationMs);
+      detailed.commit_propagation_latency.record(propagationMs);
       return;
     }
     counters.commit_count += 1;
-    detailed.quorum_ack_latency.note(propagationMs);
+    detailed.quorum_ack_latency.record(propagationMs);
   }
 
   private message(link: number, message: ZabMessage, nowMs: number): void {
@@ -117,14 +117,14 @@ export class PeerMetrics {
         this.sids.set(link, String(message.sid));
         break;
       case 'ack':
-        this.syncs.over(link);
+        this.syncs.finished(link);
         this.acknowledged(message.zxid, this.sids.get(link), nowMs);
         break;
       case 'proposal':
-        counters.learner_proposal_received_count += message.run?.length ?? 1;
+        counters.learner_proposal_received_count += message.batch?.length ?? 1;
         if (this.role !== 'following') break;
-        for (const { txn } of message.run ?? [message]) {
-          noteSince(txn, this.wallTime.at(nowMs), detailed.proposal_latency);
+        for (const { txn } of message.batch ?? [message]) {
+          recordSince(txn, this.wallTime.at(nowMs), detailed.proposal_latency);
         }
         break;
       case 'commit':
@@ -147,7 +147,7 @@ export class PeerMetrics {
       this.appends.shift();
       for (const record of head.records) {
         if (record.type !== 'txn') continue;
-        noteSince(record.txn, wallMs, proposal_ack_creation_latency);
+        recordSince(record.txn, wallMs, proposal_ack_creation_latency);
         if (this.role === 'leading') this.acknowledged(record.zxid, this.sid, nowMs);
       }
     }
@@ -156,12 +156,12 @@ export class PeerMetrics {
   private acknowledged(zxid: Zxid, sid: string | undefined, nowMs: number): void {
     const timeMs = this.acks.timeOf(zxid);
     if (timeMs === null || sid === undefined) return;
-    this.metrics.peers.ack_latency.note(sid, Math.max(0, nowMs - timeMs));
+    this.metrics.peers.ack_latency.record(sid, Math.max(0, nowMs - timeMs));
   }
 
-  private linkOver(link: number): void {
+  private linkClosed(link: number): void {
     this.sids.delete(link);
-    this.syncs.over(link);
+    this.syncs.finished(link);
   }
 
   private enter(role: Role, nowMs: number): void {
@@ -175,17 +175,17 @@ export class PeerMetrics {
     }
     const unavailableMs = Math.floor(nowMs - this.lookingSinceMs);
     const syncMs = Math.floor(nowMs - this.electedAtMs);
-    summaries.unavailable_time.note(unavailableMs);
-    if (role === 'leading') summaries.leader_unavailable_time.note(unavailableMs);
-    if (role === 'following') summaries.follower_sync_time.note(syncMs);
-    if (role === 'observing') summaries.observer_sync_time.note(syncMs);
+    summaries.unavailable_time.record(unavailableMs);
+    if (role === 'leading') summaries.leader_unavailable_time.record(unavailableMs);
+    if (role === 'following') summaries.follower_sync_time.record(syncMs);
+    if (role === 'observing') summaries.observer_sync_time.record(syncMs);
   }
 }
 
 /** Records the time since the leader's timestamp, subject to clock skew. */
-function noteSince(txn: Uint8Array, wallMs: number, summary: Summary): void {
+function recordSince(txn: Uint8Array, wallMs: number, summary: Summary): void {
   const timeMs = txnTimeMs(txn);
-  if (timeMs !== null) summary.note(Math.max(0, wallMs - timeMs));
+  if (timeMs !== null) summary.record(Math.max(0, wallMs - timeMs));
 }
 
 /**
@@ -200,22 +200,22 @@ class SyncCount {
     this.metrics = metrics;
   }
 
-  begun(link: number, isSnapshot: boolean): void {
+  started(link: number, isSnapshot: boolean): void {
     const { counters, summaries } = this.metrics;
     this.isSnapshot.set(link, isSnapshot);
     let same = 0;
     for (const kind of this.isSnapshot.values()) if (kind === isSnapshot) same += 1;
     if (isSnapshot) {
       counters.snap_count += 1;
-      summaries.inflight_snap_count.note(same);
+      summaries.inflight_snap_count.record(same);
     } else {
       counters.diff_count += 1;
-      summaries.inflight_diff_count.note(same);
+      summaries.inflight_diff_count.record(same);
     }
   }
 
   /** The learner on this link has finished synchronizing or has disconnected. */
-  over(link: number): void {
+  finished(link: number): void {
     if (this.isSnapshot.size > 0) this.isSnapshot.delete(link);
   }
 }

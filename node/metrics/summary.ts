@@ -16,17 +16,17 @@ export class Summary {
   count = 0;
   sum = 0;
   max = 0;
-  private least = Number.POSITIVE_INFINITY;
+  private smallest = Number.POSITIVE_INFINITY;
   /** Allocated lazily, because many summaries never receive a value. */
   private buckets: Uint32Array | null = null;
   private recent = 0;
 
   /** Records a non-negative `value`, `times` times. Quantiles ignore the fractional part. */
-  note(value: number, times = 1): void {
+  record(value: number, times = 1): void {
     this.count += times;
     this.sum += value * times;
     if (value > this.max) this.max = value;
-    if (value < this.least) this.least = value;
+    if (value < this.smallest) this.smallest = value;
     this.buckets ??= new Uint32Array(BUCKETS);
     const index = bucketOf(value);
     this.buckets[index] = (this.buckets[index] ?? 0) + times;
@@ -36,7 +36,7 @@ export class Summary {
 
   /** 0 before the first value, as in ZooKeeper. */
   get min(): number {
-    return this.count === 0 ? 0 : this.least;
+    return this.count === 0 ? 0 : this.smallest;
   }
 
   get avg(): number {
@@ -58,7 +58,7 @@ export class Summary {
     this.count = 0;
     this.sum = 0;
     this.max = 0;
-    this.least = Number.POSITIVE_INFINITY;
+    this.smallest = Number.POSITIVE_INFINITY;
     this.buckets = null;
     this.recent = 0;
   }
@@ -76,8 +76,8 @@ export class Summary {
 export class SummarySet {
   readonly byKey = new Map<string, Summary>();
 
-  note(key: string, value: number): void {
-    (this.byKey.get(key) ?? this.add(key)).note(value);
+  record(key: string, value: number): void {
+    (this.byKey.get(key) ?? this.add(key)).record(value);
   }
 
   reset(): void {
@@ -99,7 +99,7 @@ export class SizeStats {
   min = -1;
   max = -1;
 
-  note(bytes: number): void {
+  record(bytes: number): void {
     this.last = bytes;
     if (this.min === -1 || bytes < this.min) this.min = bytes;
     if (bytes > this.max) this.max = bytes;

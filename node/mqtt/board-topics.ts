@@ -6,20 +6,20 @@
  */
 import type { BoardView, EnsembleView } from '../core/boards/board-report.ts';
 import type { Cancel, Clock } from '../core/clock.ts';
-import { encodeBoard, isOwnBoardWord } from './envelope.ts';
+import { encodeBoard, isSelfReported } from './envelope.ts';
 import type { Outbox } from './outbox.ts';
 import { peerBoardTopic } from './topics.ts';
 
 /** Grace period before the leader reports a board offline. All appear offline after an election. */
-const PATIENCE_MS = 3000;
+const OFFLINE_GRACE_MS = 3000;
 /** Smaller temperature changes are sensor noise. */
 const NOTABLE_CELSIUS = 2;
 
 /** A status message for one board. */
-interface Word {
+interface BoardStatusMessage {
   readonly payload: string;
   /** Changes only when there is something worth republishing. */
-  readonly gist: string;
+  readonly fingerprint: string;
   readonly delayMs: number;
 }
 
@@ -28,11 +28,11 @@ export class BoardTopics {
   private readonly sid: number;
   private readonly outbox: Outbox;
   private readonly clock: Clock;
-  private maySpeak = false;
+  private mayPublish = false;
   private view: EnsembleView | null = null;
   /** By sid: the current status, when it began, and whether it was sent on this connection. */
-  private readonly words = new Map<number, { gist: string; sinceMs: number; isSaid: boolean }>();
-  private notedCelsius: number | null = null;
+  private readonly statuses = new Map<number, { fingerprint: string; sinceMs: number; isPublished: boolean }>();
+  private publishedCelsius: number | null = null;
   private cancel: Cancel | null = null;
 
   constructor(base: string, sid: number, outbox: Outbox, clock: Clock) {
@@ -47,93 +47,93 @@ export class BoardTopics {
     return peerBoardTopic(this.base, this.sid);
   }
 
-  show(view: EnsembleView): void {
+  update(view: EnsembleView): void {
     const isFirst = this.view === null;
     this.view = view;
-    if (isFirst && this.maySpeak) this.resume();
-    else this.speak();
+    if (isFirst && this.mayPublish) this.resume();
+    else this.publishAll();
   }
 
   /** Call when the link is up and this ensemble owns the topic. */
   resume(): void {
-    this.maySpeak = true;
+    this.mayPublish = true;
     if (this.view === null) return;
     this.outbox.subscribe(this.ownTopic, 1);
-    this.repeat();
+    this.republish();
   }
 
   /** Republishes everything, in case the broker lost it. */
-  repeat(): void {
-    for (const word of this.words.values()) word.isSaid = false;
-    this.speak();
+  republish(): void {
+    for (const status of this.statuses.values()) status.isPublished = false;
+    this.publishAll();
   }
 
   /** Handles a message on `ownTopic`. */
-  heard(payload: Uint8Array): void {
-    const own = this.words.get(this.sid);
-    if (own === undefined || isOwnBoardWord(payload)) return;
-    own.isSaid = false;
-    this.speak();
+  onMessage(payload: Uint8Array): void {
+    const own = this.statuses.get(this.sid);
+    if (own === undefined || isSelfReported(payload)) return;
+    own.isPublished = false;
+    this.publishAll();
   }
 
   pause(): void {
     this.cancel?.();
-    this.maySpeak = false;
+    this.mayPublish = false;
   }
 
-  private speak(): void {
+  private publishAll(): void {
     this.cancel?.();
-    if (this.view === null || !this.maySpeak) return;
+    if (this.view === null || !this.mayPublish) return;
     const nowMs = this.clock.monotonicMs();
     let dueMs = Number.POSITIVE_INFINITY;
     for (const board of this.view.boards) {
-      const word = this.wordOn(board, this.view);
-      const atMs = word === null ? this.forget(board.sid) : this.say(board.sid, word, nowMs);
+      const status = this.messageFor(board, this.view);
+      const atMs = status === null ? this.forget(board.sid) : this.publishWhenDue(board.sid, status, nowMs);
       dueMs = Math.min(dueMs, atMs);
     }
     if (dueMs === Number.POSITIVE_INFINITY) return;
-    this.cancel = this.clock.after(Math.max(0, dueMs - nowMs), () => this.speak());
+    this.cancel = this.clock.after(Math.max(0, dueMs - nowMs), () => this.publishAll());
   }
 
   /** Null if this server is not responsible for publishing the board's status. */
-  private wordOn(board: BoardView, { leaderSid }: EnsembleView): Word | null {
+  private messageFor(board: BoardView, { leaderSid }: EnsembleView): BoardStatusMessage | null {
     const { sid, role, health, reason } = board;
     const isOwn = sid === this.sid;
-    const gist = `${role === 'offline'} ${health} ${reason}`;
+    const fingerprint = `${role === 'offline'} ${health} ${reason}`;
     if (isOwn) {
-      const word = { payload: encodeBoard(board), gist: gist + this.figuresOf(board), delayMs: 0 };
-      return health === null ? null : word;
+      const status = { payload: encodeBoard(board), fingerprint: fingerprint + this.readingsOf(board), delayMs: 0 };
+      return health === null ? null : status;
     }
     if (leaderSid !== this.sid) return null;
     if (role === 'offline') {
-      const delayMs = health === 'failed' ? 0 : PATIENCE_MS;
-      return { payload: encodeBoard(board, this.sid), gist, delayMs };
+      const delayMs = health === 'failed' ? 0 : OFFLINE_GRACE_MS;
+      return { payload: encodeBoard(board, this.sid), fingerprint, delayMs };
     }
     // An empty payload clears the message that a leader published.
-    return health === null ? { payload: '', gist, delayMs: PATIENCE_MS } : null;
+    return health === null ? { payload: '', fingerprint, delayMs: OFFLINE_GRACE_MS } : null;
   }
 
   /** Changes when the retained readings of this server's own board are stale. */
-  private figuresOf({ celsius, card, rejoinsAtMs }: BoardView): string {
-    const change = Math.abs((celsius ?? Infinity) - (this.notedCelsius ?? -Infinity));
-    if (change >= NOTABLE_CELSIUS) this.notedCelsius = celsius;
-    return ` ${this.notedCelsius} ${card} ${Math.round((rejoinsAtMs ?? 0) / 1000)}`;
+  private readingsOf({ celsius, card, rejoinsAtMs }: BoardView): string {
+    const change = Math.abs((celsius ?? Infinity) - (this.publishedCelsius ?? -Infinity));
+    if (change >= NOTABLE_CELSIUS) this.publishedCelsius = celsius;
+    return ` ${this.publishedCelsius} ${card} ${Math.round((rejoinsAtMs ?? 0) / 1000)}`;
   }
 
   private forget(sid: number): number {
-    this.words.delete(sid);
+    this.statuses.delete(sid);
     return Number.POSITIVE_INFINITY;
   }
 
   /** Publishes a new status once its delay has passed. Returns when it is due, or Infinity. */
-  private say(sid: number, { payload, gist, delayMs }: Word, nowMs: number): number {
-    const before = this.words.get(sid);
-    const word = before?.gist === gist ? before : { gist, sinceMs: nowMs, isSaid: false };
-    this.words.set(sid, word);
-    if (word.isSaid) return Number.POSITIVE_INFINITY;
-    if (nowMs < word.sinceMs + delayMs) return word.sinceMs + delayMs;
+  private publishWhenDue(sid: number, { payload, fingerprint, delayMs }: BoardStatusMessage, nowMs: number): number {
+    const before = this.statuses.get(sid);
+    const status = before?.fingerprint === fingerprint ? before : { fingerprint, sinceMs: nowMs, isPublished: false };
+    this.statuses.set(sid, status);
+    if (status.isPublished) return Number.POSITIVE_INFINITY;
+    if (nowMs < status.sinceMs + delayMs) return status.sinceMs + delayMs;
     this.outbox.publish(peerBoardTopic(this.base, sid), payload, true);
-    word.isSaid = true;
+    status.isPublished = true;
     return Number.POSITIVE_INFINITY;
   }
 }

@@ -13,14 +13,14 @@ import type { Ownership } from './topic-owner.ts';
 
 const FOREIGN = 'the topic belongs to another ensemble; see picket mqtt status';
 const NO_LEADER = 'this server has no leader';
-const LEADER_SILENT =
+const LEADER_NOT_PUBLISHING =
   'the leader is not publishing: it is an Apache ZooKeeper server, has different picket.mqtt ' +
   'settings, or cannot reach the broker';
 const LEADER_LEAKS =
   'the leader publishes data that ACLs protect: it runs a version before 0.3.0, or has ' +
   'picket.mqtt.publish=all';
 
-interface Facts {
+interface BridgeState {
   readonly isConnected: boolean;
   readonly ownership: Ownership;
   readonly publishedTo: Zxid;
@@ -70,7 +70,7 @@ export class BridgeHealth {
     this.failure = reason;
   }
 
-  heardCursor(cursor: Cursor | undefined): void {
+  onCursor(cursor: Cursor | undefined): void {
     const nowMs = this.clock.monotonicMs();
     this.progressDueSinceMs = nowMs;
     if (cursor === undefined || isTakeOver(cursor)) this.claimDueSinceMs = nowMs;
@@ -83,27 +83,27 @@ export class BridgeHealth {
     if (newest <= this.cursorZxid) this.progressDueSinceMs = this.clock.monotonicMs();
   }
 
-  report(facts: Facts, cursor: Cursor | undefined, publisher: Publisher | undefined): BridgeReport {
-    const lag = this.lag(facts);
-    const [state, reason] = this.ofConnection(facts) ?? this.ofStream(cursor, publisher, lag);
-    return { state, reason, lag, resyncs: facts.resyncs };
+  report(bridge: BridgeState, cursor: Cursor | undefined, publisher: Publisher | undefined): BridgeReport {
+    const lag = this.lag(bridge);
+    const [state, reason] = this.connectionState(bridge) ?? this.streamState(cursor, publisher, lag);
+    return { state, reason, lag, resyncs: bridge.resyncs };
   }
 
-  private lag({ ownership, publishedTo }: Facts): number | null {
+  private lag({ ownership, publishedTo }: BridgeState): number | null {
     const isLeading = this.role === 'leading';
     if (!isLeading && ownership !== 'own') return null;
     const zxid = isLeading && publishedTo > 0 ? publishedTo : this.cursorZxid;
     return this.ring.end - this.ring.seqAfter(zxid);
   }
 
-  private ofConnection({ isConnected, ownership }: Facts): Verdict | undefined {
+  private connectionState({ isConnected, ownership }: BridgeState): Verdict | undefined {
     if (!isConnected && this.failure !== '') return ['disconnected', this.failure];
     if (!isConnected || ownership === 'unread') return ['connecting', this.failure];
     if (ownership === 'foreign') return ['paused', FOREIGN];
     return undefined;
   }
 
-  private ofStream(
+  private streamState(
     cursor: Cursor | undefined,
     publisher: Publisher | undefined,
     lag: number | null,
@@ -120,10 +120,10 @@ export class BridgeHealth {
     const { claimWaitMs, ackTimeoutMs } = this.limits;
     if (cursor === undefined || cursor.epoch < this.epoch) {
       const isLate = nowMs - this.claimDueSinceMs > claimWaitMs;
-      return isLate ? ['paused', LEADER_SILENT] : ['standby', ''];
+      return isLate ? ['paused', LEADER_NOT_PUBLISHING] : ['standby', ''];
     }
     const isStalled = lag !== null && lag > 0 && nowMs - this.progressDueSinceMs > ackTimeoutMs;
-    if (isStalled) return ['paused', LEADER_SILENT];
+    if (isStalled) return ['paused', LEADER_NOT_PUBLISHING];
     return ['standby', this.appliesAcls && !cursor.appliesAcls ? LEADER_LEAKS : ''];
   }
 }

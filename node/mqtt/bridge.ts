@@ -23,7 +23,7 @@ import {
   type BrokerLink,
   isBrokerUrl,
   type LinkEvents,
-  type Loss,
+  type ConnectionLoss,
   type Retained,
 } from './broker-link.ts';
 import { ChangeRing } from './change-ring.ts';
@@ -36,7 +36,7 @@ import { BRIDGE_LIMITS, type BridgeLimits } from './limits.ts';
 import { MqttLink } from './link.ts';
 import { Outbox } from './outbox.ts';
 import { type Leadership, Publisher } from './publisher.ts';
-import { Refusals } from './refusals.ts';
+import { RefusedPackets } from './refusals.ts';
 import { type Ownership, TopicOwner } from './topic-owner.ts';
 import { checkBase, cursorTopic, enclosingBase, peerStateTopic } from './topics.ts';
 
@@ -81,7 +81,7 @@ export class MqttBridge {
   private readonly limits: BridgeLimits;
   private readonly ring: ChangeRing;
   private readonly deleted = new DeletedPaths();
-  private readonly refusals: Refusals;
+  private readonly refusedPackets: RefusedPackets;
   private readonly outbox: Outbox;
   private readonly owner: TopicOwner;
   private readonly clientId: ClientId;
@@ -122,7 +122,7 @@ export class MqttBridge {
       onUp: () => this.linkUp(),
       onDown: (loss) => this.linkDown(loss),
       onUnreachable: (reason) => this.unreachable(reason),
-      onMessage: (topic, payload, isRetained) => this.heard(topic, payload, isRetained),
+      onMessage: (topic, payload, isRetained) => this.onMessage(topic, payload, isRetained),
     };
     this.link =
       options.newLink?.(events) ??
@@ -139,8 +139,8 @@ export class MqttBridge {
       });
     const { link, clock, source, limits } = this;
     this.clientId = new ClientId(base, sid, clock, limits, log);
-    this.refusals = new Refusals(clock, log);
-    this.outbox = new Outbox(link, this.refusals, clock, () => this.publisher?.wake());
+    this.refusedPackets = new RefusedPackets(clock, log);
+    this.outbox = new Outbox(link, this.refusedPackets, clock, () => this.publisher?.wake());
     const onChange = (ownership: Ownership): void => this.ownershipChanged(ownership);
     this.owner = new TopicOwner({ base, link, clock, source, limits, log, onChange });
     this.boardTopics = new BoardTopics(base, sid, this.outbox, clock);
@@ -161,7 +161,7 @@ export class MqttBridge {
 
   /** Called on every server, in zxid order, after a committed change is applied. */
   observe(change: CommittedChange): void {
-    if (change.path === ENSEMBLE_ID_PATH) this.clock.afterTurn(() => this.idMayHaveChanged());
+    if (change.path === ENSEMBLE_ID_PATH) this.clock.afterIteration(() => this.idMayHaveChanged());
     if (!isPublishedPath(change.path) || (change.kind === 'acl' && !this.appliesAcls)) return;
     this.health.changing();
     if (change.kind === 'deleted') this.deleted.add(change.path);
@@ -180,14 +180,14 @@ export class MqttBridge {
 
   /** This server now leads `epoch`. `zxid` is the last transaction in its tree. */
   lead(epoch: number, zxid: Zxid): void {
-    this.unlead();
+    this.stopLeading();
     if (this.ring.coveredAfter === undefined) this.ring.reset(zxid);
     this.leadership = { epoch, zxid };
     this.publishedTo = 0;
     this.publish();
   }
 
-  unlead(): void {
+  stopLeading(): void {
     this.leadership = undefined;
     this.former = this.publisher ?? this.former;
     this.publisher?.end();
@@ -204,7 +204,7 @@ export class MqttBridge {
 
   /** Call when this server's view of the boards changes. */
   boards(view: EnsembleView): void {
-    this.boardTopics.show(view);
+    this.boardTopics.update(view);
   }
 
   status(): BridgeStatus {
@@ -216,7 +216,7 @@ export class MqttBridge {
       ringCount: this.ring.end - this.ring.first,
       ringBytes: this.ring.byteCount,
       resyncs: this.resyncs,
-      refused: this.refusals.count,
+      refused: this.refusedPackets.count,
     };
   }
 
@@ -229,7 +229,7 @@ export class MqttBridge {
   async stop(reason = 'stopped'): Promise<void> {
     const last = this.mayPublish ? this.offline(reason) : undefined;
     this.hasStopped = true;
-    this.fallSilent();
+    this.stopPublishing();
     this.outbox.clear();
     this.owner.linkDown();
     await this.link.stop(last);
@@ -270,7 +270,7 @@ export class MqttBridge {
 
   private chooseClientId(): void {
     if (this.connectsAs === 'foreign') this.clientId.makeUnique();
-    else this.clientId.makeUsual();
+    else this.clientId.useDefault();
   }
 
   private linkUp(): void {
@@ -278,12 +278,12 @@ export class MqttBridge {
     this.owner.linkUp();
   }
 
-  private linkDown(loss: Loss | undefined): void {
+  private linkDown(loss: ConnectionLoss | undefined): void {
     if (loss !== undefined) this.health.failed(loss.reason);
     const isExplained = this.outbox.linkDown();
-    this.fallSilent();
+    this.stopPublishing();
     this.owner.linkDown();
-    this.clientId.lost(isExplained || loss?.isSilence === true);
+    this.clientId.lost(isExplained || loss?.isTimeout === true);
     if (isExplained) this.link.reconnect();
   }
 
@@ -291,29 +291,29 @@ export class MqttBridge {
   private unreachable(reason: string): void {
     this.health.failed(reason);
     this.chooseClientId();
-    this.refusals.forget();
+    this.refusedPackets.forget();
   }
 
-  private fallSilent(): void {
+  private stopPublishing(): void {
     this.publisher?.end();
     this.publisher = undefined;
     this.former = undefined;
     this.boardTopics.pause();
   }
 
-  private heard(topic: string, payload: Uint8Array, isRetained: boolean): void {
+  private onMessage(topic: string, payload: Uint8Array, isRetained: boolean): void {
     if (this.hasStopped) return;
-    if (topic === cursorTopic(this.base)) this.heardCursor(payload);
-    if (topic === this.boardTopics.ownTopic) this.boardTopics.heard(payload);
+    if (topic === cursorTopic(this.base)) this.onCursor(payload);
+    if (topic === this.boardTopics.ownTopic) this.boardTopics.onMessage(payload);
     else if (topic !== this.stateTopic) {
-      this.former?.heard(topic, payload, isRetained);
-      this.publisher?.heard(topic, payload, isRetained);
+      this.former?.onMessage(topic, payload, isRetained);
+      this.publisher?.onMessage(topic, payload, isRetained);
     } else if ((stateOfPeer(payload) ?? 'offline') === 'offline') this.publishRole();
   }
 
-  private heardCursor(payload: Uint8Array): void {
-    this.owner.heard(payload);
-    if (this.mayPublish) this.health.heardCursor(this.owner.cursor);
+  private onCursor(payload: Uint8Array): void {
+    this.owner.onMessage(payload);
+    if (this.mayPublish) this.health.onCursor(this.owner.cursor);
   }
 
   private publishRole(): void {
@@ -343,7 +343,7 @@ export class MqttBridge {
       },
       onResync: () => {
         this.resyncs += 1;
-        this.boardTopics.repeat();
+        this.boardTopics.republish();
       },
     });
     this.publisher.start();

@@ -5,7 +5,7 @@
 export interface BrokerLink {
   readonly isUp: boolean;
   /** True if another PUBLISH fits in the in-flight window. */
-  readonly hasRoom: boolean;
+  readonly hasCapacity: boolean;
   /** Connects, and keeps reconnecting until `stop`. */
   start(): void;
   /** Publishes with QoS 1. `onAck` runs on PUBACK, and never after a disconnect. */
@@ -14,7 +14,7 @@ export interface BrokerLink {
   subscribe(filter: string, qos: 0 | 1, onDone?: () => void): void;
   unsubscribe(filter: string, onDone?: () => void): void;
   /** Drops the current connection and retries after the backoff. */
-  drop(why: string): void;
+  drop(reason: string): void;
   /** Reconnects without backoff. An open connection is closed without triggering its last will. */
   reconnect(): void;
   /** Publishes the retained message `last`, if given, then disconnects cleanly. */
@@ -26,16 +26,16 @@ export interface Retained {
   readonly payload: string;
 }
 
-export interface Loss {
+export interface ConnectionLoss {
   readonly reason: string;
   /** The broker stopped responding without closing the connection. */
-  readonly isSilence: boolean;
+  readonly isTimeout: boolean;
 }
 
 export interface LinkEvents {
   readonly onUp: () => void;
   /** `loss` is undefined if the connection was closed on request. */
-  readonly onDown: (loss?: Loss) => void;
+  readonly onDown: (loss?: ConnectionLoss) => void;
   /** A connection attempt failed. */
   readonly onUnreachable: (reason: string) => void;
   readonly onMessage: (topic: string, payload: Uint8Array, isRetained: boolean) => void;

@@ -11,7 +11,7 @@ const ENTRY_BYTES = 256;
 /** A closeSession transaction always lists its ephemerals if their paths total at most this. */
 const LISTED_CHARS_MAX = 4096;
 
-export type Place = Pick<CommittedChange, 'path' | 'zxid' | 'index'>;
+export type ChangePosition = Pick<CommittedChange, 'path' | 'zxid' | 'index'>;
 
 export class ChangeRing {
   private readonly countMax: number;
@@ -109,7 +109,7 @@ export class ChangeRing {
    * Whether the path was private at any time since `change`, which the ring must cover. The tree is
    * not enough, because the znode may have been deleted after its ACL was restricted.
    */
-  wasPrivateSince(change: Place): boolean {
+  wasPrivateSince(change: ChangePosition): boolean {
     const last = this.lastPrivate.get(change.path);
     return last !== undefined && !isAfter(change, last);
   }
@@ -154,7 +154,7 @@ export class ChangeRing {
   }
 }
 
-function isAfter(change: Place, newest: Place): boolean {
+function isAfter(change: ChangePosition, newest: ChangePosition): boolean {
   if (change.zxid !== newest.zxid) return change.zxid > newest.zxid;
   return change.index > newest.index;
 }

@@ -11,7 +11,7 @@ import type { BridgeLimits } from './limits.ts';
 const LOSSES_MAX = 3;
 
 export class ClientId {
-  private readonly usual: string;
+  private readonly defaultId: string;
   private readonly timers: Timers;
   private readonly limits: BridgeLimits;
   private readonly log: Log;
@@ -20,21 +20,21 @@ export class ClientId {
   private lostAtMs = 0;
 
   constructor(base: string, sid: number, timers: Timers, limits: BridgeLimits, log: Log) {
-    this.usual = `${base.replaceAll('/', '-')}-${sid}`;
+    this.defaultId = `${base.replaceAll('/', '-')}-${sid}`;
     this.timers = timers;
     this.limits = limits;
     this.log = log;
   }
 
   get text(): string {
-    return this.usual + this.suffix;
+    return this.defaultId + this.suffix;
   }
 
   makeUnique(): void {
     this.suffix ||= `-${randomBytes(3).toString('hex')}`;
   }
 
-  makeUsual(): void {
+  useDefault(): void {
     this.suffix = '';
     this.losses = 0;
   }
@@ -51,7 +51,7 @@ export class ClientId {
     this.log.warn(
       'MQTT bridge: another client seems to use this client id; switching to a new one',
       {
-        from: this.usual,
+        from: this.defaultId,
         to: this.text,
       },
     );

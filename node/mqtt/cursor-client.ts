@@ -74,13 +74,13 @@ export class CursorClient {
   }
 
   /** Retries if an in-flight cursor of the previous owner overwrites the new one. */
-  async giveTo(ensemble: string): Promise<void> {
+  async assignTo(ensemble: string): Promise<void> {
     const { cursorWaitMs } = BRIDGE_LIMITS;
-    const isGiven = (): boolean => this.cursor?.ensemble === ensemble;
+    const isAssigned = (): boolean => this.cursor?.ensemble === ensemble;
     for (let attempt = 0; attempt < TAKE_OVER_ATTEMPTS; attempt += 1) {
       this.link.publish(this.topic, encodeCursor(takeOverCursor(ensemble)), true, () => {});
-      await this.until(isGiven, cursorWaitMs);
-      if (!(await this.until(() => !isGiven(), cursorWaitMs))) return;
+      await this.until(isAssigned, cursorWaitMs);
+      if (!(await this.until(() => !isAssigned(), cursorWaitMs))) return;
     }
     throw new BrokerError(
       `${this.topic} at ${this.url} did not keep the new owner; give this user write access, ` +
@@ -94,14 +94,14 @@ export class CursorClient {
    */
   async resync(ensemble: string): Promise<boolean> {
     let isRequested = false;
-    let hasBegun = false;
+    let hasStarted = false;
     this.onCursor = (cursor) => {
       if (isTakeOver(cursor)) isRequested = true;
-      else hasBegun ||= isRequested && cursor.isResyncing;
+      else hasStarted ||= isRequested && cursor.isResyncing;
     };
     for (let attempt = 0; attempt < RESYNC_ATTEMPTS; attempt += 1) {
       this.link.publish(this.topic, encodeCursor(takeOverCursor(ensemble)), false, () => {});
-      if (await this.until(() => hasBegun, BRIDGE_LIMITS.cursorWaitMs)) {
+      if (await this.until(() => hasStarted, BRIDGE_LIMITS.cursorWaitMs)) {
         return await this.until(() => this.cursor?.isResyncing === false, RESYNC_WAIT_MS);
       }
     }

@@ -103,7 +103,7 @@ export function encodeBoard(board: BoardView, by?: number): string {
 }
 
 /** Whether a board status was published by the board's own server. */
-export function isOwnBoardWord(payload: Uint8Array): boolean {
+export function isSelfReported(payload: Uint8Array): boolean {
   const { state, by } = parseObject(payload) ?? {};
   return typeof state === 'string' && by === undefined;
 }

@@ -24,7 +24,7 @@ export interface BridgeLimits {
   /** Orphans collected per pass. If there are more, the sweep repeats. */
   readonly sweepOrphansMax: number;
   /** A listing of this many retained messages may be truncated, as by mosquitto's queue limit. */
-  readonly sweepPortionMax: number;
+  readonly sweepListingMax: number;
   readonly connectTimeoutMs: number;
   /** The connection is dropped if a publish or subscribe gets no response within this time. */
   readonly ackTimeoutMs: number;
@@ -51,7 +51,7 @@ export const BRIDGE_LIMITS: BridgeLimits = {
   claimWaitMs: 3000,
   sweepQuietMs: 1000,
   sweepOrphansMax: 10_000,
-  sweepPortionMax: 1000,
+  sweepListingMax: 1000,
   connectTimeoutMs: 10_000,
   ackTimeoutMs: 15_000,
   keepaliveS: 10,

@@ -11,7 +11,7 @@ import type { IClientOptions, MqttClient } from 'mqtt';
 import { withIpv6Brackets } from '../core/broker-url.ts';
 import type { Log } from '../core/log-sink.ts';
 import { errorMessage } from '../core/system-error.ts';
-import type { BrokerLink, LinkEvents, Loss, Retained } from './broker-link.ts';
+import type { BrokerLink, LinkEvents, ConnectionLoss, Retained } from './broker-link.ts';
 import type { BridgeLimits } from './limits.ts';
 
 /** Delay before a requested reconnect. */
@@ -19,7 +19,7 @@ const RECONNECT_MS = 20;
 /** CONNACK return codes: bad user name or password, not authorized. */
 const LOGIN_REFUSED: readonly unknown[] = [4, 5];
 /** The ack timeout is counted in timer ticks, so that a process pause counts as only one. */
-const WATCH_STEPS = 15;
+const WATCHDOG_TICKS = 15;
 /** Distinct reasons logged per outage. */
 const REASONS_MAX = 16;
 const CLOSED_EARLY =
@@ -57,7 +57,7 @@ export class MqttLink implements BrokerLink {
   /** Pending SUBSCRIBE and UNSUBSCRIBE packets, oldest first, with their age in ticks. */
   private readonly requests = new Set<{ wait: number }>();
   private retryTimer: NodeJS.Timeout | undefined;
-  private watchTimer: NodeJS.Timeout | undefined;
+  private watchdogTimer: NodeJS.Timeout | undefined;
 
   constructor(options: LinkOptions) {
     this.options = options;
@@ -68,7 +68,7 @@ export class MqttLink implements BrokerLink {
     return this.isConnected;
   }
 
-  get hasRoom(): boolean {
+  get hasCapacity(): boolean {
     const { inFlightMax, inFlightBytesMax } = this.options.limits;
     return this.isConnected && this.packets < inFlightMax && this.bytes < inFlightBytesMax;
   }
@@ -190,7 +190,7 @@ export class MqttLink implements BrokerLink {
     try {
       this.openClient();
     } catch (error) {
-      this.retry(false, { reason: String(error), isSilence: false });
+      this.retry(false, { reason: String(error), isTimeout: false });
     }
   }
 
@@ -234,7 +234,7 @@ export class MqttLink implements BrokerLink {
       this.guarded(() => this.options.onMessage(topic, payload, packet.retain));
     });
     // In case neither `error` nor `close` fires, as when a TLS handshake hangs.
-    this.watchTimer = setTimeout(
+    this.watchdogTimer = setTimeout(
       () => this.lost(client, 'no response from the broker'),
       limits.connectTimeoutMs + limits.closeTimeoutMs,
     );
@@ -242,36 +242,36 @@ export class MqttLink implements BrokerLink {
 
   private connected(client: MqttClient): void {
     if (this.client !== client || this.isStopped) return;
-    clearTimeout(this.watchTimer);
+    clearTimeout(this.watchdogTimer);
     this.isConnected = true;
     this.loggedReasons.clear();
     this.upSinceMs = performance.now();
-    const stepMs = this.options.limits.ackTimeoutMs / WATCH_STEPS;
-    this.watchTimer = setInterval(() => this.watch(client), stepMs);
+    const stepMs = this.options.limits.ackTimeoutMs / WATCHDOG_TICKS;
+    this.watchdogTimer = setInterval(() => this.watchdog(client), stepMs);
     this.options.log.info('MQTT broker connected', { url: this.options.url });
     this.options.onUp();
   }
 
   /** The library's keepalive covers idle connections, but not a broker that answers only pings. */
-  private watch(client: MqttClient): void {
+  private watchdog(client: MqttClient): void {
     if (this.packets > 0) this.publishWait += 1;
     for (const request of this.requests) request.wait += 1;
     const [oldest] = this.requests;
-    if (this.publishWait >= WATCH_STEPS) this.lost(client, 'no PUBACK from the broker', true);
-    else if (oldest !== undefined && oldest.wait >= WATCH_STEPS) {
+    if (this.publishWait >= WATCHDOG_TICKS) this.lost(client, 'no PUBACK from the broker', true);
+    else if (oldest !== undefined && oldest.wait >= WATCHDOG_TICKS) {
       this.lost(client, 'no SUBACK from the broker', true);
     }
   }
 
-  private lost(client: MqttClient, reason: string, isSilence = false): void {
+  private lost(client: MqttClient, reason: string, isTimeout = false): void {
     if (this.client !== client) return;
     const wasUp = this.isConnected;
     this.forget();
     this.guarded(() => client.end(true));
-    this.retry(wasUp, { reason, isSilence });
+    this.retry(wasUp, { reason, isTimeout });
   }
 
-  private retry(wasUp: boolean, loss: Loss): void {
+  private retry(wasUp: boolean, loss: ConnectionLoss): void {
     if (this.isStopped) return;
     const { reason } = loss;
     const { limits, log, url } = this.options;
@@ -304,7 +304,7 @@ export class MqttLink implements BrokerLink {
     this.bytes = 0;
     this.publishWait = 0;
     this.requests.clear();
-    clearTimeout(this.watchTimer);
+    clearTimeout(this.watchdogTimer);
   }
 
   private within(run: (done: () => void) => void): Promise<void> {

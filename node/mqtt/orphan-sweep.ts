@@ -25,17 +25,17 @@ export interface OrphanSweepOptions {
 }
 
 /** The listing result for one filter. */
-interface Portion {
+interface ListingResult {
   count: number;
   /** Messages for znodes that exist. */
-  living: number;
+  existing: number;
   orphans: number;
   /** The first `sweepOrphansMax` topics. */
   readonly topics: string[];
 }
 
 /** Yields each filter to list and receives its result. */
-type Plan<Result = void> = Generator<string, Result, Portion>;
+type Plan<Result = void> = Generator<string, Result, ListingResult>;
 
 /** Above this many children, one combined listing is tried before listing each child. */
 const FEW_CHILDREN = 16;
@@ -48,7 +48,7 @@ export class OrphanSweep {
   private plan: Plan | undefined;
   private nextFilter: string | undefined;
   private listing: RetainedListing | undefined;
-  private portion = emptyPortion();
+  private result = emptyResult();
   /** Paths whose topics need clearing. */
   private orphans: string[] = [];
   /** A topic with more children than one listing is guaranteed to return. */
@@ -101,7 +101,7 @@ export class OrphanSweep {
     if (filter === undefined) return;
     const { outbox, clock, base, limits } = this.options;
     this.nextFilter = undefined;
-    this.portion = emptyPortion();
+    this.result = emptyResult();
     this.listing?.end();
     this.listing = new RetainedListing({
       outbox,
@@ -119,24 +119,24 @@ export class OrphanSweep {
     this.listing.start();
   }
 
-  heard(topic: string, payload: Uint8Array, isRetained: boolean): void {
+  onMessage(topic: string, payload: Uint8Array, isRetained: boolean): void {
     if (this.listing === undefined) return;
     if (!isRetained) {
       // Other live messages are echoes of this server's publications.
-      if (payload.length === 0) this.heardClearing(topic);
+      if (payload.length === 0) this.onCleared(topic);
       return;
     }
     const { base, limits } = this.options;
-    const { portion } = this;
-    this.listing.heard();
-    portion.count += 1;
-    if (portion.topics.length < limits.sweepOrphansMax) portion.topics.push(topic);
+    const { result } = this;
+    this.listing.onMessage();
+    result.count += 1;
+    if (result.topics.length < limits.sweepOrphansMax) result.topics.push(topic);
     // For a hashed topic, the path is only in the payload.
     const path = topicToPath(base, topic) ?? pathOfEnvelope(payload);
     if (path === undefined) return;
-    if (this.exists(path)) portion.living += 1;
+    if (this.exists(path)) result.existing += 1;
     else if (pathOfEnvelope(payload) === path && stateTopic(base, path) === topic) {
-      portion.orphans += 1;
+      result.orphans += 1;
       if (this.orphans.length < limits.sweepOrphansMax) this.orphans.push(path);
       this.onChange();
     }
@@ -152,15 +152,15 @@ export class OrphanSweep {
   }
 
   /** An MQTT browser clears topics one by one, and may continue after it has cleared the cursor. */
-  private heardClearing(topic: string): void {
+  private onCleared(topic: string): void {
     const path = topicToPath(this.options.base, topic);
     if (path === undefined || !this.exists(path) || this.options.deleted.has(path)) return;
     this.hasSeenClearing = true;
-    this.listing?.heard();
+    this.listing?.onMessage();
   }
 
   private advance(): void {
-    const step = this.plan?.next(this.portion);
+    const step = this.plan?.next(this.result);
     if (step?.done === false) this.nextFilter = step.value;
     else this.plan = undefined;
   }
@@ -169,7 +169,7 @@ export class OrphanSweep {
     const { base, source, deleted, log } = this.options;
     const znodes = source.count();
     const all = yield* this.list(stateFilter(base));
-    if (!this.mayBeCut(all) || all.living >= znodes) return;
+    if (!this.mayBeTruncated(all) || all.existing >= znodes) return;
     yield* this.sweepBelow(stateTopic(base, '/'));
     if (this.crowded === undefined) return;
     // No filter can select a subset of a topic's children.
@@ -183,27 +183,27 @@ export class OrphanSweep {
 
   private *sweepBelow(topic: string): Plan {
     const children = yield* this.list(`${topic}/+`);
-    if (this.mayBeCut(children)) this.crowded = topic;
-    if (children.count > FEW_CHILDREN && !this.mayBeCut(yield* this.list(`${topic}/+/+/#`))) return;
+    if (this.mayBeTruncated(children)) this.crowded = topic;
+    if (children.count > FEW_CHILDREN && !this.mayBeTruncated(yield* this.list(`${topic}/+/+/#`))) return;
     for (const child of children.topics) {
       // A slow broker can deliver messages from an earlier listing.
       if (child.slice(0, child.lastIndexOf('/')) !== topic) continue;
-      if (this.mayBeCut(yield* this.list(`${child}/#`))) yield* this.sweepBelow(child);
+      if (this.mayBeTruncated(yield* this.list(`${child}/#`))) yield* this.sweepBelow(child);
     }
   }
 
   /** Repeats the listing while clearing orphans may reveal more. */
-  private *list(filter: string): Plan<Portion> {
+  private *list(filter: string): Plan<ListingResult> {
     for (let repeats = 0; ; repeats += 1) {
-      const portion = yield filter;
-      const { orphans } = portion;
-      const hidesMore = this.mayBeCut(portion) || orphans > this.options.limits.sweepOrphansMax;
-      if (orphans === 0 || !hidesMore || repeats === REPEATS_MAX) return portion;
+      const result = yield filter;
+      const { orphans } = result;
+      const hidesMore = this.mayBeTruncated(result) || orphans > this.options.limits.sweepOrphansMax;
+      if (orphans === 0 || !hidesMore || repeats === REPEATS_MAX) return result;
     }
   }
 
-  private mayBeCut({ count }: Portion): boolean {
-    return count >= this.options.limits.sweepPortionMax;
+  private mayBeTruncated({ count }: ListingResult): boolean {
+    return count >= this.options.limits.sweepListingMax;
   }
 
   private exists(path: string): boolean {
@@ -211,6 +211,6 @@ export class OrphanSweep {
   }
 }
 
-function emptyPortion(): Portion {
-  return { count: 0, living: 0, orphans: 0, topics: [] };
+function emptyResult(): ListingResult {
+  return { count: 0, existing: 0, orphans: 0, topics: [] };
 }

@@ -5,19 +5,19 @@
  */
 import type { Timers } from '../core/clock.ts';
 import type { BrokerLink } from './broker-link.ts';
-import type { Attempt, Refusals } from './refusals.ts';
+import type { Attempt, RefusedPackets } from './refusals.ts';
 
 interface Packet extends Attempt {
   readonly kind: 'znode' | 'status' | 'subscribe' | 'unsubscribe';
-  readonly send: (onAnswer: () => void) => void;
+  readonly send: (onAck: () => void) => void;
   readonly onDone: () => void;
 }
 
 export class Outbox {
   private readonly link: BrokerLink;
-  private readonly refusals: Refusals;
+  private readonly refusedPackets: RefusedPackets;
   private readonly timers: Timers;
-  /** Stays short, because the publisher stops adding packets while `hasRoom` is false. */
+  /** Stays short, because the publisher stops adding packets while `hasCapacity` is false. */
   private waiting: Packet[] = [];
   private inFlight = new Set<Packet>();
   private suspect: Packet | undefined;
@@ -25,17 +25,17 @@ export class Outbox {
   private hasPublished = false;
   /** The broker has been refusing every PUBLISH. */
   private isOutage = false;
-  private readonly onRoom: () => void;
+  private readonly onCapacity: () => void;
 
-  constructor(link: BrokerLink, refusals: Refusals, timers: Timers, onRoom: () => void) {
+  constructor(link: BrokerLink, refusedPackets: RefusedPackets, timers: Timers, onCapacity: () => void) {
     this.link = link;
-    this.refusals = refusals;
+    this.refusedPackets = refusedPackets;
     this.timers = timers;
-    this.onRoom = onRoom;
+    this.onCapacity = onCapacity;
   }
 
-  get hasRoom(): boolean {
-    return this.link.hasRoom && this.waiting.length === 0 && this.suspect === undefined;
+  get hasCapacity(): boolean {
+    return this.link.hasCapacity && this.waiting.length === 0 && this.suspect === undefined;
   }
 
   /**
@@ -55,22 +55,22 @@ export class Outbox {
       topic,
       bytes: Buffer.byteLength(topic) + Buffer.byteLength(text),
       canShrink: () => withoutData !== undefined && withoutData().length < text.length,
-      send: (onAnswer) => this.link.publish(topic, redacted?.() ?? text, isRetained, onAnswer),
+      send: (onAck) => this.link.publish(topic, redacted?.() ?? text, isRetained, onAck),
       onDone,
     });
     const whole = packetOf(payload);
-    const mustShrink = withoutData !== undefined && this.refusals.isRefused(whole);
+    const mustShrink = withoutData !== undefined && this.refusedPackets.isRefused(whole);
     this.add(mustShrink ? packetOf(withoutData()) : whole);
   }
 
   subscribe(filter: string, qos: 0 | 1, onDone: () => void = () => {}): void {
-    const send: Packet['send'] = (onAnswer) => this.link.subscribe(filter, qos, onAnswer);
+    const send: Packet['send'] = (onAck) => this.link.subscribe(filter, qos, onAck);
     const topic = `subscription to ${filter}`;
     this.add({ kind: 'subscribe', topic, bytes: 0, canShrink: () => false, send, onDone });
   }
 
   unsubscribe(filter: string, onDone: () => void = () => {}): void {
-    const send: Packet['send'] = (onAnswer) => this.link.unsubscribe(filter, onAnswer);
+    const send: Packet['send'] = (onAck) => this.link.unsubscribe(filter, onAck);
     this.add({ kind: 'unsubscribe', topic: '', bytes: 0, canShrink: () => false, send, onDone });
   }
 
@@ -87,24 +87,24 @@ export class Outbox {
     const { suspect, inFlight, hasPublished } = this;
     this.clear();
     if (suspect === undefined) {
-      for (const packet of inFlight) this.refusals.suspect(packet);
+      for (const packet of inFlight) this.refusedPackets.suspect(packet);
       return false;
     }
     if (suspect.kind === 'znode' && !hasPublished) {
       // The broker accepts nothing. Treat that as an outage and drop no change.
       this.isOutage = true;
-      this.refusals.forget();
+      this.refusedPackets.forget();
       return false;
     }
-    this.refusals.strike(suspect);
+    this.refusedPackets.strike(suspect);
     return !this.isOutage;
   }
 
   private add(packet: Packet): void {
     if (!this.link.isUp) return;
-    if (this.refusals.isRefused(packet)) {
+    if (this.refusedPackets.isRefused(packet)) {
       const { inFlight } = this;
-      this.timers.afterTurn(() => inFlight === this.inFlight && packet.onDone());
+      this.timers.afterIteration(() => inFlight === this.inFlight && packet.onDone());
       return;
     }
     this.waiting.push(packet);
@@ -113,7 +113,7 @@ export class Outbox {
 
   private sendWaiting(): void {
     for (let packet = this.waiting[0]; packet !== undefined; packet = this.waiting[0]) {
-      const isSuspect = this.refusals.isSuspect(packet);
+      const isSuspect = this.refusedPackets.isSuspect(packet);
       const mustWait = this.suspect !== undefined || (isSuspect && this.inFlight.size > 0);
       if (mustWait && packet.kind !== 'unsubscribe') return;
       this.waiting.shift();
@@ -126,7 +126,7 @@ export class Outbox {
   private send(packet: Packet): void {
     this.inFlight.add(packet);
     packet.send(() => {
-      this.answered(packet);
+      this.acknowledged(packet);
       packet.onDone();
     });
   }
@@ -135,7 +135,7 @@ export class Outbox {
   private sendUnsubscribe(packet: Packet): void {
     const earlier = [...this.inFlight].filter(({ kind }) => kind === 'subscribe');
     packet.send(() => {
-      for (const subscription of earlier) this.answered(subscription);
+      for (const subscription of earlier) this.acknowledged(subscription);
       packet.onDone();
     });
   }
@@ -144,17 +144,17 @@ export class Outbox {
     this.hasPublished = true;
     if (!this.isOutage) return;
     this.isOutage = false;
-    this.refusals.forget();
+    this.refusedPackets.forget();
     // Reconnect to publish the status and cursor that were skipped during the outage.
-    this.timers.afterTurn(() => this.link.reconnect());
+    this.timers.afterIteration(() => this.link.reconnect());
   }
 
-  private answered(packet: Packet): void {
+  private acknowledged(packet: Packet): void {
     if (!this.inFlight.delete(packet)) return;
     if (packet === this.suspect) this.suspect = undefined;
     if (packet.kind !== 'subscribe') this.published();
-    this.refusals.acknowledged(packet);
+    this.refusedPackets.acknowledged(packet);
     this.sendWaiting();
-    if (packet.kind !== 'znode') this.onRoom();
+    if (packet.kind !== 'znode') this.onCapacity();
   }
 }

@@ -63,7 +63,7 @@ export function treeSource(tree: () => DataTree): TreeSource {
 }
 
 /** Assigns the ensemble an id if it has none. `leader` is null unless this server leads. */
-export function nameEnsemble(leader: LeaderService | null): void {
+export function assignEnsembleId(leader: LeaderService | null): void {
   leader?.fillIfEmpty(ENSEMBLE_ID_PATH, newEnsembleIdData());
 }
 

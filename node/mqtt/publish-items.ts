@@ -3,7 +3,7 @@
  * change its retained state, then its event. A resync interleaves the state of every znode.
  */
 import type { Zxid } from '../core/zxid.ts';
-import type { ChangeRing, Place } from './change-ring.ts';
+import type { ChangeRing, ChangePosition } from './change-ring.ts';
 import {
   type CommittedChange,
   isPublishedPath,
@@ -166,7 +166,7 @@ export class PublishItems {
   /** The only place where znode data enters a message. `at` is the position of `value`. */
   private payloadsOf<T extends { readonly isPrivate?: boolean }>(
     value: T,
-    at: Place,
+    at: ChangePosition,
     encode: (value: T, dataBytesMax: number) => string,
   ): Pick<Item, 'payload' | 'withoutData' | 'redacted'> {
     const { ring, limits, appliesAcls } = this.options;

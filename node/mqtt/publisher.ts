@@ -57,9 +57,9 @@ export class Publisher {
   private readonly cursorTopic: string;
   private cancelCursorWait: (() => void) | undefined;
   private isWoken = false;
-  private isOver = false;
+  private isStopped = false;
   /** False until the cursor is read or the wait for it times out. */
-  private isPlaced = false;
+  private isPositioned = false;
   /** The first listing runs before the walk, which would only make it longer. */
   private sentSinceListing = ITEMS_BETWEEN_LISTINGS;
   private ackedTo: Zxid = 0;
@@ -91,7 +91,7 @@ export class Publisher {
   }
 
   get isPublishing(): boolean {
-    return !this.isOver && this.displaced === undefined;
+    return !this.isStopped && this.displaced === undefined;
   }
 
   get isResyncing(): boolean {
@@ -110,9 +110,9 @@ export class Publisher {
     const { link, clock, limits, lastCursor } = this.options;
     // Resubscribing fetches the retained cursor, which may be newer than the last one received.
     link.subscribe(this.cursorTopic, 1, () => {
-      if (this.isOver || this.isPlaced) return;
+      if (this.isStopped || this.isPositioned) return;
       const waitMs = lastCursor() === undefined ? 0 : limits.cursorWaitMs;
-      this.cancelCursorWait = clock.after(waitMs, () => this.place(lastCursor()));
+      this.cancelCursorWait = clock.after(waitMs, () => this.startFrom(lastCursor()));
     });
   }
 
@@ -123,7 +123,7 @@ export class Publisher {
   }
 
   end(): void {
-    this.isOver = true;
+    this.isStopped = true;
     this.cancelCursorWait?.();
     this.cancelReclaimWait?.();
     this.stopPublishing();
@@ -139,45 +139,45 @@ export class Publisher {
 
   /** Schedules publishing for a later event-loop iteration. */
   wake(): void {
-    if (this.isWoken || this.isOver) return;
+    if (this.isWoken || this.isStopped) return;
     this.isWoken = true;
-    this.options.clock.afterTurn(() => {
+    this.options.clock.afterIteration(() => {
       this.isWoken = false;
       this.pump();
     });
   }
 
-  heard(topic: string, payload: Uint8Array, isRetained: boolean): void {
-    if (this.isOver) {
-      const isNews = topic === this.cursorTopic && !isRetained;
-      const epoch = isNews ? (decodeCursor(payload)?.epoch ?? 0) : 0;
+  onMessage(topic: string, payload: Uint8Array, isRetained: boolean): void {
+    if (this.isStopped) {
+      const isLiveCursor = topic === this.cursorTopic && !isRetained;
+      const epoch = isLiveCursor ? (decodeCursor(payload)?.epoch ?? 0) : 0;
       if (epoch > this.options.leadership.epoch) this.warnSuccessor();
       return;
     }
     if (topic !== this.cursorTopic) {
-      this.sweep.heard(topic, payload, isRetained);
+      this.sweep.onMessage(topic, payload, isRetained);
       return;
     }
     const cursor = decodeCursor(payload);
-    if (!this.isPlaced) {
-      if (isRetained) this.place(cursor);
+    if (!this.isPositioned) {
+      if (isRetained) this.startFrom(cursor);
     } else if (isRetained) return;
     else if (cursor === undefined) this.resyncNow('the cursor was cleared');
-    else this.heardCursor(cursor);
+    else this.onCursor(cursor);
   }
 
-  private heardCursor(cursor: Cursor): void {
+  private onCursor(cursor: Cursor): void {
     const { sid, leadership } = this.options;
     if (isTakeOver(cursor)) this.resyncNow('requested by a command');
-    else if (cursor.sid === sid && cursor.epoch === leadership.epoch) this.heardEcho(cursor);
-    else if (cursor.epoch >= leadership.epoch) this.standBack(cursor);
+    else if (cursor.sid === sid && cursor.epoch === leadership.epoch) this.onEcho(cursor);
+    else if (cursor.epoch >= leadership.epoch) this.yieldTo(cursor);
     else if (cursor.sid !== sid && this.displaced === undefined) {
       // The previous leader may have overwritten newer state with older state.
       this.resync('an earlier leader was still publishing', cursor.zxid, this.ackedTo);
     }
   }
 
-  private heardEcho(cursor: Cursor): void {
+  private onEcho(cursor: Cursor): void {
     if (this.displaced !== undefined) return;
     this.endEchoWait();
     if (this.isEchoMissing) this.resyncNow('the broker has discarded messages');
@@ -198,7 +198,7 @@ export class Publisher {
       this.claim();
     };
     // Twice the link's timeout, so that a dead connection is reported as such.
-    const cancel = clock.after(2 * limits.ackTimeoutMs, () => clock.afterTurn(missed));
+    const cancel = clock.after(2 * limits.ackTimeoutMs, () => clock.afterIteration(missed));
     this.cancelEchoWait = cancel;
   }
 
@@ -212,7 +212,7 @@ export class Publisher {
    * either steps down during the wait or commits nothing more. A leader that does neither reclaims
    * the topic.
    */
-  private standBack(by: Cursor): void {
+  private yieldTo(by: Cursor): void {
     if (this.displaced !== undefined) return;
     const { leadership, log, clock, limits } = this.options;
     log.warn('MQTT bridge: the cursor names another leader; paused until this one commits again', {
@@ -259,9 +259,9 @@ export class Publisher {
     outbox.publish(topic, payload, true);
   }
 
-  private place(cursor: Cursor | undefined): void {
+  private startFrom(cursor: Cursor | undefined): void {
     this.cancelCursorWait?.();
-    this.isPlaced = true;
+    this.isPositioned = true;
     const { ring, leadership, publishedTo, appliesAcls, log } = this.options;
     const covered = ring.coveredAfter ?? leadership.zxid;
     // No cursor of this history can be newer, but one from before a restore can.
@@ -308,7 +308,7 @@ export class Publisher {
 
   private pump(): void {
     try {
-      this.publishWhileThereIsRoom();
+      this.fillWindow();
     } catch (error) {
       // A bug here drops the connection instead of crashing the server. The next one starts over.
       this.options.log.error('MQTT bridge: publishing failed', { reason: String(error) });
@@ -316,12 +316,12 @@ export class Publisher {
     }
   }
 
-  private publishWhileThereIsRoom(): void {
+  private fillWindow(): void {
     const { sweep, displaced } = this;
-    if (!this.isOver && displaced?.isWaitOver && displaced.hasCommitted) {
+    if (!this.isStopped && displaced?.isWaitOver && displaced.hasCommitted) {
       this.resyncNow('the leader has reclaimed the topic');
     }
-    while (this.isPublishing && this.isPlaced && this.options.outbox.hasRoom && !sweep.isListing) {
+    while (this.isPublishing && this.isPositioned && this.options.outbox.hasCapacity && !sweep.isListing) {
       const isListingDue = sweep.wantsToList && this.sentSinceListing >= ITEMS_BETWEEN_LISTINGS;
       const item = isListingDue && !this.hasToClaim ? undefined : this.nextItem();
       if (item !== undefined) this.send(item);
@@ -342,7 +342,7 @@ export class Publisher {
     this.sentSinceListing += 1;
     const onAck = (): void => {
       this.unanswered -= 1;
-      if (this.isOver) return;
+      if (this.isStopped) return;
       acknowledge();
       this.pump();
     };
@@ -354,9 +354,9 @@ export class Publisher {
     const { limits, ring } = this.options;
     if (this.sweep.wasDisturbed) this.resyncNow('retained state was cleared');
     const { isResyncing } = this;
-    const isCursorNews =
+    const hasCursorChanged =
       this.ackedTo > this.cursorSent || (!this.isCursorSentComplete && !isResyncing);
-    const isCursorDue = isCursorNews && !this.isCursorInFlight;
+    const isCursorDue = hasCursorChanged && !this.isCursorInFlight;
     if (this.hasToClaim || (isCursorDue && this.ackedSinceCursor >= limits.cursorEveryChanges)) {
       return this.cursor(isResyncing);
     }

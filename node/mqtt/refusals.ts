@@ -21,7 +21,7 @@ export interface Attempt {
   readonly canShrink: () => boolean;
 }
 
-export class Refusals {
+export class RefusedPackets {
   /** The number of packets identified as refused. */
   count = 0;
   private readonly timers: Timers;
@@ -70,7 +70,7 @@ export class Refusals {
   /** The connection closed with this packet in flight, possibly among others. */
   suspect(attempt: Attempt): void {
     const key = keyOf(attempt);
-    if (!this.strikes.has(key)) setWithin(this.strikes, key, 0, SUSPECTS_MAX);
+    if (!this.strikes.has(key)) setBounded(this.strikes, key, 0, SUSPECTS_MAX);
   }
 
   /** The connection closed with only this suspect in flight. */
@@ -80,14 +80,14 @@ export class Refusals {
     const canShrink = attempt.canShrink();
     // Once the broker is known to have a size limit, one strike is enough for an untried size.
     if (strikes < STRIKES_MAX && !(canShrink && this.hasUntriedSize(attempt))) {
-      setWithin(this.strikes, key, strikes, SUSPECTS_MAX);
+      setBounded(this.strikes, key, strikes, SUSPECTS_MAX);
       return;
     }
     const { topic, bytes } = attempt;
     this.strikes.delete(key);
     this.count += 1;
     this.refusedAtMs = this.timers.nowMs();
-    setWithin(this.topics, topic, canShrink ? bytes : 0, TOPICS_MAX);
+    setBounded(this.topics, topic, canShrink ? bytes : 0, TOPICS_MAX);
     if (canShrink) return;
     this.log.error("MQTT broker disconnects on this topic; skipping it. Check the broker's ACL", {
       topic,
@@ -115,7 +115,7 @@ function keyOf({ topic, bytes }: Attempt): string {
 }
 
 /** Evicts the oldest entry if the map is full. */
-function setWithin(map: Map<string, number>, key: string, value: number, sizeMax: number): void {
+function setBounded(map: Map<string, number>, key: string, value: number, sizeMax: number): void {
   map.set(key, value);
   const [oldest = key] = map.keys();
   if (map.size > sizeMax) map.delete(oldest);

@@ -26,8 +26,8 @@ export class RetainedListing {
   /** False while the broker may still drop outgoing packets. */
   isDrained = false;
   private readonly options: ListingOptions;
-  private isOver = false;
-  private heardAtMs = 0;
+  private isStopped = false;
+  private lastMessageAtMs = 0;
   private cancel: Cancel | undefined;
 
   constructor(options: ListingOptions) {
@@ -41,26 +41,26 @@ export class RetainedListing {
     outbox.subscribe(filter, 0, () => this.probe(PROBE_MS));
   }
 
-  heard(): void {
-    this.heardAtMs = this.options.timers.nowMs();
+  onMessage(): void {
+    this.lastMessageAtMs = this.options.timers.nowMs();
   }
 
   end(): void {
-    this.isOver = true;
+    this.isStopped = true;
     this.cancel?.();
     this.options.outbox.unsubscribe(this.options.filter);
   }
 
   private probe(againMs: number): void {
     const { outbox, timers, unusedTopic, onDrained } = this.options;
-    if (this.isDrained || this.isOver) return;
+    if (this.isDrained || this.isStopped) return;
     this.cancel?.();
     this.cancel = timers.after(againMs, () => this.probe(Math.min(2 * againMs, PROBE_MS_MAX)));
     outbox.unsubscribe(unusedTopic, () => {
-      if (this.isDrained || this.isOver) return;
+      if (this.isDrained || this.isStopped) return;
       this.isDrained = true;
       this.cancel?.();
-      this.heard();
+      this.onMessage();
       onDrained();
       this.endWhenQuiet();
     });
@@ -68,11 +68,11 @@ export class RetainedListing {
 
   private endWhenQuiet(): void {
     const { timers, quietMs, onEnd } = this.options;
-    if (this.isOver) return;
-    const leftMs = Math.round(this.heardAtMs + quietMs - timers.nowMs());
+    if (this.isStopped) return;
+    const leftMs = Math.round(this.lastMessageAtMs + quietMs - timers.nowMs());
     if (leftMs > 0) {
       // After a process pause, messages can sit unread in the socket.
-      this.cancel = timers.after(leftMs, () => timers.afterTurn(() => this.endWhenQuiet()));
+      this.cancel = timers.after(leftMs, () => timers.afterIteration(() => this.endWhenQuiet()));
       return;
     }
     this.end();

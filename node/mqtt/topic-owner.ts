@@ -55,7 +55,7 @@ export class TopicOwner {
     this.ownership = 'unread';
   }
 
-  heard(payload: Uint8Array): void {
+  onMessage(payload: Uint8Array): void {
     this.read(decodeCursor(payload));
   }
 
@@ -67,7 +67,7 @@ export class TopicOwner {
     const own = source.ensembleId();
     if (named !== undefined && named !== own) {
       this.cancelWait?.();
-      if (own !== undefined) this.noteForeign(named, own);
+      if (own !== undefined) this.logForeign(named, own);
       this.become(own === undefined ? 'undecided' : 'foreign');
     } else if (this.foreignId === undefined) this.become('own');
     else if (named !== undefined) {
@@ -89,7 +89,7 @@ export class TopicOwner {
     this.decide();
   }
 
-  private noteForeign(owner: string, ensemble: string): void {
+  private logForeign(owner: string, ensemble: string): void {
     if (owner === this.foreignId) return;
     this.foreignId = owner;
     this.options.log.error(
@@ -118,7 +118,7 @@ export class TopicOwner {
     this.cancelWait?.();
     let isCancelled = false;
     // After a process pause, a cursor can sit unread in the socket.
-    const cancel = clock.after(delayMs, () => clock.afterTurn(() => isCancelled || action()));
+    const cancel = clock.after(delayMs, () => clock.afterIteration(() => isCancelled || action()));
     this.cancelWait = () => {
       isCancelled = true;
       cancel();

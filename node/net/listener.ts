@@ -7,7 +7,7 @@ import type { Cancel, Timers } from '../core/clock.ts';
 import type { Log } from '../core/log-sink.ts';
 import { errorCode, errorMessage } from '../core/system-error.ts';
 import { findListenAddress, isName } from './listen-address.ts';
-import { LOOK_AGAIN_MS, type Names } from './names.ts';
+import { RESOLVE_INTERVAL_MS, type Names } from './names.ts';
 import type { ListenAt, Server } from './network.ts';
 import { closeServer } from './sockets.ts';
 import { systemTimers } from './system-clock.ts';
@@ -21,7 +21,7 @@ export interface ListenPolicy {
    * limit. By default, a missing address is retried forever and a port in use fails immediately.
    */
   readonly attemptsMax?: number | undefined;
-  /** Called when the port opens or `waitsFor` changes. */
+  /** Called when the port opens or `pendingReason` changes. */
   readonly onChange?: () => void;
   /** Called if binding fails after `start` has resolved. The error is already logged. */
   readonly onFailed?: (error: Error) => void;
@@ -56,7 +56,7 @@ export class Listener {
   private readonly timers: Timers;
   private address: string | null = null;
   private boundPort = 0;
-  private obstacle: string | null = null;
+  private lastFailure: string | null = null;
   private attempts = 0;
   private cancel: Cancel = () => undefined;
   private isClosed = false;
@@ -78,8 +78,8 @@ export class Listener {
   }
 
   /** A human-readable reason why binding is pending, or null. */
-  get waitsFor(): string | null {
-    return this.obstacle;
+  get pendingReason(): string | null {
+    return this.lastFailure;
   }
 
   /**
@@ -113,20 +113,20 @@ export class Listener {
     const found = await findListenAddress(host, others, names, this.address);
     this.cancel();
     if (this.isClosed) return;
-    if (found.isThere && found.address !== this.address) {
+    if (found.isAvailable && found.address !== this.address) {
       await this.open(found.address, found.warning);
-    } else if (!found.isThere && !this.isOpen) {
-      this.missed(found.reason);
+    } else if (!found.isAvailable && !this.isOpen) {
+      this.attemptFailed(found.reason);
     }
     if (this.isClosed || (this.isOpen && !isName(host))) return;
-    this.cancel = this.timers.after(this.isOpen ? LOOK_AGAIN_MS : RETRY_MS, () => {
+    this.cancel = this.timers.after(this.isOpen ? RESOLVE_INTERVAL_MS : RETRY_MS, () => {
       this.attempt().catch((error: Error) => this.fail(error));
     });
   }
 
   private async open(address: string, warning: string | undefined): Promise<void> {
     const { port, backlog = 0, purpose, attemptsMax, log, onChange } = this.options;
-    const isNews = this.isOpen || this.obstacle !== null;
+    const shouldLog = this.isOpen || this.lastFailure !== null;
     if (this.isOpen) void this.target.close();
     this.address = null;
     try {
@@ -135,22 +135,22 @@ export class Listener {
     } catch (error) {
       const code = errorCode(error);
       if (code === 'EADDRNOTAVAIL')
-        return this.missed(`the address ${address} is no longer available`);
+        return this.attemptFailed(`the address ${address} is no longer available`);
       if (code === 'EADDRINUSE' && attemptsMax !== undefined) {
-        return this.missed(`port ${port} is in use`);
+        return this.attemptFailed(`port ${port} is in use`);
       }
       throw new Error(explain(error, this.options), { cause: error });
     }
     if (this.isClosed) return await this.target.close();
     this.address = address;
-    this.obstacle = null;
+    this.lastFailure = null;
     this.attempts = 0;
     if (warning !== undefined) this.warnOnce(warning, warning);
-    if (isNews) log.info(`the ${purpose} port ${this.port} now listens on ${shown(address)}`);
+    if (shouldLog) log.info(`the ${purpose} port ${this.port} now listens on ${formatHost(address)}`);
     onChange?.();
   }
 
-  private missed(reason: string): void {
+  private attemptFailed(reason: string): void {
     const { attemptsMax, setting } = this.options;
     this.attempts += 1;
     if (this.attempts === attemptsMax) {
@@ -162,12 +162,12 @@ export class Listener {
 
   private wait(reason: string): void {
     const { port, purpose, setting, onChange } = this.options;
-    if (reason === this.obstacle) return;
-    if (this.obstacle === null) {
+    if (reason === this.lastFailure) return;
+    if (this.lastFailure === null) {
       const remedy = `retrying every second; if this persists, check ${setting}`;
       this.warnOnce(reason, `the ${purpose} port ${port} is waiting: ${reason}; ${remedy}`);
     }
-    this.obstacle = reason;
+    this.lastFailure = reason;
     onChange?.();
   }
 
@@ -224,9 +224,9 @@ function explain(error: unknown, options: ListenerOptions): string {
 }
 
 function nameOf({ purpose, port, host }: ListenerOptions): string {
-  return `the ${purpose} port ${port} on ${shown(host)}`;
+  return `the ${purpose} port ${port} on ${formatHost(host)}`;
 }
 
-function shown(host: string): string {
+function formatHost(host: string): string {
   return host === '' ? 'all addresses' : host;
 }

@@ -17,12 +17,12 @@ export interface Names {
 export const systemNames: Names = { lookUp, isOwn };
 
 /** How often a name in use is re-resolved, since DHCP may change its address. */
-export const LOOK_AGAIN_MS = 10_000;
+export const RESOLVE_INTERVAL_MS = 10_000;
 
 /** Node's default of 250 ms would give up on a slow wireless link that works. */
 const NEXT_ADDRESS_AFTER_MS = 1000;
 /** How long a connection attempt waits for DNS before it uses the cached addresses. */
-const RECALL_AFTER_MS = 250;
+const USE_CACHE_AFTER_MS = 250;
 
 /** Connects to the first address of `host` that accepts. */
 export function dial({ host, port }: { readonly host: string; readonly port: number }): net.Socket {
@@ -32,7 +32,7 @@ export function dial({ host, port }: { readonly host: string; readonly port: num
     autoSelectFamily: true,
     autoSelectFamilyAttemptTimeout: NEXT_ADDRESS_AFTER_MS,
     lookup: (name, _options, answer) => {
-      lookUpOrRecall(name).then(
+      lookUpOrUseCache(name).then(
         (found) => answer(null, found.map(withFamily)),
         (error: Error) => answer(error, []),
       );
@@ -53,21 +53,21 @@ const lastKnown = new Map<string, readonly string[]>();
  * Falls back to cached addresses. An election must not wait for a router that is off, or behind
  * lookups of offline boards' names: Node runs only two lookups at a time.
  */
-function lookUpOrRecall(name: string): Promise<readonly string[]> {
+function lookUpOrUseCache(name: string): Promise<readonly string[]> {
   const known = lastKnown.get(name);
   if (known === undefined) return lookUp(name);
-  const late = setTimeout(RECALL_AFTER_MS, known, { ref: false });
+  const late = setTimeout(USE_CACHE_AFTER_MS, known, { ref: false });
   return Promise.race([lookUp(name).catch(() => known), late]);
 }
 
 function lookUp(host: string): Promise<readonly string[]> {
   if (net.isIP(host) !== 0) return Promise.resolve([host]);
-  const answer = pending.get(host) ?? askSystem(host).finally(() => pending.delete(host));
+  const answer = pending.get(host) ?? systemLookup(host).finally(() => pending.delete(host));
   pending.set(host, answer);
   return answer;
 }
 
-async function askSystem(name: string): Promise<readonly string[]> {
+async function systemLookup(name: string): Promise<readonly string[]> {
   const found = await dns.lookup(name, { all: true });
   found.sort((a, b) => a.family - b.family);
   const addresses = [...new Set(found.map(({ address }) => address))];

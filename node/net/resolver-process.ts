@@ -73,14 +73,14 @@ class Resolver {
   }
 
   async lookup(host: string, options: LookupOptions): Promise<Found> {
-    const reply = await this.ask(host, options).catch(() => null);
+    const reply = await this.request(host, options).catch(() => null);
     // A slow exit is better than a server that cannot find its peers.
     if (reply === null) return await this.fallback(host, options);
     if ('found' in reply) return reply.found;
     throw Object.assign(new Error(reply.error.message), reply.error);
   }
 
-  private async ask(host: string, options: LookupOptions): Promise<Reply | null> {
+  private async request(host: string, options: LookupOptions): Promise<Reply | null> {
     this.child ??= this.start();
     this.lastId += 1;
     const id = this.lastId;

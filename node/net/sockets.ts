@@ -2,7 +2,7 @@
 import net from 'node:net';
 import type { Server, Socket } from './network.ts';
 
-export interface HostPort {
+export interface NetAddress {
   readonly host: string;
   readonly port: number;
 }

@@ -11,7 +11,7 @@ export const systemTimers: Timers = {
     const timer = setTimeout(action, Math.min(delayMs, DELAY_MS_MAX));
     return () => clearTimeout(timer);
   },
-  afterTurn: (action) => {
+  afterIteration: (action) => {
     setImmediate(action);
   },
 };

@@ -8,9 +8,9 @@ import dgram from 'node:dgram';
 import net from 'node:net';
 import type { Cancel, Timers } from '../core/clock.ts';
 import { isName } from './listen-address.ts';
-import { dial, LOOK_AGAIN_MS, type Names, systemNames } from './names.ts';
+import { dial, RESOLVE_INTERVAL_MS, type Names, systemNames } from './names.ts';
 import type { DatagramPort, Network } from './network.ts';
-import type { HostPort } from './sockets.ts';
+import type { NetAddress } from './sockets.ts';
 import { systemTimers } from './system-clock.ts';
 
 export const systemNetwork: Network = {
@@ -22,12 +22,12 @@ export const systemNetwork: Network = {
 
 const ADDRESSES_MAX = 8;
 /** The retry interval for a name that has never resolved. */
-const UNKNOWN_AGAIN_MS = 1000;
+const UNRESOLVED_RETRY_MS = 1000;
 
 /** `at.host` is an address, or empty for all. Rejects when the port cannot be bound. */
 export async function bindUdp(
-  at: HostPort,
-  peers: readonly HostPort[],
+  at: NetAddress,
+  peers: readonly NetAddress[],
   onDatagram: (bytes: Uint8Array, from: string) => void,
   names: Names = systemNames,
   timers: Timers = systemTimers,
@@ -38,8 +38,8 @@ export async function bindUdp(
   socket.on('message', (bytes, from) => onDatagram(bytes, `${from.address}:${from.port}`));
   const port = new UdpPort(socket, address, names, timers);
   for (const host of new Set(peers.map((peer) => peer.host))) {
-    if (isName(host)) void port.follow(host);
-    else await port.learn(host, [host]);
+    if (isName(host)) void port.track(host);
+    else await port.setAddresses(host, [host]);
   }
   return port;
 }
@@ -79,7 +79,7 @@ class UdpPort implements DatagramPort {
   private readonly names: Names;
   private readonly timers: Timers;
   private readonly routes = new Map<string, readonly Route[]>();
-  private readonly lookUps = new Map<string, Cancel>();
+  private readonly lookups = new Map<string, Cancel>();
   /** A send-only socket for the other address family; null if the kernel lacks that family. */
   private otherFamily: Promise<dgram.Socket | null> | undefined;
   private inFlight = 0;
@@ -92,7 +92,7 @@ class UdpPort implements DatagramPort {
     this.timers = timers;
   }
 
-  send(bytes: Uint8Array, { host, port }: HostPort): void {
+  send(bytes: Uint8Array, { host, port }: NetAddress): void {
     if (this.isClosing) return;
     for (const { socket, address } of this.routes.get(host) ?? []) {
       this.inFlight += 1;
@@ -106,21 +106,21 @@ class UdpPort implements DatagramPort {
   close(): void {
     if (this.isClosing) return;
     this.isClosing = true;
-    for (const cancel of this.lookUps.values()) cancel();
+    for (const cancel of this.lookups.values()) cancel();
     this.closeIfIdle();
   }
 
   /** Keeps the addresses of a name up to date. A failed lookup keeps the previous ones. */
-  async follow(name: string): Promise<void> {
+  async track(name: string): Promise<void> {
     const addresses = await this.names.lookUp(name).catch(() => null);
-    if (addresses !== null && !this.isClosing) await this.learn(name, addresses);
+    if (addresses !== null && !this.isClosing) await this.setAddresses(name, addresses);
     if (this.isClosing) return;
-    const pauseMs = this.routes.has(name) ? LOOK_AGAIN_MS : UNKNOWN_AGAIN_MS;
-    const cancel = this.timers.after(pauseMs, () => void this.follow(name));
-    this.lookUps.set(name, cancel);
+    const pauseMs = this.routes.has(name) ? RESOLVE_INTERVAL_MS : UNRESOLVED_RETRY_MS;
+    const cancel = this.timers.after(pauseMs, () => void this.track(name));
+    this.lookups.set(name, cancel);
   }
 
-  async learn(host: string, addresses: readonly string[]): Promise<void> {
+  async setAddresses(host: string, addresses: readonly string[]): Promise<void> {
     const routes = addresses.slice(0, ADDRESSES_MAX).map((address) => this.routeTo(address));
     const usable = (await Promise.all(routes)).filter((route) => route !== null);
     this.routes.set(host, usable);

@@ -9,10 +9,10 @@ import type { SessionId } from '../core/session-id.ts';
 import type { DataTree } from '../core/tree/data-tree.ts';
 import type { Zxid } from '../core/zxid.ts';
 
-export interface ExpiryPaceOptions {
+export interface ExpiryPacerOptions {
   readonly tree: () => DataTree;
   /** Each proposes one transaction and returns its zxid, or null if nothing was proposed. */
-  readonly endSession: (session: SessionId) => Zxid | null;
+  readonly closeSession: (session: SessionId) => Zxid | null;
   readonly deleteNode: (path: string) => Zxid | null;
 }
 
@@ -22,18 +22,18 @@ type Expired =
   | { readonly path: string; readonly mzxid: Zxid };
 
 /** The batch size, in deleted znodes. */
-const PORTION = 1024;
+const BATCH_WEIGHT = 1024;
 /** The fixed cost of a transaction, in deleted znodes. */
 const TXN_WEIGHT = 4;
 
-export class ExpiryPace {
-  private readonly options: ExpiryPaceOptions;
+export class ExpiryPacer {
+  private readonly options: ExpiryPacerOptions;
   private readonly waiting = new PendingQueue<Expired>();
   /** The last transaction of the batch in flight. */
   private lastZxid: Zxid = 0;
   private appliedZxid: Zxid = 0;
 
-  constructor(options: ExpiryPaceOptions) {
+  constructor(options: ExpiryPacerOptions) {
     this.options = options;
   }
 
@@ -58,11 +58,11 @@ export class ExpiryPace {
   /** Proposes a batch, unless one is in flight. */
   propose(): void {
     if (this.lastZxid > this.appliedZxid) return;
-    for (let weight = 0; weight < PORTION; weight += TXN_WEIGHT) {
+    for (let weight = 0; weight < BATCH_WEIGHT; weight += TXN_WEIGHT) {
       const next = this.waiting.shift();
       if (next === undefined) return;
       if ('session' in next) weight += this.options.tree().ephemeralsCountOf(next.session);
-      const zxid = 'session' in next ? this.options.endSession(next.session) : this.delete(next);
+      const zxid = 'session' in next ? this.options.closeSession(next.session) : this.delete(next);
       this.lastZxid = zxid ?? this.lastZxid;
     }
   }

@@ -30,9 +30,9 @@ import { SizeStats } from '../metrics/summary.ts';
 import type { Replica } from '../replica/replica.ts';
 import { type LocalSessions, type SessionSet, setsOf } from '../sessions/local-sessions.ts';
 import type { Downstream, Upstream } from '../sessions/upstream.ts';
-import { ExpiryPace } from './expiry-pace.ts';
+import { ExpiryPacer } from './expiry-pace.ts';
 import { PrepMeter } from './prep-meter.ts';
-import { type Asker, ProposalWindow, type WindowLimits } from './proposal-window.ts';
+import { type RequestOrigin, ProposalWindow, type WindowLimits } from './proposal-window.ts';
 import { quotaWarner } from './quota-warnings.ts';
 import { SessionGate, type SessionVerdict, UNCHECKED } from './session-gate.ts';
 import { type ContainerRules, TransientExpiry } from './transient-expiry.ts';
@@ -48,7 +48,7 @@ export interface Proposer {
   sync(token: number): void;
   send(link: number, message: ZabMessage): void;
   /** Closes a learner's link. */
-  cutOff(link: number, reason: string): void;
+  disconnect(link: number, reason: string): void;
   resign(reason: string): void;
 }
 
@@ -89,11 +89,11 @@ export class LeaderService implements Upstream {
   private readonly syncs = new Map<number, SyncWaiter>();
   private lastSync = 0;
   /** Revalidation callbacks that wait for a closing session's closeSession to be applied. */
-  private readonly awaitingEnd = new SessionMap<((isValid: boolean) => void)[]>();
+  private readonly awaitingClose = new SessionMap<((isValid: boolean) => void)[]>();
   private cancelExpiry: Cancel | null = null;
-  private isOver = false;
+  private isStopped = false;
   private readonly transients: TransientExpiry;
-  private readonly expiry: ExpiryPace;
+  private readonly expiry: ExpiryPacer;
   /** For `mntr`: the sizes of proposals. */
   readonly proposalBytes = new SizeStats();
 
@@ -110,9 +110,9 @@ export class LeaderService implements Upstream {
     const { log, clock, sizes } = options;
     const { ageOf, containers } = options;
     this.transients = new TransientExpiry(options.replica.tree, ageOf, containers);
-    this.expiry = new ExpiryPace({
+    this.expiry = new ExpiryPacer({
       tree: () => options.replica.tree,
-      endSession: (session) => {
+      closeSession: (session) => {
         // Its client may have closed it while it was queued.
         if (this.tracker.isClosing(session)) return null;
         return this.proposeRequest(session, NO_CXID, { type: OpCode.closeSession }, [], UNCHECKED);
@@ -151,14 +151,14 @@ export class LeaderService implements Upstream {
 
   /** Stops proposing, because leadership is lost or about to be transferred. */
   end(): void {
-    this.isOver = true;
+    this.isStopped = true;
     this.cancelExpiry?.();
   }
 
   /** Sets the data of an empty znode. This is an internal write that bypasses ACLs. */
   fillIfEmpty(path: string, data: Uint8Array): void {
     // The caller may be inside a core step, where the next zxid is not known.
-    this.options.clock.afterTurn(() => {
+    this.options.clock.afterIteration(() => {
       const node = this.options.replica.tree.get(path);
       if (node === undefined || (node.data?.length ?? 0) > 0) return;
       const request: WriteRequest = { type: OpCode.setData, path, data, version: node.version };
@@ -170,16 +170,16 @@ export class LeaderService implements Upstream {
 
   request(session: SessionId, cxid: number, opCode: number, body: Uint8Array, ids: Ids): void {
     const { sid } = this.options;
-    this.inTurn(null, body.length, () => this.propose(session, cxid, opCode, body, ids, sid));
+    this.enqueue(null, body.length, () => this.propose(session, cxid, opCode, body, ids, sid));
   }
 
   sync(): void {
-    this.inTurn(null, 0, () => this.awaitSync(null));
+    this.enqueue(null, 0, () => this.awaitSync(null));
   }
 
   revalidate(session: SessionId, timeoutMs: number): void {
     const { clients, sid } = this.options;
-    this.takeOver(session, timeoutMs, sid, (isValid) => {
+    this.revalidateFor(session, timeoutMs, sid, (isValid) => {
       clients.revalidated(session, isValid, this.options.proposer.lastZxid);
     });
   }
@@ -197,7 +197,7 @@ export class LeaderService implements Upstream {
         return;
       case 'revalidate': {
         const { session, timeoutMs } = message;
-        this.takeOver(session, timeoutMs, sid, (isValid) => {
+        this.revalidateFor(session, timeoutMs, sid, (isValid) => {
           const { lastZxid } = this.options.proposer;
           this.options.proposer.send(link, { type: 'revalidated', session, isValid, lastZxid });
         });
@@ -209,7 +209,7 @@ export class LeaderService implements Upstream {
           opCode === OpCode.sync
             ? () => this.awaitSync(link)
             : () => this.propose(session, cxid, opCode, body, ids, sid);
-        return this.inTurn(link, body.length, act);
+        return this.enqueue(link, body.length, act);
       }
       default:
         return;
@@ -230,43 +230,43 @@ export class LeaderService implements Upstream {
     this.window.applied(header.zxid);
     this.schedulePump();
     if (this.expiry.applied(header.zxid)) {
-      this.options.clock.afterTurn(() => this.expiry.propose());
+      this.options.clock.afterIteration(() => this.expiry.propose());
     }
     if (txn.type !== OpCode.closeSession) return;
     this.tracker.remove(header.session);
-    this.gate.noteEnded(header.session);
-    const waiters = this.awaitingEnd.get(header.session) ?? [];
-    this.awaitingEnd.delete(header.session);
+    this.gate.recordClosed(header.session);
+    const waiters = this.awaitingClose.get(header.session) ?? [];
+    this.awaitingClose.delete(header.session);
     for (const answer of waiters) answer(false);
   }
 
   /** Runs `act` now, or after all earlier requests once the proposal window has space. */
-  private inTurn(asker: Asker, bytes: number, act: () => void): void {
+  private enqueue(origin: RequestOrigin, bytes: number, act: () => void): void {
     // A sync that follows a dropped write would be answered out of order.
-    if (this.isOver) return;
-    if (this.window.admit(asker, bytes, act)) {
+    if (this.isStopped) return;
+    if (this.window.admit(origin, bytes, act)) {
       act();
       return;
     }
-    if (this.window.isOverfull) this.cutOffGreediest();
+    if (this.window.isOverfull) this.disconnectHeaviestLearner();
   }
 
-  private cutOffGreediest(): void {
-    const link = this.window.greediest();
+  private disconnectHeaviestLearner(): void {
+    const link = this.window.heaviestLearner();
     if (link === undefined) return;
     this.window.drop(link);
     const { unproposedBytesMax } = this.options.window;
     const reason = `over ${unproposedBytesMax} bytes are queued, most from this learner`;
-    this.options.proposer.cutOff(link, reason);
+    this.options.proposer.disconnect(link, reason);
   }
 
   /** Deferred, because the next zxid is known only after the current core step. */
   private schedulePump(): void {
     if (this.isPumpDue || this.window.waitingCount === 0 || !this.window.isOpen) return;
     this.isPumpDue = true;
-    this.options.clock.afterTurn(() => {
+    this.options.clock.afterIteration(() => {
       this.isPumpDue = false;
-      while (!this.isOver) {
+      while (!this.isStopped) {
         const act = this.window.next();
         if (act === null) return;
         act();
@@ -299,7 +299,7 @@ export class LeaderService implements Upstream {
     ids: Ids,
     { sessionError, ephemeralError }: SessionVerdict,
   ): Zxid | null {
-    if (this.isOver) return null;
+    if (this.isStopped) return null;
     const { proposer, clock } = this.options;
     const zxid = proposer.nextZxid();
     if (zxid === null) {
@@ -312,7 +312,7 @@ export class LeaderService implements Upstream {
     const context = { session, cxid, zxid, timeMs, ids, sessionError, ephemeralError };
     const bytes = this.maker.make(request, context);
     const madeMs = this.meter.made(startMs, endsSession);
-    this.proposalBytes.note(bytes.length);
+    this.proposalBytes.record(bytes.length);
     this.options.replica.metrics.counters.proposal_count += 1;
     this.window.proposed(zxid, bytes.length);
     proposer.propose(zxid, bytes);
@@ -341,7 +341,7 @@ export class LeaderService implements Upstream {
    * but not committed, the response is deferred: should this leader fail, the session may survive,
    * and a rejected client would wrongly assume that the session and its ephemerals are gone.
    */
-  private takeOver(
+  private revalidateFor(
     session: SessionId,
     timeoutMs: number,
     sid: number,
@@ -352,8 +352,8 @@ export class LeaderService implements Upstream {
       return;
     }
     if (!this.tracker.has(session)) return answer(false);
-    const waiters = this.awaitingEnd.get(session);
-    if (waiters === undefined) this.awaitingEnd.set(session, [answer]);
+    const waiters = this.awaitingClose.get(session);
+    if (waiters === undefined) this.awaitingClose.set(session, [answer]);
     else waiters.push(answer);
   }
 
@@ -368,31 +368,31 @@ export class LeaderService implements Upstream {
     const delayMs = Math.floor(tickTimeMs / 2);
     const dueMs = this.nowMs() + delayMs;
     // Read any pings that arrived during a process pause before expiring sessions.
-    this.cancelExpiry = clock.after(delayMs, () => clock.afterTurn(() => this.expire(dueMs)));
+    this.cancelExpiry = clock.after(delayMs, () => clock.afterIteration(() => this.expire(dueMs)));
   }
 
   private expire(dueMs: number): void {
-    if (this.isOver) return;
+    if (this.isStopped) return;
     // Learners report active sessions in response to pings, and a paused leader sent none.
     const pausedMs = this.nowMs() - dueMs;
     if (pausedMs > this.options.tickTimeMs) this.tracker.postpone(pausedMs);
     const expired = this.tracker.expired(this.nowMs());
-    this.tellExpired(expired);
+    this.logExpired(expired);
     this.options.replica.metrics.counters.stale_sessions_expired += expired.length;
     this.expiry.addSessions(expired);
     this.expiry.addNodes(this.transients.due(this.nowMs()));
     this.expiry.propose();
-    if (!this.isOver) this.scheduleExpiry();
+    if (!this.isStopped) this.scheduleExpiry();
   }
 
   /** Logs one summary line, because many sessions can expire after a network failure. */
-  private tellExpired(expired: readonly SessionId[]): void {
+  private logExpired(expired: readonly SessionId[]): void {
     const { log } = this.options;
     for (const session of expired) log.debug(`session ${session} has expired`);
     if (expired.length === 1) log.info(`session ${expired[0]} has expired`);
     else if (expired.length > 1) {
-      const named = expired.slice(0, EXPIRED_NAMED_MAX).join(', ');
-      const more = expired.length > EXPIRED_NAMED_MAX ? ' and others' : '';
+      const named = expired.slice(0, EXPIRED_LOGGED_MAX).join(', ');
+      const more = expired.length > EXPIRED_LOGGED_MAX ? ' and others' : '';
       log.info(`${expired.length} sessions have expired: ${named}${more}`);
     }
   }
@@ -403,7 +403,7 @@ export class LeaderService implements Upstream {
 }
 
 /** Maximum number of expired sessions listed in one log line. */
-const EXPIRED_NAMED_MAX = 10;
+const EXPIRED_LOGGED_MAX = 10;
 
 /** Decodes a write request, or returns the error code to reply with. */
 function decodeWrite(opCode: number, body: Uint8Array): WriteRequest | ErrorCode {

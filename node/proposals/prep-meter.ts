@@ -29,19 +29,19 @@ export class PrepMeter implements WindowMeter {
 
   queued(before: number): void {
     this.metrics.counters.prep_processor_request_queued += 1;
-    this.metrics.summaries.prep_processor_queue_size.note(before);
+    this.metrics.summaries.prep_processor_queue_size.record(before);
   }
 
-  begun(waitedMs: number): void {
-    this.metrics.detailed.prep_processor_queue_time_ms.note(waitedMs);
+  dequeued(waitedMs: number): void {
+    this.metrics.detailed.prep_processor_queue_time_ms.record(waitedMs);
   }
 
   /** Records that a transaction was built; returns the current time. */
-  made(startMs: number, endsSession: boolean): number {
+  made(startMs: number, closesSession: boolean): number {
     const { counters, summaries, detailed } = this.metrics;
     const nowMs = this.nowMs();
-    summaries.prep_process_time.note(nowMs - startMs);
-    if (endsSession) detailed.close_session_prep_time.note(nowMs - startMs);
+    summaries.prep_process_time.record(nowMs - startMs);
+    if (closesSession) detailed.close_session_prep_time.record(nowMs - startMs);
     const changes = this.preparer.pendingChanges;
     counters.outstanding_changes_queued += changes - this.changes;
     this.changes = changes;
@@ -50,7 +50,7 @@ export class PrepMeter implements WindowMeter {
 
   /** Records that the transaction was passed to the journal and the followers. */
   proposed(madeMs: number): void {
-    this.metrics.summaries.proposal_process_time.note(this.nowMs() - madeMs);
+    this.metrics.summaries.proposal_process_time.record(this.nowMs() - madeMs);
   }
 
   /** Records that a transaction was applied to the tree. */

@@ -18,14 +18,14 @@ export interface WindowMeter {
   /** A request arrived with `before` requests ahead of it. */
   queued(before: number): void;
   /** The request left the queue. */
-  begun(waitedMs: number): void;
+  dequeued(waitedMs: number): void;
 }
 
 /** The origin of a request: a learner's link, or null for local clients. */
-export type Asker = number | null;
+export type RequestOrigin = number | null;
 
 interface Waiting {
-  readonly asker: Asker;
+  readonly origin: RequestOrigin;
   readonly bytes: number;
   readonly propose: () => void;
   readonly sinceMs: number;
@@ -34,7 +34,7 @@ interface Waiting {
 const NO_METER: WindowMeter = {
   nowMs: () => 0,
   queued: () => undefined,
-  begun: () => undefined,
+  dequeued: () => undefined,
 };
 
 export class ProposalWindow {
@@ -44,7 +44,7 @@ export class ProposalWindow {
   private inFlightBytes = 0;
   private waiting = new PendingQueue<Waiting>();
   private waitingBytes = 0;
-  private readonly bytesOf = new Map<Asker, number>();
+  private readonly bytesOf = new Map<RequestOrigin, number>();
 
   constructor(limits: WindowLimits, meter = NO_METER) {
     this.limits = limits;
@@ -65,15 +65,15 @@ export class ProposalWindow {
   }
 
   /** True if the caller must call `propose` now; otherwise `next` returns it later. */
-  admit(asker: Asker, bytes: number, propose: () => void): boolean {
+  admit(origin: RequestOrigin, bytes: number, propose: () => void): boolean {
     this.meter.queued(this.waiting.length);
     if (this.waiting.length === 0 && this.isOpen) {
-      this.meter.begun(0);
+      this.meter.dequeued(0);
       return true;
     }
-    this.waiting.push({ asker, bytes, propose, sinceMs: this.meter.nowMs() });
+    this.waiting.push({ origin, bytes, propose, sinceMs: this.meter.nowMs() });
     this.waitingBytes += bytes;
-    this.bytesOf.set(asker, (this.bytesOf.get(asker) ?? 0) + bytes);
+    this.bytesOf.set(origin, (this.bytesOf.get(origin) ?? 0) + bytes);
     return false;
   }
 
@@ -83,7 +83,7 @@ export class ProposalWindow {
     if (head === undefined || !this.isOpen) return null;
     this.waiting.shift();
     this.left(head);
-    this.meter.begun(this.meter.nowMs() - head.sinceMs);
+    this.meter.dequeued(this.meter.nowMs() - head.sinceMs);
     return head.propose;
   }
 
@@ -105,31 +105,31 @@ export class ProposalWindow {
   }
 
   /** The learner with the most queued bytes; undefined if only local requests are queued. */
-  greediest(): number | undefined {
-    let greediest: number | undefined;
+  heaviestLearner(): number | undefined {
+    let heaviestLearner: number | undefined;
     let most = 0;
-    for (const [asker, bytes] of this.bytesOf) {
-      if (asker === null || bytes <= most) continue;
+    for (const [origin, bytes] of this.bytesOf) {
+      if (origin === null || bytes <= most) continue;
       most = bytes;
-      greediest = asker;
+      heaviestLearner = origin;
     }
-    return greediest;
+    return heaviestLearner;
   }
 
   /** Drops the queued requests of this learner. */
-  drop(asker: Asker): void {
+  drop(origin: RequestOrigin): void {
     const rest = new PendingQueue<Waiting>();
     for (let next = this.waiting.shift(); next !== undefined; next = this.waiting.shift()) {
-      if (next.asker === asker) this.left(next);
+      if (next.origin === origin) this.left(next);
       else rest.push(next);
     }
     this.waiting = rest;
   }
 
-  private left({ asker, bytes }: Waiting): void {
+  private left({ origin, bytes }: Waiting): void {
     this.waitingBytes -= bytes;
-    const rest = (this.bytesOf.get(asker) ?? 0) - bytes;
-    if (rest > 0) this.bytesOf.set(asker, rest);
-    else this.bytesOf.delete(asker);
+    const rest = (this.bytesOf.get(origin) ?? 0) - bytes;
+    if (rest > 0) this.bytesOf.set(origin, rest);
+    else this.bytesOf.delete(origin);
   }
 }

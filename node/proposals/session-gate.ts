@@ -53,11 +53,11 @@ export class SessionGate {
   }
 
   /** Records that the closeSession of a global session was applied. */
-  noteEnded(session: SessionId): void {
+  recordClosed(session: SessionId): void {
     if (this.local === null || this.ended.has(session)) return;
     this.ended.set(session, true);
     this.endedInOrder.push(session);
-    if (this.endedInOrder.length <= LIMITS.endedSessionsMax) return;
+    if (this.endedInOrder.length <= LIMITS.closedSessionsMax) return;
     const oldest = this.endedInOrder.shift();
     if (oldest !== undefined) this.ended.delete(oldest);
   }

@@ -14,7 +14,7 @@ export interface ContainerRules extends TransientRules {
 const MINUTE_MS = 60_000;
 
 /** Maximum znodes examined per scan, which blocks clients while it runs. */
-const LOOKS_MAX = 10_000;
+const SCANNED_MAX = 10_000;
 
 export class TransientExpiry {
   private readonly scan: TransientScan;
@@ -34,6 +34,6 @@ export class TransientExpiry {
     const { checkIntervalMs, maxPerMinute } = this.rules;
     this.nextCheckMs = nowMs + checkIntervalMs;
     const dueMax = Math.max(1, Math.floor((maxPerMinute * checkIntervalMs) / MINUTE_MS));
-    return this.scan.next(this.ageOf, dueMax, LOOKS_MAX);
+    return this.scan.next(this.ageOf, dueMax, SCANNED_MAX);
   }
 }

@@ -8,7 +8,7 @@ import type { DataTree } from '../core/tree/data-tree.ts';
 
 const WARNING_EVERY_MS = 60_000;
 
-export class TreeRoom {
+export class TreeLimit {
   private readonly bytesMax: number;
   private readonly timers: Timers;
   private readonly log: Log;

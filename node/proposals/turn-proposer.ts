@@ -13,7 +13,7 @@ import type { Store } from '../replica/store.ts';
 import type { Proposer } from './leader-service.ts';
 
 /** A batch counts as one packet, so it must stay within the packet size limit. */
-const RUN_BYTES_MAX = 64 * 1024;
+const BATCH_BYTES_MAX = 64 * 1024;
 
 /** The links to the learners. */
 export interface LearnerLinks {
@@ -23,47 +23,47 @@ export interface LearnerLinks {
   flush(): void;
 }
 
-export interface TurnProposerOptions {
+export interface BatchProposerOptions {
   readonly zab: Pick<ZabPeer, 'nextZxid' | 'history'>;
   readonly step: (input: Input) => void;
-  readonly timers: Pick<Timers, 'afterTurn'>;
+  readonly timers: Pick<Timers, 'afterIteration'>;
   readonly store: Pick<Store, 'flush'>;
   /** Null for a standalone server. */
   readonly net: LearnerLinks | null;
 }
 
-export class TurnProposer implements Proposer {
-  private readonly options: TurnProposerOptions;
-  private run: TxnRecord[] = [];
+export class BatchProposer implements Proposer {
+  private readonly options: BatchProposerOptions;
+  private batch: TxnRecord[] = [];
   private bytes = 0;
   private isFlushDue = false;
 
-  constructor(options: TurnProposerOptions) {
+  constructor(options: BatchProposerOptions) {
     this.options = options;
   }
 
   nextZxid(): Zxid | null {
-    const last = this.run[this.run.length - 1];
+    const last = this.batch[this.batch.length - 1];
     if (last === undefined) return this.options.zab.nextZxid();
     return counterOf(last.zxid) >= COUNTER_MAX ? null : last.zxid + 1;
   }
 
   get lastZxid(): Zxid {
-    return this.run[this.run.length - 1]?.zxid ?? this.options.zab.history.last;
+    return this.batch[this.batch.length - 1]?.zxid ?? this.options.zab.history.last;
   }
 
   propose(zxid: Zxid, txn: Uint8Array): void {
-    if (this.bytes + txn.length > RUN_BYTES_MAX) this.handOver();
-    this.run.push(txnOf({ zxid, txn }));
+    if (this.bytes + txn.length > BATCH_BYTES_MAX) this.submitBatch();
+    this.batch.push(txnOf({ zxid, txn }));
     this.bytes += txn.length;
     if (this.isFlushDue) return;
     this.isFlushDue = true;
-    this.options.timers.afterTurn(this.flush);
+    this.options.timers.afterIteration(this.flush);
   }
 
   /** Orders the sync after everything proposed so far. */
   sync(token: number): void {
-    this.handOver();
+    this.submitBatch();
     this.options.step({ type: 'sync', token });
   }
 
@@ -71,7 +71,7 @@ export class TurnProposer implements Proposer {
     this.options.net?.send(link, message);
   }
 
-  cutOff(link: number, reason: string): void {
+  disconnect(link: number, reason: string): void {
     this.options.net?.failLink(link, reason);
   }
 
@@ -81,24 +81,24 @@ export class TurnProposer implements Proposer {
 
   /** Discards the transactions not yet submitted to the core, for example on losing leadership. */
   end(): void {
-    this.run = [];
+    this.batch = [];
     this.bytes = 0;
   }
 
   private readonly flush = (): void => {
     this.isFlushDue = false;
-    if (this.run.length === 0) return;
-    this.handOver();
+    if (this.batch.length === 0) return;
+    this.submitBatch();
     this.options.store.flush();
     this.options.net?.flush();
   };
 
-  private handOver(): void {
-    const { run } = this;
-    const [first] = run;
+  private submitBatch(): void {
+    const { batch } = this;
+    const [first] = batch;
     if (first === undefined) return;
     this.end();
     const { zxid, txn } = first;
-    this.options.step({ type: 'propose', zxid, txn, ...(run.length > 1 && { run }) });
+    this.options.step({ type: 'propose', zxid, txn, ...(batch.length > 1 && { batch }) });
   }
 }

@@ -1,14 +1,14 @@
 /**
  * Detects when this server's tree diverges from the ensemble's. Picket learners send their tree
  * digest to a Picket leader after synchronization, at every 128th zxid, and after a second without
- * writes. The leader compares them (see DigestJury). Each server also scrubs its own znodes for
+ * writes. The leader compares them (see DigestQuorum). Each server also scrubs its own znodes for
  * changes made without a transaction. A diverged server marks its data and halts.
  */
 import type { Cancel, Timers } from '../core/clock.ts';
 import type { Log } from '../core/log-sink.ts';
 import { isCheckpoint } from '../core/tree/digest/digest-log.ts';
 import { TreeScrub } from '../core/tree/digest/tree-scrub.ts';
-import { DigestJury, type Ruling } from '../core/zab/digest-jury.ts';
+import { DigestQuorum, type DigestVerdict } from '../core/zab/digest-jury.ts';
 import type { ZabMessage } from '../core/zab/messages.ts';
 import type { Role } from '../core/zab/outputs.ts';
 import type { QuorumVerifier } from '../core/zab/quorum-verifier.ts';
@@ -34,25 +34,25 @@ export interface DivergenceGuardOptions extends DivergenceActions {
   readonly log: Log;
 }
 
-const LOOK_EVERY_MS = 1000;
+const POLL_INTERVAL_MS = 1000;
 
 export class DivergenceGuard {
   private readonly options: DivergenceGuardOptions;
   private readonly scrub = new TreeScrub();
-  private cancelLook: Cancel | null = null;
+  private cancelPoll: Cancel | null = null;
   /** The tree's zxid at the last poll, and the last zxid reported. */
   private seenZxid: Zxid = 0;
   private reportedZxid: Zxid = 0;
   private isSuspect: boolean;
   private role: Role = 'looking';
-  private jury: DigestJury;
+  private digestQuorum: DigestQuorum;
   /** The link on which each learner last reported. */
   private readonly links = new Map<number, number>();
 
   constructor(options: DivergenceGuardOptions) {
     this.options = options;
     this.isSuspect = options.isSuspect;
-    this.jury = new DigestJury(options.verifier);
+    this.digestQuorum = new DigestQuorum(options.verifier);
     if (!options.isSuspect) return;
     options.log.warn("this server diverged earlier: it will copy a leader's tree before serving", {
       copy: options.quarantine.directory,
@@ -63,13 +63,13 @@ export class DivergenceGuard {
     this.stop();
     this.role = role;
     if (role === 'looking') return;
-    this.jury = new DigestJury(this.options.verifier);
+    this.digestQuorum = new DigestQuorum(this.options.verifier);
     this.links.clear();
-    this.lookSoon();
+    this.schedulePoll();
     if (role === 'leading') return;
     if (this.isSuspect) {
       this.isSuspect = false;
-      this.options.quarantine.resynchronised();
+      this.options.quarantine.markResynchronized();
       this.options.log.info('resynchronized after a divergence');
     }
     this.reportAt(this.options.replica.tree.lastZxid);
@@ -87,8 +87,8 @@ export class DivergenceGuard {
     // The zxid is too old: the leader no longer has its own digest to compare with.
     if (own === undefined) return;
     this.links.set(sid, link);
-    this.judge(this.jury.report(this.options.sid, zxid, own));
-    this.judge(this.jury.report(sid, zxid, digest));
+    this.handleVerdicts(this.digestQuorum.report(this.options.sid, zxid, own));
+    this.handleVerdicts(this.digestQuorum.report(sid, zxid, digest));
   }
 
   /** On a learner: handles the leader's verdict. */
@@ -105,8 +105,8 @@ export class DivergenceGuard {
   }
 
   stop(): void {
-    this.cancelLook?.();
-    this.cancelLook = null;
+    this.cancelPoll?.();
+    this.cancelPoll = null;
   }
 
   private reportAt(zxid: Zxid): void {
@@ -114,19 +114,19 @@ export class DivergenceGuard {
     const digest = replica.digests.at(zxid);
     if (digest === undefined) return;
     this.reportedZxid = zxid;
-    if (this.role === 'leading') this.judge(this.jury.report(sid, zxid, digest));
+    if (this.role === 'leading') this.handleVerdicts(this.digestQuorum.report(sid, zxid, digest));
     else toLeader({ type: 'digest', zxid, digest });
   }
 
-  private judge(rulings: readonly Ruling[]): void {
-    for (const ruling of rulings) {
+  private handleVerdicts(verdicts: readonly DigestVerdict[]): void {
+    for (const verdict of verdicts) {
       this.options.replica.metrics.counters.digest_mismatches_count += 1;
-      if (ruling.type === 'undecided') this.undecided(ruling);
-      else for (const sid of ruling.sids) this.sentence(sid, ruling.zxid, ruling.digest);
+      if (verdict.type === 'undecided') this.undecided(verdict);
+      else for (const sid of verdict.sids) this.reportDiverged(sid, verdict.zxid, verdict.digest);
     }
   }
 
-  private sentence(sid: number, zxid: Zxid, digest: string): void {
+  private reportDiverged(sid: number, zxid: Zxid, digest: string): void {
     const { log, replica, send } = this.options;
     if (sid === this.options.sid) {
       return this.diverged(zxid, replica.digests.at(zxid) ?? 'forgotten', digest);
@@ -139,7 +139,7 @@ export class DivergenceGuard {
     if (link !== undefined) send(link, { type: 'diverged', zxid, digest });
   }
 
-  private undecided({ zxid, digests }: Extract<Ruling, { readonly type: 'undecided' }>): void {
+  private undecided({ zxid, digests }: Extract<DigestVerdict, { readonly type: 'undecided' }>): void {
     const each = [...digests].map(([sid, digest]) => `${sid}: ${digest}`).join(', ');
     this.options.log.error('trees differ, and no quorum agrees on one of them', {
       zxid: formatZxid(zxid),
@@ -149,25 +149,25 @@ export class DivergenceGuard {
 
   private diverged(zxid: Zxid, own: string, quorum: string): void {
     const at = formatZxid(zxid);
-    this.end(`the tree differs from that of a quorum at ${at}: ${own} here, ${quorum} there`);
+    this.markAndHalt(`the tree differs from that of a quorum at ${at}: ${own} here, ${quorum} there`);
   }
 
-  private lookSoon(): void {
-    this.cancelLook = this.options.timers.after(LOOK_EVERY_MS, () => {
+  private schedulePoll(): void {
+    this.cancelPoll = this.options.timers.after(POLL_INTERVAL_MS, () => {
       const { tree } = this.options.replica;
       const damaged = this.scrub.next(tree);
       if (damaged !== null) {
-        return this.end(`${damaged.path} changed in memory without a transaction`);
+        return this.markAndHalt(`${damaged.path} changed in memory without a transaction`);
       }
-      this.lookSoon();
-      const isAtRest = tree.lastZxid === this.seenZxid;
+      this.schedulePoll();
+      const isIdle = tree.lastZxid === this.seenZxid;
       this.seenZxid = tree.lastZxid;
       // With few writes, the next 128th zxid may be days away.
-      if (isAtRest && tree.lastZxid !== this.reportedZxid) this.reportAt(tree.lastZxid);
+      if (isIdle && tree.lastZxid !== this.reportedZxid) this.reportAt(tree.lastZxid);
     });
   }
 
-  private end(reason: string): void {
+  private markAndHalt(reason: string): void {
     const { quarantine, sid, verifier, log, halt } = this.options;
     this.stop();
     this.role = 'looking';

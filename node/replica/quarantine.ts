@@ -4,7 +4,7 @@
  * lead. The journal stays in use, so a resynchronized server keeps its promises and
  * acknowledgments.
  *
- * The state is the name of a marker file: `found`, `copied` or `resynchronised`. Only the copy from
+ * The state is the name of a marker file: `found`, `copied` or `markResynchronized`. Only the copy from
  * the last divergence is kept.
  */
 import path from 'node:path';
@@ -62,7 +62,7 @@ export class Quarantine {
   }
 
   /** Records that the tree has been replaced by that of an established leader. */
-  resynchronised(): void {
+  markResynchronized(): void {
     this.rename('copied', 'resynchronised');
   }
 

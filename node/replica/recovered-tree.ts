@@ -60,8 +60,8 @@ export class RecoveredTree implements CommittedSink {
    * Records startup metrics. As in ZooKeeper, the transaction time includes reading the journal.
    */
   note({ summaries }: MetricsRegistry): void {
-    summaries.startup_snap_load_time.note(Math.floor(this.loadMs));
-    summaries.startup_txns_load_time.note(Math.floor(performance.now() - this.loadedMs));
-    summaries.startup_txns_loaded.note(this.applied);
+    summaries.startup_snap_load_time.record(Math.floor(this.loadMs));
+    summaries.startup_txns_load_time.record(Math.floor(performance.now() - this.loadedMs));
+    summaries.startup_txns_loaded.record(this.applied);
   }
 }

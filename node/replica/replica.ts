@@ -87,21 +87,21 @@ export class Replica implements TreeListener {
   }
 
   created(path: string, node: Znode, header: TxnHeader, parent: Znode): void {
-    this.metrics.noteWrite(path, node.dataLength);
+    this.metrics.recordWrite(path, node.dataLength);
     this.watchTable.created(path, node, header, parent);
     for (const recorder of this.recorders) recorder.record('created', node, header);
     this.onChange?.('created', node, header);
   }
 
   deleted(path: string, node: Znode, header: TxnHeader, parent: Znode): void {
-    this.metrics.noteWrite(path, 0);
+    this.metrics.recordWrite(path, 0);
     this.watchTable.deleted(path, node, header, parent);
     for (const recorder of this.recorders) recorder.record('deleted', node, header);
     this.onChange?.('deleted', node, header);
   }
 
   dataChanged(path: string, node: Znode, header: TxnHeader): void {
-    this.metrics.noteWrite(path, node.dataLength);
+    this.metrics.recordWrite(path, node.dataLength);
     this.watchTable.dataChanged(path, node, header);
     this.onChange?.('changed', node, header);
   }
@@ -123,7 +123,7 @@ export class Replica implements TreeListener {
       [WatchEventType.dataChanged]: summaries.node_changed_watch_count,
       [WatchEventType.childrenChanged]: summaries.node_children_watch_count,
     };
-    const onFired = (type: WatchEventType, watchers: number) => fired[type].note(watchers);
+    const onFired = (type: WatchEventType, watchers: number) => fired[type].record(watchers);
     return new WatchTable(onFired, this.watchLimits);
   }
 }

@@ -13,7 +13,7 @@ const BACKLOG_MAX = 2000;
 
 export class SnapshotHeldError extends Error {}
 
-export class SnapshotPace {
+export class SnapshotThrottle {
   private readonly timers: Timers;
   private readonly reasons = new Set<string>();
   /** Ends the current pause early. */

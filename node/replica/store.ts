@@ -23,8 +23,8 @@ import type { SnapshotSource } from '../log/snapshots/snapshot-format.ts';
 import { writeSnapshot } from '../log/snapshots/snapshot-writer.ts';
 import type { MetricsRegistry } from '../metrics/metrics.ts';
 import { RecoveredTree } from './recovered-tree.ts';
-import { SnapshotHeldError, SnapshotPace } from './snapshot-pace.ts';
-import { type Append, TurnAppends } from './turn-appends.ts';
+import { SnapshotHeldError, SnapshotThrottle } from './snapshot-pace.ts';
+import { type Append, AppendBatcher } from './turn-appends.ts';
 
 export interface StoreOptions {
   readonly disk: Disk;
@@ -65,21 +65,21 @@ const SPARE_SEGMENTS = 8;
 export class Store {
   private readonly options: StoreOptions;
   private readonly journal: Journal;
-  private readonly appends: TurnAppends;
-  private readonly pace: SnapshotPace;
+  private readonly appends: AppendBatcher;
+  private readonly throttle: SnapshotThrottle;
   private snapshotBytes: number;
   private isSnapshotting = false;
   private isClosed = false;
   private isAbandoned = false;
-  private snapshotsUnderWay = 0;
+  private activeSnapshots = 0;
   private onSnapshotsEnded: (() => void) | null = null;
 
   private constructor(options: StoreOptions, journal: Journal, snapshotBytes: number) {
     this.options = options;
     this.journal = journal;
-    this.appends = new TurnAppends({ ...options, journal });
+    this.appends = new AppendBatcher({ ...options, journal });
     this.snapshotBytes = snapshotBytes;
-    this.pace = new SnapshotPace(options.timers);
+    this.throttle = new SnapshotThrottle(options.timers);
   }
 
   /** Blocks. Throws the same errors as `recoverJournal`. */
@@ -113,7 +113,7 @@ export class Store {
         bytes: recovered.tornBytesDropped,
       });
     }
-    summaries.dbinittime.note(Math.floor(performance.now() - startMs));
+    summaries.dbinittime.record(Math.floor(performance.now() - startMs));
     const history: HistoryState = {
       acceptedEpoch: recovered.promisedEpoch,
       currentEpoch: recovered.currentEpoch,
@@ -148,15 +148,15 @@ export class Store {
 
   /** Starts a snapshot of `tree` when enough has been logged since the last one. */
   snapshotIfDue(tree: DataTree, committed: () => Zxid): void {
-    if (this.isSnapshotting || this.isClosed || this.pace.isHeld) return;
+    if (this.isSnapshotting || this.isClosed || this.throttle.isHeld) return;
     const { snapshotLogBytesMin } = this.options;
     const { sinceSnapshot } = this.journal;
     if (!snapshotIsDue(sinceSnapshot, this.snapshotBytes, snapshotLogBytesMin)) return;
     this.isSnapshotting = true;
     const walk = tree.startWalk();
     const { zxid } = walk;
-    const pace: SnapshotSource['pace'] = (bytes, done) => this.pace.next(bytes, walk.backlog, done);
-    this.writeWalk(walk, { pace }, (error) => {
+    const throttle: SnapshotSource['throttle'] = (bytes, done) => this.throttle.next(bytes, walk.backlog, done);
+    this.writeWalk(walk, { throttle }, (error) => {
       this.isSnapshotting = false;
       if (this.isClosed) return;
       if (error instanceof SnapshotHeldError) {
@@ -179,18 +179,18 @@ export class Store {
    * Reasons include overheating and low voltage.
    */
   holdSnapshots(reason: string): void {
-    this.pace.hold(reason);
+    this.throttle.hold(reason);
   }
 
   releaseSnapshots(reason: string): void {
-    this.pace.release(reason);
+    this.throttle.release(reason);
   }
 
   /**
    * Whether free space is low. Segments are recycled only after a snapshot, and a full disk stops
    * the server.
    */
-  get isSpaceShort(): boolean {
+  get isLowOnSpace(): boolean {
     const { disk, dataDir, dataLogDir, journal } = this.options;
     const freeBytes = Math.min(disk.freeBytesSync(dataDir), disk.freeBytesSync(dataLogDir));
     return freeBytes < 2 * this.snapshotBytes + SPARE_SEGMENTS * journal.segmentBytes;
@@ -210,22 +210,22 @@ export class Store {
 
   private writeWalk(
     walk: TreeWalk,
-    pace: Pick<SnapshotSource, 'pace'>,
+    throttle: Pick<SnapshotSource, 'throttle'>,
     done: (error: Error | null) => void,
   ): void {
     const { disk, sid, log, metrics } = this.options;
     const startMs = performance.now();
-    this.snapshotsUnderWay += 1;
+    this.activeSnapshots += 1;
     writeSnapshot(
       disk,
       snapshotDirectory(this.options),
       sid,
-      { ...this.sourceOf(walk), ...pace, journal: this.journal.end },
+      { ...this.sourceOf(walk), ...throttle, journal: this.journal.end },
       (error, report) => {
         walk.close();
         if (report !== null) {
           this.snapshotBytes = report.bytes;
-          metrics.summaries.snapshottime.note(Math.floor(performance.now() - startMs));
+          metrics.summaries.snapshottime.record(Math.floor(performance.now() - startMs));
           log.info('wrote a snapshot', {
             zxid: formatZxid(report.zxid),
             bytes: report.bytes,
@@ -233,8 +233,8 @@ export class Store {
           });
         }
         done(error);
-        this.snapshotsUnderWay -= 1;
-        if (this.snapshotsUnderWay === 0) this.onSnapshotsEnded?.();
+        this.activeSnapshots -= 1;
+        if (this.activeSnapshots === 0) this.onSnapshotsEnded?.();
       },
     );
   }
@@ -252,10 +252,10 @@ export class Store {
    */
   close(done: () => void): void {
     this.isClosed = true;
-    this.pace.hold(CLOSED.message);
+    this.throttle.hold(CLOSED.message);
     this.appends.flush();
     this.journal.close(() => {
-      if (this.snapshotsUnderWay === 0 || this.isAbandoned) done();
+      if (this.activeSnapshots === 0 || this.isAbandoned) done();
       else this.onSnapshotsEnded = done;
     });
   }
@@ -268,7 +268,7 @@ export class Store {
       },
       next: (limit) => walk.next(limit),
       problem: () => (this.isClosed ? CLOSED : null),
-      isGivenUp: () => this.isAbandoned,
+      isAbandoned: () => this.isAbandoned,
     };
   }
 }
@@ -287,15 +287,15 @@ function noteBatch(metrics: MetricsRegistry, batch: BatchReport): void {
   journal.flushes += 1;
   journal.journalBytes += batch.bytes;
   const { takenAtMs, durableAtMs } = batch;
-  summaries.fsynctime.note(batch.flushMs);
-  metrics.longest.flush.note(batch.flushMs);
-  summaries.sync_processor_batch_size.note(batch.records);
-  summaries.sync_processor_queue_size.note(batch.queuedRecords);
-  summaries.sync_process_time.note(durableAtMs - takenAtMs);
-  detailed.sync_processor_queue_flush_time_ms.note(batch.flushMs);
+  summaries.fsynctime.record(batch.flushMs);
+  metrics.longest.flush.record(batch.flushMs);
+  summaries.sync_processor_batch_size.record(batch.records);
+  summaries.sync_processor_queue_size.record(batch.queuedRecords);
+  summaries.sync_process_time.record(durableAtMs - takenAtMs);
+  detailed.sync_processor_queue_flush_time_ms.record(batch.flushMs);
   for (const { appendedAtMs } of batch.appends) {
-    detailed.sync_processor_queue_time_ms.note(takenAtMs - appendedAtMs);
-    detailed.sync_processor_queue_and_flush_time_ms.note(durableAtMs - appendedAtMs);
+    detailed.sync_processor_queue_time_ms.record(takenAtMs - appendedAtMs);
+    detailed.sync_processor_queue_and_flush_time_ms.record(durableAtMs - appendedAtMs);
   }
 }
 

@@ -36,7 +36,7 @@ const FIRST_SAVE_MS = 10_000;
 const SAVE_INTERVAL_MAX_MS = 3_600_000;
 
 /** Number of znodes compared to decide whether two trees share a history. */
-const WITNESSES_MAX = 1000;
+const SAMPLES_MAX = 1000;
 
 export class TransientAges {
   private readonly options: TransientAgesOptions;
@@ -116,8 +116,8 @@ export class TransientAges {
   private save(done: () => void): void {
     const { disk, directory, replica, log } = this.options;
     const hasTransients = replica.tree.transientNodes().next().done !== true;
-    const isWorthIt = hasTransients || this.isFileOfOtherTree;
-    if (this.isSaving || this.isAbandoned || !isWorthIt) return done();
+    const needsSave = hasTransients || this.isFileOfOtherTree;
+    if (this.isSaving || this.isAbandoned || !needsSave) return done();
     this.isSaving = true;
     this.isFileOfOtherTree = false;
     const saved = { nowMs: this.served.nowMs, points: this.ages.points };
@@ -157,13 +157,13 @@ function load({ disk, directory, log }: TransientAgesOptions): SavedAges | null 
  * server moves to another ensemble, the same zxids denote other transactions.
  */
 function isContinued(before: DataTree, after: DataTree): boolean {
-  let witnesses = 0;
+  let samples = 0;
   for (const { path: name, mzxid, mtime } of after.transientNodes()) {
     if (mzxid > before.lastZxid) continue;
     const known = before.get(name);
     if (known?.mzxid !== mzxid || known.mtime !== mtime) return false;
-    witnesses += 1;
-    if (witnesses === WITNESSES_MAX) break;
+    samples += 1;
+    if (samples === SAMPLES_MAX) break;
   }
   return true;
 }

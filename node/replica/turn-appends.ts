@@ -10,7 +10,7 @@ import type { Journal } from '../log/journal/journal.ts';
 
 export type Append = Omit<Extract<Output, { readonly type: 'append' }>, 'type'>;
 
-export interface TurnAppendsOptions {
+export interface AppendBatcherOptions {
   readonly journal: Pick<Journal, 'append'>;
   /** Schedules `run` after the I/O of this event-loop iteration. */
   readonly defer: (run: () => void) => void;
@@ -21,8 +21,8 @@ export interface TurnAppendsOptions {
 /** The journal never splits an append, so a batched one must stay small. */
 const GATHERED_BYTES_MAX = 64 * 1024;
 
-export class TurnAppends {
-  private readonly options: TurnAppendsOptions;
+export class AppendBatcher {
+  private readonly options: AppendBatcherOptions;
   private records: JournalRecord[] = [];
   /** Tokens to report as durable. Of consecutive transactions, only the last token is kept. */
   private tokens: number[] = [];
@@ -31,7 +31,7 @@ export class TurnAppends {
   private committed: Zxid = 0;
   private isFlushDue = false;
 
-  constructor(options: TurnAppendsOptions) {
+  constructor(options: AppendBatcherOptions) {
     this.options = options;
   }
 
@@ -48,7 +48,7 @@ export class TurnAppends {
     if (this.bytes >= GATHERED_BYTES_MAX) this.flush();
     else if (!this.isFlushDue) {
       this.isFlushDue = true;
-      this.options.defer(this.flushTurn);
+      this.options.defer(this.deferredFlush);
     }
   }
 
@@ -66,7 +66,7 @@ export class TurnAppends {
     });
   }
 
-  private readonly flushTurn = (): void => {
+  private readonly deferredFlush = (): void => {
     this.isFlushDue = false;
     this.flush();
   };

@@ -24,15 +24,15 @@ export function removeBootstrapMarker(disk: Disk, dataDir: string): void {
 }
 
 /** Returns the history, with a vote if its data counts as complete. */
-export function vouchedFor(
+export function withBootstrapVote(
   disk: Disk,
   config: PeerConfig,
   { store, history }: { readonly store: Pick<Store, 'log'>; readonly history: HistoryState },
 ): HistoryState {
   const { dataDir, sid } = config;
   const { participants } = quorumVerifierOf(config);
-  const isAlone = participants.size === 1 && participants.has(sid);
-  if (history.hasVote || !(isAlone || hasBootstrapMarker(disk, dataDir))) return history;
+  const isOnlyVoter = participants.size === 1 && participants.has(sid);
+  if (history.hasVote || !(isOnlyVoter || hasBootstrapMarker(disk, dataDir))) return history;
   // All of this server's later promises follow this record in the journal.
   store.log({ type: 'vote', hasVote: true }, history.confirmed, () => undefined);
   return { ...history, hasVote: true };

@@ -1,14 +1,14 @@
 /** Operator advice, with ready-to-paste commands, for data that does not match the ensemble. */
 import path from 'node:path';
 import type { PeerConfig } from '../config/peer-config.ts';
-import { quoted } from '../config/shell-word.ts';
+import { shellQuote } from '../config/shell-word.ts';
 import { serversText } from '../core/boards/domains.ts';
 import type { ZabPeer } from '../core/zab/peer.ts';
 
 export function lostWritesAdvice(config: PeerConfig, after: string): string {
   const { dataDir, dataLogDir } = config;
-  const logDir = dataLogDir === dataDir ? '' : ` --log-dir ${quoted(path.resolve(dataLogDir))}`;
-  const list = `picket log dump ${quoted(path.resolve(dataDir))}${logDir} --after ${after}`;
+  const logDir = dataLogDir === dataDir ? '' : ` --log-dir ${shellQuote(path.resolve(dataLogDir))}`;
+  const list = `picket log dump ${shellQuote(path.resolve(dataDir))}${logDir} --after ${after}`;
   const rejoin = `To rejoin without them: ${setAside(config)}`;
   return `Its data is unchanged. To list the lost writes: ${list} . ${rejoin}`;
 }
@@ -32,5 +32,5 @@ export function foreignDataReason(
 }
 
 function setAside({ file }: Pick<PeerConfig, 'file'>): string {
-  return `picket set-aside ${quoted(path.resolve(file))}`;
+  return `picket set-aside ${shellQuote(path.resolve(file))}`;
 }

@@ -40,7 +40,7 @@ export interface EnsembleNetOptions {
   readonly clusterKey: ClusterKey | undefined;
   /** Records how long links take to close. */
   readonly socketClosing: Summary;
-  /** `isOpen` or `waitsFor` may have changed. */
+  /** `isOpen` or `pendingReason` may have changed. */
   readonly onPortChange: () => void;
   /** A port failed to bind after background retries had started. */
   readonly onPortFailed: (exitCode: ExitCode, error: Error) => void;
@@ -55,7 +55,7 @@ export class EnsembleNet {
   /** Outgoing links that are not up yet, mapped to the core's attempt number. */
   private readonly dials = new Map<number, number>();
   /** The election port is still waiting to bind, so the other ports have not been started. */
-  private isElectionLate = false;
+  private isElectionPortPending = false;
 
   constructor(options: EnsembleNetOptions) {
     const { config, log, timers, network } = options;
@@ -89,7 +89,7 @@ export class EnsembleNet {
       cnxTimeoutMs: config.cnxTimeoutMs,
       handlers: {
         onNotification: (from, notification) => {
-          if (unlisted.turnsAway(from, notification)) return;
+          if (unlisted.rejects(from, notification)) return;
           this.onInput({ type: 'notification', from, notification });
         },
         onLinkUp: (sid) => this.onInput({ type: 'electionLink', sid, isUp: true }),
@@ -114,7 +114,7 @@ export class EnsembleNet {
       newImage: () => new TreeImage(HASH_KEY),
       handlers: {
         onAccept: (link) => this.onInput({ type: 'linkAccepted', link }),
-        onUp: (link) => this.dialled(link),
+        onUp: (link) => this.onDialed(link),
         onMessage: (link, message) => {
           if (this.refusesDuplicate(link, message)) return;
           this.keys.incoming(link, message);
@@ -122,7 +122,7 @@ export class EnsembleNet {
         },
         onActive: (link) => this.onInput({ type: 'linkActive', link }),
         onDown: (link, reason) => this.down(link, reason),
-        onClosed: (closingMs) => options.socketClosing.note(closingMs),
+        onClosed: (closingMs) => options.socketClosing.record(closingMs),
       },
       log,
       timers,
@@ -148,7 +148,7 @@ export class EnsembleNet {
   }
 
   /** Sends the dying gasp to all peers. The server must send nothing else afterwards. */
-  announce(reason: string): void {
+  sendDyingGasp(reason: string): void {
     this.gasps?.announce(reason);
   }
 
@@ -157,8 +157,8 @@ export class EnsembleNet {
   }
 
   /** Why a port is not open yet; null if no bind is pending. */
-  get waitsFor(): string | null {
-    return this.listeners.find(({ waitsFor }) => waitsFor !== null)?.waitsFor ?? null;
+  get pendingReason(): string | null {
+    return this.listeners.find(({ pendingReason: waitsFor }) => waitsFor !== null)?.pendingReason ?? null;
   }
 
   /**
@@ -168,7 +168,7 @@ export class EnsembleNet {
   async start(): Promise<void> {
     await startPort(ExitCode.electionPort, this.election.start());
     if (this.election.listener.isOpen) await this.startOthers();
-    else this.isElectionLate = true;
+    else this.isElectionPortPending = true;
   }
 
   get idConflicts(): readonly IdConflict[] {
@@ -196,7 +196,7 @@ export class EnsembleNet {
   dial(sid: number, attempt: number): void {
     const link = this.quorum.dial(sid);
     this.dials.set(link, attempt);
-    this.keys.dialled(link, sid);
+    this.keys.dialed(link, sid);
   }
 
   send(link: number, message: ZabMessage): void {
@@ -251,8 +251,8 @@ export class EnsembleNet {
   }
 
   private portChanged({ log, onPortChange, onPortFailed }: EnsembleNetOptions): void {
-    if (!this.isElectionLate || !this.election.listener.isOpen) return onPortChange();
-    this.isElectionLate = false;
+    if (!this.isElectionPortPending || !this.election.listener.isOpen) return onPortChange();
+    this.isElectionPortPending = false;
     this.startOthers().catch((error: HaltError) => {
       log.error(error.message);
       onPortFailed(error.exitCode, error);
@@ -268,7 +268,7 @@ export class EnsembleNet {
     return true;
   }
 
-  private dialled(link: number): void {
+  private onDialed(link: number): void {
     const attempt = this.dials.get(link);
     this.dials.delete(link);
     if (attempt === undefined) this.quorum.close(link);

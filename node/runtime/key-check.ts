@@ -40,7 +40,7 @@ export class KeyCheck {
     return [...new Set(links.map(({ sid }) => sid))].sort((a, b) => a - b);
   }
 
-  dialled(link: number, sid: number): void {
+  dialed(link: number, sid: number): void {
     this.links.set(link, { sid, differs: false });
   }
 
@@ -58,11 +58,11 @@ export class KeyCheck {
   incoming(link: number, message: ZabMessage): void {
     if (message.type === 'leaderInfo' && message.keyDiffers === true) {
       const sid = this.links.get(link)?.sid;
-      if (sid !== undefined) this.noteDifference(link, sid, false);
+      if (sid !== undefined) this.recordMismatch(link, sid, false);
     } else if (message.type === 'learnerInfo' && message.keyProof !== undefined) {
       const { sid, boot, keyProof } = message;
       if (!this.options.sids.has(sid) || areEqual(keyProof, this.proof(boot))) return;
-      this.noteDifference(link, sid, keyProof === NO_KEY);
+      this.recordMismatch(link, sid, keyProof === NO_KEY);
     }
   }
 
@@ -73,7 +73,7 @@ export class KeyCheck {
     return mac.digest('hex').slice(0, PROOF_CHARS);
   }
 
-  private noteDifference(link: number, sid: number, lacksKey: boolean): void {
+  private recordMismatch(link: number, sid: number, lacksKey: boolean): void {
     const { clusterKey, log } = this.options;
     this.links.set(link, { sid, differs: true });
     if (this.bursts.open(String(sid)) === null) return;

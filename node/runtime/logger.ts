@@ -126,11 +126,11 @@ function prettyFormat(isJournal: boolean): Format {
   // The systemd journal adds its own timestamps.
   const time = isJournal ? { ignore: 'time' } : { translateTime: 'SYS:HH:MM:ss.l' };
   const format = pretty.prettyFactory({ singleLine: true, ...time });
-  return (json) => format(JSON.parse(json, shownValue));
+  return (json) => format(JSON.parse(json, printableValue));
 }
 
 /** Indents continuation lines, so that a client cannot forge a log line. */
-function shownValue(_name: string, value: unknown): unknown {
+function printableValue(_name: string, value: unknown): unknown {
   return typeof value === 'string' ? printableLines(value).replaceAll('\n', '\n    ') : value;
 }
 

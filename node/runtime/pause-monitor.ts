@@ -8,12 +8,12 @@ import type { Cancel, Timers } from '../core/clock.ts';
 const SLEEP_MS = 500;
 
 /** Reports how late each timer fired, until canceled. */
-export function watchPauses(note: (pauseMs: number) => void, timers: Timers): Cancel {
+export function watchPauses(onPause: (pauseMs: number) => void, timers: Timers): Cancel {
   let cancel: Cancel = () => undefined;
   const sleep = (): void => {
     const startMs = timers.nowMs();
     cancel = timers.after(SLEEP_MS, () => {
-      note(Math.max(0, timers.nowMs() - startMs - SLEEP_MS));
+      onPause(Math.max(0, timers.nowMs() - startMs - SLEEP_MS));
       sleep();
     });
   };

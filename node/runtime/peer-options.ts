@@ -14,7 +14,7 @@ import type { Network } from '../net/network.ts';
 import type { ChangeListener } from '../replica/replica.ts';
 import type { BoardSource } from './board/board-watch.ts';
 import type { FaultMemory } from './board/fault-memory.ts';
-import type { WayBackTimes } from './board/way-back.ts';
+import type { RejoinTimes } from './board/way-back.ts';
 import type { ExitCode } from './exit-codes.ts';
 
 export interface PeerHooks {
@@ -62,7 +62,7 @@ export interface PeerRuntimeOptions {
   /** Remembers why the server last stopped. If omitted, there is no rejoin backoff. */
   readonly faults?: FaultMemory;
   /** The rejoin backoff after a fail-stop. Default: WAY_BACK. */
-  readonly wayBack?: WayBackTimes;
+  readonly wayBack?: RejoinTimes;
   readonly log: Log;
   readonly fourLetterWords: ReadonlySet<string>;
   readonly hooks: PeerHooks;

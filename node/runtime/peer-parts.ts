@@ -7,14 +7,14 @@ import type { Limits } from '../core/limits.ts';
 import type { EnsembleId } from '../core/zab/identity.ts';
 import type { ZabPeer } from '../core/zab/peer.ts';
 import type { QuorumVerifier } from '../core/zab/quorum-verifier.ts';
-import { listed, type VoterList } from '../core/zab/voter-list.ts';
+import { formatVoters, type VoterList } from '../core/zab/voter-list.ts';
 import type { Disk } from '../log/disk.ts';
 import { explainDiskError } from '../log/errors.ts';
 import type { MetricsRegistry } from '../metrics/metrics.ts';
 import { ClientPort } from '../net/client/client-port.ts';
 import { systemNetwork } from '../net/system-network.ts';
 import { LeaderService, type Proposer } from '../proposals/leader-service.ts';
-import { TreeRoom } from '../proposals/tree-room.ts';
+import { TreeLimit } from '../proposals/tree-room.ts';
 import { type DivergenceActions, DivergenceGuard } from '../replica/divergence-guard.ts';
 import { journalName, nameJournal, readEnsembleId } from '../replica/ensemble-file.ts';
 import { Quarantine } from '../replica/quarantine.ts';
@@ -22,7 +22,7 @@ import type { Replica } from '../replica/replica.ts';
 import { type OpenedStore, Store } from '../replica/store.ts';
 import { TransientAges } from '../replica/transient-ages.ts';
 import { readVoters } from '../replica/voters-file.ts';
-import { hasBootstrapMarker, vouchedFor } from '../replica/vouching.ts';
+import { hasBootstrapMarker, withBootstrapVote } from '../replica/vouching.ts';
 import type { ClientService } from '../sessions/client-service.ts';
 import { ReadOnlyMode } from '../sessions/reads/read-only-mode.ts';
 import { ExitCode } from './exit-codes.ts';
@@ -94,7 +94,7 @@ function recover(
     metrics,
     newSeed,
     snapshotLogBytesMin,
-    defer: (run) => clock.afterTurn(run),
+    defer: (run) => clock.afterIteration(run),
     timers: clock,
   });
   const journal = knownName ?? nameJournal(disk, config, boot);
@@ -103,7 +103,7 @@ function recover(
     ensemble: readEnsembleId(disk, config.dataDir, journal, log),
     journal,
     isBootstrapping: hasBootstrapMarker(disk, config.dataDir),
-    history: vouchedFor(disk, config, opened),
+    history: withBootstrapVote(disk, config, opened),
     quarantine,
     isSuspect,
     voters: rememberedVoters(disk, config),
@@ -120,7 +120,7 @@ function rememberedVoters(disk: Disk, config: PeerConfig): readonly VoterList[] 
   const [server] = config.servers;
   const others = lists.find((list) => list !== String(server?.sid));
   if (config.mode === 'replicated' || server === undefined || others === undefined) return lists;
-  const last = `this server last ran in an ensemble with other servers (${listed(others)})`;
+  const last = `this server last ran in an ensemble with other servers (${formatVoters(others)})`;
   const forget = 'if the other servers are permanently lost, run picket members --forget';
   const remedy = `update zoo.cfg if it is outdated; ${forget}`;
   throw new HaltError(
@@ -217,14 +217,14 @@ export function newLeaderService(
   proposer: Proposer,
   clients: ClientService,
 ): LeaderService {
-  const room = new TreeRoom(config.treeBytesMax, clock, log);
+  const treeLimit = new TreeLimit(config.treeBytesMax, clock, log);
   return new LeaderService({
     sid: config.sid,
     tickTimeMs: config.tickTimeMs,
     skipAcl: config.skipAcl,
     hasTtlNodes: config.extendedTypesEnabled,
     hasQuotas: config.enforceQuota,
-    isTreeFull: (tree) => room.isFull(tree),
+    isTreeFull: (tree) => treeLimit.isFull(tree),
     containers: config.containers,
     ageOf: (zxid) => ages.ageOf(zxid),
     window: limits,

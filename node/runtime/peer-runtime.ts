@@ -38,9 +38,9 @@ import { VOTERS_NAME, votersText } from '../replica/voters-file.ts';
 import { removeBootstrapMarker } from '../replica/vouching.ts';
 import { ClientService } from '../sessions/client-service.ts';
 import { clientOptionsOf } from '../sessions/client-service-options.ts';
-import type { InnerClients } from '../sessions/inner-clients.ts';
+import type { InProcessClients } from '../sessions/inner-clients.ts';
 import type { ReadOnlyMode } from '../sessions/reads/read-only-mode.ts';
-import { BoardDuty } from './board/board-duty.ts';
+import { BoardHealth } from './board/board-duty.ts';
 import type { FaultCause } from './board/fault-memory.ts';
 import { lostWritesAdvice } from './data-advice.ts';
 import { EnsembleNet } from './ensemble-net.ts';
@@ -57,7 +57,7 @@ import {
 } from './peer-parts.ts';
 import { RoleService } from './role-service.ts';
 import { SlowFlushes } from './waiting/slow-flushes.ts';
-import { WaitWatch } from './waiting/wait-watch.ts';
+import { WaitMonitor } from './waiting/wait-watch.ts';
 
 export class PeerRuntime {
   readonly config: PeerConfig;
@@ -66,8 +66,8 @@ export class PeerRuntime {
   /** Listens only if `clientPort` is configured. */
   readonly clientPort: ClientPort;
   readonly metrics = new MetricsRegistry();
-  readonly board: BoardDuty;
-  private readonly observer: PeerMetrics;
+  readonly board: BoardHealth;
+  private readonly peerMetrics: PeerMetrics;
   private readonly options: PeerRuntimeOptions;
   private readonly limits: Limits;
   private readonly store: Store;
@@ -83,10 +83,10 @@ export class PeerRuntime {
   private readonly service: RoleService;
   private readonly leaderSnapshot: LeaderSnapshot;
   private readonly ages: TransientAges;
-  private readonly waiting: WaitWatch;
+  private readonly waiting: WaitMonitor;
   readonly slowFlushes: SlowFlushes;
   private readonly inbox: Input[] = [];
-  private inner: InnerClients | null = null;
+  private inProcessClients: InProcessClients | null = null;
   private awaitsPorts = false;
   private isStepping = false;
   private isHalted = false;
@@ -102,7 +102,7 @@ export class PeerRuntime {
     this.limits = limitsFor(config.juteMaxBufferBytes, config.watchBytesMax, config.memoryBytes);
     checkLimits(this.limits, config.juteMaxBufferBytes);
     this.options = options;
-    this.observer = new PeerMetrics(this.metrics, clock);
+    this.peerMetrics = new PeerMetrics(this.metrics, clock);
     this.config = config;
     this.slowFlushes = new SlowFlushes(config.fsyncWarningMs, clock, log);
     const boot = newIncarnation(options);
@@ -132,14 +132,14 @@ export class PeerRuntime {
       );
     this.votersFile = stateFile(VOTERS_NAME, 'kept');
     this.ensembleFile = stateFile(ENSEMBLE_NAME, 'idStored');
-    this.board = new BoardDuty(options, {
+    this.board = new BoardHealth(options, {
       zab: this.zab,
       boot,
       store,
       replica: this.replica,
       step: (input) => this.step(input),
       send: (link, message) => this.net?.send(link, message),
-      handOver: (reason) => this.handOver(reason),
+      transferLeadership: (reason) => this.transferLeadership(reason),
       failStop: (reason, cause) => this.failStop(reason, cause),
     });
     this.guard = newDivergenceGuard(options, opened, zabConfig.verifier, this.replica, {
@@ -162,8 +162,8 @@ export class PeerRuntime {
             config,
             log,
             onInput: (input) => {
-              this.board.hears(input);
-              this.waiting.hears(input);
+              this.board.handleInput(input);
+              this.waiting.onInput(input);
               this.step(input);
             },
             timers: clock,
@@ -171,7 +171,7 @@ export class PeerRuntime {
             boot,
             clusterKey: options.clusterKey,
             socketClosing: this.metrics.summaries.socket_closing_time,
-            onPortChange: () => this.takePartIfOpen(),
+            onPortChange: () => this.joinIfPortsOpen(),
             onPortFailed: (exitCode, error) => this.halt(exitCode, error.message),
           });
     const { limits, zab, net, replica, ages, clients } = this;
@@ -184,18 +184,18 @@ export class PeerRuntime {
     this.clientPort = newClientPort(options, this.limits, this.clients, (error) => {
       this.halt(ExitCode.clientPort, error.message);
     });
-    this.waiting = new WaitWatch({
+    this.waiting = new WaitMonitor({
       config,
       clock,
       log,
       peer: zab,
-      heldBackBy: () => {
-        const address = net?.waitsFor ?? null;
+      blockedBy: () => {
+        const address = net?.pendingReason ?? null;
         if (address === null) return this.board.waitsFor;
         return `waiting for the address of server ${config.sid} (from myid): ${address}`;
       },
       redial: () => net?.redial(zab.verifier.participants),
-      onLooked: () => hooks.onWaiting?.(),
+      onPolled: () => hooks.onWaiting?.(),
     });
   }
 
@@ -206,7 +206,7 @@ export class PeerRuntime {
 
   /** Why a peer or client port is not open yet; null if no bind is pending. */
   get portWaitsFor(): string | null {
-    return this.net?.waitsFor ?? this.clientPort.listener.waitsFor;
+    return this.net?.pendingReason ?? this.clientPort.listener.pendingReason;
   }
 
   /** The connected servers whose cluster key differs from this server's. */
@@ -246,7 +246,7 @@ export class PeerRuntime {
   }
 
   private get journalWaitsMs(): number {
-    const sinceMs = this.zab.journalWaitsSinceMs;
+    const sinceMs = this.zab.oldestAppendMs;
     return sinceMs === null ? 0 : this.options.clock.monotonicMs() - sinceMs;
   }
 
@@ -259,14 +259,14 @@ export class PeerRuntime {
     this.waiting.begin();
     this.net?.watch(this.zab.verifier.participants);
     this.awaitsPorts = true;
-    this.takePartIfOpen();
+    this.joinIfPortsOpen();
   }
 
   /**
    * A server without its address must not vote: no peer could follow it, and a cloned SD card would
    * vote under another board's sid.
    */
-  private takePartIfOpen(): void {
+  private joinIfPortsOpen(): void {
     if (!this.awaitsPorts || this.isHalted) return;
     this.awaitsPorts = this.net?.isOpen === false;
     if (!this.awaitsPorts) this.board.start();
@@ -278,22 +278,22 @@ export class PeerRuntime {
    * component starts: later, an upgrade may have replaced the client's files. A server without such
    * components never loads the client.
    */
-  async openInner(): Promise<InnerClients> {
-    const { InnerClients } = await import('../sessions/inner-clients.ts');
-    this.inner ??= new InnerClients({
+  async openInProcessClients(): Promise<InProcessClients> {
+    const { InProcessClients: InProcessClients } = await import('../sessions/inner-clients.ts');
+    this.inProcessClients ??= new InProcessClients({
       port: this.clientPort,
-      clientsMax: this.limits.innerClientsMax,
+      clientsMax: this.limits.inProcessClientsMax,
       timers: this.options.clock,
-      isShutOut: (session) => this.clients.isReadOnly && this.replica.tree.sessions.has(session),
+      isRefused: (session) => this.clients.isReadOnly && this.replica.tree.sessions.has(session),
     });
-    if (this.isHalted) await this.inner.close();
-    return this.inner;
+    if (this.isHalted) await this.inProcessClients.close();
+    return this.inProcessClients;
   }
 
   /** Transfers leadership if this server is the leader. It stays in the ensemble as a follower. */
-  handOver(reason: string): void {
-    if (!this.zab.canHandOver || this.isHalted) return;
-    const untilMs = this.options.clock.monotonicMs() + HAND_OVER_FOR_MS;
+  transferLeadership(reason: string): void {
+    if (!this.zab.canTransferLeadership || this.isHalted) return;
+    const untilMs = this.options.clock.monotonicMs() + TRANSFER_HOLDOFF_MS;
     this.step({ type: 'handOver', reason, untilMs, ranks: this.board.ranks() });
   }
 
@@ -303,10 +303,10 @@ export class PeerRuntime {
    */
   failStop(reason: string, cause: FaultCause = 'power'): void {
     if (this.isHalted) return;
-    this.tellOthers(reason);
+    this.notifyPeers(reason);
     this.halt(ExitCode.failStop, reason);
     this.options.log.error(`halting: ${reason}`);
-    this.board.remember(cause, reason);
+    this.board.recordFault(cause, reason);
   }
 
   /**
@@ -315,15 +315,15 @@ export class PeerRuntime {
    */
   async stop(): Promise<void> {
     // Close these first, while a leader can still close their sessions.
-    if (this.inner !== null) await this.inner.close();
-    if (this.zab.canHandOver && !this.isHalted) await this.stepDown();
+    if (this.inProcessClients !== null) await this.inProcessClients.close();
+    if (this.zab.canTransferLeadership && !this.isHalted) await this.stepDown();
     this.step({ type: 'stop' });
     this.stopWatching();
     this.leaveRole();
     this.clients.end('this server is stopping');
     this.isHalted = true;
     this.cancelTick?.();
-    await Promise.all([this.clientPort.close(), this.net?.close(), this.inner?.close()]);
+    await Promise.all([this.clientPort.close(), this.net?.close(), this.inProcessClients?.close()]);
     await new Promise<void>((resolve) => this.store.close(resolve));
     await new Promise<void>((resolve) => this.ages.close(resolve));
     this.votersFile.close();
@@ -341,12 +341,12 @@ export class PeerRuntime {
     this.isStepping = true;
     for (let next: Input | undefined = input; next !== undefined; next = this.inbox.shift()) {
       const nowMs = this.options.clock.monotonicMs();
-      this.observer.input(next, nowMs);
+      this.peerMetrics.input(next, nowMs);
       for (const output of this.zab.step(nowMs, next)) {
-        this.observer.output(output, nowMs);
-        this.carryOut(output);
+        this.peerMetrics.output(output, nowMs);
+        this.execute(output);
       }
-      this.observer.stepped(this.zab.state, nowMs);
+      this.peerMetrics.stepped(this.zab.state, nowMs);
       if (!this.isHalted) this.readOnlyMode?.stepped(this.mayServeReads);
     }
     this.isStepping = false;
@@ -370,11 +370,11 @@ export class PeerRuntime {
     this.cancelTick = this.options.clock.after(delayMs, () => {
       this.tickAtMs = Number.POSITIVE_INFINITY;
       // Read any packets that arrived during a process pause before checking timeouts.
-      this.options.clock.afterTurn(() => this.step({ type: 'tick' }));
+      this.options.clock.afterIteration(() => this.step({ type: 'tick' }));
     });
   }
 
-  private carryOut(output: Output): void {
+  private execute(output: Output): void {
     if (this.isHalted) return;
     switch (output.type) {
       case 'notify':
@@ -445,7 +445,7 @@ export class PeerRuntime {
       this.service.applied(applied);
       const isLocal = this.clients.applied(applied);
       if (!isServing) continue;
-      this.observer.applied(nowMs - applied.header.timeMs, isLeader, isLocal);
+      this.peerMetrics.applied(nowMs - applied.header.timeMs, isLeader, isLocal);
     }
     this.ages.applied();
     this.store.snapshotIfDue(this.replica.tree, () => this.zab.history.confirmed);
@@ -510,7 +510,7 @@ export class PeerRuntime {
         cancel();
         resolve();
       };
-      this.handOver('this server is stopping');
+      this.transferLeadership('this server is stopping');
     });
   }
 
@@ -523,10 +523,10 @@ export class PeerRuntime {
 
   /** A failed write or flush is never retried, because the state of the disk is unknown. */
   private storageFailed(exitCode: ExitCode, error: Error): void {
-    this.tellOthers(`its disk has failed: ${error.message}`);
+    this.notifyPeers(`its disk has failed: ${error.message}`);
     this.halt(exitCode, `storage failed: ${error.message}`);
     this.options.log.error('storage failed; halting', { error: error.message });
-    if (!(error instanceof DiskFullError)) this.board.remember('card', error.message);
+    if (!(error instanceof DiskFullError)) this.board.recordFault('card', error.message);
   }
 
   private haltByCore({ cause, text, facts }: Extract<Output, { readonly type: 'halt' }>): void {
@@ -537,11 +537,11 @@ export class PeerRuntime {
   }
 
   /** Sends this server's final messages. */
-  private tellOthers(reason: string): void {
+  private notifyPeers(reason: string): void {
     if (this.isHalted) return;
-    this.net?.announce(reason);
+    this.net?.sendDyingGasp(reason);
     // Without a cluster key, peers are notified only over the quorum links.
-    this.board.farewell(reason);
+    this.board.reportHalt(reason);
     this.net?.flush();
   }
 
@@ -557,7 +557,7 @@ export class PeerRuntime {
     this.stopWatching();
     this.service.end();
     // Close now, so that peers see the disconnect before the last log lines are written.
-    Promise.all([this.net?.close(), this.clientPort.close(), this.inner?.close()]).catch(
+    Promise.all([this.net?.close(), this.clientPort.close(), this.inProcessClients?.close()]).catch(
       (error: unknown) => {
         this.options.log.error('closing after a halt failed', { error: String(error) });
       },
@@ -567,6 +567,6 @@ export class PeerRuntime {
 }
 
 /** How long a server does not stand for election after transferring leadership. */
-const HAND_OVER_FOR_MS = 30_000;
+const TRANSFER_HOLDOFF_MS = 30_000;
 /** With a quorum, an election takes milliseconds; without one, waiting does not help. */
 const STEP_DOWN_TIMEOUT_MS = 1500;

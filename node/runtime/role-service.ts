@@ -10,7 +10,7 @@ import type { Role } from '../core/zab/outputs.ts';
 import type { ZabPeer } from '../core/zab/peer.ts';
 import type { LeaderService } from '../proposals/leader-service.ts';
 import { LearnerService } from '../proposals/learner-service.ts';
-import { TurnProposer } from '../proposals/turn-proposer.ts';
+import { BatchProposer } from '../proposals/turn-proposer.ts';
 import type { Applied, Replica } from '../replica/replica.ts';
 import type { Store } from '../replica/store.ts';
 import type { TransientAges } from '../replica/transient-ages.ts';
@@ -35,7 +35,7 @@ export class RoleService {
   private readonly parts: RoleServiceParts;
   private leaderService: LeaderService | null = null;
   private learnerService: LearnerService | null = null;
-  private proposer: TurnProposer | null = null;
+  private proposer: BatchProposer | null = null;
 
   constructor(parts: RoleServiceParts) {
     this.parts = parts;
@@ -104,7 +104,7 @@ export class RoleService {
   private lead(epoch: number): void {
     const { options, limits, zab, store, net, replica, ages, clients, step } = this.parts;
     const { config, clock: timers } = options;
-    this.proposer = new TurnProposer({ zab, step, timers, store, net });
+    this.proposer = new BatchProposer({ zab, step, timers, store, net });
     const service = newLeaderService(options, limits, replica, ages, this.proposer, clients);
     this.leaderService = service;
     // leaderServes=no applies only if other servers can serve the clients.

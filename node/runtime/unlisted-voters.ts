@@ -23,7 +23,7 @@ export class UnlistedVoters {
   }
 
   /** True if the sender is an unlisted voter, in which case the notification has been handled. */
-  turnsAway(from: number, { state, config: text }: Notification): boolean {
+  rejects(from: number, { state, config: text }: Notification): boolean {
     // A negative sender is an observer without a sid.
     if (from < 0 || this.config.servers.some(({ sid }) => sid === from)) return false;
     const ownLine = text.split('\n').find((line) => line.startsWith(`server.${from}=`));
@@ -38,12 +38,12 @@ export class UnlistedVoters {
       );
     }
     // A real server lists at least itself.
-    if (ownLine === undefined) this.port.hangUp(from);
-    else if (state === PeerState.looking) this.tellList(from);
+    if (ownLine === undefined) this.port.disconnect(from);
+    else if (state === PeerState.looking) this.sendServerList(from);
     return true;
   }
 
-  private tellList(to: number): void {
+  private sendServerList(to: number): void {
     // An observer's notification is not counted in elections and gets no response.
     this.port.send(to, {
       ...NO_VOTE,

@@ -12,11 +12,11 @@ import { onStopSignal } from './signals.ts';
 const LEFTOVER_TIMEOUT_MS = 300;
 
 /** Collects the exit code. The first reason wins. */
-export class Ending {
+export class Shutdown {
   readonly done: Promise<number>;
   /** Whether the process is exiting because of a fault. */
   isFault = false;
-  hasEnded = false;
+  isRequested = false;
   private resolve: (exitCode: number) => void = () => {};
   private readonly manager: ServiceManager | null;
 
@@ -27,16 +27,16 @@ export class Ending {
     });
   }
 
-  end(exitCode: number, reason: string): void {
-    this.manager?.ended(exitCode, reason);
-    this.hasEnded = true;
+  request(exitCode: number, reason: string): void {
+    this.manager?.exited(exitCode, reason);
+    this.isRequested = true;
     this.isFault ||= exitCode !== ExitCode.ok;
     this.resolve(exitCode);
   }
 }
 
-export function endBySignal(ending: Ending): void {
-  onStopSignal((signal) => ending.end(ExitCode.ok, `shutdown requested by ${signal}`));
+export function shutDownOnSignal(shutdown: Shutdown): void {
+  onStopSignal((signal) => shutdown.request(ExitCode.ok, `shutdown requested by ${signal}`));
 }
 
 /** Call when the work is done: an open socket or a pending lookup must not delay the exit. */
@@ -45,12 +45,12 @@ export function exitSoon(): void {
 }
 
 /** Exits on an uncaught error, because a partly working server is worse than a stopped one. */
-export function catchWhatNobodyCaught(log: Log, ending: Ending): void {
+export function exitOnUncaughtError(log: Log, shutdown: Shutdown): void {
   const onError = (error: unknown): void => {
     const facts = error instanceof InvariantError ? error.facts : {};
     const text = error instanceof Error ? (error.stack ?? error.message) : String(error);
     log.error(`halting: ${text}`, { ...facts });
-    ending.end(exitCodeOf(error), String(error));
+    shutdown.request(exitCodeOf(error), String(error));
     // Exit immediately: nothing that this process would still send can be trusted.
     process.exit(exitCodeOf(error));
   };
@@ -65,6 +65,6 @@ export async function reportFailedStart(
   error: unknown,
 ): Promise<void> {
   if (manager === null) return;
-  manager.ended(exitCode, errorMessage(error));
+  manager.exited(exitCode, errorMessage(error));
   await manager.close();
 }

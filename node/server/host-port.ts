@@ -11,34 +11,34 @@ import type { Log } from '../core/log-sink.ts';
 import { errorMessage } from '../core/system-error.ts';
 import {
   decodeFromHost,
-  encodeWord,
-  type FactsWord,
+  encodeHostMessage,
+  type FactsMessage,
   type FromPeer,
   PEER_SOCKET,
-  type PeerWord,
-  type ReadingsWord,
+  type PeerStateMessage,
+  type ReadingsMessage,
 } from '../net/local/host-messages.ts';
 import { LocalLink, localAddress } from '../net/local/local-link.ts';
 
-export interface HostPortOptions {
+export interface HostAgentSocketOptions {
   /** The server's dataDir, which this process has locked. */
   readonly directory: string;
   readonly log: Log;
-  readonly state: () => Omit<PeerWord, 'type' | 'pid'>;
-  readonly onReadings: (readings: ReadingsWord['readings']) => void;
-  readonly onFacts: (facts: FactsWord['facts']) => void;
+  readonly state: () => Omit<PeerStateMessage, 'type' | 'pid'>;
+  readonly onReadings: (readings: ReadingsMessage['readings']) => void;
+  readonly onFacts: (facts: FactsMessage['facts']) => void;
 }
 
 /** One host agent, plus short-lived diagnostic connections. */
-const HOSTS_MAX = 4;
+const CONNECTIONS_MAX = 4;
 
-export class HostPort {
-  private readonly options: HostPortOptions;
+export class HostAgentSocket {
+  private readonly options: HostAgentSocketOptions;
   private readonly links = new Set<LocalLink>();
   private server: net.Server | null = null;
-  private said = '';
+  private lastSent = '';
 
-  constructor(options: HostPortOptions) {
+  constructor(options: HostAgentSocketOptions) {
     this.options = options;
   }
 
@@ -46,7 +46,7 @@ export class HostPort {
   async start(): Promise<void> {
     const { directory, log } = this.options;
     const server = net.createServer((socket) => this.accept(socket));
-    server.maxConnections = HOSTS_MAX;
+    server.maxConnections = CONNECTIONS_MAX;
     const address = localAddress(directory, PEER_SOCKET);
     try {
       // Remove a socket left by a killed server. We hold the lock, so no other server is using it.
@@ -66,11 +66,11 @@ export class HostPort {
   /** Call when the state may have changed. */
   refresh(): void {
     if (this.links.size === 0) return;
-    const word = this.word();
-    const text = JSON.stringify(encodeWord(word));
-    if (text === this.said) return;
-    this.said = text;
-    for (const link of this.links) link.send(encodeWord(word));
+    const message = this.stateMessage();
+    const text = JSON.stringify(encodeHostMessage(message));
+    if (text === this.lastSent) return;
+    this.lastSent = text;
+    for (const link of this.links) link.send(encodeHostMessage(message));
   }
 
   close(): void {
@@ -78,21 +78,21 @@ export class HostPort {
     for (const link of this.links) link.close();
   }
 
-  private word(): FromPeer {
+  private stateMessage(): FromPeer {
     return { type: 'peer', pid: process.pid, ...this.options.state() };
   }
 
   private accept(socket: net.Socket): void {
     const link = new LocalLink(socket, (fields) => {
-      const word = decodeFromHost(fields);
-      if (word?.type === 'ping') {
+      const message = decodeFromHost(fields);
+      if (message?.type === 'ping') {
         this.refresh();
-        link.send(encodeWord({ type: 'pong', count: word.count }));
-      } else if (word?.type === 'readings') this.options.onReadings(word.readings);
-      else if (word?.type === 'facts') this.options.onFacts(word.facts);
+        link.send(encodeHostMessage({ type: 'pong', count: message.count }));
+      } else if (message?.type === 'readings') this.options.onReadings(message.readings);
+      else if (message?.type === 'facts') this.options.onFacts(message.facts);
     });
     this.links.add(link);
     socket.on('close', () => this.links.delete(link));
-    link.send(encodeWord(this.word()));
+    link.send(encodeHostMessage(this.stateMessage()));
   }
 }

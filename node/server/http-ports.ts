@@ -4,7 +4,7 @@
  */
 import { isIPv6 } from 'node:net';
 import os from 'node:os';
-import { ChangeMemory } from '../admin/page/memory/change-memory.ts';
+import { ChangeLog } from '../admin/page/memory/change-memory.ts';
 import { type AdminConfig, isOnNetwork } from '../config/keys/http-keys.ts';
 import type { PeerConfig } from '../config/peer-config.ts';
 import { errorMessage } from '../core/system-error.ts';
@@ -17,7 +17,7 @@ import { openFilesMax } from '../net/open-files.ts';
 import type { HttpParts, HttpServices } from './http-services.ts';
 
 const LOOPBACK = '127.0.0.1';
-const EVERY_ADDRESS = '';
+const ALL_ADDRESSES = '';
 
 export class HttpPorts {
   private readonly parts: HttpParts;
@@ -44,9 +44,9 @@ export class HttpPorts {
   private async startRegistry(number: number): Promise<void> {
     const { runtime, log } = this.parts;
     const { config } = runtime;
-    const { keepOwnEntry } = await import('../isos/own-entry.ts');
+    const { keepSelfRegistered: keepOwnEntry } = await import('../isos/own-entry.ts');
     const { Registry } = await import('../isos/registry.ts');
-    const registry = new Registry(runtime, await runtime.openInner());
+    const registry = new Registry(runtime, await runtime.openInProcessClients());
     const host = listenHost(config.clientPortAddress);
     const at = { host, port: number, purpose: 'registry', setting: 'picket.isos.port', log };
     let listener: Listener;
@@ -56,7 +56,7 @@ export class HttpPorts {
       return log.warn(`${errorMessage(error)}; continuing without the service registry`);
     }
     const url = (): string =>
-      `${urlOf(host === EVERY_ADDRESS ? ownHost(config) : host, number)}/ISoS`;
+      `${urlOf(host === ALL_ADDRESSES ? ownHost(config) : host, number)}/ISoS`;
     log.info(`the service registry is at ${url()}`);
     void keepOwnEntry(registry, {
       sid: config.sid,
@@ -68,7 +68,7 @@ export class HttpPorts {
 
   private async startAdmin(admin: AdminConfig): Promise<void> {
     const { runtime, log } = this.parts;
-    const changes = new ChangeMemory();
+    const changes = new ChangeLog();
     const port = this.newPort((services) => services.admin(admin, changes));
     const host = adminHost(admin, runtime.config);
     const at = { purpose: 'admin', setting: 'admin.serverPort or admin.serverAddress', log };
@@ -79,13 +79,13 @@ export class HttpPorts {
       return log.warn(`${errorMessage(error)}; continuing without the AdminServer and web UI`);
     }
     if (admin.page !== 'off') runtime.replica.recorders.push(changes);
-    if (host !== EVERY_ADDRESS && !isLocal(host)) {
+    if (host !== ALL_ADDRESSES && !isLocal(host)) {
       // The super user logs in over loopback only.
       await port.listen({ ...at, host: LOOPBACK, port: number }).catch((error: unknown) => {
         log.warn(errorMessage(error));
       });
     }
-    log.info(whereToLook(admin, host, number, runtime.config), { adminPort: number });
+    log.info(describeUrls(admin, host, number, runtime.config), { adminPort: number });
   }
 
   private newPort(serviceOf: (services: HttpServices) => HttpService): HttpPort {
@@ -119,23 +119,23 @@ function urlOf(name: string, port: number): string {
   return `http://${isIPv6(name) ? `[${name}]` : name}:${port}`;
 }
 
-function listenHost(host = EVERY_ADDRESS): string {
-  return host === '0.0.0.0' || host === '::' ? EVERY_ADDRESS : host;
+function listenHost(host = ALL_ADDRESSES): string {
+  return host === '0.0.0.0' || host === '::' ? ALL_ADDRESSES : host;
 }
 
 function isLocal(host: string): boolean {
   return host === 'localhost' || isLoopback(host);
 }
 
-function whereToLook(admin: AdminConfig, host: string, port: number, config: PeerConfig): string {
-  const near = urlOf(isLocal(host) ? host : LOOPBACK, port);
-  const far = urlOf(host === EVERY_ADDRESS ? ownHost(config) : host, port);
-  const base = admin.address === undefined ? near : far;
+function describeUrls(admin: AdminConfig, host: string, port: number, config: PeerConfig): string {
+  const localUrl = urlOf(isLocal(host) ? host : LOOPBACK, port);
+  const networkUrl = urlOf(host === ALL_ADDRESSES ? ownHost(config) : host, port);
+  const base = admin.address === undefined ? localUrl : networkUrl;
   const commands = `the AdminServer is at ${base}${admin.commandUrl}`;
   if (admin.page === 'off') return commands;
-  if (isOnNetwork(admin.page)) return `the web UI is at ${far}/ and ${commands}`;
+  if (isOnNetwork(admin.page)) return `the web UI is at ${networkUrl}/ and ${commands}`;
   const hint = 'set picket.page=read or write to open the web UI to other machines';
-  return `the web UI is at ${near}/ and ${commands}; ${hint}`;
+  return `the web UI is at ${localUrl}/ and ${commands}; ${hint}`;
 }
 
 /** The host that other machines should use: from the server line, or else a local address. */

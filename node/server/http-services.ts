@@ -1,8 +1,8 @@
 /** The services behind a server's HTTP ports, and the logins and host names that they share. */
 import { AdminSite } from '../admin/admin-site.ts';
 import { CommandSite } from '../admin/commands/command-site.ts';
-import type { ChangeMemory } from '../admin/page/memory/change-memory.ts';
-import type { EventMemory } from '../admin/page/memory/event-memory.ts';
+import type { ChangeLog } from '../admin/page/memory/change-memory.ts';
+import type { EventLog } from '../admin/page/memory/event-memory.ts';
 import type { ServerControl, ServerView } from '../admin/view/view-types.ts';
 import type { AdminConfig } from '../config/keys/http-keys.ts';
 import { localNames } from '../config/local-names.ts';
@@ -11,7 +11,7 @@ import { bufferBytes } from '../core/memory-budget.ts';
 import { HttpService, type Site } from '../http/http-service.ts';
 import { HTTP_LIMITS, type HttpLimits } from '../http/limits.ts';
 import { Logins } from '../http/logins.ts';
-import { OwnNames } from '../http/own-names.ts';
+import { OriginGuard } from '../http/own-names.ts';
 import { systemTimers } from '../net/system-clock.ts';
 import type { PeerRuntime } from '../runtime/peer-runtime.ts';
 
@@ -19,7 +19,7 @@ export interface HttpParts {
   readonly runtime: PeerRuntime;
   readonly view: () => ServerView;
   readonly control: ServerControl;
-  readonly events: EventMemory;
+  readonly events: EventLog;
   readonly log: Log;
 }
 
@@ -29,20 +29,20 @@ const HELD_BYTES_MIN = 8 * 1024 * 1024;
 export class HttpServices {
   private readonly parts: HttpParts;
   private readonly logins: Logins;
-  private readonly names: OwnNames;
+  private readonly names: OriginGuard;
 
   constructor(parts: HttpParts) {
     const { config, replica } = parts.runtime;
-    const isNamed = (digest: string): boolean => replica.tree.namesDigest(digest);
+    const isNamed = (digest: string): boolean => replica.tree.containsDigest(digest);
     const hosts = config.servers.flatMap(({ host, clientHost }) => [host, clientHost]);
     const own = [...localNames(), config.clientPortAddress, config.http.admin?.address];
     const boards = [...own, ...hosts].filter((name) => name !== undefined);
     this.parts = parts;
     this.logins = new Logins({ config, isNamed, timers: systemTimers });
-    this.names = new OwnNames(boards, config.http.names);
+    this.names = new OriginGuard(boards, config.http.names);
   }
 
-  admin(config: AdminConfig, changes: ChangeMemory): HttpService {
+  admin(config: AdminConfig, changes: ChangeLog): HttpService {
     const commands = new CommandSite(config, this.parts);
     const site = new AdminSite(config, commands, () => this.openPage(changes));
     return this.serve(site, { idleTimeoutMs: config.idleTimeoutMs });
@@ -56,8 +56,8 @@ export class HttpServices {
   }
 
   /** Loads the web UI on its first request. */
-  private async openPage(changes: ChangeMemory): Promise<Site> {
-    const { Page } = await import('../admin/page/page.ts');
-    return new Page({ ...this.parts, changes, inner: await this.parts.runtime.openInner() });
+  private async openPage(changes: ChangeLog): Promise<Site> {
+    const { WebUi } = await import('../admin/page/page.ts');
+    return new WebUi({ ...this.parts, changes, inner: await this.parts.runtime.openInProcessClients() });
   }
 }

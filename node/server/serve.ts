@@ -9,10 +9,10 @@
 import fs from 'node:fs';
 import process from 'node:process';
 import { setTimeout as delay } from 'node:timers/promises';
-import { Board } from '../../firmware-host/signals/board.ts';
+import { BoardSensors } from '../../firmware-host/signals/board.ts';
 import { FlashMonitor } from '../../firmware-host/signals/flash-monitor.ts';
 import { HostReadings } from '../../firmware-host/signals/sources/host-readings.ts';
-import { EventMemory } from '../admin/page/memory/event-memory.ts';
+import { EventLog } from '../admin/page/memory/event-memory.ts';
 import type { PrometheusPort } from '../admin/prometheus.ts';
 import { PeerControl } from '../admin/view/peer-control.ts';
 import { viewOf } from '../admin/view/server-view.ts';
@@ -30,7 +30,7 @@ import { explainOwnership } from '../log/errors.ts';
 import type { DirectoryLock } from '../log/lock/lock-file.ts';
 import { OsDisk, writtenBytes } from '../log/os-disk.ts';
 import type { MqttBridge } from '../mqtt/bridge.ts';
-import { ChangeNumbering, nameEnsemble } from '../mqtt/peer-bridge.ts';
+import { ChangeNumbering, assignEnsembleId } from '../mqtt/peer-bridge.ts';
 import type { ServiceManager } from '../net/local/service-manager.ts';
 import { connectionsWithin, openFilesMax } from '../net/open-files.ts';
 import { systemClock } from '../net/system-clock.ts';
@@ -40,13 +40,13 @@ import { exitCodeOf, HaltError, startPort } from '../runtime/halt.ts';
 import { watchPauses } from '../runtime/pause-monitor.ts';
 import { PeerRuntime } from '../runtime/peer-runtime.ts';
 import {
-  catchWhatNobodyCaught,
-  Ending,
-  endBySignal,
+  exitOnUncaughtError,
+  Shutdown,
+  shutDownOnSignal,
   exitSoon,
   reportFailedStart,
 } from './ending.ts';
-import { HostPort } from './host-port.ts';
+import { HostAgentSocket } from './host-port.ts';
 import { filesForHttp, HttpPorts } from './http-ports.ts';
 import { newBridge, newMetricsPort } from './optional-parts.ts';
 import { peerStatus } from './peer-status.ts';
@@ -73,10 +73,10 @@ export async function serve(
   // Check before anything is written to the disk.
   refuseFailedCard(faults?.read() ?? null);
   const lock = lockDataDirs(config, log);
-  const ending = new Ending(manager);
+  const shutdown = new Shutdown(manager);
   process.once('exit', () => {
     // Release only at exit, since writes may be pending. After a fault, nothing is written at all.
-    if (ending.isFault) return;
+    if (shutdown.isFault) return;
     try {
       lock.releaseAtExit();
     } catch (error) {
@@ -84,7 +84,7 @@ export async function serve(
     }
   });
   try {
-    return await servePeer(config, log, version, ending, faults, boardClock, manager);
+    return await servePeer(config, log, version, shutdown, faults, boardClock, manager);
   } catch (thrown) {
     const error = explainOwnership(thrown, [config.dataDir, config.dataLogDir]);
     // Report now, because the exit timer below would not wait for systemd.
@@ -109,27 +109,27 @@ async function servePeer(
   config: PeerConfig,
   sink: Log,
   version: string,
-  ending: Ending,
+  shutdown: Shutdown,
   faults: FaultMemory | undefined,
   boardClock: Clock,
   manager: ServiceManager | null,
 ): Promise<number> {
   const startedAtMs = performance.now();
-  const events = new EventMemory();
-  const log = events.hearing(sink);
+  const events = new EventLog();
+  const log = events.wrap(sink);
   events.started(faults);
   const disk = new OsDisk();
-  catchWhatNobodyCaught(log, ending);
+  exitOnUncaughtError(log, shutdown);
   // While the data loads, an unhandled signal terminates the process immediately. PID 1 in a
   // container would not receive such a signal at all, so in that case install the handlers first.
   const isFirstProcess = process.pid === 1;
-  if (isFirstProcess) endBySignal(ending);
+  if (isFirstProcess) shutDownOnSignal(shutdown);
   manager?.status(`Loading data from ${config.dataDir}`);
   const clusterKey = readClusterKey(config);
   const bridge = await newBridge(config, log, () => runtime.replica.tree);
   const hostReadings = new HostReadings(systemClock, config.supplies);
   let facts: BoardFacts = {};
-  const board = await Board.open({
+  const board = await BoardSensors.open({
     rules: config.faults,
     timers: boardClock,
     wallMs: boardClock.wallMs,
@@ -168,8 +168,8 @@ async function servePeer(
       onRole: (role, _leader, epoch) => {
         bridge?.setRole(role, epoch);
         if (role === 'leading') bridge?.lead(epoch, runtime.replica.tree.lastZxid);
-        else bridge?.unlead();
-        if (bridge !== null) nameEnsemble(runtime.leaderInfo);
+        else bridge?.stopLeading();
+        if (bridge !== null) assignEnsembleId(runtime.leaderInfo);
       },
       onChange: (kind, node, header) => bridge?.observe(numbering.change(kind, node, header)),
       onBoards: (view) => {
@@ -180,20 +180,20 @@ async function servePeer(
       },
       onWaiting: () => manager?.status(peerStatus(runtime.board.view, runtime)),
       onTreeReplaced: () => bridge?.restart(runtime.replica.tree.lastZxid),
-      onHalt: (exitCode, reason) => ending.end(exitCode, reason),
+      onHalt: (exitCode, reason) => shutdown.request(exitCode, reason),
     },
   });
-  const host = new HostPort({
+  const host = new HostAgentSocket({
     directory: config.dataDir,
     log,
     state: () => ({
       sid: config.sid,
-      runs: runtime.board.runs,
+      runs: runtime.board.incarnations,
       leaderSid: runtime.board.view.leaderSid,
     }),
     onReadings: (readings) => hostReadings.take(readings),
-    onFacts: (told) => {
-      facts = boardFactsOf(told);
+    onFacts: (reported) => {
+      facts = boardFactsOf(reported);
     },
   });
   const whitelist = fourLetterWhitelist(config.fourLetterWhitelist, config.readOnlyMode);
@@ -201,31 +201,31 @@ async function servePeer(
   const words = new FourLetterService({ view, control, whitelist }, runtime.clients.slices, log);
   const http = new HttpPorts({ runtime, view, control, events, log });
   const metrics = await newMetricsPort(config, log, view, (error) => {
-    ending.end(ExitCode.adminPort, error.message);
+    shutdown.request(ExitCode.adminPort, error.message);
   });
   bridge?.restart(runtime.replica.tree.lastZxid);
   bridge?.start();
-  if (!isFirstProcess) endBySignal(ending);
-  process.on('SIGUSR2', () => runtime.handOver('requested by SIGUSR2'));
+  if (!isFirstProcess) shutDownOnSignal(shutdown);
+  process.on('SIGUSR2', () => runtime.transferLeadership('requested by SIGUSR2'));
   // Sent by init and UPS daemons when power is about to fail.
   process.once('SIGPWR', () => runtime.failStop('SIGPWR: the power is failing'));
   const openPorts = async (): Promise<void> => {
     if (metrics !== null) await startPort(ExitCode.adminPort, metrics.start());
-    if (!ending.hasEnded) await host.start();
+    if (!shutdown.isRequested) await host.start();
     // Before the first vote: a server must not join with a critical reading.
-    if (!ending.hasEnded) await board.look();
-    for (const part of [runtime, http]) if (!ending.hasEnded) await part.start();
+    if (!shutdown.isRequested) await board.poll();
+    for (const part of [runtime, http]) if (!shutdown.isRequested) await part.start();
   };
   try {
     // Each port may wait seconds for a name server, which must not delay a shutdown.
-    await Promise.race([openPorts(), ending.done]);
+    await Promise.race([openPorts(), shutdown.done]);
   } catch (error) {
     // One port may be open while another failed; it must not keep the process alive.
     await http.close();
     await stopWithin(STOP_TIMEOUT_MS, exitCodeOf(error), runtime, bridge, metrics);
     throw error;
   }
-  if (!ending.hasEnded) {
+  if (!shutdown.isRequested) {
     log.info('picket is up', {
       version,
       sid: config.sid,
@@ -235,24 +235,24 @@ async function servePeer(
     });
     manager?.ready();
   }
-  manager?.watch(systemClock, () => {
-    const sinceMs = runtime.peer.journalWaitsSinceMs;
+  manager?.startWatchdog(systemClock, () => {
+    const sinceMs = runtime.peer.oldestAppendMs;
     return sinceMs === null || systemClock.monotonicMs() - sinceMs < STALLED_MS;
   });
   const { detailed, longest } = runtime.metrics;
-  const endWatch = watchPauses((pauseMs) => {
-    detailed.jvm_pause_time_ms.note(pauseMs);
-    longest.pause.note(pauseMs);
+  const stopPauseMonitor = watchPauses((pauseMs) => {
+    detailed.jvm_pause_time_ms.record(pauseMs);
+    longest.pause.record(pauseMs);
   }, systemClock);
-  const endFlashWatch = flash.watch();
-  const exitCode = await ending.done;
+  const stopFlashMonitor = flash.watch();
+  const exitCode = await shutdown.done;
   manager?.stopping();
   void http.close();
-  endWatch();
-  endFlashWatch();
+  stopPauseMonitor();
+  stopFlashMonitor();
   // After a fault nothing may be written, and closing the socket would delete its file.
   if (exitCode === ExitCode.ok) host.close();
-  if (exitCode !== ExitCode.ok) return await leave(exitCode, bridge, metrics);
+  if (exitCode !== ExitCode.ok) return await exitAfterFault(exitCode, bridge, metrics);
   await stopWithin(STOP_TIMEOUT_MS, exitCode, runtime, bridge, metrics);
   log.info('stopped', { exitCode });
   return exitCode;
@@ -288,7 +288,7 @@ async function stopBridge(bridge: MqttBridge | null, reason?: string): Promise<v
 }
 
 /** After a fault: disconnects from the MQTT broker and exits, even if the disconnect hangs. */
-async function leave(
+async function exitAfterFault(
   exitCode: number,
   bridge: MqttBridge | null,
   metrics: PrometheusPort | null,

@@ -21,7 +21,7 @@ export interface ClientServiceOptions {
   /** Whether new sessions are local, and whether creating an ephemeral upgrades them to global. */
   readonly localSessions: 'off' | 'on' | 'upgrading';
   /** How long clients stay connected without a leader; 0 disconnects them immediately. */
-  readonly electionPatienceMs: number;
+  readonly electionPauseMs: number;
   /** Maximum writes in flight before reading from clients pauses. */
   readonly outstandingMax: number;
   readonly limits: Limits;
@@ -49,7 +49,7 @@ export function clientOptionsOf(config: PeerConfig, participants: number): FromC
     maxSessionTimeoutMs: config.maxSessionTimeoutMs,
     tickTimeMs: config.tickTimeMs,
     localSessions: config.localSessions,
-    electionPatienceMs: config.electionPatienceMs,
+    electionPauseMs: config.electionPatienceMs,
     outstandingMax: outstandingShare(config.globalOutstandingLimit, participants),
     throttle: config.throttle,
     largeRequests: config.largeRequests,

@@ -82,7 +82,7 @@ export class ClientService implements SessionHost, HandshakeHost, Downstream {
     this.replyBytesMax = options.limits.replyBytesMax;
     const names = new SharedNames(this.replyBytesMax);
     this.names = names;
-    this.slices = new SlicedWork(options.clock, options.limits.turnUnitsMax, () => names.clear());
+    this.slices = new SlicedWork(options.clock, options.limits.iterationUnitsMax, () => names.clear());
     this.throttle = new ConnectionThrottle(
       options.connectionThrottle,
       options.clock.monotonicMs(),
@@ -100,10 +100,10 @@ export class ClientService implements SessionHost, HandshakeHost, Downstream {
     this.log = options.log;
     this.handshake = new Handshake(this, options, this.bySession);
     this.pause = new ElectionPause({
-      patienceMs: options.electionPatienceMs,
+      timeoutMs: options.electionPauseMs,
       clock: options.clock,
       clients: () => this.clients.values(),
-      onOver: () => this.end(),
+      onTimeout: () => this.end(),
     });
     this.ownSessions = options.localSessions === 'off' ? null : this.newLocalSessions();
   }
@@ -119,7 +119,7 @@ export class ClientService implements SessionHost, HandshakeHost, Downstream {
   }
 
   /** The table for a new local session on this connection, or null if the session is global. */
-  newSessionsOf({ isInner }: ClientConnection): LocalSessions | null {
+  localSessionsFor({ isInProcess: isInner }: ClientConnection): LocalSessions | null {
     const areLocal = isInner || this.isReadOnly || this.options.localSessions !== 'off';
     return areLocal ? this.localSessions : null;
   }
@@ -141,13 +141,13 @@ export class ClientService implements SessionHost, HandshakeHost, Downstream {
   begin(upstream: Upstream, epoch: number, isOldLinkClosed = true): void {
     const isSameEpoch = epoch === this.epoch;
     this.epoch = epoch;
-    if (!this.pause.isOn) return this.goOn(upstream);
-    if (!isSameEpoch) return this.pause.afterStep(() => this.goOn(upstream));
+    if (!this.pause.isActive) return this.resume(upstream);
+    if (!isSameEpoch) return this.pause.afterStep(() => this.resume(upstream));
     if (!isOldLinkClosed) {
       this.end('the leader may still execute requests that it received on a lost link');
-      return this.goOn(upstream);
+      return this.resume(upstream);
     }
-    this.pause.awaitSync(() => this.goOn(upstream));
+    this.pause.awaitSync(() => this.resume(upstream));
     upstream.sync(NO_SESSION, 0, ROOT_RECORD, []);
   }
 
@@ -155,8 +155,8 @@ export class ClientService implements SessionHost, HandshakeHost, Downstream {
   beginReadOnly(): void {
     this.readOnly = new ReadOnlyService(this, this.ownSessions ?? this.newLocalSessions());
     // Keep clients that are waiting for a new session: they may accept a read-only server.
-    this.letGo('this server is now read-only', (client) => !client.wanted.isNone);
-    this.goOn(this.readOnly);
+    this.disconnectClients('this server is now read-only', (client) => !client.requestedSession.isNone);
+    this.resume(this.readOnly);
   }
 
   /** The leader is lost: clients stay connected and wait for the next one. */
@@ -183,7 +183,7 @@ export class ClientService implements SessionHost, HandshakeHost, Downstream {
 
   /** A snapshot does not show which pending requests were committed or which events were missed. */
   treeReplaced(): void {
-    if (this.pause.isOn) this.end('the tree was replaced by a snapshot from the leader');
+    if (this.pause.isActive) this.end('the tree was replaced by a snapshot from the leader');
   }
 
   /** Stops serving and disconnects all clients, which must find another server. */
@@ -192,16 +192,16 @@ export class ClientService implements SessionHost, HandshakeHost, Downstream {
     this.upstream = null;
     this.localSessions?.end();
     this.readOnly = null;
-    this.letGo(reason, () => true);
+    this.disconnectClients(reason, () => true);
   }
 
   /** A client may stay only if it has requested nothing but its session; other state is cleared. */
-  private letGo(reason: string, isToGo: (client: Client) => boolean): void {
+  private disconnectClients(reason: string, shouldDisconnect: (client: Client) => boolean): void {
     for (const [id, client] of [...this.clients]) {
-      if (!isToGo(client)) continue;
+      if (!shouldDisconnect(client)) continue;
       this.clients.delete(id);
-      this.forgetWatches(client.session);
-      client.session.left();
+      this.removeWatches(client.session);
+      client.session.onDisconnected();
       client.session.connection.close(reason);
     }
     this.bySession.clear();
@@ -209,8 +209,8 @@ export class ClientService implements SessionHost, HandshakeHost, Downstream {
     this.admission.clear();
   }
 
-  private goOn(upstream: Upstream): void {
-    const pausedMs = this.pause.lastedMs;
+  private resume(upstream: Upstream): void {
+    const pausedMs = this.pause.elapsedMs;
     this.pause.end();
     this.upstream = upstream;
     this.localSessions?.begin((id) => this.replica.tree.sessions.has(id));
@@ -221,13 +221,13 @@ export class ClientService implements SessionHost, HandshakeHost, Downstream {
     let resent = 0;
     for (const client of known) {
       const { session } = client;
-      if (session.isGone) continue;
-      if (client.connect !== null) this.handshake.askAgain(client);
+      if (session.isDisconnected) continue;
+      if (client.connect !== null) this.handshake.resendRequest(client);
       if (session.id.isNone) continue;
       this.touch(session);
       resent += resend(session, this);
     }
-    this.admission.goOn();
+    this.admission.resume();
     if (clients.length === 0) return;
     this.log.info('resumed serving clients', { clients: clients.length, pausedMs, resent });
   }
@@ -235,12 +235,12 @@ export class ClientService implements SessionHost, HandshakeHost, Downstream {
   private beginHeld(client: Client): void {
     const { held, session } = client;
     client.held = null;
-    if (held === null || session.isGone) return;
+    if (held === null || session.isDisconnected) return;
     this.handshake.connect(client, held);
   }
 
   opened(connection: ClientConnection): void {
-    if (connection.isInner && this.localSessions === null) {
+    if (connection.isInProcess && this.localSessions === null) {
       this.ownSessions = this.newLocalSessions();
       if (this.upstream !== null) this.ownSessions.begin(() => false);
     }
@@ -249,9 +249,9 @@ export class ClientService implements SessionHost, HandshakeHost, Downstream {
       session,
       connect: null,
       sinceZxid: 0,
-      wanted: NO_SESSION,
+      requestedSession: NO_SESSION,
       timeoutMs: 0,
-      askedAtMs: 0,
+      requestedAtMs: 0,
       held: null,
     });
   }
@@ -259,13 +259,13 @@ export class ClientService implements SessionHost, HandshakeHost, Downstream {
   frame(connection: ClientConnection, frame: Buffer): void {
     const client = this.clients.get(connection.id);
     if (client === undefined) return;
-    if (this.upstream === null && !this.pause.isOn) {
+    if (this.upstream === null && !this.pause.isActive) {
       this.metrics.counters.cnxn_closed_without_zk_server_running += 1;
       connection.close('this server is not serving');
       return;
     }
     if (!client.session.id.isNone) this.admission.submit(client.session, frame);
-    else if (this.pause.isOn) this.pause.hold(client, frame);
+    else if (this.pause.isActive) this.pause.hold(client, frame);
     else this.handshake.connect(client, frame);
   }
 
@@ -273,14 +273,14 @@ export class ClientService implements SessionHost, HandshakeHost, Downstream {
     const client = this.clients.get(connection.id);
     if (client === undefined) return;
     this.clients.delete(connection.id);
-    this.forgetWatches(client.session);
+    this.removeWatches(client.session);
     this.admission.closed(client.session);
-    client.session.left();
+    client.session.onDisconnected();
     this.handshake.forget(client);
   }
 
   /** Time-sliced: a client may have 100,000 watches, and thousands may disconnect together. */
-  private forgetWatches(session: ClientSession): void {
+  private removeWatches(session: ClientSession): void {
     const { watches } = this.replica;
     if (watches.countOf(session) === 0) return;
     this.slices.add({
@@ -295,7 +295,7 @@ export class ClientService implements SessionHost, HandshakeHost, Downstream {
   /** A transaction is about to be applied. */
   applying(txn: Uint8Array): void {
     this.slices.settle();
-    if (!this.pause.isOn) return;
+    if (!this.pause.isActive) return;
     const { session, cxid } = decodeTxnHeader(txn);
     this.bySession.get(session)?.session.settleSyncsBefore(cxid);
   }
@@ -318,7 +318,7 @@ export class ClientService implements SessionHost, HandshakeHost, Downstream {
     const isAwaited = isOwn && session.awaits(header.cxid);
     if (isAwaited) session.complete(header.cxid, header.zxid, result);
     else if (txn.type === OpCode.closeSession) session.connection.close('its session has expired');
-    else if (this.pause.isOn && !isOrphan && session.hasWrites) {
+    else if (this.pause.isActive && !isOrphan && session.hasWrites) {
       session.connection.close('its session was used through another server');
     }
     return isAwaited || isOrphan;
@@ -357,7 +357,7 @@ export class ClientService implements SessionHost, HandshakeHost, Downstream {
     const { localSessions: sessions, upstream } = this;
     if (sessions === null || upstream === null) return null;
     const canUpgrade = this.options.localSessions === 'upgrading';
-    const rules: LocalSessionRules = { sessions, canUpgrade, isInner: connection.isInner };
+    const rules: LocalSessionRules = { sessions, canUpgrade, isInProcess: connection.isInProcess };
     return admitLocalWrite(rules, upstream, id, opCode, body);
   }
 
@@ -365,21 +365,21 @@ export class ClientService implements SessionHost, HandshakeHost, Downstream {
     this.syncs.push(session);
   }
 
-  noteReply(latencyMs: number, bytes: number, isUpdate: boolean): void {
-    this.noteLatency(latencyMs, isUpdate);
-    this.responseBytes.note(bytes);
+  recordReply(latencyMs: number, bytes: number, isUpdate: boolean): void {
+    this.recordLatency(latencyMs, isUpdate);
+    this.responseBytes.record(bytes);
     this.metrics.counters.response_bytes += bytes;
   }
 
-  noteAuthFailure(remote: string, scheme: string): void {
+  recordAuthFailure(remote: string, scheme: string): void {
     this.authFailures += 1;
     this.log.warn(`authentication failed for ${remote}`, { scheme });
   }
 
-  noteLatency(latencyMs: number, isUpdate: boolean): void {
+  recordLatency(latencyMs: number, isUpdate: boolean): void {
     const { updatelatency, readlatency } = this.metrics.detailed;
-    this.latency.note(latencyMs);
-    (isUpdate ? updatelatency : readlatency).note(latencyMs);
+    this.latency.record(latencyMs);
+    (isUpdate ? updatelatency : readlatency).record(latencyMs);
   }
 
   private newLocalSessions(): LocalSessions {
@@ -404,7 +404,7 @@ function resend(session: ClientSession, host: SessionHost): number {
   // Iterate over a copy: a synchronous reply removes its request from the queue.
   for (const item of [...session.waiting()]) {
     const { upstream } = host;
-    if (upstream === null || session.isGone) break;
+    if (upstream === null || session.isDisconnected) break;
     if (item.kind === 'write') {
       // A local session whose upgrade was lost must be upgraded again.
       host.admitWrite(session, item.opCode, item.body);

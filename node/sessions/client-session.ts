@@ -51,24 +51,24 @@ export class ClientSession implements HostedSession {
   private readonly host: SessionHost;
   private sessionId: SessionId = NO_SESSION;
   private sessionTimeoutMs = 0;
-  private heardAtMs = 0;
-  private shownIds: Ids;
+  private lastRequestAtMs = 0;
+  private authIds: Ids;
   private readonly pending: SessionQueue;
   private readonly replies: SessionReplies;
   private readonly reads: SessionReads;
   /** Set after closeSession or a request that closes the connection; later frames are ignored. */
-  private isEnding = false;
+  private isClosing = false;
   private isPausedForLimit = false;
 
   constructor(connection: ClientConnection, host: SessionHost, address: string) {
     this.connection = connection;
     this.host = host;
-    this.shownIds = [{ scheme: 'ip', id: address }];
+    this.authIds = [{ scheme: 'ip', id: address }];
     this.pending = new SessionQueue(host.replica);
     this.replies = new SessionReplies(connection, host);
     const { pending, replies } = this;
-    const onLateDone = (): void => this.drain(true);
-    this.reads = new SessionReads({ session: this, host, pending, replies, onLateDone });
+    const onSlicedDone = (): void => this.drain(true);
+    this.reads = new SessionReads({ session: this, host, pending, replies, onSlicedDone });
   }
 
   get id(): SessionId {
@@ -77,7 +77,7 @@ export class ClientSession implements HostedSession {
 
   /** The client's authenticated identities. */
   get ids(): Ids {
-    return this.shownIds;
+    return this.authIds;
   }
 
   get timeoutMs(): number {
@@ -89,7 +89,7 @@ export class ClientSession implements HostedSession {
     return this.reads.isBusy ? Number.POSITIVE_INFINITY : this.pending.weight;
   }
 
-  get isGone(): boolean {
+  get isDisconnected(): boolean {
     return !this.connection.isUsable;
   }
 
@@ -99,7 +99,7 @@ export class ClientSession implements HostedSession {
   }
 
   /** Called when the connection has closed and replies are no longer needed. */
-  left(): void {
+  onDisconnected(): void {
     this.pending.leave();
   }
 
@@ -109,8 +109,8 @@ export class ClientSession implements HostedSession {
   }
 
   /** The earlier of the last request and the last reply. */
-  get inTouchMs(): number {
-    return Math.min(this.heardAtMs, this.replies.lastAtMs);
+  get lastContactMs(): number {
+    return Math.min(this.lastRequestAtMs, this.replies.lastAtMs);
   }
 
   get hasWrites(): boolean {
@@ -126,16 +126,16 @@ export class ClientSession implements HostedSession {
   establish(id: SessionId, timeoutMs: number): void {
     this.sessionId = id;
     this.sessionTimeoutMs = timeoutMs;
-    this.heardAtMs = this.host.nowMs();
-    this.replies.lastAtMs = this.heardAtMs;
-    this.connection.settle();
+    this.lastRequestAtMs = this.host.nowMs();
+    this.replies.lastAtMs = this.lastRequestAtMs;
+    this.connection.completeHandshake();
     this.connection.resume();
   }
 
   /** Handles one request frame. With `isThrottled`, it has waited too long and is rejected. */
   frame(frame: Buffer, isThrottled = false): void {
-    if (this.isEnding) return;
-    this.heardAtMs = this.host.nowMs();
+    if (this.isClosing) return;
+    this.lastRequestAtMs = this.host.nowMs();
     const reader = new JuteReader(frame);
     try {
       const { xid, type } = decodeRequestHeader(reader);
@@ -156,13 +156,13 @@ export class ClientSession implements HostedSession {
       this.enqueue({ kind: 'refusal', xid, err: ErrorCode.notReadOnly, isLast: false });
       return;
     }
-    if (opCode === OpCode.sasl) return this.answerSasl(xid, reader);
+    if (opCode === OpCode.sasl) return this.replyToSasl(xid, reader);
     if (!isClientOpCode(opCode)) {
-      this.isEnding = true;
+      this.isClosing = true;
       this.enqueue({ kind: 'refusal', xid, err: ErrorCode.unimplemented, isLast: true });
       return;
     }
-    const startMs = this.heardAtMs;
+    const startMs = this.lastRequestAtMs;
     switch (opCode) {
       case OpCode.auth:
         return this.authenticate(xid, decodeRequest(opCode, reader) as AuthRequest);
@@ -179,7 +179,7 @@ export class ClientSession implements HostedSession {
   private write(xid: number, opCode: number, body: Buffer, startMs: number): void {
     const { host } = this;
     if (opCode === OpCode.closeSession && host.localSessions?.has(this.sessionId) === true) {
-      this.isEnding = true;
+      this.isClosing = true;
       this.enqueue({ kind: 'close', xid, startMs });
       return;
     }
@@ -189,9 +189,9 @@ export class ClientSession implements HostedSession {
       return;
     }
     this.reads.finish();
-    if (this.isGone) host.admission.orphanBegun(this.sessionId, xid, body.length);
+    if (this.isDisconnected) host.admission.orphanStarted(this.sessionId, xid, body.length);
     else {
-      host.admission.writeBegun(body.length);
+      host.admission.writeStarted(body.length);
       this.enqueue({ kind: 'write', xid, opCode, body, ids: this.ids, startMs });
     }
     host.upstream?.request(this.sessionId, xid, opCode, body, this.ids);
@@ -278,7 +278,7 @@ export class ClientSession implements HostedSession {
   deliver(type: WatchEventType, path: string, zxid: Zxid, acl: AclList | null): void {
     const isHidden = acl !== null && !this.host.skipAcl && !checkAcl(acl, Perms.read, this.ids);
     if (isHidden) return;
-    if (!this.reads.holdsBack(zxid)) return this.sendEvent(type, path, zxid);
+    if (!this.reads.mustDeferEvent(zxid)) return this.sendEvent(type, path, zxid);
     this.reads.afterReply(() => this.sendEvent(type, path, zxid));
   }
 
@@ -288,10 +288,10 @@ export class ClientSession implements HostedSession {
   }
 
   /** Pauses or resumes reading, for backpressure. */
-  throttle(isTooMuch: boolean): void {
-    if (isTooMuch === this.isPausedForLimit) return;
-    this.isPausedForLimit = isTooMuch;
-    if (isTooMuch) this.connection.pause();
+  throttle(isOverloaded: boolean): void {
+    if (isOverloaded === this.isPausedForLimit) return;
+    this.isPausedForLimit = isOverloaded;
+    if (isOverloaded) this.connection.pause();
     else this.connection.resume();
   }
 
@@ -310,9 +310,9 @@ export class ClientSession implements HostedSession {
     while (!this.reads.isBusy) {
       const { head } = this.pending;
       if (head === undefined || head.kind === 'write' || head.kind === 'sync') break;
-      if (head.kind === 'read' && this.reads.putOff(head, isAfterWrite)) break;
+      if (head.kind === 'read' && this.reads.sliceIfLarge(head, isAfterWrite)) break;
       this.pending.shift();
-      this.answer(head, isAfterWrite);
+      this.reply(head, isAfterWrite);
       reads += 1;
     }
     this.pending.drained(reads, isAfterWrite);
@@ -320,7 +320,7 @@ export class ClientSession implements HostedSession {
     if (this.isPausedForLimit) this.host.admission.released();
   }
 
-  private answer(
+  private reply(
     item: Exclude<Pending, { readonly kind: 'write' | 'sync' }>,
     hasWaited: boolean,
   ): void {
@@ -353,12 +353,12 @@ export class ClientSession implements HostedSession {
         if (item.isLast) this.connection.end();
         return;
       case 'read':
-        this.reads.answer(item, hasWaited);
+        this.reads.serve(item, hasWaited);
     }
   }
 
   /** Replies immediately without a token, as ZooKeeper does without SASL; the client continues. */
-  private answerSasl(xid: number, reader: JuteReader): void {
+  private replyToSasl(xid: number, reader: JuteReader): void {
     if (reader.bufferOrNull() === null) throw new JuteError('SASL token is null');
     this.connection.write((writer) => writeSaslReply(writer, xid));
   }
@@ -367,13 +367,13 @@ export class ClientSession implements HostedSession {
   private authenticate(xid: number, request: AuthRequest): void {
     const ids = idsAfter(this.ids, request, this.host);
     if (ids === null) {
-      this.host.noteAuthFailure(this.connection.remote, request.scheme);
+      this.host.recordAuthFailure(this.connection.remote, request.scheme);
       this.connection.write((writer) => writeHeaderReply(writer, xid, 0, ErrorCode.authFailed));
       this.connection.end();
       return;
     }
     // Requests in flight keep the ids they were sent with.
-    this.shownIds = ids;
+    this.authIds = ids;
     this.connection.write((writer) => writeHeaderReply(writer, xid, 0, ErrorCode.ok));
   }
 }

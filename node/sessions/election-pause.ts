@@ -9,22 +9,22 @@ import type { Client } from './handshake.ts';
 
 export interface ElectionPauseOptions {
   /** picket.clients.electionPatienceMs; 0 disables the pause. */
-  readonly patienceMs: number;
+  readonly timeoutMs: number;
   readonly clock: Clock;
   readonly clients: () => Iterable<Client>;
   /** Called when the pause times out. */
-  readonly onOver: () => void;
+  readonly onTimeout: () => void;
 }
 
 /** Clients disconnect after two thirds of their session timeout without a response. */
-const TIMEOUT_PART = 1 / 2;
+const TIMEOUT_FRACTION = 1 / 2;
 
 export class ElectionPause {
   private readonly options: ElectionPauseOptions;
   /** Infinity while there is no pause. */
   private sinceMs = Number.POSITIVE_INFINITY;
   /** Incremented on each start and end, so that a deferred action never runs after its pause. */
-  private turn = 0;
+  private generation = 0;
   private cancel: Cancel | null = null;
   private onSynced: (() => void) | null = null;
 
@@ -32,18 +32,18 @@ export class ElectionPause {
     this.options = options;
   }
 
-  get isOn(): boolean {
+  get isActive(): boolean {
     return this.sinceMs !== Number.POSITIVE_INFINITY;
   }
 
-  get lastedMs(): number {
-    return this.isOn ? Math.round(this.options.clock.monotonicMs() - this.sinceMs) : 0;
+  get elapsedMs(): number {
+    return this.isActive ? Math.round(this.options.clock.monotonicMs() - this.sinceMs) : 0;
   }
 
   /** False if the pause is disabled. */
   begin(): boolean {
-    const { patienceMs, clock } = this.options;
-    if (patienceMs === 0) return false;
+    const { timeoutMs, clock } = this.options;
+    if (timeoutMs === 0) return false;
     this.end();
     this.sinceMs = clock.monotonicMs();
     this.check();
@@ -51,7 +51,7 @@ export class ElectionPause {
   }
 
   end(): void {
-    this.turn += 1;
+    this.generation += 1;
     this.sinceMs = Number.POSITIVE_INFINITY;
     this.onSynced = null;
     this.cancel?.();
@@ -66,9 +66,9 @@ export class ElectionPause {
 
   /** Runs `action` after the current core step, unless the pause has ended by then. */
   afterStep(action: () => void): void {
-    const { turn } = this;
-    this.options.clock.afterTurn(() => {
-      if (turn === this.turn) action();
+    const { generation } = this;
+    this.options.clock.afterIteration(() => {
+      if (generation === this.generation) action();
     });
   }
 
@@ -87,14 +87,14 @@ export class ElectionPause {
 
   /** Disconnects the clients that have timed out, and schedules the next check. */
   private check(): void {
-    const { clock, clients, patienceMs, onOver } = this.options;
+    const { clock, clients, timeoutMs, onTimeout } = this.options;
     const nowMs = clock.monotonicMs();
-    const endMs = this.sinceMs + patienceMs;
-    if (nowMs >= endMs) return onOver();
+    const endMs = this.sinceMs + timeoutMs;
+    if (nowMs >= endMs) return onTimeout();
     let nextMs = endMs;
     for (const { session } of clients()) {
-      if (session.isGone || session.id.isNone) continue;
-      const dueMs = session.inTouchMs + session.timeoutMs * TIMEOUT_PART;
+      if (session.isDisconnected || session.id.isNone) continue;
+      const dueMs = session.lastContactMs + session.timeoutMs * TIMEOUT_FRACTION;
       if (dueMs > nowMs) nextMs = Math.min(nextMs, dueMs);
       else session.connection.close('no leader was elected in time for its session timeout');
     }

@@ -30,17 +30,17 @@ import type { Upstream } from './upstream.ts';
 /** A connection and its session state. */
 export interface Client {
   readonly session: ClientSession;
-  /** Set while the session `wanted` is being created or revalidated. */
+  /** Set while the session `requestedSession` is being created or revalidated. */
   connect: ConnectRequest | null;
   /**
    * Transactions up to this zxid belong to earlier connections. Clients that restart their xid
    * counter on each connection reuse those cxids.
    */
   sinceZxid: Zxid;
-  wanted: SessionId;
+  requestedSession: SessionId;
   timeoutMs: number;
   /** When the connect request arrived, on the monotonic clock. */
-  askedAtMs: number;
+  requestedAtMs: number;
   /** A connect request that arrived while there was no leader. */
   held: Buffer | null;
 }
@@ -53,13 +53,13 @@ export interface HandshakeHost {
   readonly isReadOnly: boolean;
   readonly localSessions: LocalSessions | null;
   /** The table for a new local session on this connection, or null if the session is global. */
-  newSessionsOf(connection: ClientConnection): LocalSessions | null;
+  localSessionsFor(connection: ClientConnection): LocalSessions | null;
   /** The last epoch in which this server served clients. */
   readonly epoch: number;
   readonly throttle: ConnectionThrottle;
   nowMs(): number;
   wallMsAt(nowMs: number): number;
-  noteLatency(latencyMs: number, isUpdate: boolean): void;
+  recordLatency(latencyMs: number, isUpdate: boolean): void;
 }
 
 type Rules = Pick<
@@ -105,14 +105,14 @@ export class Handshake {
     const problem = connectProblem(request, { tree: host.replica.tree, epoch, isReadOnly });
     if (problem !== null) {
       // In-process clients retry every second until there is a quorum, which would flood the log.
-      host.log[connection.isInner ? 'debug' : 'info'](`refused ${connection.remote}: ${problem}`);
+      host.log[connection.isInProcess ? 'debug' : 'info'](`refused ${connection.remote}: ${problem}`);
       connection.close(problem);
       return;
     }
     // Nothing is read until the session is established.
     connection.pause();
     client.connect = request;
-    client.askedAtMs = host.nowMs();
+    client.requestedAtMs = host.nowMs();
     const { minSessionTimeoutMs: min, maxSessionTimeoutMs: max } = this.rules;
     client.timeoutMs = Math.min(Math.max(request.timeoutMs, min), max);
     if (request.session.isNone) this.create(client);
@@ -123,7 +123,7 @@ export class Handshake {
    * Resends a session request to the new leader, if the previous leader did not respond and the new
    * leader's history does not resolve it.
    */
-  askAgain({ connect, wanted, timeoutMs }: Client): void {
+  resendRequest({ connect, requestedSession: wanted, timeoutMs }: Client): void {
     const { upstream } = this.host;
     if (upstream === null || connect === null) return;
     if (connect.session.isNone) requestSession(upstream, wanted, timeoutMs);
@@ -148,7 +148,7 @@ export class Handshake {
     // An observer receives a transaction only after it is committed.
     client.sinceZxid = Math.max(this.rules.lastLogged(), lastZxid);
     client.session.establish(id, client.timeoutMs);
-    if (request?.session.isNone === true) this.noteCreated(client);
+    if (request?.session.isNone === true) this.recordCreated(client);
   }
 
   /** A timeout of 0 means that the session has expired. */
@@ -163,19 +163,19 @@ export class Handshake {
 
   /** Unbinds the session from this connection. */
   forget(client: Client): void {
-    if (this.bySession.get(client.wanted) === client) this.bySession.delete(client.wanted);
+    if (this.bySession.get(client.requestedSession) === client) this.bySession.delete(client.requestedSession);
   }
 
   private admit({ session }: Client, request: ConnectRequest): boolean {
     const { replica, throttle } = this.host;
     const { counters, summaries } = replica.metrics;
-    const fresh = this.host.newSessionsOf(session.connection) === null ? 'global' : 'local';
+    const fresh = this.host.localSessionsFor(session.connection) === null ? 'global' : 'local';
     const kind = request.session.isNone ? fresh : 'renew';
     if (!throttle.admit(kind, this.host.nowMs())) {
       this.throttled(session.connection);
       return false;
     }
-    summaries.connection_token_deficit.note(throttle.deficit);
+    summaries.connection_token_deficit.record(throttle.deficit);
     counters.connection_request_count += 1;
     return true;
   }
@@ -192,8 +192,8 @@ export class Handshake {
   private create(client: Client): void {
     const id = this.newId();
     const { upstream } = this.host;
-    const localSessions = this.host.newSessionsOf(client.session.connection);
-    client.wanted = id;
+    const localSessions = this.host.localSessionsFor(client.session.connection);
+    client.requestedSession = id;
     this.bySession.set(id, client);
     if (localSessions !== null) {
       localSessions.open(id, client.timeoutMs);
@@ -220,7 +220,7 @@ export class Handshake {
     }
     const other = this.bySession.get(session);
     other?.session.connection.close('its session was resumed on another connection');
-    client.wanted = session;
+    client.requestedSession = session;
     this.bySession.set(session, client);
     const isLocal = localSessions?.touch(session, client.timeoutMs) === true;
     if (isLocal) this.accept(client, session);
@@ -228,14 +228,14 @@ export class Handshake {
   }
 
   /** As in ZooKeeper, a new session counts as a reply, and a resumed session does not. */
-  private noteCreated({ session: { connection }, askedAtMs }: Client): void {
+  private recordCreated({ session: { connection }, requestedAtMs: askedAtMs }: Client): void {
     const { host } = this;
     const { lastZxid } = host.replica.tree;
     const nowMs = host.nowMs();
     const latencyMs = Math.max(0, Math.floor(nowMs - askedAtMs));
     const wallMs = host.wallMsAt(nowMs);
-    connection.stats.noteReply(OpCode.createSession, 0, lastZxid, latencyMs, wallMs);
-    host.noteLatency(latencyMs, host.newSessionsOf(connection) === null);
+    connection.stats.recordReply(OpCode.createSession, 0, lastZxid, latencyMs, wallMs);
+    host.recordLatency(latencyMs, host.localSessionsFor(connection) === null);
   }
 }
 

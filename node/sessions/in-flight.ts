@@ -37,7 +37,7 @@ export class InFlight {
     return this.awaitedBytes + this.orphanBytes;
   }
 
-  begun(bytes: number): void {
+  started(bytes: number): void {
     this.awaited += 1;
     this.awaitedBytes += bytes;
     if (this.isLarge(bytes)) this.largeBytes += bytes;

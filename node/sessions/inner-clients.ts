@@ -43,39 +43,39 @@ export interface Identity {
 }
 
 /** A client without the methods that change its identity or lifetime. */
-export type InnerClient = Omit<ZooKeeperClient, 'connect' | 'close' | 'detach' | 'addAuth'>;
+export type InProcessClient = Omit<ZooKeeperClient, 'connect' | 'close' | 'detach' | 'addAuth'>;
 
-export interface InnerClientsOptions {
-  readonly port: Pick<ClientPort, 'connectFor' | 'refusalOf'>;
+export interface InProcessClientsOptions {
+  readonly port: Pick<ClientPort, 'connectFor' | 'refusalReason'>;
   readonly clientsMax: number;
   readonly timers: Timers;
   /** True for a global session while the server is read-only and therefore refuses it. */
-  readonly isShutOut: (session: SessionId) => boolean;
+  readonly isRefused: (session: SessionId) => boolean;
 }
 
 interface Entry {
   readonly address: string;
   readonly client: ZooKeeperClient;
   /** When `clientFor` last returned it. */
-  askedAtMs: number;
+  lastUsedAtMs: number;
 }
 
 /** How long an unused session is kept. */
 const IDLE_MS = 5 * 60_000;
 /** How long a stopping server waits for in-process sessions to close gracefully. */
-const GOODBYE_MS = 1_000;
+const CLOSE_TIMEOUT_MS = 1_000;
 /** Appears in the client's error messages in place of a server's host name. */
 const CONNECT_STRING = 'inner';
 
-export class InnerClients {
-  private readonly options: InnerClientsOptions;
+export class InProcessClients {
+  private readonly options: InProcessClientsOptions;
   /** Keyed by identity, least recently used first. */
   private readonly entries = new Map<string, Entry>();
   private readonly separate = new Set<ZooKeeperClient>();
   private cancelSweep: Cancel | null = null;
   private isClosed = false;
 
-  constructor(options: InnerClientsOptions) {
+  constructor(options: InProcessClientsOptions) {
     this.options = options;
   }
 
@@ -90,21 +90,21 @@ export class InnerClients {
    * A read waits for its session's earlier writes, and therefore for the leader. Reads that must
    * not wait should use the identity's second client, `reading`.
    */
-  clientFor({ address, auth }: Identity, use: 'any' | 'reading' = 'any'): InnerClient {
-    const plain = this.admitted(address);
+  clientFor({ address, auth }: Identity, use: 'any' | 'reading' = 'any'): InProcessClient {
+    const plain = this.checkedAddress(address);
     const key = JSON.stringify([plain, use, ...auth.map((each) => [each.scheme, each.auth])]);
     const known = this.entries.get(key);
     this.entries.delete(key);
     // An identity that has written needs a new, local session to read without a quorum.
     if (
       known !== undefined &&
-      this.options.isShutOut(SessionId.fromBigInt(known.client.sessionId))
+      this.options.isRefused(SessionId.fromBigInt(known.client.sessionId))
     ) {
       known.client.detach();
     }
     const entry =
-      known === undefined || hasEnded(known.client) ? this.newEntry(plain, auth) : known;
-    entry.askedAtMs = this.options.timers.nowMs();
+      known === undefined || isClosedOrFailed(known.client) ? this.newEntry(plain, auth) : known;
+    entry.lastUsedAtMs = this.options.timers.nowMs();
     this.entries.set(key, entry);
     if (this.cancelSweep === null) this.scheduleSweep(IDLE_MS);
     return entry.client;
@@ -119,9 +119,9 @@ export class InnerClients {
     sessionTimeoutMs = SESSION_TIMEOUT_MS_DEFAULT,
   ): ZooKeeperClient {
     const onState = (): void => {
-      if (hasEnded(client)) this.separate.delete(client);
+      if (isClosedOrFailed(client)) this.separate.delete(client);
     };
-    const client = this.newClient(this.admitted(address), auth, { sessionTimeoutMs, onState });
+    const client = this.newClient(this.checkedAddress(address), auth, { sessionTimeoutMs, onState });
     this.separate.add(client);
     return client;
   }
@@ -139,7 +139,7 @@ export class InnerClients {
     this.entries.clear();
     if (clients.length === 0) return;
     await new Promise<void>((resolve) => {
-      const cancel = this.options.timers.after(GOODBYE_MS, resolve);
+      const cancel = this.options.timers.after(CLOSE_TIMEOUT_MS, resolve);
       void Promise.all(clients.map((client) => client.close())).then(() => {
         cancel();
         resolve();
@@ -147,7 +147,7 @@ export class InnerClients {
     });
   }
 
-  private admitted(address: string): string {
+  private checkedAddress(address: string): string {
     if (this.isClosed) throw refusal(ErrorCode.connectionLoss, 'this server is stopping');
     if (isIP(address) === 0) {
       const reason = `'${address}' is not an IP address: pass the request's source address`;
@@ -157,11 +157,11 @@ export class InnerClients {
   }
 
   private newEntry(address: string, auth: readonly Credentials[]): Entry {
-    if (this.entries.size >= this.options.clientsMax) this.makeRoom();
+    if (this.entries.size >= this.options.clientsMax) this.evict();
     return {
       address,
       client: this.newClient(address, auth, { canBeReadOnly: true }),
-      askedAtMs: 0,
+      lastUsedAtMs: 0,
     };
   }
 
@@ -171,7 +171,7 @@ export class InnerClients {
     options: Partial<ZooKeeperClientOptions>,
   ): ZooKeeperClient {
     const { port } = this.options;
-    const problem = port.refusalOf(address);
+    const problem = port.refusalReason(address);
     if (problem !== null) throw refusal(ErrorCode.throttledOp, `${address}: ${problem}`);
     const client = new ZooKeeperClient({
       connectString: CONNECT_STRING,
@@ -185,7 +185,7 @@ export class InnerClients {
   }
 
   /** Evicts the least recently used idle client of the address that has the most clients. */
-  private makeRoom(): void {
+  private evict(): void {
     const counts = new Map<string, number>();
     for (const { address } of this.entries.values()) {
       counts.set(address, (counts.get(address) ?? 0) + 1);
@@ -198,12 +198,12 @@ export class InnerClients {
       most = count;
       victim = key;
     }
-    if (victim !== null) return this.end(victim);
+    if (victim !== null) return this.closeEntry(victim);
     const reason = `all ${this.entries.size} in-process clients are busy; try again later`;
     throw refusal(ErrorCode.throttledOp, reason);
   }
 
-  private end(key: string): void {
+  private closeEntry(key: string): void {
     const entry = this.entries.get(key);
     this.entries.delete(key);
     void entry?.client.close();
@@ -216,18 +216,18 @@ export class InnerClients {
   private sweep(): void {
     this.cancelSweep = null;
     const nowMs = this.options.timers.nowMs();
-    for (const [key, { client, askedAtMs }] of [...this.entries]) {
-      const leftMs = askedAtMs + IDLE_MS - nowMs;
+    for (const [key, { client, lastUsedAtMs }] of [...this.entries]) {
+      const leftMs = lastUsedAtMs + IDLE_MS - nowMs;
       if (leftMs > 0) return this.scheduleSweep(leftMs);
       // A busy client is checked again by the next sweep.
-      if (!client.isBusy) this.end(key);
+      if (!client.isBusy) this.closeEntry(key);
     }
     if (this.entries.size > 0) this.scheduleSweep(IDLE_MS);
   }
 }
 
 /** True if the session has expired or authentication has failed. */
-function hasEnded({ state }: ZooKeeperClient): boolean {
+function isClosedOrFailed({ state }: ZooKeeperClient): boolean {
   return state === 'CLOSED' || state === 'AUTH_FAILED';
 }
 

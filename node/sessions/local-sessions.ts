@@ -23,7 +23,7 @@ export interface SessionSet {
   readonly ids: readonly SessionId[];
 }
 
-const ENDED_A_TURN = 256;
+const EXPIRED_PER_ITERATION = 256;
 
 export class LocalSessions {
   private readonly options: LocalSessionsOptions;
@@ -106,25 +106,25 @@ export class LocalSessions {
     const { clock, tickTimeMs } = this.options;
     this.cancelExpiry?.();
     // Read any input that arrived during a process pause before expiring sessions.
-    this.cancelExpiry = clock.after(tickTimeMs / 2, () => clock.afterTurn(() => this.expire()));
+    this.cancelExpiry = clock.after(tickTimeMs / 2, () => clock.afterIteration(() => this.expire()));
   }
 
   private expire(): void {
     if (this.cancelExpiry === null) return;
-    this.endExpired(this.tracker.expired(this.nowMs()));
+    this.closeExpired(this.tracker.expired(this.nowMs()));
     this.scheduleExpiry();
   }
 
   /** Works in batches: closing thousands of connections would block the event loop. */
-  private endExpired(ids: readonly SessionId[]): void {
-    for (const id of ids.slice(0, ENDED_A_TURN)) {
+  private closeExpired(ids: readonly SessionId[]): void {
+    for (const id of ids.slice(0, EXPIRED_PER_ITERATION)) {
       this.close(id);
       this.options.onExpired(id);
     }
-    if (ids.length <= ENDED_A_TURN) return;
-    this.options.clock.afterTurn(() => {
+    if (ids.length <= EXPIRED_PER_ITERATION) return;
+    this.options.clock.afterIteration(() => {
       // Serving may have stopped in the meantime, which suspends expiry.
-      if (this.cancelExpiry !== null) this.endExpired(ids.slice(ENDED_A_TURN));
+      if (this.cancelExpiry !== null) this.closeExpired(ids.slice(EXPIRED_PER_ITERATION));
     });
   }
 

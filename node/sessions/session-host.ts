@@ -50,6 +50,6 @@ export interface SessionHost {
   /** Registers a pending sync. Syncs complete in the order of these calls. */
   awaitSync(session: HostedSession): void;
   /** Records the latency and size of a reply. */
-  noteReply(latencyMs: number, bytes: number, isUpdate: boolean): void;
-  noteAuthFailure(remote: string, scheme: string): void;
+  recordReply(latencyMs: number, bytes: number, isUpdate: boolean): void;
+  recordAuthFailure(remote: string, scheme: string): void;
 }

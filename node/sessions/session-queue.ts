@@ -19,7 +19,7 @@ export class SessionQueue {
   private largestWriteBytes = 0;
   /** The total weight of the queued reads beyond one request each. */
   private extraWeight = 0;
-  private hasLeft = false;
+  private isDisconnected = false;
 
   constructor(replica: Pick<Replica, 'tree' | 'metrics'>) {
     this.replica = replica;
@@ -74,7 +74,7 @@ export class SessionQueue {
     }
     this.pending.push(item);
     this.count(item, 1);
-    if (this.writeCount > 0) this.metrics.summaries.requests_in_session_queue.note(this.length);
+    if (this.writeCount > 0) this.metrics.summaries.requests_in_session_queue.record(this.length);
   }
 
   shift(): Pending | undefined {
@@ -86,49 +86,49 @@ export class SessionQueue {
   /** Records that the write at the head was committed. */
   committed(): void {
     const { summaries, queues } = this.metrics;
-    summaries.pending_session_queue_size.note(queues.sessions);
-    summaries.requests_in_session_queue.note(this.length);
+    summaries.pending_session_queue_size.record(queues.sessions);
+    summaries.requests_in_session_queue.record(this.length);
   }
 
   /** `afterMs` is the time from the write to its commit, plus microseconds for the reply. */
   writeDone(afterMs: number): void {
-    this.metrics.detailed.write_commitproc_time_ms.note(afterMs);
+    this.metrics.detailed.write_commitproc_time_ms.record(afterMs);
   }
 
   /** Records how long a read was queued and how long it then took. */
   readDone(waitedMs: number, tookMs: number): void {
     const { read_commitproc_time_ms, read_final_proc_time_ms } = this.metrics.detailed;
-    read_commitproc_time_ms.note(waitedMs);
-    read_final_proc_time_ms.note(tookMs);
+    read_commitproc_time_ms.record(waitedMs);
+    read_final_proc_time_ms.record(tookMs);
   }
 
   /** Records the number of reads served together, and whether they followed a write. */
   drained(reads: number, isAfterWrite: boolean): void {
     const { summaries, queues } = this.metrics;
     if (!isAfterWrite) {
-      if (reads > 0) summaries.read_commit_proc_issued.note(reads);
+      if (reads > 0) summaries.read_commit_proc_issued.record(reads);
       return;
     }
-    summaries.reads_after_write_in_session_queue.note(reads);
+    summaries.reads_after_write_in_session_queue.record(reads);
     queues.drained += 1;
     queues.drainedReads += reads;
   }
 
   /** Removes this queue from the metrics when the client disconnects. */
   leave(): void {
-    if (this.hasLeft) return;
+    if (this.isDisconnected) return;
     const { queues } = this.metrics;
     queues.writes -= this.writeCount;
     queues.reads -= this.length - this.writeCount;
     if (this.length > 0) queues.sessions -= 1;
-    this.hasLeft = true;
+    this.isDisconnected = true;
   }
 
   private count(item: Pending, change: 1 | -1): void {
     const isWrite = item.kind === 'write' || item.kind === 'sync';
     if (isWrite) this.countWrite(item.body.length, change);
     else if (item.kind === 'read') this.extraWeight += change * ((item.weight ?? 1) - 1);
-    if (this.hasLeft) return;
+    if (this.isDisconnected) return;
     const { queues } = this.metrics;
     if (isWrite) queues.writes += change;
     else queues.reads += change;

@@ -10,7 +10,7 @@ import type { ClientConnection } from '../net/client/client-connection.ts';
 import type { SessionHost } from './session-host.ts';
 
 /** A function that appends a frame, the parts of a large frame, or null if it is too large. */
-export type Answer = ((writer: JuteWriter) => void) | readonly Uint8Array[] | null;
+export type ReplyContent = ((writer: JuteWriter) => void) | readonly Uint8Array[] | null;
 
 export class SessionReplies {
   /** When the last reply was sent. */
@@ -29,10 +29,10 @@ export class SessionReplies {
     xid: number,
     zxid: Zxid,
     startMs: number,
-    answer: Answer,
+    content: ReplyContent,
     isUpdate = false,
   ): number | null {
-    const bytes = this.write(answer);
+    const bytes = this.write(content);
     if (bytes === null) {
       this.connection.write((writer) =>
         writeHeaderReply(writer, xid, zxid, ErrorCode.marshallingError),
@@ -41,14 +41,14 @@ export class SessionReplies {
     this.lastAtMs = this.host.nowMs();
     const latencyMs = Math.max(0, Math.floor(this.lastAtMs - startMs));
     const wallMs = this.host.wallMsAt(this.lastAtMs);
-    this.connection.stats.noteReply(opCode, xid, zxid, latencyMs, wallMs);
-    this.host.noteReply(latencyMs, bytes ?? 0, isUpdate);
+    this.connection.stats.recordReply(opCode, xid, zxid, latencyMs, wallMs);
+    this.host.recordReply(latencyMs, bytes ?? 0, isUpdate);
     return bytes;
   }
 
-  private write(answer: Answer): number | null {
-    if (answer === null) return null;
-    if (typeof answer === 'function') return this.connection.write(answer);
-    return this.connection.sendParts(answer);
+  private write(content: ReplyContent): number | null {
+    if (content === null) return null;
+    if (typeof content === 'function') return this.connection.write(content);
+    return this.connection.sendParts(content);
   }
 }

@@ -20,7 +20,7 @@ export interface LocalSessionRules {
   /** localSessionsUpgradingEnabled */
   readonly canUpgrade: boolean;
   /** The session belongs to an in-process client. */
-  readonly isInner?: boolean;
+  readonly isInProcess?: boolean;
 }
 
 /**
@@ -35,9 +35,9 @@ export function admitLocalWrite(
   opCode: number,
   body: Buffer,
 ): TxnResult | null {
-  const { sessions, canUpgrade, isInner = false } = rules;
+  const { sessions, canUpgrade, isInProcess = false } = rules;
   if (!sessions.has(session)) return null;
-  if (isInner || opCode === OpCode.closeSession) return upgrade(rules, upstream, session);
+  if (isInProcess || opCode === OpCode.closeSession) return upgrade(rules, upstream, session);
   const request = decodeCreating(opCode, body);
   if (request === null || !createsEphemeral(request)) return null;
   if (!canUpgrade) return refusalOf(request);

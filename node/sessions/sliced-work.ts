@@ -29,21 +29,21 @@ export const WorkUnits = {
 
 export class SlicedWork {
   /** The work budget of one event-loop iteration. */
-  readonly unitsATurn: number;
+  readonly unitsPerIteration: number;
   /** Queued and running jobs, oldest first. */
   private readonly jobs = new Set<SlicedJob>();
-  private readonly timers: Pick<Timers, 'afterTurn'>;
+  private readonly timers: Pick<Timers, 'afterIteration'>;
   private readonly onIdle: () => void;
   private isDue = false;
-  private isOldestsTurn = false;
+  private startsWithOldest = false;
 
   constructor(
-    timers: Pick<Timers, 'afterTurn'>,
-    unitsATurn: number,
+    timers: Pick<Timers, 'afterIteration'>,
+    unitsPerIteration: number,
     onIdle: () => void = () => undefined,
   ) {
     this.timers = timers;
-    this.unitsATurn = unitsATurn;
+    this.unitsPerIteration = unitsPerIteration;
     this.onIdle = onIdle;
   }
 
@@ -71,16 +71,16 @@ export class SlicedWork {
   private schedule(): void {
     if (this.isDue) return;
     this.isDue = true;
-    this.timers.afterTurn(() => {
+    this.timers.afterIteration(() => {
       this.isDue = false;
-      this.turn();
+      this.runSlice();
     });
   }
 
-  private turn(): void {
-    let job = this.isOldestsTurn ? this.oldest() : this.smallest();
-    this.isOldestsTurn = !this.isOldestsTurn;
-    for (let units = this.unitsATurn; job !== undefined && units > 0; job = this.oldest()) {
+  private runSlice(): void {
+    let job = this.startsWithOldest ? this.oldest() : this.smallest();
+    this.startsWithOldest = !this.startsWithOldest;
+    for (let units = this.unitsPerIteration; job !== undefined && units > 0; job = this.oldest()) {
       const size = job.remaining;
       if (!job.run(units)) break;
       this.jobs.delete(job);

@@ -42,9 +42,9 @@ export class Bystander {
 }
 
 /** Delay between requests: short enough to detect a pause, long enough to add no load. */
-const REST_MS = 1;
+const INTERVAL_MS = 1;
 
-class Asker {
+class RequestLoop {
   private longestMs = 0;
   private sinceMs = 0;
   private readonly client: LightClient;
@@ -61,7 +61,7 @@ class Asker {
       await this.client.call(this.request);
       this.longestMs = Math.max(this.longestMs, performance.now() - this.sinceMs);
       this.sinceMs = Number.POSITIVE_INFINITY;
-      await new Promise((resolve) => setTimeout(resolve, REST_MS));
+      await new Promise((resolve) => setTimeout(resolve, INTERVAL_MS));
     }
   }
 
@@ -76,8 +76,8 @@ class Asker {
 async function main({ port, path }: { port: number; path: string }): Promise<void> {
   const data = new Uint8Array(10);
   const [reader, writer] = [
-    new Asker(await LightClient.open(port), { type: OpCode.exists, path, watch: false }),
-    new Asker(await LightClient.open(port), { type: OpCode.setData, path, data, version: -1 }),
+    new RequestLoop(await LightClient.open(port), { type: OpCode.exists, path, watch: false }),
+    new RequestLoop(await LightClient.open(port), { type: OpCode.setData, path, data, version: -1 }),
   ];
   parentPort?.on('message', () => {
     parentPort?.postMessage({ readMs: reader.take(), writeMs: writer.take() } satisfies Waits);

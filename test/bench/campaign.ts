@@ -16,7 +16,7 @@ import {
   serving,
 } from './server-kind.ts';
 import { withUnit } from './table.ts';
-import { measureDevice, TESTS, type Visit, warmUp } from './tests.ts';
+import { measureDevice, TESTS, type BenchContext, warmUp } from './tests.ts';
 
 /** Selected like other tests, but these start their own servers. */
 export const START = 'start';
@@ -25,7 +25,7 @@ export const TEST_NAMES: readonly string[] = [START, ...Object.keys(TESTS), DEVI
 
 /** Latencies are compared at this fraction of the baseline's maximum write throughput. */
 const LATENCY_SHARE = 0.3;
-export const RATED = 'write-64x16' satisfies FigureId;
+export const RATE_FIGURE = 'write-64x16' satisfies FigureId;
 
 export interface CampaignOptions {
   readonly kinds: readonly ServerKind[];
@@ -33,7 +33,7 @@ export interface CampaignOptions {
   readonly tests: ReadonlySet<string>;
   readonly rounds: number;
   readonly seconds: number;
-  readonly say: (line: string) => void;
+  readonly log: (line: string) => void;
   /** Called after each round. */
   readonly onRound: (results: Results) => void;
 }
@@ -63,7 +63,7 @@ export class Campaign {
   }
 
   async run(): Promise<Results> {
-    const { kinds, tests, rounds, say, onRound } = this.options;
+    const { kinds, tests, rounds, log, onRound } = this.options;
     const noDisks = tests.has(DEVICE) ? disksMissing() : undefined;
     if (noDisks !== undefined) this.problem(`skipping the disk measurements: ${noDisks}`);
     // The baseline runs first in round 1, because it sets the rate for the latency test.
@@ -72,10 +72,10 @@ export class Campaign {
     );
     for (this.round = 1; this.round <= rounds; this.round += 1) {
       for (const kind of order) {
-        say(`round ${this.round} of ${rounds}: ${kind.name}`);
-        await this.attempt(kind, 'tests', () => this.visit(kind));
+        log(`round ${this.round} of ${rounds}: ${kind.name}`);
+        await this.attempt(kind, 'tests', () => this.runTests(kind));
         if (!tests.has(DEVICE) || noDisks !== undefined) continue;
-        await this.attempt(kind, DEVICE, () => this.visitDisks(kind));
+        await this.attempt(kind, DEVICE, () => this.runDeviceTest(kind));
       }
       order.push(...order.splice(0, 1));
       onRound(this.results);
@@ -84,14 +84,14 @@ export class Campaign {
   }
 
   /** Starts the servers and runs all tests on them. */
-  private async visit(kind: ServerKind): Promise<void> {
+  private async runTests(kind: ServerKind): Promise<void> {
     const chosen = Object.entries(TESTS).filter(([name]) => this.options.tests.has(name));
     if (chosen.length === 0 && !this.options.tests.has(START)) return;
     let servers = await this.start(kind, { isMeasured: this.options.tests.has(START) });
     try {
-      if (chosen.length > 0) await warmUp(this.visitOf(kind, servers));
+      if (chosen.length > 0) await warmUp(this.contextOf(kind, servers));
       for (const [name, test] of chosen) {
-        if (await this.attempt(kind, name, () => test(this.visitOf(kind, servers)))) continue;
+        if (await this.attempt(kind, name, () => test(this.contextOf(kind, servers)))) continue;
         // Restart the servers so that the failure does not affect the next test.
         await servers.stop();
         servers = await this.start(kind);
@@ -102,12 +102,12 @@ export class Campaign {
   }
 
   /** Runs the device test, with a separate disk for each server. */
-  private async visitDisks(kind: ServerKind): Promise<void> {
+  private async runDeviceTest(kind: ServerKind): Promise<void> {
     const disks = new DataDisks(SERVERS);
     try {
       const servers = await this.start(kind, { dataDirs: disks.dataDirs });
       try {
-        await measureDevice(this.visitOf(kind, servers), disks);
+        await measureDevice(this.contextOf(kind, servers), disks);
       } finally {
         await servers.stop();
       }
@@ -136,7 +136,7 @@ export class Campaign {
     }
   }
 
-  private visitOf(kind: ServerKind, servers: RunningServers): Visit {
+  private contextOf(kind: ServerKind, servers: RunningServers): BenchContext {
     const durationMs = this.options.seconds * 1000;
     return {
       servers,
@@ -155,8 +155,8 @@ export class Campaign {
     const byKind = this.values[figure] ?? {};
     this.values[figure] = byKind;
     byKind[name] = [...(byKind[name] ?? []), value];
-    if (figure === RATED) this.rate ??= Math.max(1, Math.round(value * LATENCY_SHARE));
-    this.options.say(`  ${FIGURES[figure].title}: ${withUnit(value, figure)}`);
+    if (figure === RATE_FIGURE) this.rate ??= Math.max(1, Math.round(value * LATENCY_SHARE));
+    this.options.log(`  ${FIGURES[figure].title}: ${withUnit(value, figure)}`);
   }
 
   /** Records a failure and returns false. */
@@ -177,6 +177,6 @@ export class Campaign {
 
   private problem(text: string): void {
     this.problems.push(text);
-    this.options.say(text);
+    this.options.log(text);
   }
 }

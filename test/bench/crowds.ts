@@ -10,7 +10,7 @@ import { fourLetter } from '../helpers/admin/four-letter.ts';
 import { LightClient } from './light-client.ts';
 
 /** Runs a prepared workload; resolves when the server has finished it. */
-export type Crowd = () => Promise<void>;
+export type HeavyWorkload = () => Promise<void>;
 
 const CLIENTS = 20;
 const CHILDREN = 100_000;
@@ -20,14 +20,14 @@ const WATCHERS = 5000;
 const NEWCOMERS = 5000;
 /** The default minimum session timeout. */
 const SESSION_MS = 4000;
-const OPS_A_REQUEST = 1000;
-const AT_ONCE = 100;
+const OPS_PER_REQUEST = 1000;
+const CONCURRENCY = 100;
 const WORD_TIMEOUT_MS = 60_000;
 
 /** The server does not report when it has cleaned up after a client, so measure for this long. */
-const AFTERMATH_MS = 1000;
+const CLEANUP_MS = 1000;
 
-export const CROWDS = {
+export const HEAVY_WORKLOADS = {
   lists: {
     title: '20 clients list 100,000 children',
     prepare: async (port) => {
@@ -78,20 +78,20 @@ export const CROWDS = {
     title: '20,000 sessions expire together',
     prepare: async (port) => {
       const endMs = performance.now() + 30_000;
-      await inGroups(SESSIONS, AT_ONCE, async () => {
+      await inGroups(SESSIONS, CONCURRENCY, async () => {
         (await LightClient.open(port, Math.max(SESSION_MS, endMs - performance.now()))).drop();
       });
-      return () => untilSessions(port, AT_ONCE);
+      return () => untilSessions(port, CONCURRENCY);
     },
   },
   multireads: {
     title: '20 clients read 10,000 znodes with one multiRead each',
     prepare: async (port) => {
-      await makeChildren(port, '/multi', OPS_A_REQUEST);
+      await makeChildren(port, '/multi', OPS_PER_REQUEST);
       const clients = await openClients(port, CLIENTS);
       const ops = Array.from({ length: 10_000 }, (_, i) => ({
         type: OpCode.getData,
-        path: pathOf('/multi', i % OPS_A_REQUEST),
+        path: pathOf('/multi', i % OPS_PER_REQUEST),
         watch: false,
       }));
       return async () => {
@@ -114,7 +114,7 @@ export const CROWDS = {
       await setWatches(client, '/unmade', CHILDREN);
       return async () => {
         client.drop();
-        await new Promise((resolve) => setTimeout(resolve, AFTERMATH_MS));
+        await new Promise((resolve) => setTimeout(resolve, CLEANUP_MS));
       };
     },
   },
@@ -162,9 +162,9 @@ export const CROWDS = {
   },
 } as const satisfies Record<
   string,
-  { readonly title: string; readonly prepare: (port: number) => Promise<Crowd> }
+  { readonly title: string; readonly prepare: (port: number) => Promise<HeavyWorkload> }
 >;
-export type CrowdName = keyof typeof CROWDS;
+export type HeavyWorkloadName = keyof typeof HEAVY_WORKLOADS;
 
 function pathOf(parent: string, index: number): string {
   return `${parent}/n-${String(index).padStart(8, '0')}`;
@@ -183,8 +183,8 @@ async function create(
   count: number,
   flags: number,
 ): Promise<void> {
-  for (let at = 0; at < count; at += OPS_A_REQUEST) {
-    const length = Math.min(OPS_A_REQUEST, count - at);
+  for (let at = 0; at < count; at += OPS_PER_REQUEST) {
+    const length = Math.min(OPS_PER_REQUEST, count - at);
     const ops = Array.from({ length }, (_, i) => creation(pathOf(parent, at + i), flags));
     await client.call({ type: OpCode.multi, ops });
   }
@@ -196,7 +196,7 @@ function creation(path: string, flags: number): CreateRequest {
 
 async function openClients(port: number, count: number): Promise<LightClient[]> {
   const clients: LightClient[] = [];
-  await inGroups(count, AT_ONCE, async () => {
+  await inGroups(count, CONCURRENCY, async () => {
     clients.push(await LightClient.open(port));
   });
   return clients;

@@ -61,8 +61,8 @@ export class DataDisks {
     fs.writeFileSync(image, '');
     fs.truncateSync(image, IMAGE_BYTES);
     // Lazy initialization would write for minutes and distort the counts.
-    const atOnce = 'lazy_itable_init=0,lazy_journal_init=0';
-    command('mkfs.ext4', '-q', '-E', atOnce, image);
+    const noLazyInit = 'lazy_itable_init=0,lazy_journal_init=0';
+    command('mkfs.ext4', '-q', '-E', noLazyInit, image);
     command('mount', '-o', 'loop,noatime', image, mountPoint);
     this.mountPoints.push(mountPoint);
     const device = command('findmnt', '-n', '-o', 'SOURCE', mountPoint).trim();

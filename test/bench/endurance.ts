@@ -9,13 +9,13 @@ import { pathToFileURL } from 'node:url';
 import { parseArgs } from 'node:util';
 import { BenchTree } from '../../node/cli/bench/bench-tree.ts';
 import type { LoadResult } from '../../node/cli/bench/load-driver.ts';
-import { prepare, type Work, type Workload } from '../../node/cli/bench/workloads.ts';
+import { prepare, type WorkloadSettings, type Workload } from '../../node/cli/bench/workloads.ts';
 import { parseConnectString } from '../../node/client/connect-string.ts';
 import { systemTimers } from '../../node/net/system-clock.ts';
 import { fourLetter, parseMntr } from '../helpers/admin/four-letter.ts';
 import { PicketEnsemble } from '../helpers/servers/picket.ts';
 import { type MemorySample, RISE_MAX, trendOf } from './memory-trend.ts';
-import { longestPauseMs, notePauses, PAUSES_DIR } from './pause-probe.ts';
+import { longestPauseMs, recordPauses, PAUSES_DIR } from './pause-probe.ts';
 import { residentMb } from './process-usage.ts';
 import { useScratchDirectory } from './scratch.ts';
 import { SERVERS } from './server-kind.ts';
@@ -80,7 +80,7 @@ function count(name: 'minutes' | 'znodes' | 'reads' | 'writes'): number {
   return value;
 }
 
-function shapeOf(workload: Workload, rate: number | null, minutes: number): Omit<Work, 'servers'> {
+function shapeOf(workload: Workload, rate: number | null, minutes: number): Omit<WorkloadSettings, 'servers'> {
   const shape = { connections: 16, outstanding: 64, dataBytes: DATA_BYTES, warmupMs: 0 };
   return { ...shape, workload, rate, durationMs: minutes * MINUTE_MS };
 }
@@ -147,7 +147,7 @@ async function measure(ensemble: PicketEnsemble, dir: string): Promise<Figures> 
   const results = await load(ensemble, tree);
   clearInterval(sampling);
   const disks = await Promise.all(ensemble.clientPorts.map(diskOf));
-  await tree.leave();
+  await tree.close();
   return {
     latencies: results.map(({ latency }, index) => ({
       of: index === 0 ? 'reads' : 'writes',
@@ -191,7 +191,7 @@ function report({ latencies, failures, ownPauseMs, peers }: Figures): boolean {
 
 async function main(): Promise<void> {
   const dir = useScratchDirectory();
-  notePauses(dir);
+  recordPauses(dir);
   const probe = pathToFileURL(path.join(import.meta.dirname, 'pause-probe.js')).href;
   const ensemble = await PicketEnsemble.start(SERVERS, {
     ...DEFAULTS,

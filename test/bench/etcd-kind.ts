@@ -8,7 +8,7 @@ import { randomBytes } from 'node:crypto';
 import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
-import { dealt, type OpenLoadClient } from '../../node/cli/bench/load-client.ts';
+import { roundRobin, type OpenLoadClient } from '../../node/cli/bench/load-client.ts';
 import { LoadDriver } from '../../node/cli/bench/load-driver.ts';
 import type { HostPort } from '../../node/client/connect-string.ts';
 import { systemTimers } from '../../node/net/system-clock.ts';
@@ -35,8 +35,8 @@ export const etcd: ServerKind = {
     const ports = await claimPorts(2 * SERVERS);
     const members = Array.from({ length: SERVERS }, (_, index) => ({
       name: `etcd${index}`,
-      client: dealt(ports, 2 * index),
-      peer: dealt(ports, 2 * index + 1),
+      client: roundRobin(ports, 2 * index),
+      peer: roundRobin(ports, 2 * index + 1),
       dataDir: dataDirs?.[index] ?? path.join(dir, String(index)),
     }));
     const cluster = members.map(({ name, peer }) => `${name}=${url(peer)}`).join(',');
@@ -85,7 +85,7 @@ function running(
 }
 
 function spread(hosts: readonly HostPort[], next: () => EtcdRequest): OpenLoadClient {
-  return (index, attempt, events) => new EtcdLoad(dealt(hosts, index + attempt), next, events);
+  return (index, attempt, events) => new EtcdLoad(roundRobin(hosts, index + attempt), next, events);
 }
 
 function prepare(hosts: readonly HostPort[], work: BenchWork): Promise<PreparedWork> | undefined {
@@ -93,7 +93,7 @@ function prepare(hosts: readonly HostPort[], work: BenchWork): Promise<PreparedW
   const puts = keys.map((key) => putRequest(key, randomBytes(work.dataBytes)));
   const ranges = keys.map((key) => rangeRequest(key));
   const any = (requests: readonly EtcdRequest[]) => (): EtcdRequest =>
-    dealt(requests, Math.floor(Math.random() * requests.length));
+    roundRobin(requests, Math.floor(Math.random() * requests.length));
   const [put, range] = [any(puts), any(ranges)];
   const driven = (next: () => EtcdRequest): PreparedWork => ({
     driver: new LoadDriver(work, spread(hosts, next), systemTimers),
@@ -130,7 +130,7 @@ function putAll(hosts: readonly HostPort[], puts: readonly EtcdRequest[]): Promi
   return new Promise((resolve, reject) => {
     let sent = 0;
     let answered = 0;
-    const client = new EtcdLoad(dealt(hosts, 0), () => dealt(puts, sent++), {
+    const client = new EtcdLoad(roundRobin(hosts, 0), () => roundRobin(puts, sent++), {
       ready: () => {
         client.send(16, 0);
         client.flush();
@@ -143,7 +143,7 @@ function putAll(hosts: readonly HostPort[], puts: readonly EtcdRequest[]): Promi
       free: () => {
         if (sent < puts.length) client.send(1, 0);
       },
-      turnOver: () => client.flush(),
+      batchDone: () => client.flush(),
       lost: reject,
     });
   });

@@ -120,7 +120,7 @@ export class EtcdLoad implements LoadClient {
     }
     // Copy, because the socket reuses the chunk.
     this.rest = Buffer.from(bytes.subarray(at));
-    this.events.turnOver();
+    this.events.batchDone();
   }
 
   private onFrame(type: number, flags: number, stream: number, body: Buffer): void {

@@ -1,6 +1,6 @@
 /** Computes the write outage from the writers' records. */
 
-export interface WriterNotes {
+export interface WriterRecord {
   /** When each write was acknowledged, in order. */
   readonly ackedAtMs: readonly number[];
   readonly errors: number;
@@ -22,7 +22,7 @@ export interface Gap {
 const BEFORE_MS = 200;
 
 /** Considers writes acknowledged after `fromMs`. */
-export function gapOf(writers: readonly WriterNotes[], fromMs: number): Gap {
+export function gapOf(writers: readonly WriterRecord[], fromMs: number): Gap {
   const all = writers.flatMap(({ ackedAtMs }) => ackedAtMs).sort((a, b) => a - b);
   const { gapMs, sinceMs } = longestGap(all, fromMs);
   const before = all.filter((atMs) => atMs <= fromMs && atMs >= fromMs - BEFORE_MS);

@@ -10,16 +10,16 @@ import { type Gap, gapOf } from './failover-gap.ts';
 import { FailoverWriter } from './failover-writer.ts';
 
 /** The ways to make a leader fail. */
-export const ENDS = {
+export const FAILURE_SIGNALS = {
   kill: 'SIGKILL',
   stop: 'SIGTERM',
   hang: 'SIGSTOP',
   gasp: 'SIGPWR',
 } as const satisfies Record<string, NodeJS.Signals>;
-export type End = keyof typeof ENDS;
+export type LeaderFailure = keyof typeof FAILURE_SIGNALS;
 
 export interface RoundOptions {
-  readonly end: End;
+  readonly end: LeaderFailure;
   readonly writersPerServer: number;
   readonly dataBytes: number;
 }
@@ -40,7 +40,7 @@ export async function runRound(ensemble: Ensemble, options: RoundOptions): Promi
   const writers = await startWriters(connectStringOf(ensemble, [leader]), servers, options);
   try {
     const fromMs = performance.now();
-    const ended = ensemble.kill(leader, ENDS[end]);
+    const ended = ensemble.kill(leader, FAILURE_SIGNALS[end]);
     await until('another leader', WAIT_MS, async () => {
       const modes = await Promise.all(survivors.map(({ sid }) => ensemble.mode(sid)));
       return modes.includes('leader');

@@ -1,12 +1,12 @@
 /** Formats failover results as a table of medians, extremes and ratios. */
 import type { Gap } from './failover-gap.ts';
-import type { End } from './failover-round.ts';
+import type { LeaderFailure } from './failover-round.ts';
 import { medianOf } from './results.ts';
 
 /** All rounds of one failure type on one kind of server. */
 export interface Series {
   readonly server: string;
-  readonly end: End;
+  readonly end: LeaderFailure;
   readonly gaps: readonly Gap[];
 }
 

@@ -53,7 +53,7 @@ export class FailoverWriter {
     this.dials += 1;
     const socket = net.connect({ host, port, noDelay: true });
     const parser = new FrameParser(FRAME_BYTES_MAX);
-    let isWelcome = false;
+    let hasSession = false;
     this.socket = socket;
     socket.on('connect', () => {
       socket.write(
@@ -70,9 +70,9 @@ export class FailoverWriter {
     socket.on('data', (chunk) => {
       parser.push(chunk);
       for (let frame = parser.next(); frame !== null; frame = parser.next()) {
-        if (isWelcome) this.answered(frame);
-        else this.welcomed(frame);
-        isWelcome = true;
+        if (hasSession) this.onResponse(frame);
+        else this.onConnectResponse(frame);
+        hasSession = true;
       }
     });
     socket.on('error', () => undefined);
@@ -84,7 +84,7 @@ export class FailoverWriter {
     this.socket?.destroy();
   }
 
-  private welcomed(frame: Buffer): void {
+  private onConnectResponse(frame: Buffer): void {
     const { session, password, timeoutMs } = decodeConnectResponse(frame);
     // A timeout of 0 means that the session expired; the next connection starts a new one.
     const isValid = timeoutMs > 0 && password !== null;
@@ -95,7 +95,7 @@ export class FailoverWriter {
     else this.socket?.destroy();
   }
 
-  private answered(frame: Buffer): void {
+  private onResponse(frame: Buffer): void {
     const { xid, err } = decodeReplyHeader(new JuteReader(frame));
     if (xid !== this.xid) return;
     if (err === 0) this.ackedAtMs.push(performance.now());

@@ -10,9 +10,9 @@ import { ApacheEnsemble, apacheMissing } from '../helpers/apache/apache.ts';
 import { startHosts } from '../helpers/boards/board-host.ts';
 import type { Ensemble } from '../helpers/servers/ensemble.ts';
 import { PicketEnsemble } from '../helpers/servers/picket.ts';
-import { endAll } from '../helpers/system/processes.ts';
+import { killAll } from '../helpers/system/processes.ts';
 import type { Gap } from './failover-gap.ts';
-import { ENDS, type End, runRound } from './failover-round.ts';
+import { FAILURE_SIGNALS, type LeaderFailure, runRound } from './failover-round.ts';
 import { asTable, type Series } from './failover-table.ts';
 
 const HELP = `usage: npm run suite -- bench-failover [options]
@@ -34,7 +34,7 @@ const DEFAULTS = { tickTimeMs: 2000, initLimit: 10, syncLimit: 5 };
 const { values } = parseArgs({
   options: {
     rounds: { type: 'string', default: '10' },
-    ends: { type: 'string', default: Object.keys(ENDS).join(',') },
+    ends: { type: 'string', default: Object.keys(FAILURE_SIGNALS).join(',') },
     writers: { type: 'string', default: '4' },
     bytes: { type: 'string', default: '100' },
     picket: { type: 'boolean', default: false },
@@ -54,16 +54,16 @@ function count(name: 'rounds' | 'writers' | 'bytes'): number {
   return value;
 }
 
-function chosenEnds(): End[] {
-  const known = Object.keys(ENDS);
+function chosenFailures(): LeaderFailure[] {
+  const known = Object.keys(FAILURE_SIGNALS);
   return values.ends.split(',').map((name) => {
-    if (!isEnd(name)) throw new Error(`--ends takes a list of ${known.join(', ')}, not "${name}"`);
+    if (!isLeaderFailure(name)) throw new Error(`--ends takes a list of ${known.join(', ')}, not "${name}"`);
     return name;
   });
 }
 
-function isEnd(name: string): name is End {
-  return Object.hasOwn(ENDS, name);
+function isLeaderFailure(name: string): name is LeaderFailure {
+  return Object.hasOwn(FAILURE_SIGNALS, name);
 }
 
 async function startPicket(dir: string): Promise<Ensemble> {
@@ -87,7 +87,7 @@ async function startAll(dir: string): Promise<Map<string, Ensemble>> {
 }
 
 async function measure(ensembles: ReadonlyMap<string, Ensemble>): Promise<Series[]> {
-  const ends = chosenEnds();
+  const ends = chosenFailures();
   const options = { writersPerServer: count('writers'), dataBytes: count('bytes') };
   const rounds = count('rounds');
   const all: (Series & { readonly gaps: Gap[] })[] = ends.flatMap((end) =>
@@ -117,7 +117,7 @@ async function main(): Promise<void> {
     if (values.json !== undefined) fs.writeFileSync(values.json, `${JSON.stringify(all)}\n`);
   } finally {
     await Promise.all([...ensembles.values()].map((ensemble) => ensemble.stop()));
-    endAll();
+    killAll();
     fs.rmSync(dir, { recursive: true });
   }
 }

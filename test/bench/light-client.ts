@@ -27,7 +27,7 @@ export class LightClient {
   private readonly writer = new JuteWriter();
   private head: Buffer = Buffer.alloc(0);
   private toSkip = 0;
-  private isWelcome = false;
+  private hasSession = false;
   private lastXid = 0;
 
   /** Connects and creates a session. */
@@ -103,9 +103,9 @@ export class LightClient {
     const bytes = head.readInt32BE(0);
     this.toSkip = bytes + 4 - HEAD_BYTES;
     // The connect response has a different layout.
-    const isEvent = this.isWelcome && head.readInt32BE(4) === Xid.notification;
-    const err = this.isWelcome ? head.readInt32BE(ERROR_AT) : 0;
-    this.isWelcome = true;
+    const isEvent = this.hasSession && head.readInt32BE(4) === Xid.notification;
+    const err = this.hasSession ? head.readInt32BE(ERROR_AT) : 0;
+    this.hasSession = true;
     if (isEvent) this.events += 1;
     else this.pending = { err, bytes };
   }

@@ -9,7 +9,7 @@ import path from 'node:path';
 import { parseArgs } from 'node:util';
 import { errorMessage } from '../../node/core/system-error.ts';
 import { REPO_DIR } from '../helpers/servers/picket.ts';
-import { Campaign, RATED, TEST_NAMES } from './campaign.ts';
+import { Campaign, RATE_FIGURE, TEST_NAMES } from './campaign.ts';
 import { asSvg } from './chart.ts';
 import { etcd } from './etcd-kind.ts';
 import { parseResults, type Results } from './results.ts';
@@ -56,7 +56,7 @@ function print(text: string): void {
   process.stdout.write(`${text}\n`);
 }
 
-function say(line: string): void {
+function log(line: string): void {
   process.stderr.write(`${line}\n`);
 }
 
@@ -75,7 +75,7 @@ function chosenTests(): ReadonlySet<string> {
     throw new Error(`unknown test '${name}'; choose from ${TEST_NAMES.join(', ')}`);
   });
   // The latency test runs at a fraction of the throughput that RATED measures.
-  return new Set(chosen.includes('latency') ? [...chosen, RATED] : chosen);
+  return new Set(chosen.includes('latency') ? [...chosen, RATE_FIGURE] : chosen);
 }
 
 function chosenKinds(): ServerKind[] {
@@ -86,7 +86,7 @@ function chosenKinds(): ServerKind[] {
   return KINDS.filter((kind) => {
     if (asked !== undefined && !asked.includes(kind.name.toLowerCase())) return false;
     const missing = kind.missing();
-    if (missing !== undefined) say(`without ${kind.name}: ${missing}`);
+    if (missing !== undefined) log(`without ${kind.name}: ${missing}`);
     return missing === undefined;
   });
 }
@@ -98,7 +98,7 @@ async function measure(): Promise<Results> {
     tests: chosenTests(),
     rounds: count('rounds', values.quick ? 1 : 3),
     seconds: count('seconds', values.quick ? 1.5 : 5),
-    say,
+    log,
     onRound: (results) => {
       if (values.json !== undefined) {
         fs.writeFileSync(values.json, `${JSON.stringify(results, null, 2)}\n`);
@@ -126,7 +126,7 @@ else {
   try {
     await main();
   } catch (error) {
-    say(errorMessage(error));
+    log(errorMessage(error));
     process.exitCode = 1;
   }
 }

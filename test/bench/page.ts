@@ -7,7 +7,7 @@ import { parseArgs } from 'node:util';
 import type { ZooKeeperClient } from '../../node/client/zookeeper-client.ts';
 import { adminPortOf } from '../helpers/admin/admin-port.ts';
 import { openBrowser } from '../helpers/admin/browser.ts';
-import { anasClient, PAGE_CONFIG, PageCaller } from '../helpers/admin/web-ui.ts';
+import { anasClient, WEB_UI_CONFIG, WebUiClient } from '../helpers/admin/web-ui.ts';
 import { PicketEnsemble } from '../helpers/servers/picket.ts';
 import { bytes, create } from '../helpers/tree/tree-driver.ts';
 import { Bystander } from './bystander.ts';
@@ -79,7 +79,7 @@ async function writers({ pid, adminPort, client }: Peer): Promise<void> {
   await client.multi(Array.from({ length: 1000 }, (_, i) => create(`/n${i}`)));
   const measure = async (pages: number): Promise<{ rate: number; cpuUs: number }> => {
     const streams = await Promise.all(
-      Array.from({ length: pages }, () => new PageCaller(adminPort).live('/')),
+      Array.from({ length: pages }, () => new WebUiClient(adminPort).live('/')),
     );
     const [sinceMs, cpu] = [performance.now(), cpuSeconds([pid])];
     let count = 0;
@@ -115,7 +115,7 @@ async function million({ pid, clientPort, adminPort, client }: Peer): Promise<vo
       })),
     );
   }
-  const caller = new PageCaller(adminPort);
+  const caller = new WebUiClient(adminPort);
   await caller.get('me');
   const bystander = await Bystander.start(clientPort, '/bystander');
   const works = {
@@ -154,7 +154,7 @@ async function main(): Promise<void> {
   for (const [name, part] of PARTS) {
     if (positionals.length > 0 && !positionals.includes(name)) continue;
     const ensemble = await PicketEnsemble.start(1, {
-      config: PAGE_CONFIG,
+      config: WEB_UI_CONFIG,
       tickTimeMs: 2000,
       nodeFlags: [],
     });

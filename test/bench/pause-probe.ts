@@ -6,15 +6,15 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { monitorEventLoopDelay } from 'node:perf_hooks';
 
-/** Names a directory with one file of `PauseNote` lines per pid. */
+/** Names a directory with one file of `PauseRecord` lines per pid. */
 export const PAUSES_DIR = 'PICKET_BENCH_PAUSES';
 /** Sampling interval: shorter pauses are missed, but each sample wakes the CPU. */
-const LOOK_MS = 5;
-const NOTE_MS = 500;
-const NS_A_MS = 1_000_000;
+const SAMPLE_MS = 5;
+const RECORD_MS = 500;
+const NS_PER_MS = 1_000_000;
 
 /** The longest pause since the previous record, and the wall-clock time of this one. */
-export interface PauseNote {
+export interface PauseRecord {
   readonly atMs: number;
   readonly pauseMs: number;
 }
@@ -25,21 +25,21 @@ export function longestPauseMs(dir: string, pid: number, sinceMs: number): numbe
     .readFileSync(path.join(dir, String(pid)), 'utf8')
     .trimEnd()
     .split('\n');
-  const notes = lines.map((line): PauseNote => JSON.parse(line));
+  const notes = lines.map((line): PauseRecord => JSON.parse(line));
   return Math.max(0, ...notes.filter(({ atMs }) => atMs > sinceMs).map(({ pauseMs }) => pauseMs));
 }
 
 /** Starts recording this process's pauses in `dir`. */
-export function notePauses(dir: string): void {
+export function recordPauses(dir: string): void {
   const file = path.join(dir, String(process.pid));
-  const delays = monitorEventLoopDelay({ resolution: LOOK_MS });
+  const delays = monitorEventLoopDelay({ resolution: SAMPLE_MS });
   delays.enable();
   setInterval(() => {
-    const pauseMs = Math.max(0, delays.max / NS_A_MS - LOOK_MS);
+    const pauseMs = Math.max(0, delays.max / NS_PER_MS - SAMPLE_MS);
     delays.reset();
     fs.appendFileSync(file, `${JSON.stringify({ atMs: Date.now(), pauseMs })}\n`);
-  }, NOTE_MS).unref();
+  }, RECORD_MS).unref();
 }
 
 const dir = process.env[PAUSES_DIR];
-if (dir !== undefined) notePauses(dir);
+if (dir !== undefined) recordPauses(dir);

@@ -2,7 +2,7 @@
 import fs from 'node:fs';
 
 /** USER_HZ: 100 on every architecture that Linux runs on with Node. */
-const TICKS_A_SECOND = 100;
+const TICKS_PER_SECOND = 100;
 const MB = 1_000_000;
 
 /** CPU seconds, user and system, of all threads so far. */
@@ -17,7 +17,7 @@ export function cpuSeconds(pids: readonly number[]): number {
 export function cpuSecondsOf(stat: string): number {
   // The command name is in parentheses and may contain anything; utime is the 12th field after it.
   const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
-  return (Number(fields[11]) + Number(fields[12])) / TICKS_A_SECOND;
+  return (Number(fields[11]) + Number(fields[12])) / TICKS_PER_SECOND;
 }
 
 /** The largest resident set among the processes, in MB (1,000,000 bytes). */

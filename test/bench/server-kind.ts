@@ -2,12 +2,12 @@
 
 import type { OpenLoadClient } from '../../node/cli/bench/load-client.ts';
 import type { LoadDriver } from '../../node/cli/bench/load-driver.ts';
-import type { Work } from '../../node/cli/bench/workloads.ts';
+import type { WorkloadSettings } from '../../node/cli/bench/workloads.ts';
 import type { Ensemble } from '../helpers/servers/ensemble.ts';
 
 export const SERVERS = 3;
 
-export type BenchWork = Omit<Work, 'servers'>;
+export type BenchWork = Omit<WorkloadSettings, 'servers'>;
 
 export interface LaunchOptions {
   /** Data directory of each server; temporary by default. */
@@ -67,7 +67,7 @@ function tryProbe(probe: OpenLoadClient, index: number): Promise<Error | null> {
       },
       done: () => undefined,
       free: () => undefined,
-      turnOver: () => undefined,
+      batchDone: () => undefined,
       lost: resolve,
     });
   });

@@ -7,7 +7,7 @@ import type { FigureId } from './figures.ts';
 import { cpuSeconds, residentMb } from './process-usage.ts';
 import type { BenchWork, RunningServers } from './server-kind.ts';
 
-export interface Visit {
+export interface BenchContext {
   readonly servers: RunningServers;
   readonly durationMs: number;
   readonly warmupMs: number;
@@ -32,20 +32,20 @@ export const TESTS = {
   read: load('read', 'read', 64, 16, 'read-cpu'),
   mixed: load('mixed', 'mixed', 64, 16),
   watch: load('watch', 'watch', 50, 16),
-  latency: async (visit: Visit): Promise<void> => {
+  latency: async (context: BenchContext): Promise<void> => {
     const work = { workload: 'write', connections: 64, outstanding: 16 } as const;
-    await withDriver(visit, { ...work, rate: visit.rate() }, async (driver) => {
+    await withDriver(context, { ...work, rate: context.rate() }, async (driver) => {
       const { latency } = await result(driver);
-      visit.record('latency-p50', latency.percentileMs(50));
-      visit.record('latency-p99', latency.percentileMs(99));
+      context.record('latency-p50', latency.percentileMs(50));
+      context.record('latency-p99', latency.percentileMs(99));
     });
   },
-  memory: (visit: Visit): Promise<void> => {
-    visit.record('memory', residentMb(visit.servers.pids));
+  memory: (context: BenchContext): Promise<void> => {
+    context.record('memory', residentMb(context.servers.pids));
     return Promise.resolve();
   },
   // Runs last, because restarted servers lose their warm-up.
-  failover: async ({ servers, record }: Visit): Promise<void> => {
+  failover: async ({ servers, record }: BenchContext): Promise<void> => {
     if (servers.ensemble === undefined) return;
     for (let time = 0; time < FAILOVERS; time += 1) {
       for (const end of ['kill', 'stop'] as const) {
@@ -54,13 +54,13 @@ export const TESTS = {
       }
     }
   },
-} as const satisfies Record<string, (visit: Visit) => Promise<void>>;
+} as const satisfies Record<string, (context: BenchContext) => Promise<void>>;
 
 /** Warms up JIT compilers and caches. */
-export async function warmUp(visit: Visit): Promise<void> {
+export async function warmUp(context: BenchContext): Promise<void> {
   for (const workload of ['write', 'read'] as const) {
     const work = { workload, connections: 64, outstanding: 16, rate: null };
-    await withDriver(visit, work, (driver) => driver.run());
+    await withDriver(context, work, (driver) => driver.run());
   }
 }
 
@@ -68,26 +68,26 @@ export async function warmUp(visit: Visit): Promise<void> {
  * Measures the steady-state disk traffic per write, for servers with their data on `disks`. It
  * first writes until log files are being recycled, so that their preallocation is not counted.
  */
-export async function measureDevice(visit: Visit, disks: DataDisks): Promise<void> {
+export async function measureDevice(context: BenchContext, disks: DataDisks): Promise<void> {
   const enough = disks.traffic().bytes + disks.count * LOG_BYTES_BEFORE;
   while (disks.traffic().bytes < enough) {
     const work = { workload: 'write', connections: 64, outstanding: 16, rate: null } as const;
-    await withDriver(visit, { ...work, dataBytes: 1000 }, result);
+    await withDriver(context, { ...work, dataBytes: 1000 }, result);
   }
-  const alone = await trafficPerWrite(visit, disks, 1, 1);
-  visit.record('device-bytes', alone.bytes);
-  visit.record('device-flushes', alone.flushes);
-  visit.record('device-bytes-busy', (await trafficPerWrite(visit, disks, 64, 16)).bytes);
+  const alone = await trafficPerWrite(context, disks, 1, 1);
+  context.record('device-bytes', alone.bytes);
+  context.record('device-flushes', alone.flushes);
+  context.record('device-bytes-busy', (await trafficPerWrite(context, disks, 64, 16)).bytes);
 }
 
 async function trafficPerWrite(
-  visit: Visit,
+  context: BenchContext,
   disks: DataDisks,
   connections: number,
   outstanding: number,
 ): Promise<DiskTraffic> {
   const work = { workload: 'write', connections, outstanding, rate: null } as const;
-  const traffic = await withDriver(visit, work, async (driver) => {
+  const traffic = await withDriver(context, work, async (driver) => {
     const before = disks.traffic();
     const { answered } = await result(driver);
     const after = disks.traffic();
@@ -107,23 +107,23 @@ function load(
   connections: number,
   outstanding: number,
   cpuFigure?: FigureId,
-): (visit: Visit) => Promise<void> {
-  return async (visit) => {
-    const { pids } = visit.servers;
+): (context: BenchContext) => Promise<void> {
+  return async (context) => {
+    const { pids } = context.servers;
     const work = { workload, connections, outstanding, rate: null };
-    await withDriver(visit, work, async (driver) => {
+    await withDriver(context, work, async (driver) => {
       const before = cpuSeconds(pids);
       const { perSecond, answered } = await result(driver);
-      visit.record(figure, perSecond);
+      context.record(figure, perSecond);
       if (cpuFigure === undefined) return;
-      visit.record(cpuFigure, ((cpuSeconds(pids) - before) * REQUESTS) / answered);
+      context.record(cpuFigure, ((cpuSeconds(pids) - before) * REQUESTS) / answered);
     });
   };
 }
 
 /** Returns undefined if the servers do not support the workload. */
 async function withDriver<T>(
-  { servers, durationMs, warmupMs }: Visit,
+  { servers, durationMs, warmupMs }: BenchContext,
   work: Omit<BenchWork, 'dataBytes' | 'durationMs' | 'warmupMs'> & { readonly dataBytes?: number },
   use: (driver: LoadDriver) => Promise<T>,
 ): Promise<T | undefined> {

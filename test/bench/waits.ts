@@ -9,12 +9,12 @@ import { ApacheEnsemble, apacheMissing } from '../helpers/apache/apache.ts';
 import type { Ensemble } from '../helpers/servers/ensemble.ts';
 import { PicketEnsemble } from '../helpers/servers/picket.ts';
 import { Bystander, type Waits } from './bystander.ts';
-import { CROWDS, type CrowdName } from './crowds.ts';
+import { HEAVY_WORKLOADS, type HeavyWorkloadName } from './crowds.ts';
 import { LightClient } from './light-client.ts';
 import { medianOf } from './results.ts';
 import { useScratchDirectory } from './scratch.ts';
 
-const NAMES = Object.keys(CROWDS).filter(isCrowd);
+const NAMES = Object.keys(HEAVY_WORKLOADS).filter(isWorkload);
 
 const HELP = `usage: npm run suite -- bench-waits [workload...] [options]
 workloads: ${NAMES.join(' ')}
@@ -45,24 +45,24 @@ interface Round extends Waits {
   readonly before: Waits;
 }
 
-function isCrowd(name: string): name is CrowdName {
-  return Object.hasOwn(CROWDS, name);
+function isWorkload(name: string): name is HeavyWorkloadName {
+  return Object.hasOwn(HEAVY_WORKLOADS, name);
 }
 
 function print(text: string): void {
   process.stdout.write(`${text}\n`);
 }
 
-function chosen(): CrowdName[] {
+function chosen(): HeavyWorkloadName[] {
   if (positionals.length === 0) return NAMES;
   return positionals.map((name) => {
-    if (!isCrowd(name))
+    if (!isWorkload(name))
       throw new Error(`unknown workload '${name}'; choose from ${NAMES.join(', ')}`);
     return name;
   });
 }
 
-async function measure(start: Start, name: CrowdName): Promise<Round> {
+async function measure(start: Start, name: HeavyWorkloadName): Promise<Round> {
   const server = await start();
   try {
     const { clientPort } = server.server(1);
@@ -70,7 +70,7 @@ async function measure(start: Start, name: CrowdName): Promise<Round> {
     const create = { type: OpCode.create, path: BYSTANDERS_PATH, data: null, flags: 0 } as const;
     await client.call({ ...create, acl: OPEN_ACL_UNSAFE, ttlMs: 0 });
     client.drop();
-    const run = await CROWDS[name].prepare(clientPort);
+    const run = await HEAVY_WORKLOADS[name].prepare(clientPort);
     const bystander = await Bystander.start(clientPort, BYSTANDERS_PATH);
     await new Promise((resolve) => setTimeout(resolve, QUIET_MS));
     await bystander.waits();
@@ -107,7 +107,7 @@ async function main(): Promise<void> {
   const count = Number(values.rounds);
   if (!(count >= 1)) throw new Error('--rounds must be at least 1');
   for (const name of chosen()) {
-    print(`${name}: ${CROWDS[name].title}`);
+    print(`${name}: ${HEAVY_WORKLOADS[name].title}`);
     const longest: number[] = [];
     for (const [kind, start] of starts) {
       const rounds: Round[] = [];

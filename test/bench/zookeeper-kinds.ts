@@ -1,7 +1,7 @@
 /** Picket and Apache ZooKeeper, with the same load generator and ZooKeeper's default settings. */
 
 import { BenchTree } from '../../node/cli/bench/bench-tree.ts';
-import { dealt } from '../../node/cli/bench/load-client.ts';
+import { roundRobin } from '../../node/cli/bench/load-client.ts';
 import { RequestLoad } from '../../node/cli/bench/request-load.ts';
 import type { Requests } from '../../node/cli/bench/requests.ts';
 import { prepare } from '../../node/cli/bench/workloads.ts';
@@ -37,12 +37,12 @@ export const zookeeper: ServerKind = {
   launch: async (options) => {
     const more = { ...DEFAULTS, ...options, jvmSize: [HEAP] };
     // `3.8.0-<commit>, built on ...`
-    return running(await ApacheEnsemble.start(SERVERS, more), (said) => said.replace(/-.*/, ''));
+    return running(await ApacheEnsemble.start(SERVERS, more), (reported) => reported.replace(/-.*/, ''));
   },
 };
 
 /** `versionOf` extracts the version from the string that `srvr` reports. */
-function running(ensemble: Ensemble, versionOf: (said: string) => string): RunningServers {
+function running(ensemble: Ensemble, versionOf: (reported: string) => string): RunningServers {
   const { connectString } = ensemble;
   const { hosts } = parseConnectString(connectString);
   return {
@@ -52,7 +52,7 @@ function running(ensemble: Ensemble, versionOf: (said: string) => string): Runni
       const report = await serverReport(ensemble.server(1).clientPort);
       return versionOf(report?.version ?? 'unknown');
     },
-    probe: (index, _attempt, events) => new RequestLoad(dealt(hosts, index), NO_REQUESTS, events),
+    probe: (index, _attempt, events) => new RequestLoad(roundRobin(hosts, index), NO_REQUESTS, events),
     prepare: async (work) => {
       const tree = await BenchTree.make(connectString);
       const driver = await prepare({ ...work, servers: hosts }, tree, systemTimers);

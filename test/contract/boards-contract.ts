@@ -5,7 +5,7 @@ import net from 'node:net';
 import { it } from 'node:test';
 import { type Boards, BoardsError } from '../../node/lab/boards/boards.ts';
 import type { Fault } from '../../node/lab/boards/faults.ts';
-import { boardOf, during, leaderAmong, WAIT_MS, wordOf } from '../helpers/lab/lab-boards.ts';
+import { boardOf, during, leaderAmong, WAIT_MS, sendFourLetterWord } from '../helpers/lab/lab-boards.ts';
 import { RawSocket } from '../helpers/net/ports.ts';
 import { until } from '../helpers/system/processes.ts';
 
@@ -26,7 +26,7 @@ export function boardsContract(get: () => Boards, whileOff?: () => Promise<void>
     await during(boards, { kind: 'power', sids }, async () => {
       assert.equal(await first.undo(), await first.undo());
       await leaderAmong(boards, [1, 2]);
-      assert.equal(await wordOf(boards, 3), '');
+      assert.equal(await sendFourLetterWord(boards, 3), '');
       assert.equal(idle.isEnded || idle.isClosed, false);
       await whileOff?.();
     });
@@ -45,17 +45,17 @@ export function boardsContract(get: () => Boards, whileOff?: () => Promise<void>
   for (const [fault, answer] of faults) {
     it(`${fault.kind}: takes a board down until undone, or is rejected with a reason`, async () => {
       const boards = get();
-      const ability = boards.ability(fault);
-      if (ability.can === 'not') {
+      const support = boards.support(fault);
+      if (support.can === 'not') {
         assert.equal(boards.kind, 'real');
-        return await assert.rejects(boards.inject(fault), new BoardsError(ability.why));
+        return await assert.rejects(boards.inject(fault), new BoardsError(support.why));
       }
       await leaderAmong(boards);
       await during(boards, fault, async () => {
         await until('board 3 to be out', WAIT_MS, async () => {
-          const view = await wordOf(boards, await leaderAmong(boards, [1, 2]), 'brds');
+          const view = await sendFourLetterWord(boards, await leaderAmong(boards, [1, 2]), 'brds');
           const isMissed = view !== '' && JSON.parse(view).boards[2].role !== 'following';
-          return isMissed && answer.test(await wordOf(boards, 3));
+          return isMissed && answer.test(await sendFourLetterWord(boards, 3));
         });
       });
       await leaderAmong(boards);

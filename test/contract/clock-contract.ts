@@ -64,8 +64,8 @@ export function clockContract(name: string, make: () => ClockUnderTest): void {
     };
     clock.after(0, run('0'));
     clock.after(-5, run('past'));
-    clock.afterTurn(run('first turn'));
-    clock.afterTurn(run('second turn'));
+    clock.afterIteration(run('first turn'));
+    clock.afterIteration(run('second turn'));
     isCalling = false;
     await until('all of them', () => ran.length === 4);
     assert.ok(ran.indexOf('first turn') < ran.indexOf('second turn'));

@@ -92,13 +92,13 @@ export function diskContract(name: string, make: () => DiskUnderTest): void {
     created.closeSync();
     const file = await on.open('a', 'durable');
     await on.done((done) => file.write([Buffer.alloc(4096, 'b')], 4096, done));
-    const found = await on.readMedium('a', 4096, 8192);
+    const found = await on.readDirect('a', 4096, 8192);
     assert.equal(text(found), 'b'.repeat(4096) + 'a'.repeat(4096));
     file.writeSync([Buffer.alloc(4096, 'c')], 8192);
-    assert.equal(text(on.disk.readMediumSync(on.path('a'), 8192, 8192)), 'c'.repeat(4096));
+    assert.equal(text(on.disk.readDirectSync(on.path('a'), 8192, 8192)), 'c'.repeat(4096));
     await on.done((done) => file.close(done));
     await assert.rejects(on.open('b', 'durable'), withCode('ENOENT'));
-    await assert.rejects(on.readMedium('b', 0, 4096), withCode('ENOENT'));
+    await assert.rejects(on.readDirect('b', 0, 4096), withCode('ENOENT'));
   });
 
   check('one write accepts many small buffers', async (on) => {
@@ -179,9 +179,9 @@ class Harness {
     await completed;
   }
 
-  async readMedium(name: string, offset: number, length: number): Promise<Uint8Array> {
+  async readDirect(name: string, offset: number, length: number): Promise<Uint8Array> {
     const read = new Promise<Uint8Array>((resolve, reject) => {
-      this.disk.readMedium(this.path(name), offset, length, (error, found) => {
+      this.disk.readDirect(this.path(name), offset, length, (error, found) => {
         if (found === null) reject(error);
         else resolve(found);
       });

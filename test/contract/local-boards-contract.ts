@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
 import { after, before, describe, it } from 'node:test';
-import type { BoardEvent, OverheardVote } from '../../node/lab/boards/boards.ts';
+import type { BoardEvent, CapturedVote } from '../../node/lab/boards/boards.ts';
 import type { LocalBoards } from '../../node/lab/boards/local/local-boards.ts';
 import { openLocal } from '../../node/lab/boards/local/open-local.ts';
 import { ExitCode } from '../../node/runtime/exit-codes.ts';
@@ -34,7 +34,7 @@ export function localBoardsContract(kind: Kind): void {
 
 function ensembleContract(kind: Kind): void {
   let boards: LocalBoards;
-  const votes: OverheardVote[] = [];
+  const votes: CapturedVote[] = [];
   before(async () => {
     const layout = { boards: [{}, {}, {}] };
     boards = await openLocal({ kind, layout, onVote: (vote) => votes.push(vote) });
@@ -134,7 +134,7 @@ function boardContract(kind: Kind): void {
     fs.writeFileSync(file, 'text');
     await during(boards, { kind: 'power', sids }, () => undefined);
     const isKept = fs.existsSync(file) && fs.readFileSync(file, 'utf8') === 'text';
-    assert.equal(boards.ability({ kind: 'power', sids }).can, isKept ? 'partly' : 'fully');
+    assert.equal(boards.support({ kind: 'power', sids }).can, isKept ? 'partly' : 'fully');
     assert.equal(isKept, kind === 'processes');
   });
 

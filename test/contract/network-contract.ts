@@ -18,7 +18,7 @@ export interface NetworkUnderTest {
   /** Resolves when the condition holds; rejects with `what` on timeout. */
   readonly until: (what: string, condition: () => boolean) => Promise<void>;
   /** Waits for everything in flight to finish. */
-  readonly calm: () => Promise<void>;
+  readonly settle: () => Promise<void>;
 }
 
 export function networkContract(name: string, make: () => NetworkUnderTest): void {
@@ -29,8 +29,8 @@ export function networkContract(name: string, make: () => NetworkUnderTest): voi
 /** The tests that also apply to in-process connections. */
 export function connectionContract(name: string, make: () => NetworkUnderTest): void {
   const check = checkOf(name, make);
-  talking(check);
-  ending(check);
+  transferring(check);
+  closing(check);
 }
 
 type Check = (what: string, body: (on: Lan) => Promise<void>) => void;
@@ -52,7 +52,7 @@ function connecting(check: Check): void {
   check('both ends of a connection report the remote address', async (on) => {
     const port = await on.listen();
     const dialled = on.dial(port);
-    assert.deepEqual(dialled.story, [], 'nothing happens inside the call');
+    assert.deepEqual(dialled.events, [], 'nothing happens inside the call');
     await on.until('the connection', () => dialled.has('connect') && on.accepted.length === 1);
     assert.equal(dialled.socket.remotePort, port);
     assert.equal(dialled.socket.remoteAddress, on.host);
@@ -65,7 +65,7 @@ function connecting(check: Check): void {
     await on.stopListening();
     const dialled = on.dial(port);
     await on.until('the refusal', () => dialled.has('close'));
-    assert.deepEqual(dialled.story, ['error ECONNREFUSED', 'close']);
+    assert.deepEqual(dialled.events, ['error ECONNREFUSED', 'close']);
     assert.equal(dialled.socket.destroyed, true);
   });
 
@@ -115,7 +115,7 @@ function connecting(check: Check): void {
   });
 }
 
-function talking(check: Check): void {
+function transferring(check: Check): void {
   check('bytes arrive in order, in both directions, however they were written', async (on) => {
     const dialled = on.dial(await on.listen());
     const sent = [1, 7, 0, 300, 1, 5000, 40_000, 2].map((length, at) => Buffer.alloc(length, at));
@@ -164,7 +164,7 @@ function talking(check: Check): void {
     });
     assert.equal(completions, 0);
     await on.until('the completion', () => completions > 0);
-    await on.calm();
+    await on.settle();
     assert.equal(completions, 1);
   });
 
@@ -178,7 +178,7 @@ function talking(check: Check): void {
     // Socket buffer sizes vary, but are finite.
     for (let serial = 0; serial < 1000 && dialled.socket.writableLength < 2_000_000; serial += 1) {
       chunk.fill(serial);
-      if (!dialled.socket.write(Buffer.from(chunk)) && serial === 0) await on.calm();
+      if (!dialled.socket.write(Buffer.from(chunk)) && serial === 0) await on.settle();
       written += chunk.length;
     }
     assert.equal(dialled.socket.write(Buffer.from('end')), false);
@@ -187,7 +187,7 @@ function talking(check: Check): void {
     dialled.socket.once('drain', () => {
       drains += 1;
     });
-    await on.calm();
+    await on.settle();
     assert.equal(drains, 0);
     reader.socket.resume();
     await on.until('all of it', () => reader.length === written && drains === 1);
@@ -204,10 +204,10 @@ function talking(check: Check): void {
     reader.onData = () => reader.socket.pause();
     for (const word of ['one ', 'two ', 'three ']) {
       dialled.socket.write(Buffer.from(word));
-      await on.calm();
+      await on.settle();
     }
     dialled.socket.end();
-    await on.calm();
+    await on.settle();
     assert.ok('one two three '.startsWith(reader.text) && reader.text !== 'one two three ');
     assert.equal(reader.has('end'), false);
     reader.onData = () => undefined;
@@ -217,15 +217,15 @@ function talking(check: Check): void {
   });
 }
 
-function ending(check: Check): void {
+function closing(check: Check): void {
   check('end follows the written data and closes both sides', async (on) => {
     const dialled = await on.connect(await on.listen());
     dialled.socket.write(Buffer.alloc(200_000, 1));
     dialled.socket.end();
     await on.until('both to close', () => dialled.has('close') && on.end(0).has('close'));
     assert.equal(on.end(0).length, 200_000);
-    assert.deepEqual(on.end(0).story, ['end', 'close']);
-    assert.deepEqual(dialled.story, ['connect', 'end', 'close']);
+    assert.deepEqual(on.end(0).events, ['end', 'close']);
+    assert.deepEqual(dialled.events, ['connect', 'end', 'close']);
     assert.ok(dialled.socket.destroyed && on.end(0).socket.destroyed);
   });
 
@@ -234,7 +234,7 @@ function ending(check: Check): void {
     dialled.socket.write(Buffer.from('question'));
     dialled.socket.end();
     await on.until('the end', () => on.end(0).has('end'));
-    await on.calm();
+    await on.settle();
     assert.equal(on.end(0).has('close'), false);
     on.end(0).socket.write(Buffer.from('answer'));
     on.end(0).socket.end();
@@ -250,10 +250,10 @@ function ending(check: Check): void {
     assert.equal(dialled.socket.destroyed, true);
     assert.equal(dialled.has('close'), false, 'not inside the call');
     await on.until('both to close', () => dialled.has('close') && on.end(0).has('close'));
-    await on.calm();
+    await on.settle();
     assert.equal(dialled.text, '');
-    assert.deepEqual(dialled.story, ['connect', 'close']);
-    assert.match(on.end(0).story.join(), /^(end|error (ECONNRESET|EPIPE)),close$/);
+    assert.deepEqual(dialled.events, ['connect', 'close']);
+    assert.match(on.end(0).events.join(), /^(end|error (ECONNRESET|EPIPE)),close$/);
   });
 
   check('a socket that only reads closes when the other end is destroyed', async (on) => {
@@ -262,7 +262,7 @@ function ending(check: Check): void {
     await on.until('the words', () => on.end(0).text === 'last words');
     dialled.socket.destroy();
     await on.until('the close', () => on.end(0).has('close'));
-    assert.match(on.end(0).story.join(), /^(end|error ECONNRESET),close$/);
+    assert.match(on.end(0).events.join(), /^(end|error ECONNRESET),close$/);
     assert.equal(on.end(0).text, 'last words');
   });
 
@@ -270,18 +270,18 @@ function ending(check: Check): void {
     const dialled = await on.connect(await on.listen());
     dialled.socket.destroy(Object.assign(new Error('enough'), { code: 'ENOUGH' }));
     await on.until('the close', () => dialled.has('close'));
-    assert.deepEqual(dialled.story, ['connect', 'error ENOUGH', 'close']);
+    assert.deepEqual(dialled.events, ['connect', 'error ENOUGH', 'close']);
   });
 
   check('a socket destroyed while connecting never connects', async (on) => {
     const dialled = on.dial(await on.listen());
     dialled.socket.destroy();
     await on.until('the close', () => dialled.has('close'));
-    await on.calm();
-    assert.deepEqual(dialled.story, ['close']);
-    for (const { story, text } of on.accepted) {
+    await on.settle();
+    assert.deepEqual(dialled.events, ['close']);
+    for (const { events, text } of on.accepted) {
       assert.equal(text, '');
-      assert.match(story.join(), /close$/);
+      assert.match(events.join(), /close$/);
     }
   });
 
@@ -294,7 +294,7 @@ function ending(check: Check): void {
       return on.end(0).has('close');
     };
     await on.until('the reset', write);
-    assert.match(on.end(0).story.join(), /^(end,)?error (ECONNRESET|EPIPE),close$/);
+    assert.match(on.end(0).events.join(), /^(end,)?error (ECONNRESET|EPIPE),close$/);
     assert.equal(socket.destroyed, true);
   });
 }
@@ -302,17 +302,17 @@ function ending(check: Check): void {
 /** One end of a connection, with its recorded events. */
 class End {
   readonly socket: Socket;
-  readonly story: string[] = [];
+  readonly events: string[] = [];
   onData: () => void = () => undefined;
   private readonly chunks: Buffer[] = [];
   length = 0;
 
   constructor(socket: Socket) {
     this.socket = socket;
-    socket.once('connect', () => this.story.push('connect'));
-    socket.on('end', () => this.story.push('end'));
-    socket.on('close', () => this.story.push('close'));
-    socket.on('error', (error) => this.story.push(`error ${errorCode(error)}`));
+    socket.once('connect', () => this.events.push('connect'));
+    socket.on('end', () => this.events.push('end'));
+    socket.on('close', () => this.events.push('close'));
+    socket.on('error', (error) => this.events.push(`error ${errorCode(error)}`));
     socket.on('data', (chunk) => {
       assert.equal(this.has('close'), false, 'data after close');
       this.chunks.push(Buffer.from(chunk));
@@ -330,7 +330,7 @@ class End {
   }
 
   has(what: string): boolean {
-    return this.story.includes(what);
+    return this.events.includes(what);
   }
 }
 
@@ -341,18 +341,18 @@ class Lan {
   readonly network: Network;
   readonly accepted: End[] = [];
   readonly until: NetworkUnderTest['until'];
-  readonly calm: NetworkUnderTest['calm'];
+  readonly settle: NetworkUnderTest['settle'];
   private readonly client: Network;
   private readonly dialled: End[] = [];
   private server: Server | null = null;
 
-  constructor({ server, client, host, clientHost, until, calm }: NetworkUnderTest) {
+  constructor({ server, client, host, clientHost, until, settle }: NetworkUnderTest) {
     this.network = server;
     this.client = client;
     this.host = host;
     this.clientHost = clientHost;
     this.until = until;
-    this.calm = calm;
+    this.settle = settle;
   }
 
   get listener(): Server {

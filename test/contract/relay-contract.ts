@@ -35,14 +35,14 @@ export function relayContract(name: string, make: () => Promise<RelayUnderTest>)
     until(`power ${hasPower}`, WAIT_MS, () => on.hasPower() === hasPower);
 
   check('switches a board off and on', async (on) => {
-    const says = [await on.relay.isOn()];
+    const reported = [await on.relay.isOn()];
     await on.relay.off(60_000);
     await powerIs(on, false);
-    says.push(await on.relay.isOn());
+    reported.push(await on.relay.isOn());
     await on.relay.on();
     await powerIs(on, true);
-    says.push(await on.relay.isOn());
-    assert.ok([`${[true, false, true]}`, `${[null, null, null]}`].includes(`${says}`), `${says}`);
+    reported.push(await on.relay.isOn());
+    assert.ok([`${[true, false, true]}`, `${[null, null, null]}`].includes(`${reported}`), `${reported}`);
   });
 
   check('commands are idempotent', async (on) => {

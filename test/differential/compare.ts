@@ -42,12 +42,12 @@ export class Comparison {
   async run(steps: readonly Step[]): Promise<Difference | null> {
     await this.both((target) => begin(target));
     for (let slot = 0; slot < SLOTS; slot += 1) {
-      const difference = await this.look(-1, 'a new session', null, (it) => it.open(slot));
+      const difference = await this.compareResults(-1, 'a new session', null, (it) => it.open(slot));
       if (difference !== null) return difference;
     }
     for (const [at, step] of steps.entries()) {
       if (isClose(step)) for (let slot = 0; slot < SLOTS; slot += 1) this.unordered.add(slot);
-      const difference = await this.look(at, 'a step', step, (it) => it.perform(step));
+      const difference = await this.compareResults(at, 'a step', step, (it) => it.perform(step));
       if (difference !== null) return difference;
     }
     return await this.end(steps.length);
@@ -57,14 +57,14 @@ export class Comparison {
     for (let slot = 0; slot < SLOTS; slot += 1) {
       const ping: Request = { op: Op.ping, fields: [] };
       const step: Step = { kind: 'requests', slot, requests: [ping] };
-      const difference = await this.look(at, 'events left over', step, (it) => it.perform(step));
+      const difference = await this.compareResults(at, 'events left over', step, (it) => it.perform(step));
       if (difference !== null) return difference;
     }
-    const tree = await this.look(at, 'the tree', null, wholeTree);
+    const tree = await this.compareResults(at, 'the tree', null, wholeTree);
     return tree ?? (await this.counts(at));
   }
 
-  private async look(
+  private async compareResults(
     at: number,
     what: string,
     step: Step | null,

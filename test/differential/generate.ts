@@ -42,16 +42,16 @@ function randomStep(prng: Prng, hasQuotas: boolean): Step {
     return { kind: 'requests', slot, requests: [request] };
   }
   const first = randomRequest(prng);
-  const more = prng.oneIn(2) && !isLonely(first) ? 1 + prng.below(BATCH_MAX - 1) : 0;
+  const more = prng.oneIn(2) && !mustBeSentAlone(first) ? 1 + prng.below(BATCH_MAX - 1) : 0;
   const behind = Array.from({ length: more }, () => randomRequest(prng));
-  return { kind: 'requests', slot, requests: [first, ...behind.filter((it) => !isLonely(it))] };
+  return { kind: 'requests', slot, requests: [first, ...behind.filter((it) => !mustBeSentAlone(it))] };
 }
 
 /**
  * Whether a request must be sent alone. Requests that follow one that closes the connection may or
  * may not run, and ZooKeeper checks the old ACL while a setACL is in flight.
  */
-function isLonely(request: Request): boolean {
+function mustBeSentAlone(request: Request): boolean {
   const isOdd = request.xid !== undefined || request.cutAt !== undefined;
   const isLarge = request.fields.some(([kind]) => kind === 'zeros');
   return isOdd || isLarge || mayClose(request) || request.op === Op.setAcl;

@@ -59,7 +59,7 @@ function numberIn(label: string, line: string): number {
 }
 
 /** Requests that are never sent, because the servers would diverge. */
-export const NOT_ASKED: readonly string[] = [
+export const NOT_TESTED: readonly string[] = [
   'check outside a multi: 3.8 treats it as a write, 3.9 returns Unimplemented',
   'createTTL with a non-TTL mode and a negative TTL: ZooKeeper accepts it, then crashes',
   'createContainer with an ephemeral mode: ZooKeeper treats it as ephemeral until it is applied',

@@ -4,7 +4,7 @@
  * the servers differ, it prints the shrunk run and exits with code 1.
  */
 import { parseArgs } from 'node:util';
-import { KNOWN_DIFFERENCES, NOT_ASKED } from './known-differences.ts';
+import { KNOWN_DIFFERENCES, NOT_TESTED } from './known-differences.ts';
 import { failedSeeds, replayCommand } from './seeds.ts';
 import { type Failure, Session } from './session.ts';
 
@@ -36,10 +36,10 @@ async function main(): Promise<number> {
       ({ name, reason }) => `  ${session.known.get(name) ?? 0} x ${name}: ${reason}\n`,
     );
     const silences =
-      session.silences === 0 ? '' : `${session.silences} x ZooKeeper did not respond\n`;
+      session.timeouts === 0 ? '' : `${session.timeouts} x ZooKeeper did not respond\n`;
     const done = `${session.ops} operations compared: ${session.seen}\n${silences}`;
     const header = `${done}known differences seen:\n`;
-    const notAsked = NOT_ASKED.map((what) => `  ${what}\n`);
+    const notAsked = NOT_TESTED.map((what) => `  ${what}\n`);
     process.stdout.write(`${header}${known.join('')}not tested:\n${notAsked.join('')}`);
     if (failure === null) return 0;
     process.stdout.write(`\n${failure.report}\n\nreplay: ${replayCommand(failure, servers)}\n`);

@@ -32,7 +32,7 @@ export function oddRequest(prng: Prng, ordinary: (prng: Prng) => Request): Reque
     case 2:
       return { ...request, cutAt: prng.below(10_000) };
     case 3:
-      return withLie(prng, request);
+      return withBadLength(prng, request);
     case 4:
       return withFirst(request, ['text', null], (op) => !NULL_TOLERANT.has(op));
     case 5:
@@ -44,21 +44,21 @@ export function oddRequest(prng: Prng, ordinary: (prng: Prng) => Request): Reque
   }
 }
 
-const LIES = ['7fffffff', '00100000', '80000000', 'fffffffe'];
+const BAD_LENGTHS = ['7fffffff', '00100000', '80000000', 'fffffffe'];
 
 /** Gives one field an excessive or negative length. */
-function withLie(prng: Prng, request: Request): Request {
+function withBadLength(prng: Prng, request: Request): Request {
   const at = prng.below(Math.max(1, request.fields.length));
   const fields = request.fields.map((field, i): Field => {
     if (i !== at) return field;
     switch (field[0]) {
       case 'text':
       case 'bytes':
-        return ['raw', prng.pick(LIES)];
+        return ['raw', prng.pick(BAD_LENGTHS)];
       case 'acl':
       case 'texts':
         // ZooKeeper treats a negative count as an empty list.
-        return ['raw', prng.pick(LIES.slice(0, 2))];
+        return ['raw', prng.pick(BAD_LENGTHS.slice(0, 2))];
       case 'int':
         return ['int', prng.pick([2 ** 31 - 1, -(2 ** 31)])];
       default:

@@ -13,7 +13,7 @@ import { CONFIG_PATH } from './vocabulary.ts';
 /** Requests per round. */
 export const ROUND_OPS = 500;
 const SHRINK_TRIES = 120;
-const APACHE_SILENT = 'ZooKeeper does not respond';
+const APACHE_TIMEOUT = 'ZooKeeper does not respond';
 
 export interface SessionOptions {
   /** Servers on each side. */
@@ -33,7 +33,7 @@ export interface Failure {
 export class Session {
   ops = 0;
   /** Rounds that were repeated because ZooKeeper did not respond. */
-  silences = 0;
+  timeouts = 0;
   private readonly options: SessionOptions;
   private pair: Pair | null = null;
   private readonly knownTotals = new Map<string, number>();
@@ -57,21 +57,21 @@ export class Session {
   /** Runs one round, or only the steps in `kept`. Returns null if both sides behaved the same. */
   async round(seed: number, kept?: readonly number[]): Promise<Failure | null> {
     const steps = generate(seed, ROUND_OPS).filter((step) => this.isComparable(step));
-    const places = kept ?? steps.map((_, place) => place);
-    let difference = await this.compare(pick(steps, places));
-    if (difference?.what === APACHE_SILENT) {
+    const indexes = kept ?? steps.map((_, index) => index);
+    let difference = await this.compare(pick(steps, indexes));
+    if (difference?.what === APACHE_TIMEOUT) {
       // A ZooKeeper ensemble occasionally loses a response, so fail only if it happens twice.
-      this.silences += 1;
-      difference = await this.compare(pick(steps, places));
+      this.timeouts += 1;
+      difference = await this.compare(pick(steps, indexes));
     }
     if (difference === null) return null;
-    const smaller = kept === undefined ? await this.smaller(steps, places, difference) : places;
+    const smaller = kept === undefined ? await this.smaller(steps, indexes, difference) : indexes;
     await this.stop();
     const confirmed = await this.compare(pick(steps, smaller));
     const isConfirmed = confirmed !== null;
     const logs = this.pair?.logs ?? '';
     await this.stop();
-    const left = isConfirmed ? smaller : places;
+    const left = isConfirmed ? smaller : indexes;
     const shown = confirmed ?? difference;
     const note = isConfirmed ? '' : 'The smaller run does not fail on fresh servers.\n';
     const report = `${note}${describe(pick(steps, left), shown)}\n${logs}`;
@@ -108,7 +108,7 @@ export class Session {
       const message = errorMessage(error);
       const logs = this.pair?.logs ?? '';
       await this.stop();
-      const what = message.startsWith('Apache: ') ? APACHE_SILENT : 'a server does not respond';
+      const what = message.startsWith('Apache: ') ? APACHE_TIMEOUT : 'a server does not respond';
       return { at: steps.length, what, apache: [], picket: [`${message}\n${logs}`] };
     }
   }
@@ -116,11 +116,11 @@ export class Session {
   /** Removes steps as long as the same step still fails. */
   private async smaller(
     steps: readonly Step[],
-    places: readonly number[],
+    indexes: readonly number[],
     difference: Difference,
   ): Promise<readonly number[]> {
-    const upTo = places.slice(0, difference.at + 1);
-    const last = difference.at < places.length ? places[difference.at] : undefined;
+    const upTo = indexes.slice(0, difference.at + 1);
+    const last = difference.at < indexes.length ? indexes[difference.at] : undefined;
     const stillFails = async (left: readonly number[]): Promise<boolean> => {
       const again = await this.compare(pick(steps, left));
       if (again === null) return false;
@@ -134,8 +134,8 @@ function addTo(totals: Map<string, number>, counts: ReadonlyMap<string, number>)
   for (const [name, count] of counts) totals.set(name, (totals.get(name) ?? 0) + count);
 }
 
-function pick(steps: readonly Step[], places: readonly number[]): Step[] {
-  return places.flatMap((place) => steps[place] ?? []);
+function pick(steps: readonly Step[], indexes: readonly number[]): Step[] {
+  return indexes.flatMap((index) => steps[index] ?? []);
 }
 
 function describe(steps: readonly Step[], { at, what, apache, picket }: Difference): string {

@@ -25,7 +25,7 @@ interface Slot {
 }
 
 /** The connect response; `text` is normalized. */
-interface Welcome {
+interface Handshake {
   readonly text: string;
   readonly isValid: boolean;
   readonly sessionHex: string;
@@ -146,7 +146,7 @@ export class Target implements Names {
   ): Promise<string[]> {
     const client = await WireClient.open(slot.port);
     client.sendRaw(encodeConnect(NO_SESSION, passwordHex, 0n, timeoutMs, readOnlyHex));
-    const welcome = await this.welcome(client, NO_SESSION);
+    const welcome = await this.readHandshake(client, NO_SESSION);
     if (welcome === null) return ['stranger: closed'];
     const visit: Slot = { ...slot, client, lastXid: 0 };
     const lines = await this.exchange(visit, [{ op: Op.closeSession, fields: [] }]);
@@ -218,7 +218,7 @@ export class Target implements Names {
   /** Reconnects with the slot's session, or with a new one if it has expired. */
   private async resume(slot: Slot): Promise<string[]> {
     slot.client = await WireClient.open(slot.port);
-    const welcome = await this.greet(slot.client, slot.sessionHex, slot.passwordHex, 0n);
+    const welcome = await this.handshake(slot.client, slot.sessionHex, slot.passwordHex, 0n);
     slot.lastXid = 0;
     if (welcome?.isValid) return [`resumed ${welcome.text}`];
     const refused = `refused ${welcome?.text ?? CLOSED}`;
@@ -228,7 +228,7 @@ export class Target implements Names {
   }
 
   private async begin(slot: Slot): Promise<string> {
-    const welcome = await this.greet(slot.client, NO_SESSION, NO_PASSWORD, 0n);
+    const welcome = await this.handshake(slot.client, NO_SESSION, NO_PASSWORD, 0n);
     if (welcome === null || !welcome.isValid) throw new Error('no new session');
     this.sessions.push(welcome.sessionHex);
     slot.sessionHex = welcome.sessionHex;
@@ -244,22 +244,22 @@ export class Target implements Names {
     const session = how === 'unknown' ? '00000000deadbeef' : slot.sessionHex;
     const password = how === 'ahead' ? slot.passwordHex : 'ab'.repeat(16);
     const ahead = how === 'ahead' ? this.lastZxid + 1_000_000n : 0n;
-    const welcome = await this.greet(client, session, password, ahead);
+    const welcome = await this.handshake(client, session, password, ahead);
     await client.closed();
     return `${how}: ${welcome?.text ?? CLOSED}`;
   }
 
-  private async greet(
+  private async handshake(
     client: WireClient,
     sessionHex: string,
     passwordHex: string,
     lastZxidSeen: bigint,
-  ): Promise<Welcome | null> {
+  ): Promise<Handshake | null> {
     client.sendRaw(encodeConnect(sessionHex, passwordHex, lastZxidSeen, TIMEOUT_MS));
-    return await this.welcome(client, sessionHex);
+    return await this.readHandshake(client, sessionHex);
   }
 
-  private async welcome(client: WireClient, sessionHex: string): Promise<Welcome | null> {
+  private async readHandshake(client: WireClient, sessionHex: string): Promise<Handshake | null> {
     const frame = await client.frame();
     if (frame === null) return null;
     const version = frame.readInt32BE(0);
@@ -280,8 +280,8 @@ const CLOSE_TIMEOUT_MS = 2000;
 
 /** Whether the server closes the connection after this response. */
 function closes(request: Request, reply: string): boolean {
-  const isTalk = request.op === Op.auth || request.op === Op.sasl;
-  return mayClose(request) && !(isTalk && reply.includes(' err=0 '));
+  const isAuth = request.op === Op.auth || request.op === Op.sasl;
+  return mayClose(request) && !(isAuth && reply.includes(' err=0 '));
 }
 
 async function isClosedSoon(client: WireClient): Promise<boolean> {

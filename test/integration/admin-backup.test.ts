@@ -13,7 +13,7 @@ import { digestOf } from '../../node/sessions/authentication.ts';
 import {
   ADMIN_CONFIG,
   adminPortOf,
-  ask,
+  httpRequest,
   type HttpCall,
   loggedIn,
   open,
@@ -36,7 +36,7 @@ describe('a backup over HTTP', () => {
   let source: PicketEnsemble;
   let client: ZooKeeperClient;
   let port: number;
-  const status = async (call: HttpCall) => (await ask(port, SNAPSHOT, call)).status;
+  const status = async (call: HttpCall) => (await httpRequest(port, SNAPSHOT, call)).status;
   const fill = () => Promise.all(LARGE.map((it) => client.create(it, Buffer.alloc(1e6, it))));
   const empty = () => Promise.all(LARGE.map((it) => client.delete(it)));
   /** Retries, because the server may not have noticed yet that the previous backup ended. */
@@ -69,11 +69,11 @@ describe('a backup over HTTP', () => {
     assert.equal(await status(ana), 403);
     await grant(Perms.all);
     assert.equal(await status(ana), 200);
-    const afar = { headers: { ...ana.headers, Via: '1.1 proxy' } };
-    assert.equal(await status(afar), 200);
+    const proxied = { headers: { ...ana.headers, Via: '1.1 proxy' } };
+    assert.equal(await status(proxied), 200);
     const bob = { scheme: 'digest', id: digestOf('bob:his', 'sha1') };
     await client.create('/bob', 'secret', { acl: [{ perms: Perms.all, id: bob }] });
-    assert.deepEqual([await status(afar), await status(ana)], [403, 200]);
+    assert.deepEqual([await status(proxied), await status(ana)], [403, 200]);
     await client.setAcl('/', OPEN_ACL_UNSAFE);
     assert.equal(await status(ana), 401);
   });
@@ -83,7 +83,7 @@ describe('a backup over HTTP', () => {
     const whole = await buffer(await begin());
     fs.writeFileSync(file, whole.subarray(0, whole.length - 100));
     await assert.rejects(restoreBackup(file, reading), /damaged.*Fetch the backup again/s);
-    fs.writeFileSync(file, (await ask(port, SNAPSHOT)).text);
+    fs.writeFileSync(file, (await httpRequest(port, SNAPSHOT)).text);
     assert.throws(() => isBackupFile(file), /not a backup: "Auth info is missing/);
     fs.writeFileSync(file, '');
     assert.throws(() => isBackupFile(file), /is empty/);
@@ -140,10 +140,10 @@ describe('a backup over HTTP', () => {
     t.after(() => restored.stop());
     for (const { sid } of restored.servers) {
       const there = await adminPortOf(restored, sid);
-      const { digests } = JSON.parse((await ask(there, '/commands/hash')).text);
+      const { digests } = JSON.parse((await httpRequest(there, '/commands/hash')).text);
       assert.equal(digests.at(-1).digest, Number(`0x${digest}`));
-      assert.equal((await ask(there, SNAPSHOT, { ...SUPER, method: 'HEAD' })).status, 200);
-      assert.match((await ask(there, SNAPSHOT, SUPER)).text, /rateLimiterIntervalInMS/);
+      assert.equal((await httpRequest(there, SNAPSHOT, { ...SUPER, method: 'HEAD' })).status, 200);
+      assert.match((await httpRequest(there, SNAPSHOT, SUPER)).text, /rateLimiterIntervalInMS/);
     }
     const reader = new ZooKeeperClient({ connectString: restored.connectString });
     await reader.connect();

@@ -25,7 +25,7 @@ function hexOf(client: ZooKeeperClient): string {
 }
 
 /** Creates znodes, an ephemeral and watches for the client under /`name`. */
-async function settle(client: ZooKeeperClient, name: string): Promise<void> {
+async function populate(client: ZooKeeperClient, name: string): Promise<void> {
   await client.create(`/${name}`, 'data');
   await client.create(`/${name}/own`, '', { flags: CreateMode.ephemeral });
   await client.getData(`/${name}`, () => undefined);
@@ -40,10 +40,10 @@ describe('four-letter words on three servers', () => {
   let client: ZooKeeperClient;
   let other: ZooKeeperClient;
 
-  const ask = (sid: number, word: string): Promise<string> =>
+  const send = (sid: number, word: string): Promise<string> =>
     fourLetter(ensemble.server(sid).clientPort, word);
   const mntr = async (sid: number): Promise<Map<string, string>> =>
-    parseMntr(await ask(sid, 'mntr'));
+    parseMntr(await send(sid, 'mntr'));
 
   before(async () => {
     // The counts assume a single epoch, so machine load must not trigger an election.
@@ -52,8 +52,8 @@ describe('four-letter words on three servers', () => {
     follower = SIDS.find((sid) => sid !== leader) ?? 0;
     client = await clientOf(ensemble, [follower]);
     other = await clientOf(ensemble, [leader]);
-    await settle(client, 'app');
-    await settle(other, 'lib');
+    await populate(client, 'app');
+    await populate(other, 'lib');
     await awaitEqualZxids(ensemble);
   });
 
@@ -64,9 +64,9 @@ describe('four-letter words on three servers', () => {
   });
 
   it('dump sessions, with expiry times on the leader only', async () => {
-    const tracked = await ask(leader, 'dump');
+    const tracked = await send(leader, 'dump');
     assert.match(tracked, /^Session Sets \(\d\)\/\(2\):\n\d expire at \w{3} \w{3} \d\d \d\d:/m);
-    const known = await ask(follower, 'dump');
+    const known = await send(follower, 'dump');
     assert.match(known, /^Global Sessions\(2\):$/m);
     for (const text of [tracked, known]) {
       assert.match(text, /^Sessions with Ephemerals \(2\):$/m);
@@ -80,13 +80,13 @@ describe('four-letter words on three servers', () => {
 
   it('show the watches of local clients', async () => {
     const id = hexOf(client);
-    assert.equal(await ask(follower, 'wchs'), '1 connections watching 2 paths\nTotal watches:2\n');
-    assert.equal(await ask(follower, 'wchc'), `${id}\n\t/app\n\t/app/none\n\n`);
-    assert.equal(await ask(follower, 'wchp'), `/app\n\t${id}\n/app/none\n\t${id}\n\n`);
+    assert.equal(await send(follower, 'wchs'), '1 connections watching 2 paths\nTotal watches:2\n');
+    assert.equal(await send(follower, 'wchc'), `${id}\n\t/app\n\t/app/none\n\n`);
+    assert.equal(await send(follower, 'wchp'), `/app\n\t${id}\n/app/none\n\t${id}\n\n`);
   });
 
   it('report equal hashes for equal trees', async () => {
-    const hashes = await Promise.all(SIDS.map((sid) => ask(sid, 'hash')));
+    const hashes = await Promise.all(SIDS.map((sid) => send(sid, 'hash')));
     const { zxid } = (await serverReport(ensemble.server(leader).clientPort)) ?? { zxid: 0 };
     const tree = await readTree(other);
     let digest = 0n;
@@ -194,22 +194,22 @@ describe('four-letter words on three servers', () => {
   });
 
   it('reset statistics', async () => {
-    assert.equal(await ask(follower, 'crst'), 'Connection stats reset.\n');
-    assert.match(await ask(follower, 'cons'), new RegExp(`recved=0,sent=0,sid=${hexOf(client)},`));
+    assert.equal(await send(follower, 'crst'), 'Connection stats reset.\n');
+    assert.match(await send(follower, 'cons'), new RegExp(`recved=0,sent=0,sid=${hexOf(client)},`));
     assert.notEqual((await mntr(follower)).get('zk_learner_commit_received_count'), '0');
-    assert.equal(await ask(follower, 'srst'), 'Server stats reset.\n');
-    const srvr = await ask(follower, 'srvr');
+    assert.equal(await send(follower, 'srst'), 'Server stats reset.\n');
+    const srvr = await send(follower, 'srvr');
     assert.match(srvr, /^Latency min\/avg\/max: \d+\/\d+\.\d+\/\d+\nReceived: [12]\nSent: [12]$/m);
     assert.equal((await mntr(follower)).get('zk_learner_commit_received_count'), '0');
-    await ask(leader, 'srst');
-    assert.match(await ask(leader, 'srvr'), /^Proposal sizes last\/min\/max: -1\/-1\/-1$/m);
+    await send(leader, 'srst');
+    assert.match(await send(leader, 'srvr'), /^Proposal sizes last\/min\/max: -1\/-1\/-1$/m);
   });
 
   it('store a trace mask', async () => {
-    assert.equal(await ask(leader, 'gtmk'), '306');
-    assert.equal(await ask(leader, 'stmk\0\0\0\0\0\0\x01\x03'), '259');
-    assert.equal(await ask(leader, 'gtmk'), '259');
-    assert.equal(await ask(leader, 'stmk'), '');
+    assert.equal(await send(leader, 'gtmk'), '306');
+    assert.equal(await send(leader, 'stmk\0\0\0\0\0\0\x01\x03'), '259');
+    assert.equal(await send(leader, 'gtmk'), '259');
+    assert.equal(await send(leader, 'stmk'), '');
   });
 });
 
@@ -232,7 +232,7 @@ describe('the metrics port of a server', () => {
     const ensemble = await PicketEnsemble.start(1, { config: config() });
     const client = await clientOf(ensemble, [1]);
     try {
-      await settle(client, 'app');
+      await populate(client, 'app');
       const mntr = parseMntr(await fourLetter(ensemble.server(1).clientPort, 'mntr'));
       const response = await fetch(`http://127.0.0.1:${metricsPort}/metrics`);
       const text = await response.text();

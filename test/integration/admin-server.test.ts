@@ -4,7 +4,7 @@ import { after, before, describe, it } from 'node:test';
 import { COMMAND_NAMES } from '../../node/admin/commands/command-site.ts';
 import { ZooKeeperClient } from '../../node/client/zookeeper-client.ts';
 import { CreateMode } from '../../node/core/request/requests.ts';
-import { ADMIN_CONFIG, adminPortOf, ask } from '../helpers/admin/admin-port.ts';
+import { ADMIN_CONFIG, adminPortOf, httpRequest } from '../helpers/admin/admin-port.ts';
 import { eventually } from '../helpers/net/ports.ts';
 import { PicketEnsemble } from '../helpers/servers/picket.ts';
 import { until } from '../helpers/system/processes.ts';
@@ -14,7 +14,7 @@ import { readFile } from '../tidy/source-files.ts';
 describe('the AdminServer', () => {
   let alone: PicketEnsemble;
   let port: number;
-  const text = async (command: string) => (await ask(port, `/zk/${command}`)).text;
+  const text = async (command: string) => (await httpRequest(port, `/zk/${command}`)).text;
 
   before(async () => {
     const secrets = ['ssl.keyStore.password=hunter2', '# hunter2'];
@@ -61,7 +61,7 @@ describe('the AdminServer', () => {
   });
 
   it('explains the alternative to restore', async () => {
-    const answer = await ask(port, '/zk/restore', { method: 'POST', body: 'ZKSN' });
+    const answer = await httpRequest(port, '/zk/restore', { method: 'POST', body: 'ZKSN' });
     assert.equal(answer.status, 503);
     assert.match(answer.text, /picket import/);
   });
@@ -84,7 +84,7 @@ describe('the AdminServer', () => {
     await eventually('the warning', () =>
       /is in use.*without the service registry/.test(second.log(1)),
     );
-    assert.equal((await ask(await adminPortOf(second, 1), '/commands/ruok')).status, 200);
+    assert.equal((await httpRequest(await adminPortOf(second, 1), '/commands/ruok')).status, 200);
   });
 
   it('reports the leader, the observers and loss of quorum', async (t) => {
@@ -92,7 +92,7 @@ describe('the AdminServer', () => {
     t.after(() => three.stop());
     const leader = (await three.leader()) ?? 0;
     const get = async (sid: number, name: string) =>
-      JSON.parse((await ask(await adminPortOf(three, sid), `/commands/${name}`)).text);
+      JSON.parse((await httpRequest(await adminPortOf(three, sid), `/commands/${name}`)).text);
     const client = new ZooKeeperClient({ connectString: `127.0.0.1:${three.clientPorts[2]}` });
     await client.connect();
     await client.close();
@@ -107,6 +107,6 @@ describe('the AdminServer', () => {
     await until('the error', 20_000, async () =>
       /not currently/.test((await get(1, 'ruok')).error),
     );
-    assert.equal((await ask(await adminPortOf(three, 1), '/commands/snap')).status, 503);
+    assert.equal((await httpRequest(await adminPortOf(three, 1), '/commands/snap')).status, 503);
   });
 });

@@ -23,7 +23,7 @@ const MESSAGES = 100;
 
 /** A fake learner that implements only the handshake. */
 class Impostor {
-  readonly heard: ZabMessage[] = [];
+  readonly received: ZabMessage[] = [];
   isDown = false;
   private readonly port: QuorumPort;
   private readonly link: number;
@@ -42,7 +42,7 @@ class Impostor {
       handlers: {
         onAccept: () => undefined,
         onUp: () => undefined,
-        onMessage: (_, message) => this.heard.push(message),
+        onMessage: (_, message) => this.received.push(message),
         onDown: () => {
           this.isDown = true;
         },
@@ -57,9 +57,9 @@ class Impostor {
   }
 
   /** Waits for a message of this type; null if the leader disconnects instead. */
-  async hear(type: ZabMessage['type']): Promise<ZabMessage | null> {
+  async receive(type: ZabMessage['type']): Promise<ZabMessage | null> {
     return await until(`${type} from the leader`, WAIT_MS, () => {
-      const message = this.heard.find((it) => it.type === type);
+      const message = this.received.find((it) => it.type === type);
       return message ?? (this.isDown ? null : undefined);
     });
   }
@@ -68,12 +68,12 @@ class Impostor {
   async join(sid: number, lastZxid: number): Promise<boolean> {
     const info = { acceptedEpoch: 0, sid, protocolVersion: 0x10000, configVersion: 0 };
     this.send({ type: 'learnerInfo', isObserver: false, ...info });
-    const leaderInfo = await this.hear('leaderInfo');
+    const leaderInfo = await this.receive('leaderInfo');
     if (leaderInfo?.type !== 'leaderInfo') return false;
     this.send({ type: 'ackEpoch', lastZxid, currentEpoch: 0 });
-    if ((await this.hear('newLeader')) === null) return false;
+    if ((await this.receive('newLeader')) === null) return false;
     this.send({ type: 'ack', zxid: makeZxid(leaderInfo.epoch, 0) });
-    return (await this.hear('upToDate')) !== null;
+    return (await this.receive('upToDate')) !== null;
   }
 
   async close(): Promise<void> {
@@ -83,7 +83,7 @@ class Impostor {
 
 const OP_CODES = [...Object.values(OpCode), 99, 500, -3];
 
-function nonsense(prng: Prng): ZabMessage {
+function randomMessage(prng: Prng): ZabMessage {
   const session = prng.oneIn(4) ? NO_SESSION : new SessionId(prng.next(), prng.next());
   const body = prng.bytes(prng.below(60));
   switch (prng.below(8)) {
@@ -120,7 +120,7 @@ test('the leader survives a learner that sends garbage after its handshake', asy
     // Zxids before, within and far beyond the history, to get a DIFF, a TRUNC or a SNAP.
     const lastZxid = prng.pick([0, makeZxid(1, 1), makeZxid(1, 1000), makeZxid(900, 3), -1]);
     if (await impostor.join(down, lastZxid)) joined += 1;
-    for (let i = 0; i < MESSAGES && !impostor.isDown; i += 1) impostor.send(nonsense(prng));
+    for (let i = 0; i < MESSAGES && !impostor.isDown; i += 1) impostor.send(randomMessage(prng));
     await client.setData('/kept', `seed ${seed}`);
     await impostor.close();
     assert.equal(await ensemble.mode(leader), 'leader', logsOf(ensemble));

@@ -25,8 +25,8 @@ const SIDS = [1, 2, 3];
 let ensemble: PicketEnsemble;
 let writers: Writer[];
 let runs: Promise<unknown>;
-let isOver = false;
-const silent: { readonly name: string; readonly raw: RawSocket }[] = [];
+let isDone = false;
+const idle: { readonly name: string; readonly raw: RawSocket }[] = [];
 const rssBefore = new Map<number, number>();
 
 before(async () => {
@@ -37,14 +37,14 @@ before(async () => {
   await first.close();
   writers = SIDS.map((sid) => new Writer(String(sid), ensemble.connectString));
   await Promise.all(writers.map((writer) => writer.start()));
-  runs = Promise.all(writers.map((writer) => writer.run(() => !isOver, LIGHT_MS)));
+  runs = Promise.all(writers.map((writer) => writer.run(() => !isDone, LIGHT_MS)));
   runs.catch(() => undefined);
   await until('some load', WAIT_MS, () => writers.every((writer) => writer.acknowledged > 100));
   for (const sid of SIDS) rssBefore.set(sid, rssKib(sid));
 });
 
 after(async () => {
-  isOver = true;
+  isDone = true;
   await Promise.all(writers.map((writer) => writer.client.close()));
   await ensemble.stop();
 });
@@ -66,7 +66,7 @@ function ports(): [name: string, port: number][] {
 }
 
 /** Asserts that each writer completes new writes and that memory use stays bounded. */
-async function assertGoesOn(): Promise<void> {
+async function assertStillServing(): Promise<void> {
   const before = writers.map((writer) => writer.acknowledged);
   await until('the writers to make progress', WAIT_MS, () =>
     writers.every((writer, i) => writer.acknowledged > (before[i] ?? 0) + 1),
@@ -101,7 +101,7 @@ test('idle connections do not lock a peer out', async () => {
       if (i % 2 === 0) raw.write(Buffer.from([0]));
       return { name, raw };
     });
-    silent.push(...(await Promise.all(opened)));
+    idle.push(...(await Promise.all(opened)));
   };
   await connectAll(ports(), 150);
   const leader = await awaitLeader(ensemble);
@@ -115,10 +115,10 @@ test('idle connections do not lock a peer out', async () => {
   );
   await ensemble.restart(follower);
   assert.equal(await ensemble.mode(follower), 'follower');
-  const waiting = silent.filter(({ name, raw }) => name === quorumPort && !raw.isClosed);
+  const waiting = idle.filter(({ name, raw }) => name === quorumPort && !raw.isClosed);
   assert.ok(waiting.length > 100, `${waiting.length} idle connections are still open`);
   rssBefore.set(follower, rssKib(follower));
-  await assertGoesOn();
+  await assertStillServing();
 });
 
 for (const [what, bytes] of BAD) {
@@ -133,7 +133,7 @@ for (const [what, bytes] of BAD) {
     await Promise.all(
       sockets.map(({ name, raw }) => within(WAIT_MS, `the ${name} to disconnect`, raw.closed())),
     );
-    await assertGoesOn();
+    await assertStillServing();
   });
 }
 
@@ -152,7 +152,7 @@ test('truncated messages close the connection', async () => {
       );
     }
   }
-  await assertGoesOn();
+  await assertStillServing();
 });
 
 function learnerInfo(sid: number, acceptedEpoch = 0) {
@@ -175,7 +175,7 @@ test("the leader refuses a learner with an unknown sid or with the leader's sid"
     assert.equal(raw.received.length, 0, 'it gets no response');
   }
   assert.equal(await ensemble.leader(), leader);
-  await assertGoesOn();
+  await assertStillServing();
   assert.match(ensemble.log(leader, 200), /server 9 has no server line/);
   assert.match(
     ensemble.log(leader, 200),
@@ -198,18 +198,18 @@ test("a server refuses a voter with an unknown sid or with the server's own sid"
     assert.match(ensemble.log(own, 200), new RegExp(`claims this server's own id ${own}`));
   }
   assert.equal(await ensemble.leader(), leader);
-  await assertGoesOn();
+  await assertStillServing();
 });
 
 test('the idle connections are eventually closed', async () => {
-  for (const { name, raw } of silent) {
+  for (const { name, raw } of idle) {
     await within(WAIT_MS, `the ${name} to disconnect`, raw.closed());
   }
-  await assertGoesOn();
+  await assertStillServing();
 });
 
 test('afterwards the trees are equal and no server has logged an error', async () => {
-  isOver = true;
+  isDone = true;
   await runs.catch(() => undefined);
   await Promise.all(writers.map((writer) => writer.client.close()));
   const tree = await assertEqualTrees(ensemble);

@@ -43,14 +43,14 @@ function procFile(sid: number, name: string): string {
   return `/proc/${ensemble.pid(sid)}/${name}`;
 }
 
-/** The server's peak memory use since `forgetPeak`, in KiB. */
+/** The server's peak memory use since `resetPeak`, in KiB. */
 function peakKib(sid: number): number {
   const status = fs.readFileSync(procFile(sid, 'status'), 'utf8');
   return Number(/^VmHWM:\s+(\d+) kB$/m.exec(status)?.[1]);
 }
 
 /** Resets the peak to the current memory use, and returns it in KiB. */
-function forgetPeak(sid: number): number {
+function resetPeak(sid: number): number {
   fs.writeFileSync(procFile(sid, 'clear_refs'), '5');
   return peakKib(sid);
 }
@@ -170,7 +170,7 @@ test('a client that does not read its replies is paused, and closed when its ses
   const leader = await awaitLeader(ensemble);
   await Promise.all(
     SIDS.map(async (sid) => {
-      const before = forgetPeak(sid);
+      const before = resetPeak(sid);
       const [connection, session] = await wireSession(sid, 2000);
       connection.pause();
       const read = new JuteWriter().string('/big').boolean(true).take();
@@ -197,7 +197,7 @@ test('a client that watches a busy subtree and reads nothing is closed', async (
   // Long paths make large events: 900 bytes each.
   const path = `/busy/${'x'.repeat(900)}`;
   await client.create(path, '');
-  const before = forgetPeak(sid);
+  const before = resetPeak(sid);
   const connection = await wire(sid);
   // A persistent recursive watch fires for every change in the subtree.
   const watch = new JuteWriter().string('/busy').int(1).take();

@@ -9,7 +9,7 @@ import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import { after, before, describe, it } from 'node:test';
-import type { BoardsAnswer } from '../../node/admin/words/boards.ts';
+import type { BrdsResponse } from '../../node/admin/words/boards.ts';
 import { ZooKeeperClient } from '../../node/client/zookeeper-client.ts';
 import type { BoardView } from '../../node/core/boards/board-report.ts';
 import { type BoardFiles, boardFiles } from '../../node/lab/boards/local/board-files.ts';
@@ -17,7 +17,7 @@ import { makeCard } from '../../node/lab/boards/virtual/card.ts';
 import { virtualMissing } from '../../node/lab/boards/virtual/requirements.ts';
 import { fourLetter } from '../helpers/admin/four-letter.ts';
 import { type BoardTree, POE_HAT, PRESSURE, UPS } from '../helpers/boards/board-tree.ts';
-import { OwnBoard, ownBoardsMissing } from '../helpers/boards/own-board.ts';
+import { MountedBoard, mountedBoardsMissing } from '../helpers/boards/own-board.ts';
 import { retained, TestBroker } from '../helpers/mqtt/mqtt.ts';
 import { awaitLeader, logsOf } from '../helpers/servers/ensemble.ts';
 import { PicketEnsemble } from '../helpers/servers/picket.ts';
@@ -31,22 +31,22 @@ const PROGRAM = path.resolve(import.meta.dirname, '../helpers/boards/quick-board
 const BATTERY = 'sys/class/power_supply/battery';
 const PRESSURE_FILE = 'proc/pressure/memory';
 /** Longer than the limit for a flush or a pause. */
-const STILL_MS = 1200;
+const STALL_MS = 1200;
 /** Two are enough, except on a busy machine. */
 const PAUSES_MAX = 10;
 const NO_PRESSURE = !fs.existsSync(`/${PRESSURE_FILE}`) && 'this kernel does not measure pressure';
 
-interface Ill {
+interface SignalFault {
   readonly signal: string;
   /** Returns once the fault has been injected. */
-  readonly makeBad: (sid: number, isNoted: () => boolean) => Promise<void> | void;
+  readonly makeBad: (sid: number, isLogged: () => boolean) => Promise<void> | void;
   readonly makeGood: (tree: BoardTree) => void;
   readonly reason: RegExp;
   readonly skip?: string | false;
 }
 
 let dir: string;
-const boards = new Map<number, OwnBoard>();
+const boards = new Map<number, MountedBoard>();
 const disks = new Map<number, BoardFiles>();
 let broker: TestBroker;
 let ensemble: PicketEnsemble;
@@ -82,7 +82,7 @@ async function whileWriting(sid: number, happens: () => Promise<void>): Promise<
 }
 
 /** Signals that make a leader transfer leadership. */
-const DEGRADING: readonly Ill[] = [
+const DEGRADING: readonly SignalFault[] = [
   {
     signal: 'wear',
     makeBad: (sid) => treeOf(sid).put('sys/dev/block/179:0/device/life_time', '0x01 0x0a'),
@@ -110,12 +110,12 @@ const DEGRADING: readonly Ill[] = [
   },
   {
     signal: 'flushes',
-    makeBad: (sid, isNoted) =>
+    makeBad: (sid, isLogged) =>
       whileWriting(sid, async () => {
         const { card } = of(disks, sid);
         command('fsfreeze', '--freeze', card);
         try {
-          await until('the slow flush to be logged', WAIT_MS, isNoted);
+          await until('the slow flush to be logged', WAIT_MS, isLogged);
         } finally {
           command('fsfreeze', '--unfreeze', card);
         }
@@ -125,13 +125,13 @@ const DEGRADING: readonly Ill[] = [
   },
   {
     signal: 'pauses',
-    makeBad: async (sid, isNoted) => {
-      for (let times = 0; times < PAUSES_MAX && !isNoted(); times += 1) {
+    makeBad: async (sid, isLogged) => {
+      for (let times = 0; times < PAUSES_MAX && !isLogged(); times += 1) {
         await ensemble.kill(sid, 'SIGSTOP');
-        await pause(STILL_MS);
+        await pause(STALL_MS);
         await ensemble.kill(sid, 'SIGCONT');
         // The server needs a moment to notice the pause.
-        await pause(STILL_MS / 4);
+        await pause(STALL_MS / 4);
       }
     },
     makeGood: () => undefined,
@@ -140,7 +140,7 @@ const DEGRADING: readonly Ill[] = [
 ];
 
 /** Signals that are only logged. */
-const OBSERVED: readonly Ill[] = [
+const OBSERVED: readonly SignalFault[] = [
   {
     signal: 'poe',
     makeBad: (sid) => treeOf(sid).put('sys/class/power_supply/rpi-poe/online', '0'),
@@ -163,7 +163,7 @@ const OBSERVED: readonly Ill[] = [
 ];
 
 /** Returns the reason that a server logged for the action `what`. */
-function loggedReason(sid: number, { reason }: Ill, what: string): string | undefined {
+function loggedReason(sid: number, { reason }: SignalFault, what: string): string | undefined {
   const lines = logOf(sid)
     .split('\n')
     .filter((line) => line.startsWith('{'));
@@ -173,11 +173,11 @@ function loggedReason(sid: number, { reason }: Ill, what: string): string | unde
 }
 
 /** Returns another server's view of a board. */
-async function told(sid: number): Promise<BoardView | undefined> {
+async function viewOf(sid: number): Promise<BoardView | undefined> {
   const other = ensemble.server(sid === 1 ? 2 : 1);
   const answer = await fourLetter(other.clientPort, 'brds');
   if (answer === '') return undefined;
-  const { boards: views }: BoardsAnswer = JSON.parse(answer);
+  const { boards: views }: BrdsResponse = JSON.parse(answer);
   return views.find((view) => view.sid === sid);
 }
 
@@ -190,27 +190,27 @@ async function published(sid: number): Promise<{ state?: string; reason?: string
 async function awaitHealth(sid: number, health: string, reason: RegExp): Promise<void> {
   const name = `board ${sid} to be ${health}, ${reason}`;
   await until(`the others to report ${name}`, WAIT_MS, async () => {
-    const view = await told(sid);
+    const view = await viewOf(sid);
     return view?.health === health && reason.test(view.reason);
   });
   await until(`the broker to report ${name}`, WAIT_MS, async () => {
-    const word = await published(sid);
-    return word.state === health && reason.test(word.reason ?? '');
+    const payload = await published(sid);
+    return payload.state === health && reason.test(payload.reason ?? '');
   });
 }
 
-async function awaitReturn(sid: number, signal: string): Promise<void> {
+async function awaitRecovery(sid: number, signal: string): Promise<void> {
   const text = `the board signal \\"${signal}\\" has recovered`;
   await until(`"${signal}" to recover`, WAIT_MS, () => logOf(sid).includes(text));
 }
 
 function missing(): string | false {
-  return ownBoardsMissing() ?? virtualMissing() ?? false;
+  return mountedBoardsMissing() ?? virtualMissing() ?? false;
 }
 
 describe('board signals on real servers', { skip: missing() }, () => {
   /** Maps each signal to the board on which it was injected. */
-  const ill = new Map<string, number>();
+  const injectedOn = new Map<string, number>();
 
   /** Also runs if the test is aborted, because a frozen file system would outlive it. */
   const removeAll = (): void => {
@@ -230,7 +230,7 @@ describe('board signals on real servers', { skip: missing() }, () => {
       fs.mkdirSync(disk.dataDir);
       fs.writeFileSync(path.join(disk.dataDir, 'myid'), `${sid}\n`);
       disks.set(sid, disk);
-      const board = new OwnBoard('cm4');
+      const board = new MountedBoard('cm4');
       board.tree.putAll({ ...UPS, ...POE_HAT, ...(NO_PRESSURE === false ? PRESSURE : {}) });
       board.tree.journalOn(disk.dataDir);
       boards.set(sid, board);
@@ -261,10 +261,10 @@ describe('board signals on real servers', { skip: missing() }, () => {
       skip: row.skip ?? false,
     }, async () => {
       const sid = await awaitLeader(ensemble);
-      ill.set(row.signal, sid);
-      const isNoted = (): boolean => loggedReason(sid, row, 'transfers leadership') !== undefined;
-      await row.makeBad(sid, isNoted);
-      await until(`"${row.signal}" in the log`, WAIT_MS, isNoted).catch((error: Error) =>
+      injectedOn.set(row.signal, sid);
+      const isLogged = (): boolean => loggedReason(sid, row, 'transfers leadership') !== undefined;
+      await row.makeBad(sid, isLogged);
+      await until(`"${row.signal}" in the log`, WAIT_MS, isLogged).catch((error: Error) =>
         assert.fail(`${error.message}\n${logsOf(ensemble)}`),
       );
       await awaitHealth(sid, 'degraded', row.reason);
@@ -277,10 +277,10 @@ describe('board signals on real servers', { skip: missing() }, () => {
     it(`"${row.signal}" is only logged`, { skip: row.skip ?? false }, async () => {
       const sid = await awaitLeader(ensemble);
       await row.makeBad(sid, () => false);
-      const isNoted = (): boolean => loggedReason(sid, row, 'observes it (log only)') !== undefined;
-      await until(`"${row.signal}" in the log`, WAIT_MS, isNoted);
+      const isLogged = (): boolean => loggedReason(sid, row, 'observes it (log only)') !== undefined;
+      await until(`"${row.signal}" in the log`, WAIT_MS, isLogged);
       row.makeGood(treeOf(sid));
-      await awaitReturn(sid, row.signal);
+      await awaitRecovery(sid, row.signal);
       assert.equal(await awaitLeader(ensemble), sid);
     });
   }
@@ -295,14 +295,14 @@ describe('board signals on real servers', { skip: missing() }, () => {
     await awaitLeader(ensemble, sid);
     await awaitHealth(sid, 'failed', reason);
     await ensemble.restart(sid, false);
-    await until('it to wait', WAIT_MS, async () => (await told(sid))?.role === 'waiting');
+    await until('it to wait', WAIT_MS, async () => (await viewOf(sid))?.role === 'waiting');
     tree.put(`${BATTERY}/status`, 'Charging');
     await ensemble.serving([sid]);
     assert.match(logOf(sid), /this server is rejoining the ensemble: the board has recovered/);
   });
 
   it('findings clear when the board recovers', async () => {
-    for (const [signal, sid] of ill) await awaitReturn(sid, signal);
+    for (const [signal, sid] of injectedOn) await awaitRecovery(sid, signal);
     for (const sid of SIDS) await awaitHealth(sid, 'sound', /^$/);
   });
 });

@@ -5,7 +5,7 @@ import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, test } from 'node:test';
-import { examine } from '../../node/cli/check/check-command.ts';
+import { checkConfig } from '../../node/cli/check/check-command.ts';
 import { checkPortNumbers } from '../../node/cli/check/port-findings.ts';
 import { formatProblem } from '../../node/config/config-error.ts';
 import { readConfig, readConfigText } from '../../node/config/load-config.ts';
@@ -31,9 +31,9 @@ function write(name: string, text = ''): string {
 }
 
 async function check(lines: readonly string[] = [], dataDir = home.dataDir) {
-  const usual = ['picket.trial=true', 'initLimit=5', 'syncLimit=2', 'admin.enableServer=false'];
-  home.configure(port, [...usual, ...lines], dataDir);
-  const { problems, warnings } = (await examine(home.configFile)).findings;
+  const defaults = ['picket.trial=true', 'initLimit=5', 'syncLimit=2', 'admin.enableServer=false'];
+  home.configure(port, [...defaults, ...lines], dataDir);
+  const { problems, warnings } = (await checkConfig(home.configFile)).findings;
   return { errors: problems.map(formatProblem).join('\n'), warnings: warnings.join('\n') };
 }
 
@@ -86,8 +86,8 @@ test('reports that there is no client port', () => {
 });
 
 test('accepts a valid file without creating anything', async () => {
-  const said = await check(['picket.supervisor.port=/dev/not-wired']);
-  assert.deepEqual(said, { errors: '', warnings: '' });
+  const findings = await check(['picket.supervisor.port=/dev/not-wired']);
+  assert.deepEqual(findings, { errors: '', warnings: '' });
   assert.deepEqual(fs.readdirSync(home.dir), ['zoo.cfg']);
 });
 
@@ -119,8 +119,8 @@ test('suspects a wrong myid if its address is missing and another line names thi
   write('data/myid', '1');
   const here = `server.4=${os.hostname()}:2888:3888`;
   assert.match((await check([...SERVERS, here])).warnings, /myid is 1, but server\.4 names this/);
-  const sound = ['server.1=127.0.0.1:2889:3889', ...SERVERS.slice(1), here];
-  assert.doesNotMatch((await check(sound)).warnings, /myid/);
+  const valid = ['server.1=127.0.0.1:2889:3889', ...SERVERS.slice(1), here];
+  assert.doesNotMatch((await check(valid)).warnings, /myid/);
 });
 
 test('checks only the file on a machine that is not one of its servers', async () => {

@@ -5,24 +5,24 @@
 import { describe, test } from 'node:test';
 import {
   type OneServer,
-  questionsAndAnswers,
-  watchesThatStay,
+  extendedReads,
+  persistentWatches,
 } from '../helpers/clients/client-operations.ts';
 import { turns } from '../helpers/net/ports.ts';
 import { LocalPeers } from '../helpers/servers/local-peers.ts';
 import { PicketEnsemble } from '../helpers/servers/picket.ts';
 
-const COURSES = [
-  ['queries subtrees, ephemerals, identities and membership', questionsAndAnswers],
-  ['keeps persistent watches across a reconnect, and removes them', watchesThatStay],
+const SCENARIOS = [
+  ['queries subtrees, ephemerals, identities and membership', extendedReads],
+  ['keeps persistent watches across a reconnect, and removes them', persistentWatches],
 ] as const;
 
 describe('the client on a Picket server', () => {
-  for (const [what, course] of COURSES) {
+  for (const [what, scenario] of SCENARIOS) {
     test(what, { timeout: 120_000 }, async () => {
       const server = await PicketEnsemble.start(1);
       try {
-        await course(server);
+        await scenario(server);
       } finally {
         await server.stop();
       }
@@ -31,7 +31,7 @@ describe('the client on a Picket server', () => {
 });
 
 describe('the in-process client', () => {
-  for (const [what, course] of COURSES) {
+  for (const [what, scenario] of SCENARIOS) {
     test(what, { timeout: 120_000 }, async () => {
       const peers = await LocalPeers.start(1);
       const { clientPort } = peers.leader.runtime;
@@ -46,7 +46,7 @@ describe('the in-process client', () => {
         restart: async () => undefined,
       };
       try {
-        await course(server);
+        await scenario(server);
       } finally {
         await peers.stop();
       }

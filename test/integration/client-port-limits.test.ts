@@ -53,7 +53,7 @@ async function connect(port: ClientPort): Promise<RawSocket> {
 }
 
 /** A client that reads nothing, and its connection. */
-async function deaf(port: ClientPort): Promise<[RawSocket, ClientConnection]> {
+async function stalledClient(port: ClientPort): Promise<[RawSocket, ClientConnection]> {
   const before = port.connectionCount;
   const raw = await connect(port);
   raw.socket.pause();
@@ -83,7 +83,7 @@ test('a reply larger than the backlog limit is delivered to a client that reads'
 
 test('a client whose backlog exceeds the limit is closed', async () => {
   const port = await started({ outboundBytesMax: MIB });
-  const [raw, connection] = await deaf(port);
+  const [raw, connection] = await stalledClient(port);
   connection.send(framed(Buffer.alloc(8 * MIB)));
   // The large reply is exempt, and the data behind it is within the limit.
   connection.send(framed(Buffer.alloc(MIB / 2)));
@@ -118,26 +118,26 @@ test('an oversized reply is rolled back, and earlier replies are still sent', as
 
 test('the client with the largest backlog is closed when the total exceeds the limit', async () => {
   const port = await started({ outboundTotalBytesMax: 20 * MIB });
-  const deafOnes = [await deaf(port), await deaf(port), await deaf(port)];
+  const stalled = [await stalledClient(port), await stalledClient(port), await stalledClient(port)];
   const sizes = [7, 9, 8];
-  for (const [i, [, connection]] of deafOnes.entries()) {
+  for (const [i, [, connection]] of stalled.entries()) {
     connection.send(framed(Buffer.alloc((sizes[i] ?? 0) * MIB)));
     // The sizes exceed the kernel's buffers, so the backlog stays in the server.
     assert.equal(connection.isUsable, true);
   }
-  const [raw, reader] = await deaf(port);
+  const [raw, reader] = await stalledClient(port);
   raw.socket.resume();
   reader.send(framed(Buffer.from('hello')));
   await eventually('the reply', () => raw.received.length === 9);
   assert.deepEqual(
-    deafOnes.map(([, connection]) => connection.isUsable),
+    stalled.map(([, connection]) => connection.isUsable),
     [true, false, true],
   );
   await eventually('it is closed', () => port.stats.endings.slowReader === 1);
   assert.equal(log.count(/total backlog is too large/), 1);
   // The total is below the limit again.
-  deafOnes[0]?.[1].send(framed(Buffer.from('more')));
-  assert.equal(deafOnes[0]?.[1].isUsable, true);
+  stalled[0]?.[1].send(framed(Buffer.from('more')));
+  assert.equal(stalled[0]?.[1].isUsable, true);
 });
 
 test('connections are refused before they use the reserved open files', async () => {

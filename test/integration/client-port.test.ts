@@ -236,7 +236,7 @@ test('a paused connection delivers nothing until resumed, even from the same chu
 test('the handshake deadline closes only connections without a session', async () => {
   const server = await started({ handshakeTimeoutMs: 10_000 });
   const settled = await server.connect();
-  server.connection.settle();
+  server.connection.completeHandshake();
   const slow = await server.connect();
   slow.write('sta');
   server.timers.advance(9999);
@@ -373,8 +373,8 @@ test('latency statistics match cons and can be reset', async () => {
   await server.connect();
   const { stats } = server.connection;
   assert.deepEqual([stats.minLatencyMs, stats.averageLatencyMs, stats.maxLatencyMs], [0, 0, 0]);
-  stats.noteReply(1, 1, 5, 4, 1000);
-  stats.noteReply(4, 2, 6, 1, 1001);
+  stats.recordReply(1, 1, 5, 4, 1000);
+  stats.recordReply(4, 2, 6, 1, 1001);
   assert.deepEqual([stats.minLatencyMs, stats.averageLatencyMs, stats.maxLatencyMs], [1, 3, 4]);
   assert.deepEqual([stats.lastOpCode, stats.lastXid, stats.lastZxid], [4, 2, 6]);
   stats.reset();

@@ -22,24 +22,24 @@ test('TTL znodes are unaffected by wall-clock jumps', {
     await program.waitFor(/picket is up/);
     const client = new ZooKeeperClient({ connectString: `127.0.0.1:${clientPort}` });
     await client.connect();
-    const isThere = async (name: string): Promise<boolean> => (await client.exists(name)) !== null;
+    const exists = async (name: string): Promise<boolean> => (await client.exists(name)) !== null;
     const create = async (name: string, ttlMs: number): Promise<number> => {
       await client.create(name, 'x', { flags: CreateMode.persistentWithTtl, ttlMs });
       return Number((await client.exists(name))?.ctime);
     };
     /** Waits until the leader has completed a new expiry scan of all znodes. */
-    const isLookedAt = async (): Promise<void> => {
+    const awaitScan = async (): Promise<void> => {
       await create('/short', 1);
-      await until('/short to expire', WAIT_MS, async () => !(await isThere('/short')) || undefined);
+      await until('/short to expire', WAIT_MS, async () => !(await exists('/short')) || undefined);
     };
-    const bornMs = await create('/lease', HOUR_MS);
-    assert.equal(new Date(bornMs).getUTCFullYear(), 1970);
+    const createdMs = await create('/lease', HOUR_MS);
+    assert.equal(new Date(createdMs).getUTCFullYear(), 1970);
     for (const offset of ['+0', '+2h', '-2h', '+50y']) {
       setDate(home.dir, offset);
-      await isLookedAt();
-      assert.ok(await isThere('/lease'), `the date was set ${offset}`);
+      await awaitScan();
+      assert.ok(await exists('/lease'), `the date was set ${offset}`);
     }
-    assert.ok((await create('/later', HOUR_MS)) > bornMs + 50 * 365 * 24 * HOUR_MS);
+    assert.ok((await create('/later', HOUR_MS)) > createdMs + 50 * 365 * 24 * HOUR_MS);
     await client.close();
     assert.deepEqual(await program.stop('SIGTERM'), { code: 0, signal: null });
   } finally {

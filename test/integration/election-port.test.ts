@@ -7,7 +7,7 @@ import { type Notification, PeerState } from '../../node/core/zab/election/vote.
 import { encodeInitialMessage } from '../../node/jute/initial-message.ts';
 import { decodeNotification, encodeNotification } from '../../node/jute/notification.ts';
 import { ElectionPort } from '../../node/net/peer/election-port.ts';
-import type { HostPort } from '../../node/net/sockets.ts';
+import type { NetAddress } from '../../node/net/sockets.ts';
 import { systemTimers } from '../../node/net/system-clock.ts';
 import {
   eventually,
@@ -39,10 +39,10 @@ function vote(round: number): Notification {
 
 /** A port that records its handler calls. */
 class Peer {
-  readonly heard: [number, number][] = [];
+  readonly received: [number, number][] = [];
   readonly events: string[] = [];
   readonly log = new RecordingLog();
-  readonly peers = new Map<number, HostPort>();
+  readonly peers = new Map<number, NetAddress>();
   readonly port: ElectionPort;
 
   constructor(sid: number, timers: Timers = systemTimers, listenPort = 0) {
@@ -54,7 +54,7 @@ class Peer {
       peers: this.peers,
       cnxTimeoutMs: 2000,
       handlers: {
-        onNotification: (from, { electionEpoch }) => this.heard.push([from, electionEpoch]),
+        onNotification: (from, { electionEpoch }) => this.received.push([from, electionEpoch]),
         onLinkUp: (peer) => this.events.push(`up ${peer}`),
         onLinkDown: (peer) => this.events.push(`down ${peer}`),
       },
@@ -64,12 +64,12 @@ class Peer {
     cleanups.push(() => this.port.close());
   }
 
-  knows(sid: number, port: number): void {
+  addPeer(sid: number, port: number): void {
     this.peers.set(sid, { host: '127.0.0.1', port });
   }
 
-  hasHeard(from: number, round: number): boolean {
-    return this.heard.some(([sid, epoch]) => sid === from && epoch === round);
+  hasReceived(from: number, round: number): boolean {
+    return this.received.some(([sid, epoch]) => sid === from && epoch === round);
   }
 }
 
@@ -77,20 +77,20 @@ async function pair(): Promise<[Peer, Peer]> {
   const [one, two] = [new Peer(1), new Peer(2)];
   await one.port.start();
   await two.port.start();
-  one.knows(2, two.port.port);
-  two.knows(1, one.port.port);
+  one.addPeer(2, two.port.port);
+  two.addPeer(1, one.port.port);
   return [one, two];
 }
 
 /** A peer with sid 2, whose neighbors 1 and 3 are raw sockets of the test. */
 async function lonePeer(timers: Timers = systemTimers): Promise<[Peer, RawServer]> {
-  const neighbour = await RawServer.listen();
-  cleanups.push(() => neighbour.close());
+  const neighbor = await RawServer.listen();
+  cleanups.push(() => neighbor.close());
   const peer = new Peer(2, timers);
   await peer.port.start();
-  peer.knows(1, neighbour.port);
-  peer.knows(3, neighbour.port);
-  return [peer, neighbour];
+  peer.addPeer(1, neighbor.port);
+  peer.addPeer(3, neighbor.port);
+  return [peer, neighbor];
 }
 
 const initial = (sid: number) => encodeInitialMessage(sid, '127.0.0.1:1');
@@ -98,9 +98,9 @@ const initial = (sid: number) => encodeInitialMessage(sid, '127.0.0.1:1');
 test('the larger sid dials, and votes flow both ways over one connection', async () => {
   const [one, two] = await pair();
   two.port.send(1, vote(2));
-  await eventually('a vote from 2 at 1', () => one.hasHeard(2, 2));
+  await eventually('a vote from 2 at 1', () => one.hasReceived(2, 2));
   one.port.send(2, vote(1));
-  await eventually('a vote from 1 at 2', () => two.hasHeard(1, 1));
+  await eventually('a vote from 1 at 2', () => two.hasReceived(1, 1));
   assert.deepEqual(one.events, ['up 2']);
   assert.deepEqual(two.events, ['up 1']);
 });
@@ -108,7 +108,7 @@ test('the larger sid dials, and votes flow both ways over one connection', async
 test('the smaller sid requests a callback, and its vote arrives', async () => {
   const [one, two] = await pair();
   one.port.send(2, vote(1));
-  await eventually('a vote from 1 at 2', () => two.hasHeard(1, 1));
+  await eventually('a vote from 1 at 2', () => two.hasReceived(1, 1));
   assert.ok(one.port.isUp(2) && two.port.isUp(1));
   assert.deepEqual(one.events, ['up 2']);
 });
@@ -118,7 +118,7 @@ test('simultaneous dials settle on one connection', async () => {
     const [one, two] = await pair();
     one.port.send(2, vote(1));
     two.port.send(1, vote(2));
-    await eventually('both votes', () => one.hasHeard(2, 2) && two.hasHeard(1, 1));
+    await eventually('both votes', () => one.hasReceived(2, 2) && two.hasReceived(1, 1));
     await eventually('both are up', () => one.port.isUp(2) && two.port.isUp(1));
     await one.port.close();
     await two.port.close();
@@ -126,32 +126,32 @@ test('simultaneous dials settle on one connection', async () => {
 });
 
 test('the smaller sid sends its initial message and disconnects', async () => {
-  const [peer, neighbour] = await lonePeer();
+  const [peer, neighbor] = await lonePeer();
   peer.port.send(3, vote(1));
   await eventually(
     'the callback request is complete',
-    () => neighbour.accepted[0]?.isEnded === true,
+    () => neighbor.accepted[0]?.isEnded === true,
   );
-  assert.equal(neighbour.accepted[0]?.received.readBigInt64BE(8), 2n);
+  assert.equal(neighbor.accepted[0]?.received.readBigInt64BE(8), 2n);
   assert.ok(!peer.port.isUp(3));
   const three = await RawSocket.connect(peer.port.port);
   three.write(initial(3));
   const expected = framed(encodeNotification(vote(1)));
   await eventually('the vote', () => three.received.equals(expected));
   three.write(framed(encodeNotification(vote(9))));
-  await eventually('the response', () => peer.hasHeard(3, 9));
+  await eventually('the response', () => peer.hasReceived(3, 9));
 });
 
 test('a smaller sid that dials is dialed back, even if it appeared connected', async () => {
-  const [peer, neighbour] = await lonePeer();
+  const [peer, neighbor] = await lonePeer();
   peer.port.send(1, vote(1));
-  await eventually('the first dial', () => (neighbour.accepted[0]?.received.length ?? 0) > 40);
+  await eventually('the first dial', () => (neighbor.accepted[0]?.received.length ?? 0) > 40);
   const request = await RawSocket.connect(peer.port.port);
   request.write(initial(1));
   await request.closed();
-  await neighbour.accepted[0]?.closed('the old connection to be closed');
-  await eventually('the second dial', () => (neighbour.accepted[1]?.received.length ?? 0) > 40);
-  const second = neighbour.accepted[1];
+  await neighbor.accepted[0]?.closed('the old connection to be closed');
+  await eventually('the second dial', () => (neighbor.accepted[1]?.received.length ?? 0) > 40);
+  const second = neighbor.accepted[1];
   assert.ok(second);
   const start = second.received.readInt32BE(16) + 20;
   // The last vote is sent again.
@@ -160,15 +160,15 @@ test('a smaller sid that dials is dialed back, even if it appeared connected', a
 });
 
 test('a connection that the smaller sid has lost is dropped immediately', async () => {
-  const [peer, neighbour] = await lonePeer();
+  const [peer, neighbor] = await lonePeer();
   peer.port.send(1, vote(1));
   await eventually('it is up', () => peer.port.isUp(1));
-  const away = await RawServer.listen();
-  peer.knows(1, away.port);
-  await away.close();
+  const offline = await RawServer.listen();
+  peer.addPeer(1, offline.port);
+  await offline.close();
   const request = await RawSocket.connect(peer.port.port);
   request.write(initial(1));
-  await neighbour.accepted[0]?.closed('the old connection to be closed');
+  await neighbor.accepted[0]?.closed('the old connection to be closed');
   await eventually('the dial back fails', () => peer.log.count(/cannot reach server 1/) === 1);
   assert.ok(!peer.port.isUp(1));
 });
@@ -182,7 +182,7 @@ test('a newer connection from the larger sid replaces the older one', async () =
   second.write(initial(3));
   await first.closed();
   second.write(framed(encodeNotification(vote(4))));
-  await eventually('a vote on the second', () => peer.hasHeard(3, 4));
+  await eventually('a vote on the second', () => peer.hasReceived(3, 4));
   assert.deepEqual(peer.events, ['up 3', 'up 3']);
 });
 
@@ -209,19 +209,19 @@ test("the server's own sid and invalid sids are refused with a reason", async ()
 test('unlisted servers have 64 slots, and lose them if they send no vote', async () => {
   const timers = new ManualTimers();
   const [peer] = await lonePeer(timers);
-  const come = async (sid: number): Promise<RawSocket> => {
+  const connect = async (sid: number): Promise<RawSocket> => {
     const raw = await RawSocket.connect(peer.port.port);
     raw.write(initial(sid));
     return raw;
   };
-  for (let sid = 100; sid < 164; sid += 1) await come(sid);
+  for (let sid = 100; sid < 164; sid += 1) await connect(sid);
   await eventually('all are connected', () => peer.events.length === 64);
-  await (await come(200)).closed();
-  await come(3);
+  await (await connect(200)).closed();
+  await connect(3);
   await eventually('a member is accepted', () => peer.port.isUp(3));
   timers.advance(2000);
   await eventually('a slot is free', () => !peer.port.isUp(100));
-  await come(200);
+  await connect(200);
   await eventually('the next is accepted', () => peer.port.isUp(200) && peer.port.isUp(3));
 });
 
@@ -230,7 +230,7 @@ test('an observer without a sid exchanges votes under a negative sid', async () 
   const observer = await RawSocket.connect(peer.port.port);
   observer.write(Buffer.from('7fffffffffffffff', 'hex'));
   observer.write(framed(encodeNotification(vote(5))));
-  await eventually('a vote from the observer', () => peer.hasHeard(-1, 5));
+  await eventually('a vote from the observer', () => peer.hasReceived(-1, 5));
   peer.port.send(-1, vote(6));
   await eventually('the response', () => observer.received.length > 4);
   observer.socket.destroy();
@@ -250,7 +250,7 @@ test('garbage closes only its own connection', async () => {
     await bad.closed();
   }
   good.write(framed(encodeNotification(vote(3))));
-  await eventually('a vote on the good connection', () => peer.hasHeard(3, 3));
+  await eventually('a vote on the good connection', () => peer.hasReceived(3, 3));
 });
 
 for (const [what, bytes] of [
@@ -265,7 +265,7 @@ for (const [what, bytes] of [
     bad.write(Buffer.concat([initial(3), bytes]));
     await bad.closed();
     assert.deepEqual(peer.events, ['up 3', 'down 3']);
-    assert.deepEqual(peer.heard, []);
+    assert.deepEqual(peer.received, []);
   });
 }
 
@@ -275,7 +275,7 @@ test('a truncated notification is not delivered', async () => {
   const bytes = Buffer.concat([initial(3), framed(encodeNotification(vote(3)))]);
   cut.socket.end(bytes.subarray(0, bytes.length - 1));
   await eventually('it is down', () => peer.events.includes('down 3'));
-  assert.deepEqual(peer.heard, []);
+  assert.deepEqual(peer.received, []);
 });
 
 test('a connection without an initial message is closed at the deadline', async () => {
@@ -303,10 +303,10 @@ test('the number of connections awaiting their initial message is limited', asyn
 
 test('dials to an offline peer back off, and each send causes at most one', async () => {
   const timers = new ManualTimers();
-  const [peer, neighbour] = await lonePeer(timers);
-  const away = await RawServer.listen();
-  peer.knows(1, away.port);
-  await away.close();
+  const [peer, neighbor] = await lonePeer(timers);
+  const offline = await RawServer.listen();
+  peer.addPeer(1, offline.port);
+  await offline.close();
   const dials = (): number => peer.log.count(/cannot reach server 1/);
   for (let i = 0; i < 10; i += 1) peer.port.send(1, vote(i));
   await eventually('the first dial fails', () => dials() === 1);
@@ -321,7 +321,7 @@ test('dials to an offline peer back off, and each send causes at most one', asyn
   assert.equal(timers.pendingCount, 0);
   assert.equal(peer.log.count(/warn: cannot reach server 1/), 1, 'logged once');
   // The address is looked up at every dial.
-  peer.knows(1, neighbour.port);
+  peer.addPeer(1, neighbor.port);
   peer.port.send(1, vote(99));
   await eventually('it is up', () => peer.port.isUp(1));
 });
@@ -365,7 +365,7 @@ test('the error names a port that is in use', async () => {
 test('after close nothing is delivered and the port is free', async () => {
   const [one, two] = await pair();
   two.port.send(1, vote(2));
-  await eventually('a vote from 2 at 1', () => one.hasHeard(2, 2));
+  await eventually('a vote from 2 at 1', () => one.hasReceived(2, 2));
   const { port } = one.port;
   await one.port.close();
   const events = [...one.events];
@@ -374,8 +374,8 @@ test('after close nothing is delivered and the port is free', async () => {
   assert.deepEqual(one.events, events);
   const next = new Peer(1, systemTimers, port);
   await next.port.start();
-  next.knows(2, two.port.port);
+  next.addPeer(2, two.port.port);
   next.port.send(2, vote(8));
-  await eventually('a vote from the new port at 2', () => two.hasHeard(1, 8));
-  await eventually('the vote of two is sent again', () => next.hasHeard(2, 3));
+  await eventually('a vote from the new port at 2', () => two.hasReceived(1, 8));
+  await eventually('the vote of two is sent again', () => next.hasReceived(2, 3));
 });

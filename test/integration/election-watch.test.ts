@@ -29,9 +29,9 @@ const PING = framed(Buffer.of(0));
 
 /** Server 2, whose neighbor 3 is played by the test. */
 async function lonePort(t: TestContext, network = systemNetwork) {
-  const neighbour = await RawServer.listen();
+  const neighbor = await RawServer.listen();
   const timers = new ManualTimers();
-  const heard: Notification[] = [];
+  const received: Notification[] = [];
   const port = new ElectionPort({
     sid: 2,
     boot: 'two',
@@ -39,44 +39,44 @@ async function lonePort(t: TestContext, network = systemNetwork) {
     listenHost: '127.0.0.1',
     listenPort: 0,
     electionAddress: '127.0.0.1:1',
-    peers: new Map([[3, { host: '127.0.0.1', port: neighbour.port }]]),
+    peers: new Map([[3, { host: '127.0.0.1', port: neighbor.port }]]),
     cnxTimeoutMs: 5000,
-    handlers: { onNotification: (_, vote) => heard.push(vote) },
+    handlers: { onNotification: (_, vote) => received.push(vote) },
     log: new RecordingLog(),
     timers,
     network,
   });
-  t.after(() => Promise.all([port.close(), neighbour.close()]));
+  t.after(() => Promise.all([port.close(), neighbor.close()]));
   await port.start();
   const pass = (ms: number): void => {
     for (let passed = 0; passed < ms; passed += 200) timers.advance(200);
   };
-  const connect = async (vote: Notification, named = neighbour.port): Promise<RawSocket> => {
+  const connect = async (vote: Notification, named = neighbor.port): Promise<RawSocket> => {
     const raw = await RawSocket.connect(port.port);
     raw.write(encodeInitialMessage(3, `127.0.0.1:${named}`));
     raw.write(framed(encodeNotification(vote)));
     return raw;
   };
   port.watch(new Set([3]));
-  return { port, neighbour, heard, pass, connect };
+  return { port, neighbour: neighbor, heard: received, pass, connect };
 }
 
 test('a server that advertises heartbeats is pinged, and redialed on timeout', async (t) => {
-  const { port, neighbour, heard, pass, connect } = await lonePort(t);
+  const { port, neighbour: neighbor, heard: received, pass, connect } = await lonePort(t);
   const raw = await connect({ ...VOTE, heartbeatMs: 100 });
-  await eventually('its vote', () => heard.length === 1);
+  await eventually('its vote', () => received.length === 1);
   pass(600);
   await eventually('a ping', () => raw.received.subarray(0, PING.length).equals(PING));
   assert.ok(port.isUp(3));
   pass(200);
   await raw.closed();
-  await eventually('a new dial', () => neighbour.accepted.length === 1);
+  await eventually('a new dial', () => neighbor.accepted.length === 1);
 });
 
 test('any other server gets no ping, and its idle connection stays open', async (t) => {
-  const { port, heard, pass, connect } = await lonePort(t);
+  const { port, heard: received, pass, connect } = await lonePort(t);
   const raw = await connect(VOTE);
-  await eventually('its vote', () => heard.length === 1);
+  await eventually('its vote', () => received.length === 1);
   pass(600_000);
   port.send(3, VOTE);
   const own = framed(encodeNotification({ ...VOTE, boot: 'two', heartbeatMs: 100 }));
@@ -84,9 +84,9 @@ test('any other server gets no ping, and its idle connection stays open', async 
 });
 
 test('any other server must respond within syncLimit in a new election', async (t) => {
-  const { port, heard, pass, connect } = await lonePort(t);
+  const { port, heard: received, pass, connect } = await lonePort(t);
   await connect(VOTE);
-  await eventually('its vote', () => heard.length === 1);
+  await eventually('its vote', () => received.length === 1);
   port.unwatch();
   pass(600_000);
   port.watch(new Set([3]));
@@ -118,13 +118,13 @@ for (const [answer, leader, conflicts] of [
   ['', -(2 ** 63), [false]],
 ] as const) {
   test(`a server behind NAT, when the probe of its address returns ${JSON.stringify(answer)}`, async (t) => {
-    const { port, neighbour, heard, connect } = await lonePort(t);
+    const { port, neighbour: neighbor, heard: received, connect } = await lonePort(t);
     const raw = await connect({ ...VOTE, boot: 'three' }, 1);
-    await eventually('the probe', () => (neighbour.accepted[0]?.received.length ?? 0) > 0);
-    assert.equal(heard.length, 0);
-    neighbour.accepted[0]?.socket.end(answer);
-    await eventually('the verdict', () => heard.length > 0 || raw.isClosed);
-    assert.equal(heard[0]?.leader, leader);
+    await eventually('the probe', () => (neighbor.accepted[0]?.received.length ?? 0) > 0);
+    assert.equal(received.length, 0);
+    neighbor.accepted[0]?.socket.end(answer);
+    await eventually('the verdict', () => received.length > 0 || raw.isClosed);
+    assert.equal(received[0]?.leader, leader);
     assert.deepEqual(
       port.idConflicts.map(({ isDuplicate }) => isDuplicate),
       conflicts,

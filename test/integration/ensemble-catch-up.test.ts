@@ -44,8 +44,8 @@ async function fill(
 
 /** How the leader last synchronized `sid`. */
 function syncOf(ensemble: PicketEnsemble, leader: number, sid: number): string | undefined {
-  const said = new RegExp(`synchronizing server ${sid} with (DIFF|TRUNC|SNAP)`, 'g');
-  return [...ensemble.log(leader, 100_000).matchAll(said)].at(-1)?.[1];
+  const pattern = new RegExp(`synchronizing server ${sid} with (DIFF|TRUNC|SNAP)`, 'g');
+  return [...ensemble.log(leader, 100_000).matchAll(pattern)].at(-1)?.[1];
 }
 
 function otherThan(sid: number): number[] {

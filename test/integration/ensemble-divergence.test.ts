@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
 import { test } from 'node:test';
-import { falsify } from '../../node/lab/course/false-snapshot.ts';
+import { corruptSnapshot } from '../../node/lab/course/false-snapshot.ts';
 import { ExitCode } from '../../node/runtime/exit-codes.ts';
 import { assertEqualTrees, clientOf } from '../helpers/clients/client-tree.ts';
 import { awaitEqualZxids, awaitLeader } from '../helpers/servers/ensemble.ts';
@@ -88,19 +88,19 @@ for (const [who, observers] of [
     const leader = await awaitLeader(ensemble);
     const others = [1, 2, 3, 4].slice(0, 3 + observers).filter((sid) => sid !== leader);
     const sid = others.at(observers === 0 ? 0 : -1) ?? 0;
-    const well = ensemble.servers.map((server) => server.sid).filter((other) => other !== sid);
-    const pids = well.map((other) => ensemble.pid(other));
+    const healthy = ensemble.servers.map((server) => server.sid).filter((other) => other !== sid);
+    const pids = healthy.map((other) => ensemble.pid(other));
     const client = await clientOf(ensemble, [leader]);
     context.after(() => client.close());
     await ensemble.kill(sid);
-    await falsify(dataDirOf(ensemble, sid), sid, ZNODE, WRONG);
+    await corruptSnapshot(dataDirOf(ensemble, sid), sid, ZNODE, WRONG);
     await ensemble.restart(sid, false);
     await awaitDivergence(ensemble, sid);
     // The leader, the processes and the session are unchanged.
     await client.create('/meanwhile', '');
     assert.equal(await ensemble.leader(), leader);
     assert.deepEqual(
-      well.map((other) => ensemble.pid(other)),
+      healthy.map((other) => ensemble.pid(other)),
       pids,
     );
     await assertRejoins(ensemble, sid);
@@ -112,7 +112,7 @@ test('a diverged leader halts, and another server leads', async (context) => {
   const ensemble = await ensembleOf(3, 0, (end) => context.after(end));
   for (const sid of [1, 2, 3]) await ensemble.kill(sid);
   // With equal histories, the largest sid wins.
-  await falsify(dataDirOf(ensemble, 3), 3, ZNODE, WRONG);
+  await corruptSnapshot(dataDirOf(ensemble, 3), 3, ZNODE, WRONG);
   for (const sid of [1, 2, 3]) await ensemble.restart(sid, false);
   await awaitDivergence(ensemble, 3);
   assert.match(ensemble.log(3, 1000), /leading/);

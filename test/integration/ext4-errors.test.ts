@@ -8,8 +8,8 @@ import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, it } from 'node:test';
-import { Board } from '../../firmware-host/signals/board.ts';
-import { USUAL_RULES } from '../../firmware-host/signals/fault-rules.ts';
+import { BoardSensors } from '../../firmware-host/signals/board.ts';
+import { DEFAULT_FAULT_RULES } from '../../firmware-host/signals/fault-rules.ts';
 import { blockDeviceOf } from '../../firmware-host/signals/flash-device.ts';
 import type { BoardState } from '../../firmware-host/signals/signal.ts';
 import { ManualTimers } from '../helpers/net/ports.ts';
@@ -47,20 +47,20 @@ function loopDevice(): string {
 
 class Watched {
   private readonly timers = new ManualTimers();
-  private readonly board: Promise<Board>;
+  private readonly board: Promise<BoardSensors>;
 
   constructor() {
     const { dev: device } = fs.statSync(mounted);
-    this.board = Board.open({ rules: USUAL_RULES, timers: this.timers, device });
+    this.board = BoardSensors.open({ rules: DEFAULT_FAULT_RULES, timers: this.timers, device });
   }
 
-  async look(): Promise<BoardState> {
+  async poll(): Promise<BoardState> {
     this.timers.advance(5000);
-    return await (await this.board).look();
+    return await (await this.board).poll();
   }
 
-  async says(): Promise<string> {
-    const reading = (await this.look()).readings.get('fileSystem');
+  async readingText(): Promise<string> {
+    const reading = (await this.poll()).readings.get('fileSystem');
     return reading?.state === 'known' ? reading.text : JSON.stringify(reading);
   }
 }
@@ -85,15 +85,15 @@ describe('a file system with errors', { skip: missing() }, () => {
     try {
       const device = loopDevice();
       const watched = new Watched();
-      assert.equal(await watched.says(), `${device}, no new errors`);
+      assert.equal(await watched.readingText(), `${device}, no new errors`);
       fail(device);
-      assert.equal(await watched.says(), `${device}, 1 new error`);
-      await watched.look();
-      const { findings } = await watched.look();
+      assert.equal(await watched.readingText(), `${device}, 1 new error`);
+      await watched.poll();
+      const { findings } = await watched.poll();
       const finding = findings.find(({ signal }) => signal === 'fileSystem');
       const reason = `the journal's file system has errors (${device}, 1 new error)`;
       assert.deepEqual([finding?.action, finding?.reason], ['observe', reason]);
-      assert.equal(await new Watched().says(), `${device}, 1 new error`);
+      assert.equal(await new Watched().readingText(), `${device}, 1 new error`);
     } finally {
       unmount();
     }
@@ -104,10 +104,10 @@ describe('a file system with errors', { skip: missing() }, () => {
     try {
       const device = loopDevice();
       const watched = new Watched();
-      assert.equal(await watched.says(), `${device}, no new errors`);
+      assert.equal(await watched.readingText(), `${device}, no new errors`);
       fail(device);
       assert.throws(() => fs.writeFileSync(path.join(mounted, 'file'), 'text'), { code: 'EROFS' });
-      assert.equal(await watched.says(), `${device}, 1 new error, read-only`);
+      assert.equal(await watched.readingText(), `${device}, 1 new error, read-only`);
     } finally {
       unmount();
     }

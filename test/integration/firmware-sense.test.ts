@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import { afterEach, beforeEach, test } from 'node:test';
 import { runProgram } from '../../firmware-host/host/senses/run-program.ts';
-import { findFirmwareSense } from '../../firmware-host/host/senses/senses.ts';
+import { findFirmwareSensor } from '../../firmware-host/host/senses/senses.ts';
 import { BoardPrograms, setPath } from '../helpers/boards/board-programs.ts';
 import { BoardTree } from '../helpers/boards/board-tree.ts';
 
@@ -23,20 +23,20 @@ afterEach(() => {
   tree.remove();
 });
 
-async function says(): Promise<string[]> {
-  const look = await findFirmwareSense(tree.root, runProgram);
-  return (await look()).map(({ signal, state, text }) => `${signal} ${state}: ${text}`);
+async function readingTexts(): Promise<string[]> {
+  const poll = await findFirmwareSensor(tree.root, runProgram);
+  return (await poll()).map(({ signal, state, text }) => `${signal} ${state}: ${text}`);
 }
 
 test('reads the input voltage and the throttling state', async () => {
   programs.firmware({ volts: 4.62, throttled: 0x50005 });
-  assert.deepEqual(await says(), ['inputVoltage known: 4.62 V', 'throttling known: throttled']);
+  assert.deepEqual(await readingTexts(), ['inputVoltage known: 4.62 V', 'throttling known: throttled']);
 });
 
 test('a hung vcgencmd is killed, and the readings are unknown', async () => {
   programs.hang();
   const silent = 'unknown: vcgencmd does not respond';
-  assert.deepEqual(await says(), [`inputVoltage ${silent}`, `throttling ${silent}`]);
+  assert.deepEqual(await readingTexts(), [`inputVoltage ${silent}`, `throttling ${silent}`]);
   assert.ok(programs.hung > 0);
   assert.equal(fs.existsSync(`/proc/${programs.hung}`), false);
 });
@@ -45,5 +45,5 @@ test('a missing vcgencmd is reported with the remedy', async () => {
   setPath('/nowhere');
   const remedy = 'vcgencmd is not installed: apt-get install raspi-utils';
   const missing = `unsupported: ${remedy}`;
-  assert.deepEqual(await says(), [`inputVoltage ${missing}`, `throttling ${missing}`]);
+  assert.deepEqual(await readingTexts(), [`inputVoltage ${missing}`, `throttling ${missing}`]);
 });

@@ -3,48 +3,48 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import net from 'node:net';
 import { it, type TestContext } from 'node:test';
-import { OrderPort } from '../../firmware-host/host/power/order-port.ts';
+import { AgentPort } from '../../firmware-host/host/power/order-port.ts';
 import {
-  type Order,
-  type Outcome,
+  type PowerCommand,
+  type PowerOutcome,
   outcome,
-  plainOrder,
-  SILENCE_MS,
+  plainCommand,
+  HEARTBEAT_TIMEOUT_MS,
 } from '../../firmware-host/host/power/orders.ts';
-import { OtherHosts } from '../../firmware-host/host/power/other-hosts.ts';
-import { sealOrder } from '../../firmware-host/host/power/sealed.ts';
+import { RemoteAgents } from '../../firmware-host/host/power/other-hosts.ts';
+import { signCommand } from '../../firmware-host/host/power/sealed.ts';
 import { eventually, ManualTimers, RecordingLog } from '../helpers/net/ports.ts';
 import { claimPorts } from '../helpers/system/processes.ts';
 
 const key = Buffer.from('the key of these two boards');
-const OFF: Order = { ...plainOrder('off', 3), forMs: 60_000 };
+const OFF: PowerCommand = { ...plainCommand('off', 3), forMs: 60_000 };
 const host = '127.0.0.1';
 
 /** The host agent of board 2. An `off` lasts until `finish` is called. */
 async function agent(test: TestContext) {
   const [port = 0] = await claimPorts(1);
-  const deeds: string[] = [];
-  let finish = (_: Outcome): void => undefined;
-  const finished = new Promise<Outcome>((resolve) => {
+  const actions: string[] = [];
+  let finish = (_: PowerOutcome): void => undefined;
+  const finished = new Promise<PowerOutcome>((resolve) => {
     finish = resolve;
   });
-  const orders = new OrderPort({
+  const orders = new AgentPort({
     sid: 2,
     key,
     listenHost: host,
     listenPort: port,
     timers: new ManualTimers(),
     log: new RecordingLog(),
-    carryOut: async ({ deed }, say) => {
-      deeds.push(deed);
+    execute: async ({ deed }, report) => {
+      actions.push(deed);
       if (deed !== 'off') return outcome('done', '');
-      say('Started.');
+      report('Started.');
       return await finished;
     },
   });
   await orders.start();
   test.after(() => orders.stop());
-  return { port, deeds, finish };
+  return { port, deeds: actions, finish };
 }
 
 /** Forwards connections to `port`, and can stop forwarding without notifying either side. */
@@ -68,37 +68,37 @@ async function router(test: TestContext, port: number) {
   return { port: own, route, forget };
 }
 
-function sender(port: number, timers = new ManualTimers()): OtherHosts {
-  return new OtherHosts({ sid: 1, key, places: new Map([[2, { host, port }]]), timers });
+function sender(port: number, timers = new ManualTimers()): RemoteAgents {
+  return new RemoteAgents({ sid: 1, key, addresses: new Map([[2, { host, port }]]), timers });
 }
 
 /** Sends an `off`, and makes the router drop its connection while the command runs. */
 async function interrupted(test: TestContext, port: number, nextPort = port) {
-  const way = await router(test, port);
+  const proxy = await router(test, port);
   const timers = new ManualTimers();
   const lines: string[] = [];
-  const result = sender(way.port, timers).command(2, OFF, (text) => lines.push(text));
+  const result = sender(proxy.port, timers).command(2, OFF, (text) => lines.push(text));
   await eventually('the first step', () => lines.length === 1);
-  way.forget();
-  way.route.port = nextPort;
-  timers.advance(SILENCE_MS);
+  proxy.forget();
+  proxy.route.port = nextPort;
+  timers.advance(HEARTBEAT_TIMEOUT_MS);
   await eventually('the timeout', () => /Reconnecting/.test(lines.join()));
   timers.advance(1000);
   return { result };
 }
 
 it('reconnects after a timeout and resumes the command without repeating it', async (test) => {
-  const { port, deeds, finish } = await agent(test);
+  const { port, deeds: actions, finish } = await agent(test);
   const { result } = await interrupted(test, port);
   finish(outcome('done', 'Board 3 is off.'));
   assert.equal((await result).text, 'Board 3 is off.');
-  assert.deepEqual(deeds, ['off']);
+  assert.deepEqual(actions, ['off']);
 });
 
 it('reports the timeout if the agent does not know the command, as with 0.2.0', async (test) => {
   const [first, second] = [await agent(test), await agent(test)];
   const { result } = await interrupted(test, first.port, second.port);
-  await assert.rejects(result, { hasBegun: true, message: /has stopped responding/ });
+  await assert.rejects(result, { hasStarted: true, message: /has stopped responding/ });
   assert.deepEqual(second.deeds, ['busy']);
 });
 
@@ -108,9 +108,9 @@ it('frees the slots of senders that never close their connections', async (test)
     const socket = net.connect({ host, port, allowHalfOpen: true });
     test.after(() => socket.destroy());
     const [challenge] = await once(socket, 'data');
-    socket.write(sealOrder(plainOrder('status'), [1, 2], challenge, key).frame);
+    socket.write(signCommand(plainCommand('status'), [1, 2], challenge, key).frame);
     await once(socket.resume(), 'end');
   }
-  const { end, text } = await sender(port).ask(2, plainOrder('status'));
+  const { end, text } = await sender(port).request(2, plainCommand('status'));
   assert.equal(end, 'done', text);
 });

@@ -9,10 +9,10 @@ import path from 'node:path';
 import { after, before, describe, it } from 'node:test';
 import {
   decodeFromPeer,
-  encodeWord,
+  encodeHostMessage,
   type FromPeer,
   PEER_SOCKET,
-  type PeerWord,
+  type PeerStateMessage,
 } from '../../node/net/local/host-messages.ts';
 import { LocalLink, localAddress } from '../../node/net/local/local-link.ts';
 import { PicketEnsemble } from '../helpers/servers/picket.ts';
@@ -22,8 +22,8 @@ const WAIT_MS = 20_000;
 const SIDS = [1, 2, 3];
 
 /** Records the messages that a host agent receives, in order. */
-class Ear {
-  readonly words: FromPeer[] = [];
+class AgentStub {
+  readonly messages: FromPeer[] = [];
   readonly socket: net.Socket;
   readonly link: LocalLink;
 
@@ -31,15 +31,15 @@ class Ear {
     this.socket = net.connect(localAddress(dataDir, PEER_SOCKET));
     this.link = new LocalLink(this.socket, (fields) => {
       const word = decodeFromPeer(fields);
-      if (word !== null) this.words.push(word);
+      if (word !== null) this.messages.push(word);
     });
   }
 
-  get peer(): PeerWord | undefined {
-    return this.words.findLast((word) => word.type === 'peer');
+  get peer(): PeerStateMessage | undefined {
+    return this.messages.findLast((word) => word.type === 'peer');
   }
 
-  heard(is: (word: PeerWord) => boolean): Promise<PeerWord> {
+  awaitStatus(is: (word: PeerStateMessage) => boolean): Promise<PeerStateMessage> {
     return until('the expected status', WAIT_MS, () => {
       const { peer } = this;
       return peer !== undefined && is(peer) && peer;
@@ -71,28 +71,28 @@ describe('the socket for the host agent', () => {
   });
 
   it("reports the server's id and the latest incarnation of each server", async () => {
-    const ear = new Ear(first);
-    const { sid, runs } = await ear.heard(
+    const agent = new AgentStub(first);
+    const { sid, runs } = await agent.awaitStatus(
       (word) => word.runs.size === 3 && word.leaderSid !== null,
     );
     assert.equal(sid, 1);
     await ensemble.kill(2);
     await ensemble.restart(2);
-    await ear.heard((word) => word.runs.get(2) !== runs.get(2));
-    assert.equal(ear.peer?.runs.get(1), runs.get(1));
-    ear.link.close();
+    await agent.awaitStatus((word) => word.runs.get(2) !== runs.get(2));
+    assert.equal(agent.peer?.runs.get(1), runs.get(1));
+    agent.link.close();
   });
 
   it('answers pings, and closes only the connection that sends garbage', async () => {
-    const ear = new Ear(second);
-    await ear.heard(() => true);
-    const stranger = net.connect(localAddress(second, PEER_SOCKET));
-    stranger.resume().write('GET / HTTP/1.0\r\n\r\n');
-    await until('the invalid connection to be closed', WAIT_MS, () => stranger.destroyed);
-    ear.link.send(encodeWord({ type: 'ping', count: 7 }));
+    const agent = new AgentStub(second);
+    await agent.awaitStatus(() => true);
+    const invalidClient = net.connect(localAddress(second, PEER_SOCKET));
+    invalidClient.resume().write('GET / HTTP/1.0\r\n\r\n');
+    await until('the invalid connection to be closed', WAIT_MS, () => invalidClient.destroyed);
+    agent.link.send(encodeHostMessage({ type: 'ping', count: 7 }));
     await until('an answer', WAIT_MS, () =>
-      ear.words.some((word) => word.type === 'pong' && word.count === 7),
+      agent.messages.some((word) => word.type === 'pong' && word.count === 7),
     );
-    ear.link.close();
+    agent.link.close();
   });
 });

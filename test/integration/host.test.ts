@@ -103,16 +103,16 @@ describe('a host agent under a service manager', () => {
     home.configure(port, ['picket.trial=true']);
     const [forPeer, forHost] = [await NotifySocket.listen(), await NotifySocket.listen()];
     const peer = home.start(home.configFile, forPeer.environment(300));
-    await forPeer.heard.waitFor(/STATUS=Loading data from /);
-    await forPeer.heard.waitFor(/READY=1/);
+    await forPeer.listener.waitFor(/STATUS=Loading data from /);
+    await forPeer.listener.waitFor(/READY=1/);
     const host = startHost(home.configFile, ['--watch'], forHost.environment(300));
-    for (const { heard } of [forHost, forPeer]) {
+    for (const { listener: heard } of [forHost, forPeer]) {
       await heard.waitFor(/WATCHDOG=1/);
       await heard.waitFor(/WATCHDOG=1/);
     }
     for (const program of [host, peer]) assert.equal((await program.stop('SIGTERM')).code, 0);
     for (const socket of [forHost, forPeer]) {
-      await socket.heard.waitFor(/STOPPING=1/);
+      await socket.listener.waitFor(/STOPPING=1/);
       await socket.close();
     }
     home.remove();

@@ -6,7 +6,7 @@
 import assert from 'node:assert/strict';
 import process from 'node:process';
 import { after, before, test } from 'node:test';
-import { OwnBoard, ownBoardsMissing } from '../helpers/boards/own-board.ts';
+import { MountedBoard, mountedBoardsMissing } from '../helpers/boards/own-board.ts';
 import { clientOf, readTree } from '../helpers/clients/client-tree.ts';
 import { LIGHT_MS, LOAD, Writer } from '../helpers/clients/writer.ts';
 import { picketStatus } from '../helpers/commands/status-command.ts';
@@ -17,13 +17,13 @@ import { Program, until, within } from '../helpers/system/processes.ts';
 
 const WAIT_MS = 60_000;
 const SIDS = [1, 2, 3];
-const skip = ownBoardsMissing() ?? false;
+const skip = mountedBoardsMissing() ?? false;
 
-const boards = new Map<number, OwnBoard>();
+const boards = new Map<number, MountedBoard>();
 let ensemble: PicketEnsemble;
 let rounds = 0;
 
-function boardOf(sid: number): OwnBoard {
+function boardOf(sid: number): MountedBoard {
   const board = boards.get(sid);
   assert.ok(board !== undefined, `board ${sid} exists`);
   return board;
@@ -31,7 +31,7 @@ function boardOf(sid: number): OwnBoard {
 
 before(async () => {
   if (skip !== false) return;
-  for (const sid of SIDS) boards.set(sid, new OwnBoard());
+  for (const sid of SIDS) boards.set(sid, new MountedBoard());
   ensemble = await PicketEnsemble.start(3, {
     clientAddresses: true,
     within: (sid) => boardOf(sid).within,
@@ -51,10 +51,10 @@ after(async () => {
 });
 
 /** Writes through the healthy boards while a fault is injected on the other. */
-async function whileWriting(ill: number, happens: () => Promise<void>): Promise<void> {
-  const well = SIDS.filter((sid) => sid !== ill);
+async function whileWriting(faulty: number, happens: () => Promise<void>): Promise<void> {
+  const healthy = SIDS.filter((sid) => sid !== faulty);
   rounds += 1;
-  const writers = well.map(
+  const writers = healthy.map(
     (sid) => new Writer(`${rounds}-${sid}`, connectStringOf(ensemble, [sid])),
   );
   await Promise.all(writers.map((writer) => writer.start()));
@@ -64,7 +64,7 @@ async function whileWriting(ill: number, happens: () => Promise<void>): Promise<
     isOver = true;
   });
   await within(WAIT_MS, 'the writers to finish', runs);
-  const reader = await clientOf(ensemble, well);
+  const reader = await clientOf(ensemble, healthy);
   const tree = await readTree(reader);
   await reader.close();
   for (const writer of writers) writer.assertIn(tree);

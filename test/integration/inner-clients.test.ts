@@ -72,7 +72,7 @@ function txns({ peers }: LocalPeers): number[] {
   return peers.map(({ runtime }) => runtime.replica.tree.lastZxid % 2 ** 32);
 }
 
-async function atRest(peers: LocalPeers): Promise<void> {
+async function awaitInSync(peers: LocalPeers): Promise<void> {
   await eventually('all servers to be in sync', () => new Set(txns(peers)).size === 1);
 }
 
@@ -122,29 +122,29 @@ for (const [name, config] of [
     withPeers(4, { config, observers: 1 }, async (peers) => {
       const roles = peers.peers.map(({ runtime }) => runtime.role).sort();
       assert.deepEqual(roles, ['following', 'following', 'leading', 'observing']);
-      await looksAndWrites(peers);
+      await readsAndWrites(peers);
     }),
   );
 }
 
-check('reads cause no writes on a standalone server', 1, looksAndWrites);
+check('reads cause no writes on a standalone server', 1, readsAndWrites);
 
 /** On every server, runs a session that only reads and then one that writes. */
-async function looksAndWrites(peers: LocalPeers): Promise<void> {
+async function readsAndWrites(peers: LocalPeers): Promise<void> {
   for (const { inner, sid } of peers.peers) {
-    await atRest(peers);
+    await awaitInSync(peers);
     const before = { written: written(peers), txns: txns(peers) };
-    const looking = inner.clientFor(BROWSER);
+    const reading = inner.clientFor(BROWSER);
     await Promise.all([
-      looking.getChildren('/', () => undefined),
-      looking.getData('/zookeeper', () => undefined),
-      looking.exists('/none', () => undefined),
-      looking.sync('/'),
-      looking.multiRead([{ type: 4, path: '/zookeeper' }]),
+      reading.getChildren('/', () => undefined),
+      reading.getData('/zookeeper', () => undefined),
+      reading.exists('/none', () => undefined),
+      reading.sync('/'),
+      reading.multiRead([{ type: 4, path: '/zookeeper' }]),
     ]);
-    assert.notEqual(looking.sessionId, 0n);
+    assert.notEqual(reading.sessionId, 0n);
     // Close the session as the idle timeout would.
-    await (looking as ZooKeeperClient).close();
+    await (reading as ZooKeeperClient).close();
     await turns();
     assert.deepEqual({ written: written(peers), txns: txns(peers) }, before, `by peer ${sid}`);
 
@@ -156,10 +156,10 @@ async function looksAndWrites(peers: LocalPeers): Promise<void> {
       writing.setData(`/by-${sid}`, 'one'),
       writing.getData(`/by-${sid}`).then(({ data }) => assert.equal(String(data), 'one')),
     ]);
-    await atRest(peers);
+    await awaitInSync(peers);
     assert.equal(txns(peers)[0], first + 3, 'the session and two writes');
     await (writing as ZooKeeperClient).close();
-    await atRest(peers);
+    await awaitInSync(peers);
     assert.equal(txns(peers)[0], first + 4, 'and its closeSession');
     assert.equal(await inner.clientFor(BROWSER).exists(`/by-${sid}`), null);
   }
@@ -167,7 +167,7 @@ async function looksAndWrites(peers: LocalPeers): Promise<void> {
 
 check('statistics list an in-process connection under its address', 1, async (peers) => {
   const { clientPort, inner } = peers.leader;
-  const usual = await fourLetter(clientPort, 'dump');
+  const baseline = await fourLetter(clientPort, 'dump');
   const client = inner.clientFor(BROWSER);
   await client.getData('/zookeeper');
   const session = `0x${client.sessionId.toString(16)}`;
@@ -186,7 +186,7 @@ check('statistics list an in-process connection under its address', 1, async (pe
   await (client as ZooKeeperClient).close();
   await turns();
   const shape = (text: string): string => text.replace(/\d+ expire at .*|^\t.*/gm, '');
-  assert.equal(shape(await fourLetter(clientPort, 'dump')), shape(usual));
+  assert.equal(shape(await fourLetter(clientPort, 'dump')), shape(baseline));
 });
 
 test(
@@ -205,13 +205,13 @@ test(
       await other.close();
       await eventually(
         'a free slot',
-        () => leader.runtime.clientPort.refusalOf('127.0.0.1') === null,
+        () => leader.runtime.clientPort.refusalReason('127.0.0.1') === null,
       );
       await inner.clientFor({ ...here, auth: ANNA.auth }).getData('/');
       const { clientPort } = leader.runtime;
       // A dual-stack socket reports an IPv4 address with this prefix.
       for (const prefix of ['', '::ffff:']) clientPort.connectFor(`${prefix}10.0.0.9`);
-      await eventually('both to count', () => clientPort.refusalOf('10.0.0.9') !== null);
+      await eventually('both to count', () => clientPort.refusalReason('10.0.0.9') !== null);
     }),
 );
 
@@ -231,10 +231,10 @@ check('an in-process client survives a failover, and writes exactly once', 3, as
   const [home] = followers;
   assert.ok(home !== undefined);
   const client = home.inner.clientFor(BROWSER);
-  const looking = home.inner.clientFor(ANNA);
+  const reading = home.inner.clientFor(ANNA);
   await client.create('/counted', '');
-  await looking.getData('/counted');
-  const sessions = [client.sessionId, looking.sessionId];
+  await reading.getData('/counted');
+  const sessions = [client.sessionId, reading.sessionId];
   const versions: number[] = [];
   while (versions.length < 200) {
     versions.push((await client.setData('/counted', '')).version);
@@ -244,8 +244,8 @@ check('an in-process client survives a failover, and writes exactly once', 3, as
     versions,
     versions.map((_, index) => index + 1),
   );
-  assert.equal((await looking.getData('/counted')).stat.version, versions.length);
-  assert.deepEqual([client.sessionId, looking.sessionId], sessions);
+  assert.equal((await reading.getData('/counted')).stat.version, versions.length);
+  assert.deepEqual([client.sessionId, reading.sessionId], sessions);
 });
 
 test('a server without a client port still has in-process clients', { timeout: 60_000 }, () =>

@@ -6,7 +6,7 @@ import { afterEach, beforeEach, describe, it } from 'node:test';
 import { MARK } from '../../node/lab/boards/cleanup/marked-processes.ts';
 import { newRunName } from '../../node/lab/boards/cleanup/run-name.ts';
 import { PICKET_MAIN } from '../../node/lab/boards/commands.ts';
-import { endAll, Program } from '../helpers/system/processes.ts';
+import { killAll, Program } from '../helpers/system/processes.ts';
 import { killedRuns, localSubject } from '../lab/killed/killed-runs.ts';
 import { Scratch } from '../lab/killed/scratch.ts';
 
@@ -20,7 +20,7 @@ describe('picket lab clean', () => {
     scratch = new Scratch();
   });
   afterEach(() => {
-    endAll();
+    killAll();
     scratch.remove();
   });
 

@@ -11,7 +11,7 @@ import type { RunRecord } from '../../node/lab/record.ts';
 import { addressOf } from '../../node/lab/run/own-tree.ts';
 import { boardOf, leaderAmong, withClient } from '../helpers/lab/lab-boards.ts';
 import { REPO_DIR } from '../helpers/servers/picket.ts';
-import { endAll, endWithUs, until, within } from '../helpers/system/processes.ts';
+import { killAll, killOnExit, until, within } from '../helpers/system/processes.ts';
 
 const NOBODY = process.getuid?.() === 0 ? { uid: 65_534, gid: 65_534 } : {};
 const MINUTE_MS = 60_000;
@@ -33,7 +33,7 @@ class Lab {
       [path.join(home, 'deploy/bin/picket.js'), 'lab', ...args.split(' ')],
       { cwd: this.dir, env: { PATH: '', TMPDIR: this.dir }, detached: true, ...NOBODY },
     );
-    endWithUs(this.child);
+    killOnExit(this.child);
     for (const name of ['stdout', 'stderr'] as const)
       this.child[name].setEncoding('utf8').on('data', (text: string) => {
         this[name] += text;
@@ -67,7 +67,7 @@ describe('picket lab', () => {
     fs.copyFileSync(process.execPath, path.join(home, 'node'), fs.constants.COPYFILE_FICLONE);
   });
   after(() => {
-    endAll();
+    killAll();
     fs.rmSync(home, { recursive: true, force: true });
   });
 
@@ -79,14 +79,14 @@ describe('picket lab', () => {
       open.map(({ promise, verdict }) => [promise, verdict]),
       [['acknowledged writes survive a power cut', 'not tried']],
     );
-    const [struck] = events.flatMap((event) => (event.type === 'fault' ? event.boards : []));
+    const [affected] = events.flatMap((event) => (event.type === 'fault' ? event.boards : []));
     const states = events.flatMap((event) =>
-      event.type === 'board' && event.board === struck ? [event.state] : [],
+      event.type === 'board' && event.board === affected ? [event.state] : [],
     );
     assert.match(states.join(), /leading,off,.*(following|leading)/);
     assert.match(command, /lab run leader-unplugged --seed 5$/);
     for (const text of [lab.stderr, fs.readFileSync(report, 'utf8')]) {
-      assert.ok(text.includes(`Board ${struck} (the leader) is unplugged`), text);
+      assert.ok(text.includes(`Board ${affected} (the leader) is unplugged`), text);
       assert.match(text, /puts all writes in order/);
     }
   });
@@ -106,17 +106,17 @@ describe('picket lab', () => {
   });
 
   it('prompts the operator to unplug a real board, and leaves the tree unchanged', async (t) => {
-    const desk = await openBoards({ kind: 'processes', layout: { boards: [{}, {}, {}] } });
-    t.after(() => desk.close());
-    await desk.start();
-    await leaderAmong(desk);
+    const ensemble = await openBoards({ kind: 'processes', layout: { boards: [{}, {}, {}] } });
+    t.after(() => ensemble.close());
+    await ensemble.start();
+    await leaderAmong(ensemble);
     const lab = new Lab(
-      `run mine.yaml --json --boards real --addresses ${desk.all.map(addressOf).join()}`,
+      `run mine.yaml --json --boards real --addresses ${ensemble.all.map(addressOf).join()}`,
       'steps: [wait 200ms, unplug board 2]\n' +
         'must hold: [no acknowledged write is lost, every answer is right]',
     );
     await until('the request', MINUTE_MS, () => /Unplug board 2/.test(lab.stderr));
-    const pulled = await desk.inject({ kind: 'power', sids: [2] });
+    const pulled = await ensemble.inject({ kind: 'power', sids: [2] });
     lab.child.stdin.write('\n');
     await until('the next request', MINUTE_MS, () => /Plug .*board 2/.test(lab.stderr));
     await pulled.undo();
@@ -127,7 +127,7 @@ describe('picket lab', () => {
       ['held', 'not tried', 'held'],
     );
     assert.ok(events.some((event) => event.type === 'fault' && event.personMs !== undefined));
-    assert.deepEqual(await withClient(boardOf(desk, 2), (client) => client.getChildren('/')), [
+    assert.deepEqual(await withClient(boardOf(ensemble, 2), (client) => client.getChildren('/')), [
       'zookeeper',
     ]);
   });

@@ -17,7 +17,7 @@ test('the run aborts immediately if a server exits because the local disk is ful
     version: '',
     command: '',
     boards: { kind: 'processes' },
-    patienceMs: 60_000,
+    waitTimeoutMs: 60_000,
     signal: AbortSignal.timeout(30_000),
     listener: {
       began: ignore,

@@ -6,24 +6,24 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { after, before, describe, it } from 'node:test';
 import { formatHostPort } from '../../node/client/connect-string.ts';
-import { quoted } from '../../node/config/shell-word.ts';
-import { OWN_SERVICE } from '../../node/isos/paths.ts';
-import type { Ask, Boards, Injected, Layout, RealOptions } from '../../node/lab/boards/boards.ts';
+import { shellQuote } from '../../node/config/shell-word.ts';
+import { REGISTRY_SERVICE } from '../../node/isos/paths.ts';
+import type { OperatorPrompt, Boards, Injected, Layout, RealOptions } from '../../node/lab/boards/boards.ts';
 import { isInstalled } from '../../node/lab/boards/commands.ts';
 import { openBoards } from '../../node/lab/boards/open-boards.ts';
-import { Promised } from '../../node/lab/promises/catalogue.ts';
-import { OWN_ZNODE } from '../../node/lab/run/own-tree.ts';
+import { Guarantee } from '../../node/lab/promises/catalogue.ts';
+import { LAB_ZNODE } from '../../node/lab/run/own-tree.ts';
 import { runScenario } from '../../node/lab/run/run-scenario.ts';
 import { parseScenario } from '../../node/lab/scenario/read-scenario.ts';
 import { boardsContract } from '../contract/boards-contract.ts';
-import { boardOf, leaderAmong, WAIT_MS, withClient, wordOf } from '../helpers/lab/lab-boards.ts';
+import { boardOf, leaderAmong, WAIT_MS, withClient, sendFourLetterWord } from '../helpers/lab/lab-boards.ts';
 import { Program, until } from '../helpers/system/processes.ts';
 import { Scratch } from '../lab/killed/scratch.ts';
 
 describe('real boards, by hand', () => {
   const layout = { boards: [{}, {}, {}] };
   const scratch = new Scratch();
-  let desk: Boards;
+  let ensemble: Boards;
   let boards: Boards;
   let pulled: Injected | undefined;
 
@@ -31,20 +31,20 @@ describe('real boards, by hand', () => {
     const [, verb, sid] = /(Unplug|Pull the network cable of) board (\d)/.exec(request) ?? [];
     await pulled?.undo();
     if (sid === undefined) return;
-    pulled = await desk.inject({
+    pulled = await ensemble.inject({
       kind: verb === 'Unplug' ? 'power' : 'cable',
       sids: [Number(sid)],
     });
   };
-  let person: Ask = obey;
+  let operator: OperatorPrompt = obey;
   const addressesOf = (...sids: number[]): string =>
-    sids.map((sid) => formatHostPort(boardOf(desk, sid).client)).join();
+    sids.map((sid) => formatHostPort(boardOf(ensemble, sid).client)).join();
   const open = (from: RealOptions['from'], wanted: Layout = layout): Promise<Boards> => {
-    const ask: Ask = (request, signal) => person(request, signal);
+    const ask: OperatorPrompt = (request, signal) => operator(request, signal);
     return openBoards({
       kind: 'real',
       layout: wanted,
-      real: { from, switching: { ask }, ownZnode: '/own' },
+      real: { from, switching: { ask }, labZnode: '/own' },
     });
   };
   const refused = (from: RealOptions['from'], why: RegExp): Promise<void> => {
@@ -55,7 +55,7 @@ describe('real boards, by hand', () => {
   };
 
   function inventory(ofFirst: object = {}): { inventory: string } {
-    const hosts = desk.all.map(({ sid, client }) => {
+    const hosts = ensemble.all.map(({ sid, client }) => {
       const place = { ansible_host: client.host, picket_settings: { clientPort: client.port } };
       return [
         `pi${sid}`,
@@ -78,13 +78,13 @@ describe('real boards, by hand', () => {
   }
 
   before(async () => {
-    desk = await openBoards({ kind: 'processes', layout });
-    await desk.start();
-    await leaderAmong(desk);
+    ensemble = await openBoards({ kind: 'processes', layout });
+    await ensemble.start();
+    await leaderAmong(ensemble);
     boards = await open({ addresses: addressesOf(3, 1, 2) });
   });
   after(async () => {
-    await Promise.all([boards?.close(), desk.close()]);
+    await Promise.all([boards?.close(), ensemble.close()]);
     scratch.remove();
   });
 
@@ -117,9 +117,9 @@ describe('real boards, by hand', () => {
   });
 
   it('rejects a tree with application data', async () => {
-    await withClient(boardOf(desk, 1), async (client) => {
+    await withClient(boardOf(ensemble, 1), async (client) => {
       let own = '';
-      for (const name of OWN_SERVICE.split('/').slice(1))
+      for (const name of REGISTRY_SERVICE.split('/').slice(1))
         own = await client.create(`${own}/${name}`, '');
       for (const znode of ['/own', `${own}/server1`, `${own}/mine`, '/ISoS/Mine', '/patroni'])
         await client.create(znode, '', { flags: 1 });
@@ -132,12 +132,12 @@ describe('real boards, by hand', () => {
   it('detects the wrong board, and timestamps a fault by probing instead of by Enter', async () => {
     const requests: string[] = [];
     let [wrongMs, enterMs] = [0, 0];
-    person = async (request) => {
+    operator = async (request) => {
       const isFirst = requests.push(request) === 1;
       await obey(isFirst ? request.replace('board 3', 'board 2') : request);
       if (isFirst) wrongMs = performance.now();
       // The operator checks the board before pressing Enter, which takes half a second.
-      await wordOf(desk, 3);
+      await sendFourLetterWord(ensemble, 3);
       enterMs = performance.now();
     };
     const { atMs, undo } = await boards.inject({ kind: 'cable', sids: [3] });
@@ -151,38 +151,38 @@ describe('real boards, by hand', () => {
   });
 
   it('aborts if a board is restored before the prompt', async () => {
-    person = obey;
+    operator = obey;
     const { undo } = await boards.inject({ kind: 'cable', sids: [3] });
     await pulled?.undo();
     await assert.rejects(undo(), /board 3 .* came back online too early/);
   });
 
   it('aborts if a second board goes offline too', async () => {
-    person = async () => {
-      pulled = await desk.inject({ kind: 'cable', sids: [2, 3] });
+    operator = async () => {
+      pulled = await ensemble.inject({ kind: 'cable', sids: [2, 3] });
     };
     await assert.rejects(boards.inject({ kind: 'cable', sids: [3] }), /from board 2 .* either/);
     await pulled?.undo();
   });
 
   it('counts writes only after the last plug is pulled, and timestamps each plug', async () => {
-    await leaderAmong(desk);
+    await leaderAmong(ensemble);
     const plugs: Injected[] = [];
     let answered = (): number => 0;
-    const ask: Ask = async (request) => {
+    const ask: OperatorPrompt = async (request) => {
       for (const plug of plugs.splice(0)) await plug.undo();
       if (!request.startsWith('Unplug')) return;
-      plugs.push(await desk.inject({ kind: 'power', sids: [1] }));
+      plugs.push(await ensemble.inject({ kind: 'power', sids: [1] }));
       const before = answered();
       await until('the other two to serve', WAIT_MS, () => answered() > before + 200);
-      plugs.push(await desk.inject({ kind: 'power', sids: [2] }));
+      plugs.push(await ensemble.inject({ kind: 'power', sids: [2] }));
     };
-    const text = `steps: unplug boards 1 and 2 for 100ms\nmust break: ${Promised.writesGoOn}`;
+    const text = `steps: unplug boards 1 and 2 for 100ms\nmust break: ${Guarantee.writesContinue}`;
     const from = { addresses: addressesOf(1, 2, 3) };
     const { promises, events } = await runScenario({
-      ...{ version: '', seed: 1, command: '', patienceMs: WAIT_MS },
+      ...{ version: '', seed: 1, command: '', waitTimeoutMs: WAIT_MS },
       scenario: parseScenario('f', text),
-      boards: { kind: 'real', real: { from, switching: { ask }, ownZnode: OWN_ZNODE } },
+      boards: { kind: 'real', real: { from, switching: { ask }, labZnode: LAB_ZNODE } },
       signal: new AbortController().signal,
       listener: {
         began: (_, now) => {
@@ -191,7 +191,7 @@ describe('real boards, by hand', () => {
         ...{ happened: () => undefined, asks: () => undefined, ended: () => undefined },
       },
     });
-    assert.equal(promises.find((it) => it.promise === Promised.writesGoOn)?.verdict, 'broken');
+    assert.equal(promises.find((it) => it.promise === Guarantee.writesContinue)?.verdict, 'broken');
     const offMs = events.flatMap((it) =>
       it.type === 'board' && it.state === 'off' ? it.atMs : [],
     );
@@ -200,7 +200,7 @@ describe('real boards, by hand', () => {
 
   const skip = !isInstalled('script') && 'needs script, for a terminal';
   it('prompts on a terminal, and lists what to restore after Ctrl-C', { skip }, async (t) => {
-    await leaderAmong(desk);
+    await leaderAmong(ensemble);
     const steps = ['pull the cable of board 3 for 100ms', 'pull the cable of board 2 for 1m'];
     const command = scratch.command(steps, [
       '--boards',
@@ -208,7 +208,7 @@ describe('real boards, by hand', () => {
       '--addresses',
       addressesOf(1, 2, 3),
     ]);
-    const line = `exec ${[process.execPath, ...command].map(quoted).join(' ')}`;
+    const line = `exec ${[process.execPath, ...command].map(shellQuote).join(' ')}`;
     const lab = new Program('script', ['-qec', line, '/dev/null'], { env: scratch.env });
     t.after(() => lab.stop());
     for (const request of [

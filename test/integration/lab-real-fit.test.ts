@@ -4,11 +4,11 @@ import { type TestContext, test } from 'node:test';
 import type { BoardPlan } from '../../node/lab/boards/boards.ts';
 import { openBoards } from '../../node/lab/boards/open-boards.ts';
 import type { RunRecord } from '../../node/lab/record.ts';
-import { addressOf, OWN_ZNODE } from '../../node/lab/run/own-tree.ts';
-import { misfitOf } from '../../node/lab/run/real-fit.ts';
+import { addressOf, LAB_ZNODE } from '../../node/lab/run/own-tree.ts';
+import { incompatibilityOf } from '../../node/lab/run/real-fit.ts';
 import { runScenario } from '../../node/lab/run/run-scenario.ts';
 import { parseScenario } from '../../node/lab/scenario/read-scenario.ts';
-import { WAIT_MS, wordOf } from '../helpers/lab/lab-boards.ts';
+import { WAIT_MS, sendFourLetterWord } from '../helpers/lab/lab-boards.ts';
 import { until } from '../helpers/system/processes.ts';
 
 const FAILOVER = 'steps: unplug the leader for 1s\nmust hold: another board takes the lead';
@@ -17,25 +17,25 @@ const RUN = {
   version: '',
   seed: 1,
   command: '',
-  patienceMs: WAIT_MS,
+  waitTimeoutMs: WAIT_MS,
   listener: { began() {}, asks() {}, happened() {}, ended() {} },
 };
 
 type Refuses = (text: string, why: RegExp) => Promise<RunRecord>;
 
-async function deskOf(t: TestContext, boards: readonly BoardPlan[]): Promise<Refuses> {
-  const desk = await openBoards({ kind: 'processes', layout: { boards } });
-  t.after(() => desk.close());
-  await desk.start();
-  for (const { sid } of desk.all)
-    await until('a role', WAIT_MS, async () => /^Mode: /m.test(await wordOf(desk, sid)));
-  const from = { addresses: desk.all.map(addressOf).join() };
+async function startEnsemble(t: TestContext, boards: readonly BoardPlan[]): Promise<Refuses> {
+  const ensemble = await openBoards({ kind: 'processes', layout: { boards } });
+  t.after(() => ensemble.close());
+  await ensemble.start();
+  for (const { sid } of ensemble.all)
+    await until('a role', WAIT_MS, async () => /^Mode: /m.test(await sendFourLetterWord(ensemble, sid)));
+  const from = { addresses: ensemble.all.map(addressOf).join() };
   const switching = { ask: (request: string) => assert.fail(request) };
   return async (text, why) => {
     const record = await runScenario({
       ...RUN,
       scenario: parseScenario('f', text),
-      boards: { kind: 'real', real: { from, switching, ownZnode: OWN_ZNODE } },
+      boards: { kind: 'real', real: { from, switching, labZnode: LAB_ZNODE } },
       signal: t.signal,
     });
     assert.match(record.summary, why);
@@ -46,7 +46,7 @@ async function deskOf(t: TestContext, boards: readonly BoardPlan[]): Promise<Ref
 }
 
 test('scenarios that a single real board cannot run are "not tried"', async (t) => {
-  const refuses = await deskOf(t, [{}]);
+  const refuses = await startEnsemble(t, [{}]);
   await refuses(QUORUM, /needs at least 2 boards.*you have board 1/);
   await refuses('steps: stop a follower', /There is no follower/);
   await refuses('observers: board 3\nsteps: stop an observer', /There is no observer/);
@@ -55,7 +55,7 @@ test('scenarios that a single real board cannot run are "not tried"', async (t) 
 });
 
 test('a real observer is recorded as one, and does not count as a voter', async (t) => {
-  const refuses = await deskOf(t, [{}, {}, { isObserver: true }]);
+  const refuses = await startEnsemble(t, [{}, {}, { isObserver: true }]);
   const { boards } = await refuses(FAILOVER, /for 3 voting boards. You have 2/);
   assert.deepEqual(
     boards.map(({ isObserver }) => isObserver),
@@ -64,16 +64,16 @@ test('a real observer is recorded as one, and does not count as a voter', async 
 });
 
 test('real boards may differ in count or ids if the scenario allows it', () => {
-  const misfit = (text: string, ...sids: number[]): string | null =>
-    misfitOf(
+  const incompatibility = (text: string, ...sids: number[]): string | null =>
+    incompatibilityOf(
       parseScenario('f', text),
       sids.map((sid) => ({ sid, isObserver: false })),
     );
-  assert.equal(misfit(`boards: 5\n${FAILOVER}`, 11, 12, 13), null);
-  assert.equal(misfit(`boards: 2\n${FAILOVER}`, 1, 2), null);
-  assert.equal(misfit(FAILOVER.replace('hold', 'break'), 1, 2), null);
-  assert.equal(misfit('steps: unplug all boards', 1), null);
-  assert.match(misfit(QUORUM, 2, 3, 4) ?? '', /numbered 1 and 2/);
+  assert.equal(incompatibility(`boards: 5\n${FAILOVER}`, 11, 12, 13), null);
+  assert.equal(incompatibility(`boards: 2\n${FAILOVER}`, 1, 2), null);
+  assert.equal(incompatibility(FAILOVER.replace('hold', 'break'), 1, 2), null);
+  assert.equal(incompatibility('steps: unplug all boards', 1), null);
+  assert.match(incompatibility(QUORUM, 2, 3, 4) ?? '', /numbered 1 and 2/);
 });
 
 test('the registry workload runs with the default four-letter word whitelist', async ({

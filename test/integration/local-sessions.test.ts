@@ -13,11 +13,11 @@ import {
   createOf,
   newSession,
   resume,
-  SessionStory,
+  SessionScenario,
   sessionCounts,
   type WireSession,
 } from '../helpers/clients/session-story.ts';
-import { storyWithout, storyWithUpgrading } from '../helpers/clients/session-story-lines.ts';
+import { linesWithoutUpgrading, linesWithUpgrading } from '../helpers/clients/session-story-lines.ts';
 import { awaitLeader } from '../helpers/servers/ensemble.ts';
 import { PicketEnsemble } from '../helpers/servers/picket.ts';
 import { until } from '../helpers/system/processes.ts';
@@ -50,18 +50,18 @@ async function withFour(
 test('with upgrading, a session becomes global at its first ephemeral and can then move', () =>
   withFour([ENABLED, UPGRADING], async (ensemble, leader, others) => {
     for (const [home, away] of routes(leader, others)) {
-      const story = new SessionStory(ensemble, home, away, `/from-${home}`);
-      assert.deepEqual(await story.tell(), storyWithUpgrading(), `from ${home} to ${away}`);
+      const story = new SessionScenario(ensemble, home, away, `/from-${home}`);
+      assert.deepEqual(await story.run(), linesWithUpgrading(), `from ${home} to ${away}`);
     }
-    await ephemeralOfDeadClientGoes(ensemble, others[0] ?? leader);
-    await electionSparesThem(ensemble, leader, others);
+    await assertDeadClientExpires(ensemble, others[0] ?? leader);
+    await assertSurviveElection(ensemble, leader, others);
   }));
 
 test('without upgrading, a local session cannot create an ephemeral but stays usable', () =>
   withFour([ENABLED], async (ensemble, leader, others) => {
     for (const [home, away] of routes(leader, others)) {
-      const story = new SessionStory(ensemble, home, away, `/from-${home}`);
-      assert.deepEqual(await story.tell(), storyWithout(), `from ${home} to ${away}`);
+      const story = new SessionScenario(ensemble, home, away, `/from-${home}`);
+      assert.deepEqual(await story.run(), linesWithoutUpgrading(), `from ${home} to ${away}`);
     }
   }));
 
@@ -77,7 +77,7 @@ function routes(leader: number, others: readonly number[]): Array<readonly [numb
 }
 
 /** The leader expires an upgraded session although it did not create it. */
-async function ephemeralOfDeadClientGoes(ensemble: PicketEnsemble, home: number): Promise<void> {
+async function assertDeadClientExpires(ensemble: PicketEnsemble, home: number): Promise<void> {
   const before = await sessionCounts(ensemble, home);
   const { connection } = await newSession(ensemble, home, 2 * TICK_MS);
   const reply = await connection.call(1, createOf('/of-the-dead', CreateMode.ephemeral));
@@ -98,7 +98,7 @@ async function ephemeralOfDeadClientGoes(ensemble: PicketEnsemble, home: number)
 }
 
 /** ZooKeeper drops local sessions at an election; Picket keeps them on their server. */
-async function electionSparesThem(
+async function assertSurviveElection(
   ensemble: PicketEnsemble,
   leader: number,
   others: readonly number[],
@@ -115,9 +115,9 @@ async function electionSparesThem(
     }
   }
   const [sid = 0] = others;
-  const over = await newSession(ensemble, sid);
-  await over.connection.call(1, createOf('/over', CreateMode.ephemeral));
-  await over.connection.call(2, { type: OpCode.closeSession });
+  const closed = await newSession(ensemble, sid);
+  await closed.connection.call(1, createOf('/over', CreateMode.ephemeral));
+  await closed.connection.call(2, { type: OpCode.closeSession });
   await ensemble.kill(leader);
   const next = await awaitLeader(ensemble, leader);
   await ensemble.serving([...others]);
@@ -134,7 +134,7 @@ async function electionSparesThem(
     again.drop();
   }
   assert.equal(
-    await resume(ensemble, sid, over.credentials),
+    await resume(ensemble, sid, closed.credentials),
     null,
     'a closed session stays closed',
   );

@@ -15,7 +15,7 @@ import {
   type ServerEnd,
   ServerHome,
 } from '../helpers/servers/server-home.ts';
-import { claimPorts, endAll, Program, SOURCE_MAPS } from '../helpers/system/processes.ts';
+import { claimPorts, killAll, Program, SOURCE_MAPS } from '../helpers/system/processes.ts';
 
 const SETTINGS = ['picket.journal.segmentBytes=65536', '4lw.commands.whitelist=mntr'];
 
@@ -31,7 +31,7 @@ beforeEach(async () => {
 });
 
 afterEach(async () => {
-  endAll();
+  killAll();
   await client.close();
   home.remove();
 });

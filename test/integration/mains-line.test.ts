@@ -29,17 +29,17 @@ class Watched {
     this.line = new MainsLine({ line, timers, log, run: runProgram, onChange });
   }
 
-  get says(): string {
+  get text(): string {
     const { reading } = this.line;
     return reading.state === 'known' ? reading.text : reading.state;
   }
 
-  async hears(text: string): Promise<void> {
-    await eventually(`mains power is ${text}`, () => this.says === text);
+  async awaitText(text: string): Promise<void> {
+    await eventually(`mains power is ${text}`, () => this.text === text);
   }
 
   /** Waits until gpiomon is ready; an earlier edge could be missed. */
-  async listens(count = 1): Promise<void> {
+  async awaitMonitor(count = 1): Promise<void> {
     await eventually('gpiomon runs', () => this.programs.monitors.length === count);
     const pid = this.programs.monitors.at(-1) ?? 0;
     await eventually('it waits for an edge', () => nameOf(pid) === 'tail');
@@ -72,12 +72,12 @@ describe('the mains line of a UPS HAT', () => {
     it(`is watched with gpiomon from libgpiod ${gpiod}`, async () => {
       const watched = watch(gpiod);
       await watched.line.start();
-      assert.equal(watched.says, 'present');
-      await watched.listens();
+      assert.equal(watched.text, 'present');
+      await watched.awaitMonitor();
       watched.programs.edge('rising');
-      await watched.hears('lost');
+      await watched.awaitText('lost');
       watched.programs.edge('falling');
-      await watched.hears('present');
+      await watched.awaitText('present');
       assert.equal(watched.changes, 3);
       assert.equal(watched.programs.monitors.length, 1, 'started once');
     });
@@ -86,18 +86,18 @@ describe('the mains line of a UPS HAT', () => {
   it('reports an active-low outage that started before the host agent', async () => {
     const watched = watch(2, false);
     await watched.line.start();
-    assert.equal(watched.says, 'lost');
+    assert.equal(watched.text, 'lost');
   });
 
   it('is unknown while gpiomon is not running, and gpiomon is restarted', async () => {
     const watched = watch(2);
     await watched.line.start();
-    await watched.listens();
+    await watched.awaitMonitor();
     process.kill(watched.programs.monitors[0] ?? 0);
-    await watched.hears('unknown');
+    await watched.awaitText('unknown');
     watched.programs.level(true);
     watched.timers.advance(10_000);
-    await watched.hears('lost');
+    await watched.awaitText('lost');
     assert.equal(watched.log.count(/cannot watch gpio6 for mains power: gpiomon exited/), 1);
   });
 
@@ -106,7 +106,7 @@ describe('the mains line of a UPS HAT', () => {
     setPath('/nowhere');
     await watched.line.start();
     await watched.line.start();
-    assert.equal(watched.says, 'unknown');
+    assert.equal(watched.text, 'unknown');
     assert.equal(watched.log.count(/gpiomon .* is not installed: apt-get install gpiod/), 1);
   });
 

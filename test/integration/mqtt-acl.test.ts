@@ -24,7 +24,7 @@ describe('MQTT bridge and ACLs', () => {
 
   test('private data is omitted, and an ACL change updates the state without an event', async () => {
     const { url } = await startAedes();
-    const ears = await listen(url);
+    const listener = await listen(url);
     const client = await new BridgedServer().start(url);
     await client.addAuth('digest', 'bob:pw');
     for (const [name, acl] of Object.entries({ OWNER, LOOPBACK, WRITE_ONLY })) {
@@ -39,13 +39,13 @@ describe('MQTT bridge and ACLs', () => {
     await client.setAcl('/OWNER/child', OPEN_ACL_UNSAFE);
     await retains(url, 'picket/state/OWNER/child', /"data":"open"/);
     await client.delete('/OWNER/child');
-    await ears.until('the deletion', () => ears.events().at(-1)?.event === 'deleted');
-    const ofChild = ears.events().filter(({ path }) => path === '/OWNER/child');
+    await listener.until('the deletion', () => listener.events().at(-1)?.event === 'deleted');
+    const ofChild = listener.events().filter(({ path }) => path === '/OWNER/child');
     assert.deepEqual(
       ofChild.map(({ event }) => event),
       ['created', 'deleted'],
     );
-    assert.doesNotMatch(JSON.stringify(ears.heard), /secret|dataLength/);
+    assert.doesNotMatch(JSON.stringify(listener.received), /secret|dataLength/);
   });
 
   test('publish=all and skipACL publish everything, and reverting removes the private data', async () => {
@@ -66,7 +66,7 @@ describe('MQTT bridge and ACLs', () => {
     const { url } = await startAedes();
     const tree = new FakeTree();
     await leadingBridge(url, tree);
-    const ears = await listen(url);
+    const listener = await listen(url);
     // All in one event-loop iteration, so nothing is published in between.
     for (const path of ['/closed', '/deleted']) {
       tree.create(path, 'secret');
@@ -78,10 +78,10 @@ describe('MQTT bridge and ACLs', () => {
     tree.set('/closed', 'opened');
     tree.setPrivate('/closed', false);
     await cursorAt(url, tree.zxid);
-    await ears.until('the last state', () => ears.heard.some((it) => /"opened"/.test(it.payload)));
-    assert.doesNotMatch(JSON.stringify(ears.heard), /secret/);
+    await listener.until('the last state', () => listener.received.some((it) => /"opened"/.test(it.payload)));
+    assert.doesNotMatch(JSON.stringify(listener.received), /secret/);
     assert.deepEqual(
-      ears.events().map(({ data, reason }) => data ?? reason),
+      listener.events().map(({ data, reason }) => data ?? reason),
       ['acl', 'acl', undefined, 'reborn', 'acl', 'acl'],
     );
   });

@@ -43,13 +43,13 @@ async function findsTopicFree(bridge: MqttBridge, clock: ManualClock): Promise<v
   });
 }
 
-class Ears {
+class BoardListener {
   readonly broker: TestBroker;
   private readonly listener: Listener;
 
-  static async open(): Promise<Ears> {
+  static async open(): Promise<BoardListener> {
     const broker = await startAedes();
-    return new Ears(broker, await listen(broker.url, 'picket/peer/#'));
+    return new BoardListener(broker, await listen(broker.url, 'picket/peer/#'));
   }
 
   private constructor(broker: TestBroker, listener: Listener) {
@@ -60,10 +60,10 @@ class Ears {
   /** The payloads published for a board, in order. */
   of(sid: number): string[] {
     const topic = `picket/peer/${sid}/board`;
-    return this.listener.heard.filter((it) => it.topic === topic).map(({ payload }) => payload);
+    return this.listener.received.filter((it) => it.topic === topic).map(({ payload }) => payload);
   }
 
-  async hear(sid: number, expected: readonly object[]): Promise<void> {
+  async expectMessages(sid: number, expected: readonly object[]): Promise<void> {
     const wanted = expected.map((it) => JSON.stringify(it)).join('\n');
     await until(
       `of board ${sid}: ${wanted}`,
@@ -85,30 +85,30 @@ const CARD = 'mmcblk0, 3 % used';
 
 describe('the board topic', () => {
   it('reports each health change, and is retained', async () => {
-    const ears = await Ears.open();
-    const third = await ears.peer(3, new ManualClock());
-    const sound = { state: 'sound', sid: 3, celsius: 53, card: CARD };
+    const topics = await BoardListener.open();
+    const third = await topics.peer(3, new ManualClock());
+    const healthy = { state: 'sound', sid: 3, celsius: 53, card: CARD };
     third.boards(seenBy(3));
-    await ears.hear(3, [sound]);
+    await topics.expectMessages(3, [healthy]);
     third.boards(seenBy(3, { celsius: 54 }));
     third.boards(seenBy(3, { health: 'degraded', reason: 'it is hot', sinceMs: 7, celsius: 85.5 }));
     const hot = { state: 'degraded', sid: 3, reason: 'it is hot', since: 7, celsius: 85.5 };
-    await ears.hear(3, [sound, { ...hot, card: CARD }]);
-    assert.deepEqual(ears.of(1), [], 'it reports no other board');
-    const later = await listen(ears.broker.url, 'picket/peer/3/board');
-    await later.until('what is retained', () => later.heard.length === 1);
-    assert.deepEqual([later.heard[0]?.isRetained, later.heard[0]?.payload], [true, ears.of(3)[1]]);
+    await topics.expectMessages(3, [healthy, { ...hot, card: CARD }]);
+    assert.deepEqual(topics.of(1), [], 'it reports no other board');
+    const later = await listen(topics.broker.url, 'picket/peer/3/board');
+    await later.until('what is retained', () => later.received.length === 1);
+    assert.deepEqual([later.received[0]?.isRetained, later.received[0]?.payload], [true, topics.of(3)[1]]);
   });
 
   it('tracks the temperature and includes the rejoin time', async () => {
-    const ears = await Ears.open();
-    const third = await ears.peer(3, new ManualClock());
+    const topics = await BoardListener.open();
+    const third = await topics.peer(3, new ManualClock());
     const waits = { role: 'waiting', health: 'failed', reason: 'it waits', card: null } as const;
     third.boards(seenBy(3, { ...waits, celsius: 106 }));
     third.boards(seenBy(3, { ...waits, celsius: 50 }));
     third.boards(seenBy(3, { ...waits, celsius: 50, rejoinsAtMs: 90_000 }));
     const failed = { state: 'failed', sid: 3, reason: 'it waits' };
-    await ears.hear(3, [
+    await topics.expectMessages(3, [
       { ...failed, celsius: 106 },
       { ...failed, celsius: 50 },
       { ...failed, rejoinsAt: 90_000, celsius: 50 },
@@ -116,17 +116,17 @@ describe('the board topic', () => {
   });
 
   it('reports a dying gasp immediately, through the leader', async () => {
-    const ears = await Ears.open();
-    const leader = await ears.peer(2, new ManualClock());
+    const topics = await BoardListener.open();
+    const leader = await topics.peer(2, new ManualClock());
     leader.boards(seenBy(2));
     leader.boards(seenBy(2, { ...GONE, health: 'failed', reason: 'no power', sinceMs: 9 }));
-    await ears.hear(3, [{ state: 'failed', sid: 3, reason: 'no power', since: 9, by: 2 }]);
+    await topics.expectMessages(3, [{ state: 'failed', sid: 3, reason: 'no power', since: 9, by: 2 }]);
   });
 
   it('reports an offline board after a grace period, and only from the leader', async () => {
-    const ears = await Ears.open();
+    const topics = await BoardListener.open();
     const clock = new ManualClock();
-    const [first, leader] = [await ears.peer(1, clock), await ears.peer(2, clock)];
+    const [first, leader] = [await topics.peer(1, clock), await topics.peer(2, clock)];
     for (const [peer, sid] of [
       [first, 1],
       [leader, 2],
@@ -135,50 +135,50 @@ describe('the board topic', () => {
       peer.boards(seenBy(sid));
       peer.boards(seenBy(sid, GONE));
     }
-    await ears.hear(1, [{ state: 'sound', sid: 1, celsius: 51, card: CARD }]);
-    await ears.hear(2, [{ state: 'sound', sid: 2, celsius: 52, card: CARD }]);
-    assert.deepEqual(ears.of(3), []);
+    await topics.expectMessages(1, [{ state: 'sound', sid: 1, celsius: 51, card: CARD }]);
+    await topics.expectMessages(2, [{ state: 'sound', sid: 2, celsius: 52, card: CARD }]);
+    assert.deepEqual(topics.of(3), []);
     clock.advance(LONG_MS);
-    await ears.hear(3, [{ state: 'offline', sid: 3, by: 2 }]);
+    await topics.expectMessages(3, [{ state: 'offline', sid: 3, by: 2 }]);
   });
 
   it('is overwritten by the board itself if it is still online', async () => {
-    const ears = await Ears.open();
+    const topics = await BoardListener.open();
     const clock = new ManualClock();
-    const [leader, third] = [await ears.peer(2, clock), await ears.peer(3, clock)];
-    const sound = { state: 'sound', sid: 3, celsius: 53, card: CARD };
+    const [leader, third] = [await topics.peer(2, clock), await topics.peer(3, clock)];
+    const healthy = { state: 'sound', sid: 3, celsius: 53, card: CARD };
     third.boards(seenBy(3));
-    await ears.hear(3, [sound]);
+    await topics.expectMessages(3, [healthy]);
     leader.boards(seenBy(2, GONE));
     clock.advance(LONG_MS);
-    await ears.hear(3, [sound, { state: 'offline', sid: 3, by: 2 }, sound]);
+    await topics.expectMessages(3, [healthy, { state: 'offline', sid: 3, by: 2 }, healthy]);
   });
 
   it('is cleared when a ZooKeeper server returns, because it never reports its health', async () => {
-    const ears = await Ears.open();
+    const topics = await BoardListener.open();
     const clock = new ManualClock();
-    const leader = await ears.peer(2, clock);
+    const leader = await topics.peer(2, clock);
     leader.boards(seenBy(2, GONE));
     clock.advance(LONG_MS);
-    await ears.hear(3, [{ state: 'offline', sid: 3, by: 2 }]);
+    await topics.expectMessages(3, [{ state: 'offline', sid: 3, by: 2 }]);
     leader.boards(seenBy(2, { ...GONE, role: 'following' }));
     clock.advance(LONG_MS);
-    await until('the topic to be cleared', WAIT_MS, () => ears.of(3)[1] === '');
+    await until('the topic to be cleared', WAIT_MS, () => topics.of(3)[1] === '');
   });
 
   it('is republished after a broker outage', async () => {
-    const ears = await Ears.open();
+    const topics = await BoardListener.open();
     const clock = new ManualClock();
-    const third = await ears.peer(3, clock);
+    const third = await topics.peer(3, clock);
     third.boards(seenBy(3));
-    const sound = { state: 'sound', sid: 3, celsius: 53, card: CARD };
-    await ears.hear(3, [sound]);
-    const { port } = ears.broker;
-    await ears.broker.stop();
+    const healthy = { state: 'sound', sid: 3, celsius: 53, card: CARD };
+    await topics.expectMessages(3, [healthy]);
+    const { port } = topics.broker;
+    await topics.broker.stop();
     const again = await startAedes({ port });
-    const ear = await listen(again.url, 'picket/peer/3/board');
+    const listener = await listen(again.url, 'picket/peer/3/board');
     await findsTopicFree(third, clock);
-    await ear.until('the status to be republished', () => ear.heard.length > 0);
-    assert.equal(ear.heard[0]?.payload, JSON.stringify(sound));
+    await listener.until('the status to be republished', () => listener.received.length > 0);
+    assert.equal(listener.received[0]?.payload, JSON.stringify(healthy));
   });
 });

@@ -28,7 +28,7 @@ describe('MQTT bridge', () => {
 
   test('publishes state and events in order; deletes; keeps empty data', async () => {
     const broker = await startAedes();
-    const ears = await listen(broker.url);
+    const listener = await listen(broker.url);
     const one = startBridge(broker.url, tree, 1);
     one.lead(1, tree.zxid);
     tree.create('/osgi', 'hello');
@@ -40,17 +40,17 @@ describe('MQTT bridge', () => {
     tree.create('/zookeeper', 'not published');
     tree.delete('/empty');
     await published(one, tree.zxid);
-    await ears.until('the last event', () => ears.zxids().at(-1) === tree.zxid);
+    await listener.until('the last event', () => listener.zxids().at(-1) === tree.zxid);
 
     const log = tree.log.filter((zxid) => zxid !== tree.zxid - 1);
-    assert.deepEqual(ears.zxids(), log);
+    assert.deepEqual(listener.zxids(), log);
     assert.deepEqual(
-      [ears.events()[0]?.event, ears.events()[1]?.path, ears.events()[1]?.data],
+      [listener.events()[0]?.event, listener.events()[1]?.path, listener.events()[1]?.data],
       ['resync', '/osgi', 'hello'],
     );
-    const cleared = ears.heard.filter((m) => m.topic === 'picket/state/empty');
+    const cleared = listener.received.filter((m) => m.topic === 'picket/state/empty');
     assert.deepEqual([cleared.length, cleared.at(-1)?.payload], [2, '']);
-    assert.deepEqual(ears.events().at(-1)?.event, 'deleted');
+    assert.deepEqual(listener.events().at(-1)?.event, 'deleted');
     const state = await retained(broker.url, 'picket/state/#');
     assert.deepEqual([...state.keys()].sort(), [
       'picket/state/a%2Bb',
@@ -65,7 +65,7 @@ describe('MQTT bridge', () => {
 
   test('a new leader resumes from the cursor in order, with no loss and no resync', async () => {
     const broker = await startAedes();
-    const ears = await listen(broker.url);
+    const listener = await listen(broker.url);
     const one = startBridge(broker.url, tree, 1);
     const two = startBridge(broker.url, tree, 2);
     one.lead(1, tree.zxid);
@@ -74,17 +74,17 @@ describe('MQTT bridge', () => {
     await cursorAt(broker.url, tree.zxid);
 
     // The leader is partitioned: it stops publishing while the ensemble continues.
-    one.unlead();
+    one.stopLeading();
     for (let i = 0; i < 50; i += 1) tree.multi(['/a', '/b', '/c'], `x${i}`);
     tree.epoch = 2;
     tree.counter = 0;
     two.lead(2, tree.zxid);
     tree.set('/a', 'last');
     await published(two, tree.zxid);
-    await ears.until('the last event', () => ears.zxids().at(-1) === tree.zxid);
+    await listener.until('the last event', () => listener.zxids().at(-1) === tree.zxid);
 
     assert.equal(two.status().resyncs, 0);
-    const zxids = ears.zxids();
+    const zxids = listener.zxids();
     assertAscending(zxids);
     assert.deepEqual([...new Set(zxids)], tree.log);
     assert.equal(zxids.length, 3 + 150 + 1);
@@ -94,7 +94,7 @@ describe('MQTT bridge', () => {
 
   test('a new leader repeats an interrupted resync and loses no event', async () => {
     const broker = await startAedes();
-    const ears = await listen(broker.url);
+    const listener = await listen(broker.url);
     const one = startBridge(broker.url, tree, 1, { limits: { sweepQuietMs: WAIT_MS } });
     const two = startBridge(broker.url, tree, 2);
     for (let i = 0; i < 50; i += 1) tree.create(`/n${i}`, 'x');
@@ -102,7 +102,7 @@ describe('MQTT bridge', () => {
     await until('the resync to start', WAIT_MS, async () => {
       return (await retained(broker.url, 'picket/cursor')).size > 0;
     });
-    one.unlead();
+    one.stopLeading();
     const led = tree.zxid;
     for (let i = 0; i < 50; i += 1) tree.set(`/n${i}`, 'y');
     const missed = tree.zxid;
@@ -113,8 +113,8 @@ describe('MQTT bridge', () => {
     await cursorAt(broker.url, tree.zxid);
     await assertRetainedEquals(broker.url, tree);
     assert.equal(two.status().resyncs, 1);
-    await ears.until('the last event', () => ears.zxids().includes(tree.zxid));
-    const zxids = new Set(ears.zxids());
+    await listener.until('the last event', () => listener.zxids().includes(tree.zxid));
+    const zxids = new Set(listener.zxids());
     for (let zxid = led + 1; zxid <= missed; zxid += 1) assert.ok(zxids.has(zxid), `${zxid}`);
   });
 
@@ -210,21 +210,21 @@ describe('MQTT bridge', () => {
 
   test('server status: role, last will, and shutdown with a reason', async () => {
     const broker = await startAedes();
-    const ears = await listen(broker.url, 'picket/peer/#');
+    const listener = await listen(broker.url, 'picket/peer/#');
     const one = startBridge(broker.url, tree, 1);
     const two = startBridge(broker.url, tree, 2);
     const last = (sid: number): string | undefined =>
-      ears.heard.filter((m) => m.topic === `picket/peer/${sid}/state`).at(-1)?.payload;
-    await ears.until('both', () => last(1) !== undefined && last(2) !== undefined);
+      listener.received.filter((m) => m.topic === `picket/peer/${sid}/state`).at(-1)?.payload;
+    await listener.until('both', () => last(1) !== undefined && last(2) !== undefined);
     one.setRole('leading');
     two.setRole('following');
-    await ears.until('one role', () => last(1) === '{"state":"leading","sid":1}');
-    await ears.until('the other', () => last(2) === '{"state":"following","sid":2}');
+    await listener.until('one role', () => last(1) === '{"state":"leading","sid":1}');
+    await listener.until('the other', () => last(2) === '{"state":"following","sid":2}');
     await one.stop('halted: voltage');
-    await ears.until('the shutdown message', () => /offline/.test(last(1) ?? ''));
+    await listener.until('the shutdown message', () => /offline/.test(last(1) ?? ''));
     // Anything that server 1 published after its shutdown message arrives before this.
     two.setRole('leading');
-    await ears.until('the next status', () => last(2) === '{"state":"leading","sid":2}');
+    await listener.until('the next status', () => last(2) === '{"state":"leading","sid":2}');
     two.setRole('following');
     assert.equal(last(1), '{"state":"offline","sid":1,"reason":"halted: voltage"}');
     await broker.cut();

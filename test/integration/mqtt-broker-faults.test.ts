@@ -27,7 +27,7 @@ describe('MQTT bridge with a faulty broker', () => {
 
   test('nothing is lost if the broker restarts with its state', async () => {
     const broker = await startAedes();
-    const ears = await listen(broker.url);
+    const listener = await listen(broker.url);
     const one = startBridge(broker.url, tree, 1);
     one.lead(1, tree.zxid);
     tree.create('/a', '0');
@@ -42,16 +42,16 @@ describe('MQTT bridge with a faulty broker', () => {
     // The listener was disconnected too, so check the retained state.
     await assertRetainedEquals(again.url, tree);
     assert.equal(one.status().resyncs, 1);
-    assert.ok(ears.heard.length > 0);
+    assert.ok(listener.received.length > 0);
   });
 
   test('events in flight during a disconnect are resent', async () => {
     const broker = await startAedes();
-    const heard: number[] = [];
+    const received: number[] = [];
     // Listen inside the broker, where disconnects have no effect.
     broker.aedes.on('publish', (packet) => {
       if (!packet.topic.startsWith('picket/event/')) return;
-      heard.push(Number(JSON.parse(packet.payload.toString()).zxid));
+      received.push(Number(JSON.parse(packet.payload.toString()).zxid));
     });
     const one = startBridge(broker.url, tree, 1);
     one.lead(1, tree.zxid);
@@ -60,8 +60,8 @@ describe('MQTT bridge with a faulty broker', () => {
     let again = broker;
     for (let round = 0; round < 4; round += 1) {
       for (let i = 0; i < 200; i += 1) tree.set('/a', `${round} ${i}`);
-      const seen = heard.length;
-      await until('some events', WAIT_MS, () => heard.length > seen + 20);
+      const seen = received.length;
+      await until('some events', WAIT_MS, () => received.length > seen + 20);
       await again.cut();
       again = await TestBroker.start({ port: broker.port, aedes: broker.aedes });
       const current = again;
@@ -69,7 +69,7 @@ describe('MQTT bridge with a faulty broker', () => {
     }
     await published(one, tree.zxid);
     assert.deepEqual(
-      [...new Set(heard)].sort((a, b) => a - b),
+      [...new Set(received)].sort((a, b) => a - b),
       tree.log,
     );
     assert.equal(one.status().refused, 0);
@@ -84,12 +84,12 @@ describe('MQTT bridge with a faulty broker', () => {
     await broker.stop();
     await until('the bridge to notice', WAIT_MS, () => !one.status().isConnected);
     const fresh = await startAedes({ port: broker.port });
-    const ears = await listen(fresh.url);
+    const listener = await listen(fresh.url);
     await cursorAt(fresh.url, tree.zxid);
     await assertRetainedEquals(fresh.url, tree);
     assert.equal(one.status().resyncs, 2);
     // Subscribers already received these events; the broker needs only the state.
-    assert.deepEqual(ears.zxids(), []);
+    assert.deepEqual(listener.zxids(), []);
   });
 
   test('an outage that outlasts the ring causes a resync, which clears orphans', async () => {
@@ -110,11 +110,11 @@ describe('MQTT bridge with a faulty broker', () => {
     assert.ok(one.status().ringCount < 20);
     const again = await TestBroker.start({ port: broker.port, aedes: broker.aedes });
     cleanups.push(() => again.cut());
-    const ears = await listen(again.url);
+    const listener = await listen(again.url);
     await cursorAt(again.url, tree.zxid);
     await assertRetainedEquals(again.url, tree);
     assert.equal(one.status().resyncs, 2);
-    await ears.until('a resync event', () => ears.events().some((e) => e.event === 'resync'));
+    await listener.until('a resync event', () => listener.events().some((e) => e.event === 'resync'));
   });
 
   test('a message that makes the broker disconnect does not block the stream', async () => {
@@ -150,7 +150,7 @@ describe('MQTT bridge with a faulty broker', () => {
   test('no change is dropped while the broker disconnects on every message', async () => {
     const broker = await startAedes();
     const one = await leadingBridge(broker.url, tree);
-    const ears = await listen(broker.url);
+    const listener = await listen(broker.url);
     let refusals = 0;
     broker.aedes.authorizePublish = (_client, { topic }, done) => {
       if (topic === 'picket/state/a') refusals += 1;
@@ -158,7 +158,7 @@ describe('MQTT bridge with a faulty broker', () => {
     };
     tree.create('/a', '1');
     await published(one, tree.zxid);
-    await ears.until('the event', () => ears.zxids().includes(tree.zxid));
+    await listener.until('the event', () => listener.zxids().includes(tree.zxid));
     await cursorAt(broker.url, tree.zxid);
     await assertRetainedEquals(broker.url, tree);
   });

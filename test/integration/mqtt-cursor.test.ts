@@ -44,9 +44,9 @@ describe('MQTT bridge when other clients modify the cursor', { skip: mosquittoMi
 
   test('state and status that are cleared after the cursor are also restored', async () => {
     const { url, tree } = await publishing({ sweepQuietMs: 1000 });
-    const ears = await listen(url, 'picket/state/b');
+    const listener = await listen(url, 'picket/state/b');
     await retain(url, CURSOR, '');
-    await ears.until('the resync', () => ears.heard.some(({ isRetained }) => !isRetained));
+    await listener.until('the resync', () => listener.received.some(({ isRetained }) => !isRetained));
     await Promise.all(['state/b', 'peer/1/state'].map((it) => retain(url, `picket/${it}`, '')));
     await cursorAt(url, tree.zxid);
     await assertRetainedEquals(url, tree);
@@ -56,15 +56,15 @@ describe('MQTT bridge when other clients modify the cursor', { skip: mosquittoMi
   for (const sid of [2, 1]) {
     test(`a leader that commits reclaims the topic from epoch 99 of server ${sid}`, async () => {
       const { url, tree, bridge } = await publishing();
-      const ears = await listen(url);
+      const listener = await listen(url);
       await retain(url, CURSOR, JSON.stringify({ zxid: '0x6300000001', epoch: 99, sid }));
       await until('the pause', WAIT_MS, () => !bridge.status().isPublishing);
       tree.set('/a', 'y');
       tree.delete('/b');
       await cursorAt(url, tree.zxid);
       await assertRetainedEquals(url, tree);
-      await ears.until('both events', () => ears.zxids().length === 2);
-      assert.deepEqual(ears.zxids(), tree.log.slice(-2));
+      await listener.until('both events', () => listener.zxids().length === 2);
+      assert.deepEqual(listener.zxids(), tree.log.slice(-2));
     });
   }
 

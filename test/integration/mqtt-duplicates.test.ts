@@ -11,7 +11,7 @@ import { DataTree } from '../../node/core/tree/data-tree.ts';
 import { makeZxid } from '../../node/core/zxid.ts';
 import { ChangeNumbering } from '../../node/mqtt/peer-bridge.ts';
 import { Replica } from '../../node/replica/replica.ts';
-import { FakeTree, type HeardEvent } from '../helpers/mqtt/mqtt.ts';
+import { FakeTree, type ReceivedEvent } from '../helpers/mqtt/mqtt.ts';
 import {
   BridgedServer,
   cleanUp,
@@ -25,9 +25,9 @@ import { blocksOf } from '../manual/pages.ts';
 import { readFile } from '../tidy/source-files.ts';
 
 /** The changes that the rule keeps. */
-function kept(events: readonly HeardEvent[]): string[] {
+function kept(events: readonly ReceivedEvent[]): string[] {
   const rule = blocksOf(readFile('docs/mqtt.md')).find(({ language }) => language === 'js');
-  const isNew: (event: HeardEvent) => boolean = runInNewContext(`${rule?.text}; isNew`);
+  const isNew: (event: ReceivedEvent) => boolean = runInNewContext(`${rule?.text}; isNew`);
   return events.filter((event) => isNew(event)).map(({ event, path }) => path ?? event);
 }
 
@@ -36,14 +36,14 @@ describe("the manual's deduplication rule", () => {
 
   test('keeps each change of a multi and of a closed session once', async () => {
     const { url } = await startAedes();
-    const ears = await listen(url);
+    const listener = await listen(url);
     const client = await new BridgedServer().start(url);
     const paths = ['/a', '/b', '/c'];
     const options = { flags: CreateMode.ephemeral };
     await client.multi(paths.map((path) => createRequest(OpCode.create, path, '', options)));
     await client.close();
-    await ears.until('six changes', () => ears.zxids().length === 6);
-    const events = ears.events().filter(({ event }) => event !== 'resync');
+    await listener.until('six changes', () => listener.zxids().length === 6);
+    const events = listener.events().filter(({ event }) => event !== 'resync');
     assert.deepEqual(
       events.map(({ index }) => index),
       [0, 1, 2, 0, 1, 2],
@@ -57,23 +57,23 @@ describe("the manual's deduplication rule", () => {
 
   test('keeps working in epoch 16, and after a restore to lower zxids', async () => {
     const { url } = await startAedes();
-    const ears = await listen(url);
+    const listener = await listen(url);
     const [tree, restored] = [new FakeTree(), new FakeTree()];
     restored.id = tree.id;
     tree.epoch = 15;
     const bridge = await leadingBridge(url, tree);
     tree.create('/in-15');
     await cursorAt(url, tree.zxid);
-    bridge.unlead();
+    bridge.stopLeading();
     bridge.lead(16, tree.zxid);
     tree.epoch = 16;
     tree.create('/in-16');
-    await ears.until('both', () => ears.zxids().length === 2);
+    await listener.until('both', () => listener.zxids().length === 2);
     await bridge.stop();
     await leadingBridge(url, restored);
     restored.create('/restored');
-    await ears.until('the third', () => ears.zxids().length === 3);
-    assert.deepEqual(kept(ears.events()), ['resync', '/in-15', '/in-16', 'resync', '/restored']);
+    await listener.until('the third', () => listener.zxids().length === 3);
+    assert.deepEqual(kept(listener.events()), ['resync', '/in-15', '/in-16', 'resync', '/restored']);
   });
 
   test('loses nothing when two leaders delete the ephemerals of a session in different orders', async () => {
@@ -84,9 +84,9 @@ describe("the manual's deduplication rule", () => {
 });
 
 /** The events from closing a session on a server that loaded its ephemerals in this order. */
-async function deletions(paths: readonly string[]): Promise<HeardEvent[]> {
+async function deletions(paths: readonly string[]): Promise<ReceivedEvent[]> {
   const { url } = await startAedes();
-  const ears = await listen(url);
+  const listener = await listen(url);
   const session = new SessionId(1, 2);
   const header = (counter: number) => ({ session, cxid: 0, zxid: makeZxid(1, counter), timeMs: 0 });
   const tree = new DataTree();
@@ -102,6 +102,6 @@ async function deletions(paths: readonly string[]): Promise<HeardEvent[]> {
   const replica = new Replica(tree, (...change) => bridge.observe(numbering.change(...change)));
   replica.tree.apply(header(paths.length + 1), { type: OpCode.closeSession, paths: null });
   await cursorAt(url, tree.lastZxid);
-  await ears.until('all deletions', () => ears.zxids().length === paths.length);
-  return ears.events().filter(({ event }) => event === 'deleted');
+  await listener.until('all deletions', () => listener.zxids().length === paths.length);
+  return listener.events().filter(({ event }) => event === 'deleted');
 }

@@ -29,16 +29,16 @@ describe('a broker with a packet size limit', { skip: mosquittoMissing() }, () =
   test('large data is omitted, the limit is learned once, and every event is delivered', async () => {
     const { url, clientIds } = await mosquitto('max_packet_size 100000');
     const tree = new FakeTree();
-    const ears = await listen(url, 'picket/event/#');
+    const listener = await listen(url, 'picket/event/#');
     const bridge = await leadingBridge(url, tree);
     for (let i = 0; i < 60; i += 1) {
       if (i % 20 === 0) tree.create(`/big${i}`, 'y'.repeat(200_000 + i));
       tree.create(`/small${i}`, 'x');
     }
     tree.create('/fits', 'z'.repeat(90_000));
-    await ears.until('the last event', () => ears.zxids().at(-1) === tree.zxid);
-    assert.deepEqual([...new Set(ears.zxids())], tree.log);
-    assert.equal(ears.events().at(-1)?.data?.length, 90_000);
+    await listener.until('the last event', () => listener.zxids().at(-1) === tree.zxid);
+    assert.deepEqual([...new Set(listener.zxids())], tree.log);
+    assert.equal(listener.events().at(-1)?.data?.length, 90_000);
     const [state = ''] = (await retained(url, 'picket/state/big40')).values();
     assert.match(state, /"data":null,"dataOmitted":true,"dataLength":200040/);
 
@@ -73,7 +73,7 @@ describe('a broker that drops packets when its queue is full', { skip: mosquitto
     await relay.listen(port, QUEUE_MAX);
     cleanups.push(() => relay.stop());
     if (!isObserved) tree.delete(...gone);
-    const next = startBridge(relay.url, tree, 2, { limits: { sweepPortionMax: QUEUE_MAX } });
+    const next = startBridge(relay.url, tree, 2, { limits: { sweepListingMax: QUEUE_MAX } });
     if (isObserved) tree.delete(...gone);
     next.restart(tree.zxid);
     next.lead(2, tree.zxid);

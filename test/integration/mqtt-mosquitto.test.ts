@@ -28,7 +28,7 @@ describe('MQTT bridge with mosquitto', () => {
     if (broker === undefined) return context.skip('mosquitto is not installed');
     cleanups.push(broker.stop);
     const tree = new FakeTree();
-    const ears = await listen(broker.url);
+    const listener = await listen(broker.url);
     const one = startBridge(broker.url, tree, 1);
     const two = startBridge(broker.url, tree, 2);
     one.lead(1, tree.zxid);
@@ -38,7 +38,7 @@ describe('MQTT bridge with mosquitto', () => {
     for (let i = 0; i < 200; i += 1) tree.set('/osgi', `${i}`);
     tree.delete('/gone');
     await cursorAt(broker.url, tree.zxid);
-    one.unlead();
+    one.stopLeading();
     for (let i = 0; i < 100; i += 1) tree.set('/osgi', `again ${i}`);
     tree.epoch = 2;
     tree.counter = 0;
@@ -46,9 +46,9 @@ describe('MQTT bridge with mosquitto', () => {
     tree.create('/last', 'x');
     await published(two, tree.zxid);
     await cursorAt(broker.url, tree.zxid);
-    await ears.until('the last event', () => ears.zxids().at(-1) === tree.zxid);
-    assertAscending(ears.zxids());
-    assert.deepEqual(ears.zxids(), tree.log);
+    await listener.until('the last event', () => listener.zxids().at(-1) === tree.zxid);
+    assertAscending(listener.zxids());
+    assert.deepEqual(listener.zxids(), tree.log);
     await assertRetainedEquals(broker.url, tree);
 
     if (!fs.existsSync('/usr/bin/mosquitto_sub')) return;
@@ -65,11 +65,11 @@ describe('MQTT bridge with mosquitto', () => {
     const tree = new FakeTree();
     await leadingBridge(url, tree);
     const [, options = ''] = /`(-i NAME[^`]*)`/.exec(readFile('docs/mqtt.md').text) ?? [];
-    const words = `-h 127.0.0.1 -p ${port} -t picket/event/lamp ${options}`.split(' ');
-    await run('mosquitto_sub', [...words, '-E']);
+    const args = `-h 127.0.0.1 -p ${port} -t picket/event/lamp ${options}`.split(' ');
+    await run('mosquitto_sub', [...args, '-E']);
     for (const path of ['/other', '/lamp']) tree.create(path, 'on');
     await cursorAt(url, tree.zxid);
-    const heard = await run('mosquitto_sub', [...words, '-C', '1', '-W', '10']);
-    assert.match(heard, /^\{"event":"created","path":"\/lamp"/);
+    const received = await run('mosquitto_sub', [...args, '-C', '1', '-W', '10']);
+    assert.match(received, /^\{"event":"created","path":"\/lamp"/);
   });
 });

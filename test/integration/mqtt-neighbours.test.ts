@@ -51,8 +51,8 @@ describe('a shared broker', { skip: mosquittoMissing() }, () => {
     const first = await peerWith(url, '/kitchen');
     await retainsOnly('/kitchen');
     const { home, peer } = await peerWith(url, '/garage');
-    const command = (...words: string[]) =>
-      endOf(new Program(process.execPath, [MAIN, 'mqtt', ...words, home.configFile]));
+    const command = (...args: string[]) =>
+      endOf(new Program(process.execPath, [MAIN, 'mqtt', ...args, home.configFile]));
     await peer.waitFor(/belongs to another ensemble.*picket\.mqtt\.topic/, WAIT_MS);
     const status = await command('status');
     assert.equal(status.code, 2);
@@ -85,11 +85,11 @@ describe('a shared broker', { skip: mosquittoMissing() }, () => {
       WAIT_MS,
       async () => (await retained(url, topic)).get(topic) === before.get(topic),
     );
-    const ears = await listen(url, 'picket/peer/#');
+    const listener = await listen(url, 'picket/peer/#');
     await peer.stop('SIGKILL');
     assert.deepEqual(await retained(url, 'picket/#'), before);
     assert.deepEqual(
-      ears.heard.filter(({ isRetained }) => !isRetained),
+      listener.received.filter(({ isRetained }) => !isRetained),
       [],
     );
   });
@@ -112,18 +112,18 @@ describe('a shared broker', { skip: mosquittoMissing() }, () => {
     const tree = treeWith('/a');
     const unnamed = '{"zxid":"0x100000001","epoch":1,"sid":3}';
     await retain(url, 'picket/cursor', unnamed);
-    const ears = await listen(url, 'picket/cursor');
+    const listener = await listen(url, 'picket/cursor');
     const bridge = startBridge(url, tree, 1, { publishesAll: true });
     bridge.lead(2, tree.zxid);
-    await ears.until('the name', () => ears.heard.length > 1);
-    assert.equal(JSON.parse(ears.heard[1]?.payload ?? '').ensemble, tree.id);
+    await listener.until('the name', () => listener.received.length > 1);
+    assert.equal(JSON.parse(listener.received[1]?.payload ?? '').ensemble, tree.id);
     assert.equal(bridge.status().resyncs, 0);
 
     const other = startBridge(url, treeWith('/b'), 2);
     await until('the refusal', WAIT_MS, () => other.status().ownership === 'foreign');
     await bridge.stop();
     await retain(url, 'picket/cursor', unnamed);
-    await ears.until('the old version', () => ears.heard.at(-1)?.payload === unnamed);
+    await listener.until('the old version', () => listener.received.at(-1)?.payload === unnamed);
     assert.equal(other.status().ownership, 'foreign');
   });
 

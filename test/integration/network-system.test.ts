@@ -16,7 +16,7 @@ const ON_LOOPBACK: NetworkUnderTest = {
   host: HOST,
   clientHost: HOST,
   until: eventually,
-  calm: () => turns(),
+  settle: () => turns(),
 };
 
 networkContract('real network', () => ON_LOOPBACK);

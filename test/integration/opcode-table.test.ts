@@ -81,7 +81,7 @@ async function checkAll(
   assert.equal((await setUp.call(1, createOf(OpCode.create, NODE, 0)))?.err, ErrorCode.ok);
   const claims = new Map([...claimsOf(page()), [NO_OPCODE, 'unknown'] as const]);
   for (const [opCode, claim] of claims) {
-    const answer = await ask(port, opCode);
+    const answer = await sendOpcode(port, opCode);
     const wanted = expected(claim);
     const what = `opcode ${opCode}`;
     if (wanted !== undefined) assert.deepEqual(answer, answerOf(wanted, opCode, answer), what);
@@ -105,7 +105,7 @@ function answerOf(claim: Claim, opCode: number, { body }: Answer): Answer {
   }
 }
 
-async function ask(port: number, opCode: number): Promise<Answer> {
+async function sendOpcode(port: number, opCode: number): Promise<Answer> {
   const connection = await connected(port);
   const watch = await connection.call(1, { type: OpCode.getData, path: NODE, watch: true });
   assert.equal(watch?.err, ErrorCode.ok);

@@ -81,9 +81,9 @@ describe('the package', { timeout: 300_000 }, () => {
     const cable = new SerialCable();
     context.after(() => cable.dispose());
     await cable.plug();
-    let heard = '';
+    let received = '';
     cable.onData = (bytes) => {
-      heard += bytes.toString();
+      received += bytes.toString();
     };
     const program = `
       const { SerialPort } = await import('${shared}/serialport.cjs');
@@ -94,7 +94,7 @@ describe('the package', { timeout: 300_000 }, () => {
     const env = { PATH: '/nowhere' };
     const host = new Program(process.execPath, ['--input-type=module', '-e', program], { env });
     context.after(() => host.stop());
-    await until('what it writes', 10_000, () => heard === 'here');
+    await until('what it writes', 10_000, () => received === 'here');
     cable.send(Buffer.from('x'));
     await host.succeeded();
   });

@@ -10,8 +10,8 @@ import {
   ANA,
   anasClient,
   ONLY_ANA,
-  PAGE_CONFIG,
-  PageCaller,
+  WEB_UI_CONFIG,
+  WebUiClient,
   textAt,
 } from '../helpers/admin/web-ui.ts';
 import { PicketEnsemble } from '../helpers/servers/picket.ts';
@@ -21,15 +21,15 @@ import { create, setData } from '../helpers/tree/tree-driver.ts';
 let ensemble: PicketEnsemble;
 let client: ZooKeeperClient;
 let port: number;
-let ana: PageCaller;
-let stranger: PageCaller;
+let ana: WebUiClient;
+let anonymous: WebUiClient;
 
 before(async () => {
-  ensemble = await PicketEnsemble.start(1, { config: [...PAGE_CONFIG, 'jute.maxbuffer=100000'] });
+  ensemble = await PicketEnsemble.start(1, { config: [...WEB_UI_CONFIG, 'jute.maxbuffer=100000'] });
   client = await anasClient(ensemble);
   port = await adminPortOf(ensemble, 1);
-  ana = new PageCaller(port, loggedIn(ANA));
-  stranger = new PageCaller(port);
+  ana = new WebUiClient(port, loggedIn(ANA));
+  anonymous = new WebUiClient(port);
 });
 
 after(async () => {
@@ -56,19 +56,19 @@ test('reads write nothing, and reveal nothing about a protected znode to anonymo
   const zxid = await lastZxid();
   for (const call of ['znode', 'children', 'search', 'count', 'subtree']) {
     assert.equal((await ana.get(`${call}?path=/ana&text=a`)).status, 200, call);
-    assert.equal((await stranger.get(`${call}?path=/ana&text=a`)).status, 403, call);
+    assert.equal((await anonymous.get(`${call}?path=/ana&text=a`)).status, 403, call);
   }
-  assert.equal((await stranger.get(`change?${await newest('/ana')}`)).status, 404);
-  assert.deepEqual((await stranger.get('subtree?path=/')).skipped, ['/zookeeper', '/ana']);
+  assert.equal((await anonymous.get(`change?${await newest('/ana')}`)).status, 404);
+  assert.deepEqual((await anonymous.get('subtree?path=/')).skipped, ['/zookeeper', '/ana']);
   assert.equal(await lastZxid(), zxid);
 });
 
 test('ip ACLs use the address of the caller, and never match behind a proxy', async () => {
   await client.create('/near', '', { acl: [{ perms: 1, id: { scheme: 'ip', id: '127.0.0.1' } }] });
   const others = [{ localAddress: '127.0.0.2' }, { headers: { 'x-forwarded-for': '127.0.0.1' } }];
-  assert.equal((await stranger.get('znode?path=/near')).status, 200);
+  assert.equal((await anonymous.get('znode?path=/near')).status, 200);
   for (const other of others) {
-    assert.equal((await new PageCaller(port, other).get('children?path=/near')).status, 403);
+    assert.equal((await new WebUiClient(port, other).get('children?path=/near')).status, 403);
   }
 });
 
@@ -76,7 +76,7 @@ test('writes need a login, and errors name the invalid input', async () => {
   await client.create('/plain', 'kept');
   const zxid = await lastZxid();
   for (const call of ['znode', 'data', 'acl', 'subtree', 'undo']) {
-    assert.equal((await stranger.put(`${call}?path=/plain&version=0`)).status, 401, call);
+    assert.equal((await anonymous.put(`${call}?path=/plain&version=0`)).status, 401, call);
   }
   const at = 'path=/plain&version=0';
   const refused: [call: string, body: unknown, error: RegExp][] = [
@@ -109,7 +109,7 @@ test('a new znode inherits the ACL of its parent, and hashes need ADMIN', async 
     'subtree?path=/shared',
     `change?${await newest('/shared')}`,
   ]) {
-    const answer = await stranger.get(call);
+    const answer = await anonymous.get(call);
     assert.equal(answer.status, 200);
     assert.ok(!JSON.stringify(answer).includes(hash), call);
     assert.ok(JSON.stringify(await ana.get(call)).includes(hash), call);
@@ -174,16 +174,16 @@ test('a recursive delete removes only counted znodes, and never part of a subtre
 
 test('a stream sends paths but never data, and stops while an ACL denies its subscriber', async (t) => {
   await client.create('/live', '');
-  const heard = await stranger.live('/live');
-  t.after(heard.close);
+  const stream = await anonymous.live('/live');
+  t.after(stream.close);
   await client.create('/live/seen', 'payload');
-  await until('the mark', 20_000, () => heard.text.includes('"paths":["/live/seen"]'));
+  await until('the mark', 20_000, () => stream.text.includes('"paths":["/live/seen"]'));
   await Promise.all([client.setAcl('/live', ONLY_ANA), client.create('/live/hidden', '')]);
-  await until('the ACL', 20_000, () => heard.text.includes('"znode":"forbidden"'));
+  await until('the ACL', 20_000, () => stream.text.includes('"znode":"forbidden"'));
   await client.setAcl('/live', OPEN_ACL_UNSAFE);
   await client.create('/live/again', '');
-  await until('the next mark', 20_000, () => heard.text.includes('/live/again'));
-  assert.doesNotMatch(heard.text, /payload|hidden/);
+  await until('the next mark', 20_000, () => stream.text.includes('/live/again'));
+  assert.doesNotMatch(stream.text, /payload|hidden/);
 });
 
 test("servers' self-registrations appear only in the history of /ISoS", async () => {
@@ -208,13 +208,13 @@ test('a warning about a znode does not reveal its path', async () => {
   await client.create('/ana/private', '');
   for (let i = 0; i < 11; i += 1) await client.create(`/ana/private/${i}${'x'.repeat(10_000)}`, '');
   await client.getChildren('/ana/private');
-  const events = JSON.stringify(await stranger.get('events'));
+  const events = JSON.stringify(await anonymous.get('events'));
   assert.match(events, /getChildren of a znode/);
   assert.doesNotMatch(events, /private/);
 });
 
 test('an undo does not restore an ACL that would lock the caller out', async () => {
-  const admin = new PageCaller(port, loggedIn(SUPER_LOGIN));
+  const admin = new WebUiClient(port, loggedIn(SUPER_LOGIN));
   await client.create('/was-shut', '', { acl: READ_ACL_UNSAFE });
   await admin.put('acl?path=/was-shut&version=0', {
     acl: [{ scheme: 'world', id: 'anyone', perms: 31 }],
@@ -239,7 +239,7 @@ test('a delete that exceeds the history is flagged, both before and after', asyn
 test('a count reports if a delete would invalidate the login or could not be undone', async () => {
   const id = { scheme: 'digest', id: digestOf('dora:x', 'sha1') };
   const acl = [{ perms: Perms.all, id }];
-  const dora = new PageCaller(port, loggedIn('dora:x'));
+  const dora = new WebUiClient(port, loggedIn('dora:x'));
   const endsLogin = async () => (await dora.get('count?path=/dora')).endsLogin;
   await client.create('/dora', '', { acl });
   assert.equal(await endsLogin(), true);

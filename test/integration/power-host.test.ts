@@ -5,8 +5,8 @@ import os from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, it } from 'node:test';
 import { picketPower } from '../helpers/boards/power-boards.ts';
-import type { Said } from '../helpers/commands/status-command.ts';
-import { claimPorts, endAll, Program } from '../helpers/system/processes.ts';
+import type { StatusOutput } from '../helpers/commands/status-command.ts';
+import { claimPorts, killAll, Program } from '../helpers/system/processes.ts';
 
 const PROGRAM = path.join(import.meta.dirname, '../helpers/boards/power-host-program.js');
 const WAIT_MS = 20_000;
@@ -37,7 +37,7 @@ beforeEach(async () => {
 });
 
 afterEach(() => {
-  endAll();
+  killAll();
   fs.rmSync(dir, { recursive: true, force: true });
 });
 
@@ -52,12 +52,12 @@ async function startHost(sid: number, board: number): Promise<Program> {
   return host;
 }
 
-function told(): string[] {
+function relayCommands(): string[] {
   return fs.readFileSync(relay, 'utf8').split('\n').filter(Boolean);
 }
 
 /** No server can confirm that the board is safe to take down, so this overrides the refusal. */
-async function switchOff(sid: number, board: number): Promise<Said> {
+async function switchOff(sid: number, board: number): Promise<StatusOutput> {
   const off = ['off', board, '--now', '--for', '3h'] as const;
   const refused = await picketPower(configOf(sid), ...off);
   assert.equal(refused.code, 35, refused.text);
@@ -83,15 +83,15 @@ it('a killed host agent restores overdue power when it restarts', async () => {
   const second = await startHost(1, 2);
   assert.match((await picketPower(configOf(1), 'status')).text, /^2 +\S+ +off +2 h.* +60 min /m);
   await second.stop('SIGKILL');
-  assert.deepEqual(told(), ['off']);
+  assert.deepEqual(relayCommands(), ['off']);
   letPass(HOUR_MS);
 
   const third = await startHost(1, 2);
   await third.waitFor(/restored power to board 2/, WAIT_MS);
   await third.stop('SIGKILL');
-  assert.deepEqual(told(), ['off', 'on']);
+  assert.deepEqual(relayCommands(), ['off', 'on']);
   await startHost(1, 2).then((fourth) => fourth.stop('SIGKILL'));
-  assert.deepEqual(told(), ['off', 'on']);
+  assert.deepEqual(relayCommands(), ['off', 'on']);
 });
 
 it('a hung host agent does not block commands', { timeout: 45_000 }, async () => {

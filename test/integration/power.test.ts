@@ -8,7 +8,7 @@ import net from 'node:net';
 import { after, afterEach, before, describe, it } from 'node:test';
 import { openRelay } from '../../firmware-host/relays/open-relay.ts';
 import { runPower } from '../../node/cli/power/power-command.ts';
-import { askSpare } from '../../node/cli/spare/spare-answer.ts';
+import { querySpare } from '../../node/cli/spare/spare-answer.ts';
 import { systemTimers } from '../../node/net/system-clock.ts';
 import { PlugRelay, type PlugRelayOptions } from '../helpers/boards/plug-relay.ts';
 import { KEY, PowerBoards, QUICK_CLOCK } from '../helpers/boards/power-boards.ts';
@@ -31,7 +31,7 @@ describe('picket power', () => {
 
   afterEach(async () => {
     await boards.stopHosts();
-    for (const sid of [1, 2, 3]) await boards.plugOf(sid).putIn();
+    for (const sid of [1, 2, 3]) await boards.plugOf(sid).plugIn();
     await boards.peers.serving();
     await until('all to be in sync', WAIT_MS, async () => {
       return (await Promise.all([1, 2, 3].map((sid) => isSpare(sid, 1, 2)))).every(Boolean);
@@ -43,7 +43,7 @@ describe('picket power', () => {
    */
   async function isSpare(sid: number, asked: number, left = 0): Promise<boolean> {
     const { clientPort: port } = boards.peers.server(asked);
-    const outcome = await askSpare(String(sid), [{ host: '127.0.0.1', port }]);
+    const outcome = await querySpare(String(sid), [{ host: '127.0.0.1', port }]);
     assert.equal(outcome.kind, 'answered');
     return outcome.answer.isSpare && outcome.answer.left.length >= left;
   }
@@ -71,11 +71,11 @@ describe('picket power', () => {
     await boards.startHost(leader);
     await boards.startHost(asked);
     await boards.startHost(switching, { relays: new Map([[leader, relay]]) });
-    const { code, text } = await boards.typed(asked, 'off', leader, '--for', '20m');
+    const { code, text } = await boards.runCli(asked, 'off', leader, '--for', '20m');
     assert.equal(code, 0, text);
     assert.match(text, new RegExp(`^Board ${leader} is off\\. .* returns in 20 min\\.$`, 'm'));
     assert.doesNotMatch(text, /stop it first/);
-    assert.deepEqual(relay.told, ['off 1200000']);
+    assert.deepEqual(relay.commands, ['off 1200000']);
     // A killed process would have no exit code.
     assert.equal(boards.peers.exitCode(leader), 0);
     assert.notEqual(await awaitLeader(boards.peers), leader);
@@ -85,7 +85,7 @@ describe('picket power', () => {
     const on = await boards.power(asked, 'on', leader);
     assert.equal(on.code, 0, on.text);
     assert.match(on.text, /is on, and its server is online\.$/m);
-    assert.deepEqual(relay.told, ['off 1200000', 'on']);
+    assert.deepEqual(relay.commands, ['off 1200000', 'on']);
     assert.match(
       (await boards.power(switching, 'status')).text,
       new RegExp(`^${leader} .* on `, 'm'),
@@ -117,7 +117,7 @@ describe('picket power', () => {
     const [, asked, other] = await roles();
     const [third = 0] = [1, 2, 3].filter((sid) => sid !== asked && sid !== other);
     const relay = relayOf(other);
-    const plan = { relays: new Map([[other, relay]]), paces: { lookMs: 10, downMsMax: 60_000 } };
+    const plan = { relays: new Map([[other, relay]]), timeouts: { pollMs: 10, downMsMax: 60_000 } };
     await boards.startHost(other, { keepsRunning: true });
     await boards.startHost(asked, plan);
     await boards.startHost(third, plan);
@@ -133,7 +133,7 @@ describe('picket power', () => {
     assert.equal(on.code, 0, on.text);
     assert.equal(await off, 36);
     assert.match(output, /^Canceled: the power was not cut/m);
-    assert.deepEqual(relay.told, []);
+    assert.deepEqual(relay.commands, []);
   });
 
   it('cuts the power with --now, and restores it after a cycle', async () => {
@@ -145,17 +145,17 @@ describe('picket power', () => {
     assert.equal(code, 0, text);
     assert.equal(boards.peers.exitCode(other), null);
     assert.notEqual(boards.peers.pid(other), pid);
-    assert.equal(relay.told.at(-1), 'on');
+    assert.equal(relay.commands.at(-1), 'on');
   });
 
   it('refuses to switch off a needed board without the confirmation number', async () => {
     const [lost, asked, other] = await roles();
-    const relay = relayOf(other, { canSay: false });
+    const relay = relayOf(other, { reportsState: false });
     await boards.startHost(asked, { relays: new Map([[other, relay]]) });
     assert.equal((await boards.power(asked, 'off', other, NOW)).code, 0);
     // The board is already off, so extending the time is harmless.
     assert.equal((await boards.power(asked, 'off', other, { now: true, for: 3_600_000 })).code, 0);
-    assert.deepEqual(relay.told, ['off 600000', 'off 3600000']);
+    assert.deepEqual(relay.commands, ['off 600000', 'off 3600000']);
     // Simulates the relay's button: the host agent assumes the board is off, but must still repeat
     // the safety check.
     await relay.on();
@@ -168,16 +168,16 @@ describe('picket power', () => {
       assert.match(text, /^No\. /m);
       numbers.push(/--anyway (\d{4})$/m.exec(text)?.[1] ?? '');
     }
-    assert.equal(relay.told.length, 3);
+    assert.equal(relay.commands.length, 3);
     const [, last = ''] = numbers;
-    const { code, text } = await boards.typed(asked, 'off', other, '--now', '--anyway', last);
+    const { code, text } = await boards.runCli(asked, 'off', other, '--now', '--anyway', last);
     assert.equal(code, 0, text);
-    assert.deepEqual(relay.told.slice(3), ['off 600000']);
+    assert.deepEqual(relay.commands.slice(3), ['off 600000']);
   });
 
   it('reports a board that keeps running after its relay was switched off', async () => {
     const [, asked, other] = await roles();
-    const exchanged = { isExchanged: true, canSay: false };
+    const exchanged = { isInverted: true, reportsState: false };
     const relay = relayOf(other, exchanged);
     await boards.startHost(asked, { relays: new Map([[other, relay]]), clock: QUICK_CLOCK });
     const { code, text } = await boards.power(asked, 'off', other, { now: true, for: 5000 });
@@ -185,7 +185,7 @@ describe('picket power', () => {
     assert.match(text, /its server still responds\. The relay contact is inverted/);
     // Switching on after the off time would have cut its power.
     assert.match((await boards.power(asked, 'status')).text, /unknown +– +– /);
-    assert.deepEqual(relay.told, ['off 5000']);
+    assert.deepEqual(relay.commands, ['off 5000']);
   });
 
   it('uses another board to switch off the local one', async () => {
@@ -203,14 +203,14 @@ describe('picket power', () => {
 
   it('does not switch if the relay reports off while the board runs', async () => {
     const [, asked, other] = await roles();
-    const relay = relayOf(other, { isExchanged: true });
+    const relay = relayOf(other, { isInverted: true });
     await boards.startHost(asked, { relays: new Map([[other, relay]]) });
     for (const action of ['off', 'on', 'cycle'] as const) {
       const { code, text } = await boards.power(asked, action, other, NOW);
       assert.equal(code, 36);
       assert.match(text, /reports that it is off, but its server responds/);
     }
-    assert.deepEqual(relay.told, []);
+    assert.deepEqual(relay.commands, []);
   });
 
   it('restores power immediately if the relay switched the wrong board', async () => {
@@ -223,7 +223,7 @@ describe('picket power', () => {
       text,
       new RegExp(`board ${other} went offline instead, and its power was restored`),
     );
-    assert.deepEqual(wrong.told, ['off 600000', 'on']);
+    assert.deepEqual(wrong.commands, ['off 600000', 'on']);
   });
 
   it('does not cut the power of a board that cannot shut down', async () => {
@@ -248,7 +248,7 @@ describe('picket power', () => {
     } finally {
       mute.close();
     }
-    assert.deepEqual(relay.told, []);
+    assert.deepEqual(relay.commands, []);
     assert.ok(boards.peers.pid(other) !== undefined);
   });
 
@@ -267,7 +267,7 @@ describe('picket power', () => {
     assert.equal(unlike.code, 36);
     assert.match(unlike.text, new RegExp(`^${refusal}.* Its power was not cut\\.$`, 'm'));
     assert.ok(boards.log.lines.some((line) => /not valid under the cluster key/.test(line)));
-    assert.deepEqual([...relay.told, ...far.told], []);
+    assert.deepEqual([...relay.commands, ...far.commands], []);
 
     await boards.stopHosts();
     const relays = new Map([other, third].map((sid) => [sid, relay]));
@@ -284,7 +284,7 @@ describe('picket power', () => {
     });
     assert.equal(isOpen, false);
     assert.ok(boards.peers.pid(other) !== undefined);
-    assert.deepEqual(relay.told, ['close']);
+    assert.deepEqual(relay.commands, ['close']);
   });
 
   it('never switches two boards off at the same time', async () => {
@@ -300,7 +300,7 @@ describe('picket power', () => {
     ]);
     const done = ends.filter(({ code }) => code === 0);
     assert.ok(done.length <= 1, ends.map(({ text }) => text).join('\n'));
-    assert.ok(one.told.length + two.told.length <= 1);
+    assert.ok(one.commands.length + two.commands.length <= 1);
     assert.equal(await awaitLeader(boards.peers), leader);
   });
 

@@ -9,7 +9,7 @@ import { makeZxid } from '../../node/core/zxid.ts';
 import { encodeMessage } from '../../node/jute/quorum-packet.ts';
 import { JuteWriter } from '../../node/jute/writer.ts';
 import { QuorumPort, type QuorumPortOptions } from '../../node/net/peer/quorum-port.ts';
-import type { HostPort } from '../../node/net/sockets.ts';
+import type { NetAddress } from '../../node/net/sockets.ts';
 import {
   eventually,
   ManualTimers,
@@ -37,7 +37,7 @@ class Peer {
   readonly events: string[] = [];
   readonly messages: ZabMessage[] = [];
   readonly log = new RecordingLog();
-  readonly peers = new Map<number, HostPort>();
+  readonly peers = new Map<number, NetAddress>();
   readonly port: QuorumPort;
   /** The newest link that was accepted or came up. */
   link = 0;
@@ -248,9 +248,9 @@ test('closed unidentified connections are logged by address, once per burst', as
     leader.port.close(leader.link, 'it was silent for 12 ms');
     await raw.closed();
   }
-  const says =
+  const pattern =
     /warn: closed the link from 127.0.0.1:\d+, which has not identified.*silent for 12 ms/;
-  assert.equal(leader.log.count(says), 1);
+  assert.equal(leader.log.count(pattern), 1);
 });
 
 test('the number of learners is limited', async () => {
@@ -359,9 +359,9 @@ test('a failed dial reports the reason', async () => {
   learner.port.dial(7);
   await eventually('no address', () => learner.events.length === 1);
   assert.equal(learner.events[0], 'down: there is no quorum address for server 7');
-  const away = await RawServer.listen();
-  learner.peers.set(1, { host: '127.0.0.1', port: away.port });
-  await away.close();
+  const offline = await RawServer.listen();
+  learner.peers.set(1, { host: '127.0.0.1', port: offline.port });
+  await offline.close();
   learner.port.dial(1);
   await eventually('nobody listens', () => learner.events.length === 2);
   assert.match(learner.events[1] ?? '', /ECONNREFUSED/);

@@ -66,7 +66,7 @@ async function reader(sids: readonly number[] = SIDS): Promise<ZooKeeperClient> 
 }
 
 /** A hash of the names and contents of a server's journal and snapshot files. */
-function mediumOf(sid: number): string {
+function diskHashOf(sid: number): string {
   const hash = createHash('sha1');
   const data = path.join(ensemble.server(sid).dir, 'data');
   for (const folder of ['journal', 'snapshots']) {
@@ -86,7 +86,7 @@ test('one server of three serves reads, rejects writes, and recovers with the qu
   await ensemble.kill(2);
   await ensemble.kill(3);
   await isReadOnly(1);
-  const medium = mediumOf(1);
+  const diskHash = diskHashOf(1);
   assert.equal(owner.state, 'CONNECTING', 'a client that writes is not served');
 
   const client = await reader();
@@ -115,7 +115,7 @@ test('one server of three serves reads, rejects writes, and recovers with the qu
   assert.equal(await gauge(1, 'local_sessions'), '2');
   await silent.closed();
   assert.equal(await gauge(1, 'local_sessions'), '1', 'an idle session expires');
-  assert.equal(mediumOf(1), medium, 'nothing was written to disk');
+  assert.equal(diskHashOf(1), diskHash, 'nothing was written to disk');
 
   await ensemble.restart(2, false);
   await ensemble.restart(3, false);

@@ -19,13 +19,13 @@ import {
   type RegistryCaller,
   startRegistries,
 } from '../helpers/admin/registry.ts';
-import { PAGE_CONFIG, PageCaller } from '../helpers/admin/web-ui.ts';
+import { WEB_UI_CONFIG, WebUiClient } from '../helpers/admin/web-ui.ts';
 import { awaitLeader } from '../helpers/servers/ensemble.ts';
 import type { PicketEnsemble } from '../helpers/servers/picket.ts';
 import { until } from '../helpers/system/processes.ts';
 
 const endpoint = 'http://pi3.local:2060/Vector';
-const PATIENCE_MS = 40_000;
+const TIMEOUT_MS = 40_000;
 let ensemble: PicketEnsemble;
 let at: (sid: number) => RegistryCaller;
 let client: ZooKeeperClient;
@@ -95,13 +95,13 @@ test('a registration under an ephemeral znode is rejected and writes nothing', a
 });
 
 test('a registry over 16 MiB must be read in parts, and the web UI points to the tree view', async (t) => {
-  const { ensemble: alone, at: only } = await startRegistries(1, { config: PAGE_CONFIG });
+  const { ensemble: alone, at: only } = await startRegistries(1, { config: WEB_UI_CONFIG });
   t.after(() => alone.stop());
   const ballast = { text: 'x'.repeat(65_000) };
   await Promise.all(Array.from({ length: 260 }, (_, i) => only(1).put(`/ISoS/A/C${i}`, ballast)));
   assert.match((await only(1).get('/ISoS')).body.error, /add \?depth=1/);
   assert.equal((await only(1).get('/ISoS?depth=1')).status, 200);
-  const { status, error } = await new PageCaller(await adminPortOf(alone, 1)).get('registry');
+  const { status, error } = await new WebUiClient(await adminPortOf(alone, 1)).get('registry');
   assert.equal(status, 413);
   assert.match(error, /open \/ISoS in the Tree tab/);
 });
@@ -184,19 +184,19 @@ test('ACLs apply to later entries, renewals and lookups, and rejections write no
 test('a subscriber gets the tree, then changes, and nothing that it may not list', async (t) => {
   await at(1).put('/ISoS/Shy/C');
   await setAcl('/ISoS/Shy', 'auth::cdrwa');
-  const heard = await at(3).live('/ISoS');
-  t.after(heard.close);
-  const hears = (text: string) => until(text, PATIENCE_MS, () => heard.text.includes(text));
-  await hears(`"path":"${OWN_SERVICE}"`);
+  const stream = await at(3).live('/ISoS');
+  t.after(stream.close);
+  const receives = (text: string) => until(text, TIMEOUT_MS, () => stream.text.includes(text));
+  await receives(`"path":"${OWN_SERVICE}"`);
   await client.create('/ISoS/Shy/C/secret', '');
   await at(1).put('/ISoS/Live/C/S/i', { endpoint });
-  await hears(`{"path":"/ISoS/Live/C/S/i","instance":{"id":"i","endpoint":"${endpoint}"}}`);
+  await receives(`{"path":"/ISoS/Live/C/S/i","instance":{"id":"i","endpoint":"${endpoint}"}}`);
   await at(1).call('DELETE', '/ISoS/Live/C/S/i');
-  await hears('event: changes\ndata: [{"path":"/ISoS/Live/C/S/i","gone":true}]');
-  assert.equal(heard.text.split('event: tree').length, 2);
-  assert.ok(!heard.text.includes('secret'));
+  await receives('event: changes\ndata: [{"path":"/ISoS/Live/C/S/i","gone":true}]');
+  assert.equal(stream.text.split('event: tree').length, 2);
+  assert.ok(!stream.text.includes('secret'));
   await setAcl('/ISoS/Shy', 'world:anyone:r');
-  await hears('/ISoS/Shy/C/secret');
+  await receives('/ISoS/Shy/C/secret');
 });
 
 test('the session of a dead client is not kept alive, even with a forged lease marker', async () => {
@@ -243,7 +243,7 @@ test('each invalid request gets a status and a helpful message', async () => {
   const spring = { '@class': SPRING_PAYLOAD };
   await at(1).put('/ISoS/Empty/C/S');
   await at(1).put('/ISoS/Empty/C/NoId', { endpoint });
-  const mistakes: [string, string, unknown, number, RegExp][] = [
+  const cases: [string, string, unknown, number, RegExp][] = [
     ['PUT', id, undefined, 400, /endpoint is missing/],
     ['PUT', id, { endpoint: 'pi3:2060' }, 400, /must be a URL/],
     ['PUT', id, { endpoint: 'http://a/\u001b[2J' }, 400, /must be a URL/],
@@ -280,10 +280,10 @@ test('each invalid request gets a status and a helpful message', async () => {
     ['GET', '/ISoS/Empty/C/NoId?any', undefined, 503, /PUT \/ISoS\/Empty\/C\/NoId\/ID/],
     ['POST', '/ISoS/a', {}, 405, /GET, PUT, DELETE/],
   ];
-  for (const [method, path, body, status, sentence] of mistakes) {
+  for (const [method, path, body, status, message] of cases) {
     const answer = await at(1).call(method, path, body);
     assert.equal(answer.status, status, `${method} ${path}`);
-    assert.match(answer.body.error, sentence);
+    assert.match(answer.body.error, message);
   }
   const foreign = at(1).with({ headers: { Origin: 'http://other.example' } });
   assert.equal((await foreign.put('/ISoS/a')).status, 403);
@@ -351,7 +351,7 @@ test('a server that cannot reach its leader serves lookups but confirms no renew
   const writers = Array.from({ length: 20 }, async (_, i) => {
     for (; isWriting; written += 1) await at(cut).put('/ISoS/Cut', { i, written });
   });
-  await until('writes to be in progress', PATIENCE_MS, () => written > 100);
+  await until('writes to be in progress', TIMEOUT_MS, () => written > 100);
   for (const sid of [leader, third]) await ensemble.kill(sid, 'SIGSTOP');
   isWriting = false;
   try {
@@ -367,7 +367,7 @@ test('a server that cannot reach its leader serves lookups but confirms no renew
   } finally {
     for (const sid of [leader, third]) await ensemble.kill(sid, 'SIGCONT');
   }
-  await until('it to serve again', PATIENCE_MS, async () => {
+  await until('it to serve again', TIMEOUT_MS, async () => {
     return (await at(cut).put('/ISoS/Cut/C/S/i?ttl=120', { endpoint })).status === 200;
   });
 });
@@ -380,7 +380,7 @@ test('a renewed lease survives the failure of its leader, and an abandoned one e
   assert.equal((await at(leader).put(`${service}/lives?ttl=4`, { endpoint })).status, 201);
   assert.equal((await at(leader).put(`${service}/silent?ttl=5`, { endpoint })).status, 201);
   await ensemble.kill(leader);
-  await until('the abandoned lease to expire', PATIENCE_MS, async () => {
+  await until('the abandoned lease to expire', TIMEOUT_MS, async () => {
     const { status, body } = await at(next).put(`${service}/lives?ttl=4`, { endpoint });
     if (status !== 503) assert.equal(body.result, 'unchanged');
     const ids = await at(third).ids(service);

@@ -11,7 +11,7 @@ import type { Contact, NetworkAccess, PowerLine } from '../../node/config/keys/p
 import type { Timers } from '../../node/core/clock.ts';
 import { systemTimers } from '../../node/net/system-clock.ts';
 import { type RelayUnderTest, relayContract } from '../contract/relay-contract.ts';
-import { PretendedSupervisor } from '../helpers/boards/fake-supervisor.ts';
+import { FakeSupervisor } from '../helpers/boards/fake-supervisor.ts';
 import { NO_SOCAT, SerialCable } from '../helpers/boards/serial-cable.ts';
 import { SupervisorBoard } from '../helpers/boards/supervisor-board.ts';
 import { missing } from '../helpers/boards/supervisor-programs.ts';
@@ -48,9 +48,9 @@ async function underTest(
   return {
     relay: await openRelay(line, context),
     hasPower: () => hasPower(device.isOn),
-    changes: () => changesIn(device.orders.map(hasPower)),
-    leave: () => device.leave(),
-    comeBack: () => device.comeBack(),
+    changes: () => changesIn(device.commands.map(hasPower)),
+    leave: () => device.disconnect(),
+    comeBack: () => device.reconnect(),
     stop: () => device.stop(),
   };
 }
@@ -119,14 +119,14 @@ describe('network relays', () => {
       relayContract(`Tasmota over ${over}, ${contact}`, async () => {
         const device = new Tasmota(place());
         device.output.isOn = contact === 'no';
-        await device.comeBack();
+        await device.reconnect();
         const line = { driver: 'tasmota', access: accessTo(device), relay: 1, contact } as const;
         return await underTest(device, line, contact);
       });
     }
     relayContract(`Shelly over ${over}`, async () => {
       const device = new Shelly(place());
-      await device.comeBack();
+      await device.reconnect();
       const line = { driver: 'shelly', relay: 0, contact: 'no', generation: 2 } as const;
       return await underTest(device, { ...line, access: accessTo(device) }, 'no');
     });
@@ -134,14 +134,14 @@ describe('network relays', () => {
 
   relayContract('Shelly of generation 1', async () => {
     const device = new Shelly1();
-    await device.comeBack();
+    await device.reconnect();
     const line = { driver: 'shelly', relay: 0, contact: 'no', generation: 1 } as const;
     return await underTest(device, { ...line, access: accessTo(device) }, 'no');
   });
 
   it('report a Tasmota that is too old for timers, without switching it', async (test) => {
     for (const device of [new Tasmota(broker.url), new Tasmota()]) {
-      await device.comeBack();
+      await device.reconnect();
       test.after(() => device.stop());
       device.isOld = true;
       const line = { driver: 'tasmota', relay: 1, contact: 'no' } as const;
@@ -157,7 +157,7 @@ describe('network relays', () => {
 
   it('detect a locked Tasmota in advance', async (test) => {
     for (const device of [new Tasmota(broker.url), new Tasmota()]) {
-      await device.comeBack();
+      await device.reconnect();
       test.after(() => device.stop());
       const line = { driver: 'tasmota', relay: 1, contact: 'no' } as const;
       const relay = await openRelay({ ...line, access: accessTo(device) }, context);
@@ -167,7 +167,7 @@ describe('network relays', () => {
       await assert.rejects(async () => relay.checkOff?.(), /is locked; set PowerLock1 0/);
       device.status.PowerOnState = 4;
       await assert.rejects(async () => relay.checkOff?.(), /is locked on; set PowerOnState 1/);
-      assert.deepEqual(device.orders, []);
+      assert.deepEqual(device.commands, []);
     }
   });
 
@@ -190,7 +190,7 @@ describe('network relays', () => {
     const passwordFile = path.join(fs.mkdtempSync(path.join(os.tmpdir(), 'picket-relay-')), 'p');
     test.after(() => fs.rmSync(path.dirname(passwordFile), { recursive: true }));
     const device = new Shelly();
-    await device.comeBack();
+    await device.reconnect();
     test.after(() => device.stop());
     device.password = 'sesame';
     fs.writeFileSync(passwordFile, 'sesame\n');
@@ -237,7 +237,7 @@ describe('network relays', () => {
 
   it('report a Shelly that would switch back by itself', async (test) => {
     const device = new Shelly();
-    await device.comeBack();
+    await device.reconnect();
     test.after(() => device.stop());
     const { set } = device.output;
     device.output.set = (isOn, forMs) => set.call(device.output, isOn, forMs || 60_000);
@@ -257,7 +257,7 @@ describe('network relays', () => {
       [tasmota, { driver: 'tasmota', relay: 1, contact: 'no' }],
       [shelly, { driver: 'shelly', relay: 0, contact: 'no', generation: 2 }],
     ] as const) {
-      await device.comeBack();
+      await device.reconnect();
       test.after(() => device.stop());
       device.password = 'open & sesame';
       const access = accessTo(device);
@@ -268,10 +268,10 @@ describe('network relays', () => {
       await assert.rejects((await openRelay(line, context)).off(1000), (error: Error) => {
         return error.name === 'RelayError' && !error.message.includes('wrong one');
       });
-      assert.deepEqual(device.orders, []);
+      assert.deepEqual(device.commands, []);
       fs.writeFileSync(passwordFile, 'open & sesame\n');
       await (await openRelay(line, context)).off(1000);
-      assert.deepEqual(device.orders, [false]);
+      assert.deepEqual(device.commands, [false]);
     }
   });
 });
@@ -279,21 +279,21 @@ describe('network relays', () => {
 /** Plugs in the cable and waits until the link is up. */
 async function supervisorOn(cable: SerialCable) {
   await cable.plug();
-  const events = { onFell: () => undefined, onState: () => undefined };
+  const events = { onPowerLoss: () => undefined, onState: () => undefined };
   const options = { path: cable.path, sid: 1, timers: systemTimers, log: quietLog };
   const link = new SupervisorLink({ ...options, ...events });
   link.start();
-  const isThere = async (): Promise<void> => {
+  const awaitLink = async (): Promise<void> => {
     await until('the supervisor', 20_000, () => link.state !== null);
   };
-  await isThere();
+  await awaitLink();
   return {
     relay: await openRelay({ driver: 'supervisor', board: 2 }, { ...context, supervisor: link }),
     leave: () => cable.pull(),
     comeBack: async () => {
       await until('the timeout', 20_000, () => link.state === null);
       await cable.plug();
-      await isThere();
+      await awaitLink();
     },
     stop: async () => {
       await link.close();
@@ -305,7 +305,7 @@ async function supervisorOn(cable: SerialCable) {
 describe('the supervisor', { skip: NO_SOCAT }, () => {
   relayContract('as a fake that follows the protocol', async () => {
     const cable = new SerialCable();
-    const supervisor = new PretendedSupervisor(cable);
+    const supervisor = new FakeSupervisor(cable);
     return {
       ...(await supervisorOn(cable)),
       hasPower: () => supervisor.states[1] !== 3,
@@ -315,7 +315,7 @@ describe('the supervisor', { skip: NO_SOCAT }, () => {
 
   it('is not trusted when it sends but no longer receives', async (test) => {
     const cable = new SerialCable();
-    const supervisor = new PretendedSupervisor(cable);
+    const supervisor = new FakeSupervisor(cable);
     const { relay, stop } = await supervisorOn(cable);
     test.after(stop);
     supervisor.isSilent = true;
@@ -327,7 +327,7 @@ describe('the supervisor', { skip: NO_SOCAT }, () => {
 
   it('clears HUPCL on its port, so that a restart does not reset the Arduino', async (test) => {
     const cable = new SerialCable();
-    new PretendedSupervisor(cable);
+    new FakeSupervisor(cable);
     const { plug } = cable;
     // The kernel initializes a real port with this flag, but not a pseudo-terminal.
     cable.plug = async () => {

@@ -11,10 +11,10 @@ import { readVoters } from '../../node/replica/voters-file.ts';
 import { fourLetter } from '../helpers/admin/four-letter.ts';
 import { RELEASES } from '../helpers/apache/released.ts';
 import {
-  asTold,
+  asSeenByClients,
   contentOf,
   type PeerContent,
-  znodesBehind,
+  readZnodes,
 } from '../helpers/servers/peer-content.ts';
 import { PicketEnsemble, REPO_DIR } from '../helpers/servers/picket.ts';
 import { ServerHome } from '../helpers/servers/server-home.ts';
@@ -73,8 +73,8 @@ for (const { version } of RELEASES) {
     });
     for (const port of ensemble.clientPorts) {
       const client = await clientAt(port);
-      const znodes = await znodesBehind(client).finally(() => client.close());
-      assert.deepEqual(znodes, asTold(expectedOf(folder).znodes));
+      const znodes = await readZnodes(client).finally(() => client.close());
+      assert.deepEqual(znodes, asSeenByClients(expectedOf(folder).znodes));
     }
   });
 }
@@ -95,12 +95,12 @@ for (const folder of folders) {
       const [port = 0] = await claimPorts(1);
       home.configure(port, ['4lw.commands.whitelist=*', 'maxSessionTimeout=86400000']);
       const { znodes: kept, sessions } = expectedOf(folder);
-      const znodes = asTold(kept);
+      const znodes = asSeenByClients(kept);
 
       const peer = await home.serve();
       context.after(() => peer.stop());
       const client = await clientAt(port);
-      assert.deepEqual(await znodesBehind(client), znodes);
+      assert.deepEqual(await readZnodes(client), znodes);
       const dump = await fourLetter(port, 'dump');
       for (const id of Object.keys(sessions)) assert.ok(dump.includes(id), `${id} in ${dump}`);
       await client.setData('/long', 'written by this version');
@@ -110,7 +110,7 @@ for (const folder of folders) {
       const again = await home.serve();
       context.after(() => again.stop());
       const later = await clientAt(port);
-      const { '/long': changed, ...others } = await znodesBehind(later);
+      const { '/long': changed, ...others } = await readZnodes(later);
       const { '/long': _old, ...untouched } = znodes;
       assert.deepEqual(others, untouched);
       assert.equal(changed?.data, 'written by this version');

@@ -9,7 +9,7 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { afterEach, beforeEach, test } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
-import { examine, findingLine, listFindings } from '../../node/cli/check/check-command.ts';
+import { checkConfig, findingLine, listFindings } from '../../node/cli/check/check-command.ts';
 import type { Names } from '../../node/net/names.ts';
 import { MAIN, ServerHome } from '../helpers/servers/server-home.ts';
 import { claimPorts } from '../helpers/system/processes.ts';
@@ -46,7 +46,7 @@ async function hostWarning(lookUp: Names['lookUp'], isOwn: boolean) {
     lookUp: async (host) => (host === 'board1' ? lookUp(host) : [host]),
     isOwn: async (address) => isOwn || address === '127.0.0.1',
   };
-  const findings = listFindings(await examine(home.configFile, names));
+  const findings = listFindings(await checkConfig(home.configFile, names));
   const finding = findings.find(({ key }) => key === 'server.1') ?? assert.fail('no warning');
   const { text: _, ...fields } = finding;
   return { line: findingLine(finding), fields };

@@ -19,9 +19,9 @@ describe('two host agents on one supervisor', { skip: missing('board'), timeout:
     board = await SupervisorBoard.start();
     fallen = [[], []];
     links = board.ports.map((path, index) => {
-      const onFell = (fell: number) => fallen[index]?.push(fell);
+      const onPowerLoss = (fell: number) => fallen[index]?.push(fell);
       const options = { path, sid: index + 1, timers: systemTimers, log: quietLog };
-      return new SupervisorLink({ ...options, onFell, onState: () => undefined });
+      return new SupervisorLink({ ...options, onPowerLoss: onPowerLoss, onState: () => undefined });
     });
     for (const link of links) link.start();
     await until('power on every board', WAIT_MS, () =>

@@ -11,7 +11,7 @@ import {
   type SupervisorState,
 } from '../../firmware-host/serial/supervisor-link.ts';
 import { systemTimers } from '../../node/net/system-clock.ts';
-import { PretendedSupervisor } from '../helpers/boards/fake-supervisor.ts';
+import { FakeSupervisor } from '../helpers/boards/fake-supervisor.ts';
 import { NO_SOCAT, SerialCable } from '../helpers/boards/serial-cable.ts';
 import { quietLog } from '../helpers/mqtt/mqtt.ts';
 import { until } from '../helpers/system/processes.ts';
@@ -21,12 +21,12 @@ const RELAY_ERROR = { name: 'RelayError' };
 
 describe('the link to the supervisor', { skip: NO_SOCAT, timeout: 120_000 }, () => {
   let cable: SerialCable;
-  let supervisor: PretendedSupervisor;
+  let supervisor: FakeSupervisor;
   let link: SupervisorLink;
   let fallen: number[];
   let states: (SupervisorState | null)[];
 
-  const isThere = () => until('the supervisor', WAIT_MS, () => link.state !== null);
+  const awaitLink = () => until('the supervisor', WAIT_MS, () => link.state !== null);
   const isSilent = () => until('the timeout', WAIT_MS, () => link.state === null);
   /** Once a command is answered, everything sent earlier has been read. */
   const roundTrip = () => link.on(6);
@@ -34,7 +34,7 @@ describe('the link to the supervisor', { skip: NO_SOCAT, timeout: 120_000 }, () 
   beforeEach(async () => {
     cable = new SerialCable();
     await cable.plug();
-    supervisor = new PretendedSupervisor(cable);
+    supervisor = new FakeSupervisor(cable);
     fallen = [];
     states = [];
     link = new SupervisorLink({
@@ -42,11 +42,11 @@ describe('the link to the supervisor', { skip: NO_SOCAT, timeout: 120_000 }, () 
       sid: 3,
       timers: systemTimers,
       log: quietLog,
-      onFell: (board) => fallen.push(board),
+      onPowerLoss: (board) => fallen.push(board),
       onState: (state) => states.push(state),
     });
     link.start();
-    await isThere();
+    await awaitLink();
   });
 
   afterEach(async () => {
@@ -69,7 +69,7 @@ describe('the link to the supervisor', { skip: NO_SOCAT, timeout: 120_000 }, () 
   });
 
   it('retransmits a command until it is answered, and eventually gives up', async () => {
-    supervisor.deafTo = 3;
+    supervisor.commandsToIgnore = 3;
     // A command expires no later than its off time, and the retries take a while.
     await link.off(1, 60_000);
     const [first, ...others] = supervisor.commands;
@@ -77,10 +77,10 @@ describe('the link to the supervisor', { skip: NO_SOCAT, timeout: 120_000 }, () 
     for (const other of others) assert.deepEqual(other, first);
     assert.deepEqual(supervisor.switched, [[1, 1]]);
 
-    supervisor.deafTo = 100;
+    supervisor.commandsToIgnore = 100;
     await assert.rejects(link.on(1), /does not respond; check whether board 1 was switched/);
     const [last] = supervisor.commands.at(-1) ?? [];
-    supervisor.deafTo = 0;
+    supervisor.commandsToIgnore = 0;
     await roundTrip();
     assert.equal(supervisor.commands.filter(([seq]) => seq === last).length, 6);
   });
@@ -110,14 +110,14 @@ describe('the link to the supervisor', { skip: NO_SOCAT, timeout: 120_000 }, () 
     await until('the power loss', WAIT_MS, () => fallen.length > 0);
     await roundTrip();
     assert.deepEqual(fallen, [3]);
-    const { greetedMs } = supervisor;
+    const { helloTimesMs: greetedMs } = supervisor;
     const pauses = greetedMs.slice(1).map((atMs, index) => atMs - (greetedMs[index] ?? 0));
     assert.ok(Math.min(...pauses) < 400, `${pauses}`);
   });
 
   it('ignores a report from another incarnation', async () => {
     const asked = states.length;
-    supervisor.say([1, 17, supervisor.boot - 1, 0, 5, supervisor.now]);
+    supervisor.send([1, 17, supervisor.boot - 1, 0, 5, supervisor.now]);
     await until('another status', WAIT_MS, () => states.length > asked);
     await roundTrip();
     assert.deepEqual(fallen, []);
@@ -132,22 +132,22 @@ describe('the link to the supervisor', { skip: NO_SOCAT, timeout: 120_000 }, () 
       message: /does not respond; check its power supply/,
     });
     supervisor.isSilent = false;
-    await isThere();
+    await awaitLink();
     await roundTrip();
     assert.deepEqual(supervisor.switched, [[6, 0]]);
     assert.deepEqual(fallen, []);
   });
 
   it('drops a command that was in progress when the cable was pulled', async () => {
-    supervisor.deafTo = 1;
-    const order = link.off(1, 60_000);
-    order.catch(() => undefined);
+    supervisor.commandsToIgnore = 1;
+    const command = link.off(1, 60_000);
+    command.catch(() => undefined);
     await until('the command', WAIT_MS, () => supervisor.commands.length === 1);
     await cable.pull();
-    await assert.rejects(order, RELAY_ERROR);
+    await assert.rejects(command, RELAY_ERROR);
     await isSilent();
     await cable.plug();
-    await isThere();
+    await awaitLink();
     await roundTrip();
     assert.deepEqual(supervisor.switched, [[6, 0]]);
   });

@@ -46,13 +46,13 @@ async function members(own: { quorumPort?: number; electionPort?: number } = {})
   ];
 }
 
-function assertEnd(end: ServerEnd, code: ExitCode, ...says: readonly RegExp[]): void {
+function assertExit(end: ServerEnd, code: ExitCode, ...expected: readonly RegExp[]): void {
   assert.equal(end.code, code, end.output);
-  for (const pattern of says) assert.match(end.output, pattern);
+  for (const pattern of expected) assert.match(end.output, pattern);
   assert.doesNotMatch(end.output, /\n +at |\\n +at /, 'an operator error has no stack trace');
 }
 
-async function withTaken(port: number, body: () => Promise<void>): Promise<void> {
+async function withPortInUse(port: number, body: () => Promise<void>): Promise<void> {
   const server = net.createServer();
   await new Promise<void>((resolve) => server.listen(port, '127.0.0.1', resolve));
   try {
@@ -80,13 +80,13 @@ test('SIGTERM and SIGINT exit with code 0 in any state', async () => {
 
 test('a missing or invalid configuration is reported with file, line and remedy', async () => {
   const missing = path.join(home.dir, 'none.cfg');
-  assertEnd(await home.end(missing), ExitCode.invalidInvocation, /none\.cfg.*cannot be read/);
+  assertExit(await home.end(missing), ExitCode.invalidInvocation, /none\.cfg.*cannot be read/);
   home.configure('abc', ['tickTime=-1']);
   const end = await home.end();
-  assertEnd(end, ExitCode.invalidInvocation, /zoo\.cfg:3: clientPort.*abc/, /zoo\.cfg:5: tickTime/);
+  assertExit(end, ExitCode.invalidInvocation, /zoo\.cfg:3: clientPort.*abc/, /zoo\.cfg:5: tickTime/);
   home.configure(clientPort);
   const env = { PICKET_LOG_LEVEL: 'loud' };
-  assertEnd(await home.end(home.configFile, env), ExitCode.invalidInvocation, /PICKET_LOG_LEVEL/);
+  assertExit(await home.end(home.configFile, env), ExitCode.invalidInvocation, /PICKET_LOG_LEVEL/);
 });
 
 test('invalid arguments', async () => {
@@ -97,56 +97,56 @@ test('invalid arguments', async () => {
     ['server', '--port', '1', 'a'],
   ]) {
     const end = await endOf(new Program(process.execPath, [MAIN, ...args]));
-    assertEnd(end, ExitCode.invalidInvocation, /error: /);
+    assertExit(end, ExitCode.invalidInvocation, /error: /);
   }
 });
 
 test('picket check and the server report an unknown four-letter word in the whitelist', async () => {
   home.configure(clientPort, ['4lw.commands.whitelist=mntr,rouk']);
-  const says = /4lw\.commands\.whitelist: unknown command: rouk/;
+  const expected = /4lw\.commands\.whitelist: unknown command: rouk/;
   const check = await endOf(new Program(process.execPath, [MAIN, 'check', home.configFile]));
-  assertEnd(check, ExitCode.ok, says);
+  assertExit(check, ExitCode.ok, expected);
   const program = await home.serve();
-  assert.match(program.output, says);
+  assert.match(program.output, expected);
   await program.stop();
 });
 
 test('a lock that is not a file is reported', async () => {
   home.configure(clientPort);
   fs.mkdirSync(path.join(home.dataDir, 'picket.lock'), { recursive: true });
-  assertEnd(await home.end(), ExitCode.dataDir, /picket\.lock is not a regular file/);
+  assertExit(await home.end(), ExitCode.dataDir, /picket\.lock is not a regular file/);
 });
 
 test('a wildcard client port that is in use is reported as on all addresses', async () => {
-  await withTaken(clientPort, async () => {
+  await withPortInUse(clientPort, async () => {
     home.configure(clientPort);
     const text = fs.readFileSync(home.configFile, 'utf8');
     fs.writeFileSync(home.configFile, text.replace(/^clientPortAddress=.*$/m, ''));
-    const says = new RegExp(`the client port ${clientPort} on all addresses is in use`);
-    assertEnd(await home.end(), ExitCode.clientPort, says);
+    const expected = new RegExp(`the client port ${clientPort} on all addresses is in use`);
+    assertExit(await home.end(), ExitCode.clientPort, expected);
   });
 });
 
 test('a client port that is in use, standalone and in an ensemble', async () => {
-  await withTaken(clientPort, async () => {
-    const says = new RegExp(`the client port ${clientPort} on 127\\.0\\.0\\.1 is in use`);
+  await withPortInUse(clientPort, async () => {
+    const expected = new RegExp(`the client port ${clientPort} on 127\\.0\\.0\\.1 is in use`);
     home.configure(clientPort);
-    assertEnd(await home.end(), ExitCode.clientPort, says, /clientPort/);
+    assertExit(await home.end(), ExitCode.clientPort, expected, /clientPort/);
     home.configure(clientPort, await members());
-    assertEnd(await home.end(), ExitCode.clientPort, says);
+    assertExit(await home.end(), ExitCode.clientPort, expected);
   });
   assert.ok(!fs.existsSync(path.join(home.dataDir, 'picket.lock')), 'the lock is released');
 });
 
 test('a quorum port or an election port that is in use', async () => {
   const [taken = 0] = await claimPorts(1);
-  await withTaken(taken, async () => {
+  await withPortInUse(taken, async () => {
     home.configure(clientPort, await members({ quorumPort: taken }));
     const quorum = new RegExp(`the quorum port ${taken} .* is in use.*server\\.1`);
-    assertEnd(await home.end(), ExitCode.quorumPort, quorum);
+    assertExit(await home.end(), ExitCode.quorumPort, quorum);
     home.configure(clientPort, await members({ electionPort: taken }));
     const election = new RegExp(`the election port ${taken} .* is in use.*server\\.1`);
-    assertEnd(await home.end(), ExitCode.electionPort, election);
+    assertExit(await home.end(), ExitCode.electionPort, election);
   });
 });
 
@@ -161,14 +161,14 @@ test('a non-local address, when electionPortBindRetry sets a limit', async () =>
     own,
     ...others,
   ]);
-  assertEnd(await home.end(), ExitCode.electionPort, /not an address of this machine/);
+  assertExit(await home.end(), ExitCode.electionPort, /not an address of this machine/);
 });
 
 test('an unreachable broker does not block the exit', async () => {
   const [broker = 0] = await claimPorts(1);
   home.configure(clientPort, [`picket.mqtt.url=mqtt://127.0.0.1:${broker}`]);
-  await withTaken(clientPort, async () => {
-    assertEnd(await home.end(), ExitCode.clientPort, /is in use/);
+  await withPortInUse(clientPort, async () => {
+    assertExit(await home.end(), ExitCode.clientPort, /is in use/);
   });
 });
 
@@ -177,19 +177,19 @@ test('a dataDir that is under a file, is a file, or has files in place of its di
   fs.writeFileSync(file, '');
   for (const dataDir of [path.join(file, 'below'), file]) {
     home.configure(clientPort, [], dataDir);
-    assertEnd(await home.end(), ExitCode.dataDir, /cannot use .*file/, /not a directory/);
+    assertExit(await home.end(), ExitCode.dataDir, /cannot use .*file/, /not a directory/);
   }
   for (const name of ['journal', 'snapshots']) {
     const dataDir = path.join(home.dir, name);
     fs.mkdirSync(dataDir);
     fs.writeFileSync(path.join(dataDir, name), '');
     home.configure(clientPort, [], dataDir);
-    assertEnd(await home.end(), ExitCode.dataDir, new RegExp(`cannot use .*${name}`));
+    assertExit(await home.end(), ExitCode.dataDir, new RegExp(`cannot use .*${name}`));
   }
 });
 
 /** Root bypasses permissions, so the server switches to nobody after loading its modules. */
-function endAsNobody(): Promise<ServerEnd> {
+function runAsNobody(): Promise<ServerEnd> {
   return endOf(serverAs(NOBODY, home.configFile));
 }
 
@@ -208,7 +208,7 @@ test('a permission error names the inaccessible path, at any level', async () =>
     const { mode: before } = fs.statSync(file);
     fs.chmodSync(file, mode);
     try {
-      assertEnd(await endAsNobody(), ExitCode.dataDir, new RegExp(`\\) ${remedy} ${file}"`));
+      assertExit(await runAsNobody(), ExitCode.dataDir, new RegExp(`\\) ${remedy} ${file}"`));
     } finally {
       fs.chmodSync(file, before);
     }
@@ -219,9 +219,9 @@ test('a permission error names the inaccessible path, at any level', async () =>
   await denied(journal, 0o500, 'full access to');
   home.configure(clientPort, [], path.join(top, 'not/there/yet'));
   fs.chmodSync(top, 0o500);
-  const end = await endAsNobody();
+  const end = await runAsNobody();
   fs.chmodSync(top, 0o700);
-  assertEnd(end, ExitCode.dataDir, new RegExp(`sudo install -d -o \\d+ ${top}/not/there/yet"`));
+  assertExit(end, ExitCode.dataDir, new RegExp(`sudo install -d -o \\d+ ${top}/not/there/yet"`));
 });
 
 test('read-only journal files are reported before the server starts serving', async () => {
@@ -236,10 +236,10 @@ test('read-only journal files are reported before the server starts serving', as
     for (const name of ['', ...others]) fs.chownSync(path.join(home.dir, name), NOBODY, NOBODY);
   }
   for (const name of spares) fs.chmodSync(path.join(journal, name), 0o400);
-  const says = new RegExp(
+  const expected = new RegExp(
     `2 of the files in ${journal}, .*${spares[0]}.* chmod -R u\\+rwX ${journal}"`,
   );
-  assertEnd(await endAsNobody(), ExitCode.dataDir, says);
+  assertExit(await runAsNobody(), ExitCode.dataDir, expected);
 });
 
 test('an unreadable myid is not reported as missing', async () => {
@@ -247,14 +247,14 @@ test('an unreadable myid is not reported as missing', async () => {
   const file = path.join(home.dataDir, 'myid');
   fs.chmodSync(home.dir, 0o755);
   fs.chmodSync(file, 0);
-  assertEnd(await endAsNobody(), ExitCode.invalidInvocation, new RegExp(`${file}: .*give .* read`));
+  assertExit(await runAsNobody(), ExitCode.invalidInvocation, new RegExp(`${file}: .*give .* read`));
 });
 
 test('a dataDir on a read-only file system', { skip: mountMissing() }, async () => {
   mountTmpfs(home.dataDir, 'size=1m,ro');
   try {
     home.configure(clientPort);
-    assertEnd(await home.end(), ExitCode.dataDir, /cannot use/, /EROFS.*read-only/);
+    assertExit(await home.end(), ExitCode.dataDir, /cannot use/, /EROFS.*read-only/);
   } finally {
     unmount(home.dataDir);
   }
@@ -263,7 +263,7 @@ test('a dataDir on a read-only file system', { skip: mountMissing() }, async () 
 test('a dataDir in use by another process, which keeps running', async () => {
   home.configure(clientPort);
   const first = await home.serve();
-  assertEnd(await home.end(), ExitCode.dataDirInUse, new RegExp(`process ${first.pid} is using`));
+  assertExit(await home.end(), ExitCode.dataDirInUse, new RegExp(`process ${first.pid} is using`));
   assert.deepEqual(await first.stop('SIGTERM'), { code: 0, signal: null });
   // A killed server leaves a stale lock, which needs no manual removal.
   const killed = await home.serve();
@@ -281,9 +281,9 @@ test('a dataDir in use by another container, and one that it has just abandoned'
   const server = [process.execPath, MAIN, 'server', home.configFile];
   const first = new Program('unshare', [...namespace, ...server]);
   await first.waitFor(/picket is up/);
-  assertEnd(await home.end(), ExitCode.dataDirInUse, /is using this directory/);
+  assertExit(await home.end(), ExitCode.dataDirInUse, /is using this directory/);
   const third = new Program('unshare', [...namespace, ...server]);
-  assertEnd(
+  assertExit(
     await endOf(third),
     ExitCode.dataDirInUse,
     /in another container or on another board is using/,
@@ -298,7 +298,7 @@ test('a dataDir of another server', async () => {
   await program.waitFor(/picket is up/);
   await program.stop('SIGTERM');
   fs.writeFileSync(path.join(home.dataDir, 'myid'), '2\n');
-  assertEnd(
+  assertExit(
     await home.end(),
     ExitCode.dataDir,
     /belongs to server 1, but this is server 2/,
@@ -311,6 +311,6 @@ test('a dataDir of Apache ZooKeeper', async () => {
   const version2 = path.join(home.dataDir, 'version-2');
   fs.mkdirSync(version2, { recursive: true });
   fs.writeFileSync(path.join(version2, 'log.100000001'), 'ZKLG');
-  assertEnd(await home.end(), ExitCode.dataDir, /Apache ZooKeeper/, /contains only this myid/);
+  assertExit(await home.end(), ExitCode.dataDir, /Apache ZooKeeper/, /contains only this myid/);
   assert.deepEqual(fs.readdirSync(home.dataDir), ['version-2'], 'nothing is added to it');
 });

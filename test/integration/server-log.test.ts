@@ -14,7 +14,7 @@ import {
   unmount,
 } from '../helpers/servers/server-home.ts';
 import { NotifySocket, notifyMissing } from '../helpers/system/notify-socket.ts';
-import { claimPorts, endAll, Program, until } from '../helpers/system/processes.ts';
+import { claimPorts, killAll, Program, until } from '../helpers/system/processes.ts';
 
 const skip = process.platform !== 'linux' && 'needs Linux';
 let home: ServerHome;
@@ -29,7 +29,7 @@ beforeEach(async () => {
 });
 
 afterEach(() => {
-  endAll();
+  killAll();
   home.killServer();
   home.remove();
 });
@@ -127,7 +127,7 @@ test('the helper for systemd has a short command line', {
   const socket = await NotifySocket.listen();
   t.after(() => socket.close());
   const server = start('server', log, socket.environment(0));
-  await socket.heard.waitFor(/READY=1/);
+  await socket.listener.waitFor(/READY=1/);
   const helper = execFileSync('ps', ['-o', 'args=', '--ppid', String(server.pid)]).toString();
   assert.match(helper, /^sh -c .{1,20} picket-notify\n$/);
 });

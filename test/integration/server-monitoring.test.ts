@@ -7,7 +7,7 @@ import { fourLetter, serverReport } from '../helpers/admin/four-letter.ts';
 import { REPO_DIR } from '../helpers/servers/picket.ts';
 import { ServerHome } from '../helpers/servers/server-home.ts';
 import { serverAs } from '../helpers/system/other-user.ts';
-import { claimPorts, endAll, Program, until } from '../helpers/system/processes.ts';
+import { claimPorts, killAll, Program, until } from '../helpers/system/processes.ts';
 
 const UID_WITHOUT_ENTRY = 54_321;
 const WORDS = ['4lw.commands.whitelist=*', 'admin.enableServer=false'];
@@ -21,7 +21,7 @@ beforeEach(async () => {
 });
 
 afterEach(() => {
-  endAll();
+  killAll();
   home.remove();
 });
 

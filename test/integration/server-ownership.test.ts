@@ -6,7 +6,7 @@ import path from 'node:path';
 import { afterEach, beforeEach, describe, it } from 'node:test';
 import { endOf, ServerHome } from '../helpers/servers/server-home.ts';
 import { serverAs } from '../helpers/system/other-user.ts';
-import { claimPorts, endAll } from '../helpers/system/processes.ts';
+import { claimPorts, killAll } from '../helpers/system/processes.ts';
 
 const USER = 65_534;
 const NO_ADMIN = 'admin.enableServer=false';
@@ -23,7 +23,7 @@ describe('a service user', { skip: process.getuid?.() !== 0 && 'needs root' }, (
   });
 
   afterEach(() => {
-    endAll();
+    killAll();
     home.remove();
   });
 

@@ -10,7 +10,7 @@ import { afterEach, beforeEach, test } from 'node:test';
 import { serverReport } from '../helpers/admin/four-letter.ts';
 import { REPO_DIR } from '../helpers/servers/picket.ts';
 import { endOf, MAIN, ServerHome } from '../helpers/servers/server-home.ts';
-import { claimPorts, endAll, Program, until } from '../helpers/system/processes.ts';
+import { claimPorts, killAll, Program, until } from '../helpers/system/processes.ts';
 
 const skip = process.platform !== 'linux' && 'needs Linux';
 const NO_ADMIN = 'admin.enableServer=false';
@@ -24,7 +24,7 @@ beforeEach(async () => {
 });
 
 afterEach(() => {
-  endAll();
+  killAll();
   home.killServer();
   home.remove();
 });

@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import { afterEach, describe, it } from 'node:test';
 import type { BoardView, EnsembleView } from '../../node/core/boards/board-report.ts';
 import { APACHE_VERSION } from '../helpers/admin/server-view.ts';
-import { board, boardsView, ensemble, WordServer } from '../helpers/boards/board-views.ts';
+import { board, boardsView, ensemble, FourLetterStub } from '../helpers/boards/board-views.ts';
 import { picketSpare, spareJson } from '../helpers/commands/spare-command.ts';
 import { PicketEnsemble } from '../helpers/servers/picket.ts';
 import { until } from '../helpers/system/processes.ts';
@@ -19,15 +19,15 @@ afterEach(async () => {
 });
 
 /** Starts a fake server with this view; null makes it a server without board views. */
-async function server(view: EnsembleView | null, more = {}): Promise<WordServer> {
+async function server(view: EnsembleView | null, more = {}): Promise<FourLetterStub> {
   const boards = view === null ? {} : { boards: boardsView(view) };
-  const started = await WordServer.start({ ...boards, ...more }, view !== null);
+  const started = await FourLetterStub.start({ ...boards, ...more }, view !== null);
   cleanups.push(() => started.stop());
   return started;
 }
 
 /** Starts a fake leader, server 1, with this view of the others. */
-async function leader(others: readonly Partial<BoardView>[], more = {}): Promise<WordServer> {
+async function leader(others: readonly Partial<BoardView>[], more = {}): Promise<FourLetterStub> {
   const boards = [
     board(1, { role: 'leading', isSpare: true }),
     ...others.map((each, index) => board(index + 2, { host: `board${index + 2}.local`, ...each })),
@@ -95,7 +95,7 @@ describe('picket spare', () => {
         },
       },
     );
-    const known = await WordServer.start({ boards: view });
+    const known = await FourLetterStub.start({ boards: view });
     cleanups.push(() => known.stop());
     assert.match(
       (await picketSpare(2, known.clientPort)).text,

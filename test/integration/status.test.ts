@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import { afterEach, describe, it } from 'node:test';
 import type { BoardView, EnsembleView } from '../../node/core/boards/board-report.ts';
 import { APACHE_VERSION } from '../helpers/admin/server-view.ts';
-import { board, boardsView, ensemble, WordServer } from '../helpers/boards/board-views.ts';
+import { board, boardsView, ensemble, FourLetterStub } from '../helpers/boards/board-views.ts';
 import { picketStatus, statusJson } from '../helpers/commands/status-command.ts';
 import { RawServer } from '../helpers/net/ports.ts';
 import { PicketEnsemble } from '../helpers/servers/picket.ts';
@@ -20,18 +20,18 @@ afterEach(async () => {
 });
 
 /** Starts a stub server that reports this view. With null, it does not support `brds`. */
-async function server(view: EnsembleView | null, more = {}): Promise<WordServer> {
+async function server(view: EnsembleView | null, more = {}): Promise<FourLetterStub> {
   const boards = view === null ? {} : { boards: boardsView(view) };
-  const started = await WordServer.start({ ...boards, ...more }, view !== null);
+  const started = await FourLetterStub.start({ ...boards, ...more }, view !== null);
   cleanups.push(() => started.stop());
   return started;
 }
 
 /** A port that accepts connections and never responds. */
-async function mutePort(): Promise<number> {
-  const mute = await RawServer.listen();
-  cleanups.push(() => mute.close());
-  return mute.port;
+async function unresponsivePort(): Promise<number> {
+  const unresponsive = await RawServer.listen();
+  cleanups.push(() => unresponsive.close());
+  return unresponsive.port;
 }
 
 const UNKNOWN: Partial<BoardView> = { role: null, health: null, celsius: null, card: null };
@@ -46,8 +46,8 @@ describe('picket status', () => {
   });
 
   it('exits with code 30 if a board is degraded or missing', async () => {
-    for (const ill of [board(3, { health: 'degraded' }), board(3, { role: 'offline' })]) {
-      const boards = [board(1), board(2, { role: 'leading' }), ill];
+    for (const unhealthy of [board(3, { health: 'degraded' }), board(3, { role: 'offline' })]) {
+      const boards = [board(1), board(2, { role: 'leading' }), unhealthy];
       const { clientPort } = await server(ensemble({ boards, mayFail: 0 }));
       assert.equal((await picketStatus(clientPort)).code, 30);
     }
@@ -66,18 +66,18 @@ describe('picket status', () => {
       board(1, { role: 'looking' }),
       // Its dying gasp is out of date.
       board(2, { role: 'looking', health: 'failed', clientPort: second.clientPort }),
-      board(3, { ...UNKNOWN, role: 'looking', clientPort: await mutePort() }),
+      board(3, { ...UNKNOWN, role: 'looking', clientPort: await unresponsivePort() }),
     ];
     const first = await server(ensemble({ ...alone, boards }));
-    const said = await statusJson(first.clientPort);
-    assert.deepEqual([said.code, said.state, said.leaderSid], [31, 'noQuorum', null]);
-    const told = said.boards.map(({ role, health, reason, forMs }) => [
+    const status = await statusJson(first.clientPort);
+    assert.deepEqual([status.code, status.state, status.leaderSid], [31, 'noQuorum', null]);
+    const actual = status.boards.map(({ role, health, reason, forMs }) => [
       role,
       health,
       reason,
       forMs,
     ]);
-    assert.deepEqual(told, [
+    assert.deepEqual(actual, [
       ['looking', 'sound', '', null],
       ['waiting', 'failed', 'hot', 60_000],
       ['offline', null, '', null],
@@ -90,13 +90,13 @@ describe('picket status', () => {
     const boards = [
       board(1, { role: 'looking', behind: null }),
       board(2, { ...UNKNOWN, clientPort: second.clientPort }),
-      board(3, { ...UNKNOWN, clientPort: await mutePort() }),
+      board(3, { ...UNKNOWN, clientPort: await unresponsivePort() }),
     ];
     const first = await server(ensemble({ leaderSid: null, mayFail: null, boards }));
-    const said = await statusJson(first.clientPort);
-    assert.deepEqual([said.code, said.toldBySid, said.leaderSid, said.mayFail], [30, 2, 2, 1]);
-    const told = said.boards.map(({ role, behind }) => [role, behind]);
-    assert.deepEqual(told, [
+    const status = await statusJson(first.clientPort);
+    assert.deepEqual([status.code, status.toldBySid, status.leaderSid, status.mayFail], [30, 2, 2, 1]);
+    const actual = status.boards.map(({ role, behind }) => [role, behind]);
+    assert.deepEqual(actual, [
       ['looking', 5],
       ['leading', 0],
       ['following', 0],
@@ -117,14 +117,14 @@ describe('picket status', () => {
     ];
     const view = ensemble({ boards, mayFail: null });
     const { clientPort } = await server(view);
-    const said = await statusJson(clientPort);
-    const told = said.boards.map(({ role, health }) => [role, health]);
-    assert.deepEqual(told, [
+    const status = await statusJson(clientPort);
+    const actual = status.boards.map(({ role, health }) => [role, health]);
+    assert.deepEqual(actual, [
       ['following', 'sound'],
       ['leading', null],
       ['following', null],
     ]);
-    assert.deepEqual([said.code, said.leaderSid, said.mayFail], [0, 2, 1]);
+    assert.deepEqual([status.code, status.leaderSid, status.mayFail], [0, 2, 1]);
     assert.match(
       (await picketStatus(clientPort)).text,
       /health of servers 2 and 3 is unknown: Apache ZooKeeper/,
@@ -140,9 +140,9 @@ describe('picket status', () => {
       const [second, third] = [2, 3].map((sid) => board(sid, { ...UNKNOWN, clientPort }));
       assert.ok(second !== undefined && third !== undefined);
       const asked = await server(ensemble({ boards: [board(1), second, third] }));
-      const said = await statusJson(asked.clientPort);
+      const status = await statusJson(asked.clientPort);
       assert.deepEqual(
-        [said.code, said.boards.map(({ role }) => role)],
+        [status.code, status.boards.map(({ role }) => role)],
         [30, ['following', null, null]],
       );
     }
@@ -159,19 +159,19 @@ describe('picket status', () => {
 
   it('queries all given servers in parallel and does not wait for an unresponsive one', async () => {
     const { clientPort } = await server(ensemble());
-    const mute = await mutePort();
+    const unresponsive = await unresponsivePort();
     const timeOf = async (servers: string): Promise<number> => {
-      const beganAtMs = performance.now();
+      const startMs = performance.now();
       await picketStatus(servers);
-      return performance.now() - beganAtMs;
+      return performance.now() - startMs;
     };
-    const patienceMs = await timeOf(`127.0.0.1:${mute}`);
-    const takenMs = await timeOf(`127.0.0.1:${mute},127.0.0.1:${clientPort}`);
-    assert.ok(takenMs < patienceMs - 1000, `${takenMs} of ${patienceMs} ms`);
+    const timeoutMs = await timeOf(`127.0.0.1:${unresponsive}`);
+    const takenMs = await timeOf(`127.0.0.1:${unresponsive},127.0.0.1:${clientPort}`);
+    assert.ok(takenMs < timeoutMs - 1000, `${takenMs} of ${timeoutMs} ms`);
   });
 
   it('reports that no server responds and exits with code 32', async () => {
-    const { code, text } = await picketStatus(await mutePort());
+    const { code, text } = await picketStatus(await unresponsivePort());
     assert.equal(code, 32);
     assert.match(text, /^picket status: no server responds at 127\.0\.0\.1:\d+; check that/);
   });
@@ -189,23 +189,23 @@ describe('three real servers', () => {
     cleanups.push(() => peers.stop());
     const leader = (await peers.leader()) ?? 0;
     const [first = 0, last = 0] = [1, 2, 3].filter((sid) => sid !== leader);
-    const askLast = () => statusJson(peers.server(last).clientPort);
-    const well = await askLast();
-    assert.deepEqual([well.code, well.leaderSid, well.mayFail], [0, leader, 1]);
+    const queryLast = () => statusJson(peers.server(last).clientPort);
+    const healthy = await queryLast();
+    assert.deepEqual([healthy.code, healthy.leaderSid, healthy.mayFail], [0, leader, 1]);
 
     await peers.kill(first);
     await until('the others to notice', WAIT_MS, async () => {
-      const { code, mayFail, boards } = await askLast();
+      const { code, mayFail, boards } = await queryLast();
       return code === 30 && mayFail === 0 && boards[first - 1]?.role === 'offline';
     });
 
     await peers.kill(leader, 'SIGPWR');
     await until('the last one to notice', WAIT_MS, async () => {
-      const { code, boards } = await askLast();
+      const { code, boards } = await queryLast();
       const roles = [first, leader, last].map((sid) => boards[sid - 1]?.role);
       return code === 31 && roles.join(' ') === 'offline offline looking';
     });
-    const { health, reason } = (await askLast()).boards[leader - 1] ?? board(leader);
+    const { health, reason } = (await queryLast()).boards[leader - 1] ?? board(leader);
     assert.deepEqual([health, reason], ['failed', 'SIGPWR: the power is failing']);
   });
 });

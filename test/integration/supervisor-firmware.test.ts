@@ -4,10 +4,10 @@
  */
 import assert from 'node:assert/strict';
 import { afterEach, beforeEach, describe, it } from 'node:test';
-import { type Said, SupervisorBoard } from '../helpers/boards/supervisor-board.ts';
+import { type SupervisorOutput, SupervisorBoard } from '../helpers/boards/supervisor-board.ts';
 import { built, missing } from '../helpers/boards/supervisor-programs.ts';
 
-const BOARDS_ARE = 16;
+const STATUS = 16;
 const FELL = 17;
 const REFUSED = 18;
 const NO_POWER_YET = 0;
@@ -21,17 +21,17 @@ const UNTIL_MS = 1000;
 let supervisor: SupervisorBoard;
 let seq = 0;
 
-const ofKind = (kind: number, messages: readonly Said[]) =>
+const ofKind = (kind: number, messages: readonly SupervisorOutput[]) =>
   messages.filter(({ items }) => items[1] === kind);
 
 /** Sends a hello and returns the supervisor's response. */
 async function report(host = 1) {
   seq += 1;
-  supervisor.say(host, 1, 1, host, seq);
+  supervisor.sendMessage(host, 1, 1, host, seq);
   return answerIn(await supervisor.run(30), host);
 }
 
-function answerIn(messages: readonly Said[], host: number) {
+function answerIn(messages: readonly SupervisorOutput[], host: number) {
   const answer = messages.find(({ items }) => items[2] === host && items[3] === seq)?.items;
   assert.ok(answer, `no response to ${seq} in ${JSON.stringify(messages)}`);
   const [, kind, , , boot = 0, now = 0, last = 0, ...rest] = answer;
@@ -63,7 +63,7 @@ async function command({ host = 1, untilMs = UNTIL_MS, board = 2, ...more }: Com
   const back = isOff === 1 ? (now + backMs) >>> 0 : 0;
   seq += 1;
   const until = (now + untilMs) >>> 0;
-  supervisor.say(host, 1, 2, host, seq, more.boot ?? boot, until, board, isOff, back);
+  supervisor.sendMessage(host, 1, 2, host, seq, more.boot ?? boot, until, board, isOff, back);
   return answerIn(await supervisor.run(30), host);
 }
 
@@ -80,7 +80,7 @@ describe('the supervisor firmware', { skip: missing('board') }, () => {
 
   it('detects a power loss within 2 ms, and has reported it within 5 ms', async (t) => {
     const seen: number[] = [];
-    const said: number[] = [];
+    const reported: number[] = [];
     // Unpowered boards are probed repeatedly, which also takes time.
     supervisor.barePin(5);
     supervisor.volts(6, 0);
@@ -88,7 +88,7 @@ describe('the supervisor firmware', { skip: missing('board') }, () => {
     for (let round = 0; round < 200; round += 1) {
       const board = 1 + (round % 4);
       // Vary the moment of the power loss, often during the transmission of a long message.
-      supervisor.say(1, 1, 1, 1, round);
+      supervisor.sendMessage(1, 1, 1, 1, round);
       await supervisor.run(1 + ((round * 0.17) % 12));
       const fellUs = supervisor.nowUs;
       supervisor.volts(board, 0);
@@ -98,15 +98,15 @@ describe('the supervisor firmware', { skip: missing('board') }, () => {
         [0, 1, 2].map((count) => [count, board]),
       );
       seen.push(((falls[0]?.fromUs ?? 0) - fellUs) / 1000);
-      said.push(((falls[0]?.toUs ?? 0) - fellUs) / 1000);
+      reported.push(((falls[0]?.toUs ?? 0) - fellUs) / 1000);
       supervisor.volts(board, 5100);
       await supervisor.run(80);
     }
     t.diagnostic(
-      `detected within ${Math.max(...seen)} ms, reported within ${Math.max(...said)} ms`,
+      `detected within ${Math.max(...seen)} ms, reported within ${Math.max(...reported)} ms`,
     );
     assert.ok(Math.max(...seen) <= 2, `the report started after ${Math.max(...seen)} ms`);
-    assert.ok(Math.max(...said) <= 5, `the report finished after ${Math.max(...said)} ms`);
+    assert.ok(Math.max(...reported) <= 5, `the report finished after ${Math.max(...reported)} ms`);
   });
 
   it('reports each of several simultaneous power losses before repeating any', async () => {
@@ -152,9 +152,9 @@ describe('the supervisor firmware', { skip: missing('board') }, () => {
     assert.deepEqual(ofKind(FELL, await supervisor.run(50)), []);
     assert.equal(await stateOf(1), WIRE_IS_BROKEN);
     assert.equal(await stateOf(2), WIRE_IS_BROKEN);
-    supervisor.mendWire(1);
+    supervisor.repairWire(1);
     supervisor.volts(2, 0);
-    supervisor.mendWire(2);
+    supervisor.repairWire(2);
     assert.deepEqual(ofKind(FELL, await supervisor.run(200)), []);
     assert.equal(await stateOf(1), HAS_POWER);
     assert.equal(await stateOf(2), HAS_LOST_POWER);
@@ -169,7 +169,7 @@ describe('the supervisor firmware', { skip: missing('board') }, () => {
         await supervisor.run(1.7);
         supervisor.loseGround(1, picofarad, microampere);
         supervisor.loseGround(2, picofarad, microampere);
-        for (let look = 0; look < 10; look += 1) {
+        for (let sample = 0; sample < 10; sample += 1) {
           await supervisor.run(31);
           const { boards } = await report();
           const states = boards.slice(0, 3).map(({ state }) => state);
@@ -190,9 +190,9 @@ describe('the supervisor firmware', { skip: missing('board') }, () => {
       if (time % 2 === 0) supervisor.breakWire(1);
       else supervisor.loseGround(1, 1000, 10);
       await supervisor.run(3 + time);
-      supervisor.mendWire(1);
+      supervisor.repairWire(1);
       supervisor.joinGround(1);
-      for (let look = 0; look < 3; look += 1) assert.notEqual(await stateOf(1), HAS_LOST_POWER);
+      for (let sample = 0; sample < 3; sample += 1) assert.notEqual(await stateOf(1), HAS_LOST_POWER);
     }
     assert.deepEqual(ofKind(FELL, supervisor.messages.slice(before)), []);
   });
@@ -206,7 +206,7 @@ describe('the supervisor firmware', { skip: missing('board') }, () => {
       await supervisor.stop();
       supervisor = fresh;
       for (const board of bare) supervisor.barePin(board);
-      for (let look = 0; look < 10; look += 1) {
+      for (let sample = 0; sample < 10; sample += 1) {
         await supervisor.run(100);
         const { boards } = await report();
         for (const board of bare) {
@@ -231,7 +231,7 @@ describe('the supervisor firmware', { skip: missing('board') }, () => {
 
   it('switches a board off, confirms it, and restores its power on time', async () => {
     const answer = await command({ backMs: 3000 });
-    assert.equal(answer.kind, BOARDS_ARE);
+    assert.equal(answer.kind, STATUS);
     assert.deepEqual(
       { ...answer.boards[1], millivolts: 0 },
       { state: IS_OFF, millivolts: 0, back: 3 },
@@ -250,7 +250,7 @@ describe('the supervisor firmware', { skip: missing('board') }, () => {
     const { boot, now } = await report();
     for (let time = 0; time < 3; time += 1) {
       seq += 1;
-      supervisor.say(1, 1, 2, 1, seq, boot, now + 1000, 2, 1, now + 5000);
+      supervisor.sendMessage(1, 1, 2, 1, seq, boot, now + 1000, 2, 1, now + 5000);
       assert.equal(answerIn(await supervisor.run(30), 1).boards[1]?.state, IS_OFF);
     }
     assert.equal(relays(), SECOND_OFF);
@@ -277,7 +277,7 @@ describe('the supervisor firmware', { skip: missing('board') }, () => {
     assert.equal(await reasonOf({ backMs: 40 }), 5);
     assert.equal(await reasonOf({ backMs: 490 }), 5);
     assert.equal(relays(), ALL_ON);
-    assert.equal((await command({ untilMs: 9900, backMs: 86_400_000 })).kind, BOARDS_ARE);
+    assert.equal((await command({ untilMs: 9900, backMs: 86_400_000 })).kind, STATUS);
     assert.equal(relays(), SECOND_OFF);
   });
 
@@ -327,8 +327,8 @@ describe('the supervisor firmware', { skip: missing('board') }, () => {
     const { boot, now, errors } = await report();
     seq += 1;
     // Two commands collide: the mixed bytes must not be accepted as a command.
-    supervisor.say(1, 1, 2, 1, seq, boot, now + 1000, 2, 1, now + 5000);
-    supervisor.say(2, 1, 2, 2, seq + 1, boot, now + 1000, 3, 1, now + 9000);
+    supervisor.sendMessage(1, 1, 2, 1, seq, boot, now + 1000, 2, 1, now + 5000);
+    supervisor.sendMessage(2, 1, 2, 2, seq + 1, boot, now + 1000, 3, 1, now + 9000);
     const messages = await supervisor.run(60);
     assert.deepEqual(
       messages.filter(({ items }) => items[3] !== 0),
@@ -342,7 +342,7 @@ describe('the supervisor firmware', { skip: missing('board') }, () => {
   });
 
   it('sends an unsolicited status twice a second', async () => {
-    const reports = ofKind(BOARDS_ARE, await supervisor.run(10_000));
+    const reports = ofKind(STATUS, await supervisor.run(10_000));
     assert.equal(reports.length, 20);
     for (const { items } of reports) assert.deepEqual(items.slice(2, 4), [0, 0]);
   });
@@ -359,7 +359,7 @@ describe('the supervisor firmware', { skip: missing('board') }, () => {
     await supervisor.run(100);
     assert.equal(relays(), ALL_ON);
     assert.ok((await report()).now < 10_000);
-    assert.equal((await command({})).kind, BOARDS_ARE);
+    assert.equal((await command({})).kind, STATUS);
   });
 
   it('keeps measuring and responding while it receives garbage', async () => {

@@ -9,20 +9,20 @@ import { missing } from '../helpers/boards/supervisor-programs.ts';
 import { until } from '../helpers/system/processes.ts';
 
 /** The messages `[1, 1, 2, 7]` and `[1, 17, …]`, from hw/vectors.json. */
-const IS_HERE = Buffer.from('00088401010207eddb00', 'hex');
+const HELLO = Buffer.from('00088401010207eddb00', 'hex');
 const FELL_BEGINS = Buffer.from('8601111a', 'hex');
 
-/** Opens a port as a host agent does. Received bytes accumulate in `heard`. */
+/** Opens a port as a host agent does. Received bytes accumulate in `received`. */
 function open(port: string) {
   const file = fs.openSync(port, fs.constants.O_RDWR | fs.constants.O_NOCTTY);
   const stream = new tty.ReadStream(file);
   const host = {
-    heard: Buffer.alloc(0),
-    say: (bytes: Buffer) => fs.writeSync(file, bytes),
+    received: Buffer.alloc(0),
+    send: (bytes: Buffer) => fs.writeSync(file, bytes),
     stream,
   };
   stream.on('data', (bytes) => {
-    host.heard = Buffer.concat([host.heard, bytes]);
+    host.received = Buffer.concat([host.received, bytes]);
   });
   return host;
 }
@@ -36,17 +36,17 @@ it('both ports receive the same messages, and each gets its response', {
     assert.equal(hosts.length, 2);
     for (const host of hosts) {
       const answered = supervisor.messages.length;
-      host.say(IS_HERE);
+      host.send(HELLO);
       await until('the answer', 5000, () =>
         supervisor.messages.slice(answered).some(({ items }) => items[2] === 2 && items[3] === 7),
       );
     }
-    for (const host of hosts) host.heard = Buffer.alloc(0);
+    for (const host of hosts) host.received = Buffer.alloc(0);
     const fell = once(supervisor, 'said');
     supervisor.volts(3, 0);
     await fell;
     for (const host of hosts) {
-      await until('the power loss', 5000, () => host.heard.includes(FELL_BEGINS.subarray(0, 2)));
+      await until('the power loss', 5000, () => host.received.includes(FELL_BEGINS.subarray(0, 2)));
       host.stream.destroy();
     }
   } finally {

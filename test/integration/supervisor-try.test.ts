@@ -5,7 +5,7 @@ import os from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, it } from 'node:test';
 import { encodeFrame } from '../../firmware-host/serial/frames.ts';
-import { PretendedSupervisor } from '../helpers/boards/fake-supervisor.ts';
+import { FakeSupervisor } from '../helpers/boards/fake-supervisor.ts';
 import { NO_SOCAT, SerialCable } from '../helpers/boards/serial-cable.ts';
 import { SupervisorBoard } from '../helpers/boards/supervisor-board.ts';
 import { missing } from '../helpers/boards/supervisor-programs.ts';
@@ -50,12 +50,12 @@ it('prints what the manual shows at each step of the bench test', {
     );
     const known = shown.output.length;
     // The free end of the first resistor is connected to 5 V, left open, and then grounded.
-    supervisor.mendWire(1);
+    supervisor.repairWire(1);
     await shown.waitFor(/board 1: 5\.\d\d V, has power\n/);
     supervisor.breakWire(1);
     await shown.waitFor(/board 1: not connected\n/);
     supervisor.volts(1, 0);
-    supervisor.mendWire(1);
+    supervisor.repairWire(1);
     await shown.waitFor(/board 1: 0\.00 V, has lost power\n/);
     // The unconnected pins do not flicker.
     assert.doesNotMatch(shown.output.slice(known), /^board [2-6]: /m);
@@ -102,17 +102,17 @@ it('reports invalid arguments and unusable ports', async () => {
 
 describe('with a faulty supervisor', { skip: NO_SOCAT, timeout: 60_000 }, () => {
   let cable: SerialCable;
-  let supervisor: PretendedSupervisor;
+  let supervisor: FakeSupervisor;
 
   beforeEach(async () => {
     cable = new SerialCable();
     await cable.plug();
-    supervisor = new PretendedSupervisor(cable);
+    supervisor = new FakeSupervisor(cable);
   });
   afterEach(() => cable.dispose());
 
   it('retransmits a command until it is answered, and reports when it never is', async () => {
-    supervisor.deafTo = 3;
+    supervisor.commandsToIgnore = 3;
     const shown = tried(cable.path, 'off', '3');
     await shown.waitFor(/board 3: 0\.00 V, switched off/);
     // One more retransmission may cross the response.
@@ -120,7 +120,7 @@ describe('with a faulty supervisor', { skip: NO_SOCAT, timeout: 60_000 }, () => 
     assert.deepEqual(supervisor.switched, [[3, 1]]);
     await shown.stop();
 
-    supervisor.deafTo = Number.POSITIVE_INFINITY;
+    supervisor.commandsToIgnore = Number.POSITIVE_INFINITY;
     const unheard = tried(cable.path, 'off', '4');
     assert.equal((await unheard.ended).code, 1);
     assert.match(unheard.output, /^no response: check whether board 4 was switched/m);
@@ -132,7 +132,7 @@ describe('with a faulty supervisor', { skip: NO_SOCAT, timeout: 60_000 }, () => 
     supervisor.isSilent = true;
     // Version 1, but with an eight-byte item.
     cable.send(encodeFrame(Buffer.from('8401101b0000000100000000', 'hex')));
-    supervisor.say([2, 16, 0, 0, 7, 7, 0, ...Array.from({ length: 6 }, () => [3, 99, 0]).flat()]);
+    supervisor.send([2, 16, 0, 0, 7, 7, 0, ...Array.from({ length: 6 }, () => [3, 99, 0]).flat()]);
     await shown.waitFor(/its firmware is a different version/);
     assert.doesNotMatch(shown.output, /switched off/);
     await shown.stop();

@@ -53,7 +53,7 @@ async function err(client: WireClient): Promise<number | undefined> {
   return (await client.reply())?.err;
 }
 
-async function assertWhole(): Promise<void> {
+async function assertHealthy(): Promise<void> {
   assert.equal(await awaitLeader(peers), leader, logsOf(peers));
   const pattern = /closed the link|malformed|"level":"error"/;
   for (const { sid } of peers.servers) assert.doesNotMatch(peers.log(sid, 100_000), pattern);
@@ -78,7 +78,7 @@ test('a session with 12,000 long-named ephemerals closes while some are in fligh
     [...tree.keys()].filter((path) => path.startsWith('/many/')),
     [],
   );
-  await assertWhole();
+  await assertHealthy();
   await peers.kill(follower, 'SIGKILL');
   await peers.restart(follower);
   await assertEqualTrees(peers);
@@ -108,7 +108,7 @@ test('auth ACLs that would expand to an oversized transaction are rejected', asy
     [...tree.keys()].filter((path) => path.startsWith('/auth/')),
     [],
   );
-  await assertWhole();
+  await assertHealthy();
 });
 
 test('too many or too large ids close the connection', async () => {
@@ -151,7 +151,7 @@ test('too many or too large ids close the connection', async () => {
   bystander.send(1, { type: OpCode.setData, path: '/', data: Buffer.from('x'), version: -1 });
   assert.equal(await err(bystander), ErrorCode.ok);
   bystander.drop();
-  await assertWhole();
+  await assertHealthy();
 });
 
 test('trailing bytes after a record are ignored, as in ZooKeeper', async () => {
@@ -180,7 +180,7 @@ test('trailing bytes after a record are ignored, as in ZooKeeper', async () => {
     client.sendRaw(Buffer.concat([frame, Buffer.from(body, 'hex')]));
     assert.equal(await err(client), ErrorCode.ok, `op code ${opCode}`);
   }
-  await assertWhole();
+  await assertHealthy();
 });
 
 test('all servers restart from their data', async () => {

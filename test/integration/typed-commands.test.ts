@@ -4,7 +4,7 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { after, before, test } from 'node:test';
 import { ZooKeeperClient } from '../../node/client/zookeeper-client.ts';
-import { quoted } from '../../node/config/shell-word.ts';
+import { shellQuote } from '../../node/config/shell-word.ts';
 import { endOf, MAIN, ServerHome } from '../helpers/servers/server-home.ts';
 import { claimPorts, Program, run } from '../helpers/system/processes.ts';
 
@@ -43,7 +43,7 @@ async function shell(input: string | Buffer): Promise<string> {
 
 function onTerminal(...args: string[]): Promise<string> {
   const command = [process.execPath, MAIN, 'cli', '-server', server, ...args];
-  return run('script', ['-qec', command.map(quoted).join(' '), '/dev/null']);
+  return run('script', ['-qec', command.map(shellQuote).join(' '), '/dev/null']);
 }
 
 test('accepts options with typographic dashes and quotes', async () => {

@@ -65,10 +65,10 @@ describe('picket up', () => {
     assert.ok(first.output.includes(`Clients connect to  ${plan.connectString}`));
     assert.ok(first.output.includes(`mosquitto_sub -v -h 127.0.0.1 -p ${plan.mqttPort} -t '#'`));
 
-    const ears = await Listener.start(plan.mqtt.url);
-    context.after(() => ears.stop());
+    const subscriber = await Listener.start(plan.mqtt.url);
+    context.after(() => subscriber.stop());
     await cli(plan, 'create', '/osgi', 'hello');
-    await ears.until('the event', () => ears.events().some((e) => e.path === '/osgi'));
+    await subscriber.until('the event', () => subscriber.events().some((e) => e.path === '/osgi'));
 
     process.kill(Number(pidText), 'SIGKILL');
     const died = await first.waitFor(
@@ -80,26 +80,26 @@ describe('picket up', () => {
     await first.waitFor(/restart it in another terminal: .* server .*zoo\.cfg/);
     await first.waitFor(/server \d is now the leader/, WAIT_MS);
     await cli(plan, 'set', '/osgi', 'again');
-    await ears.until('the event', () => ears.events().some((e) => e.data === 'again'));
+    await subscriber.until('the event', () => subscriber.events().some((e) => e.data === 'again'));
 
-    const byHand = new Program(process.execPath, [MAIN, 'server', dead.configFile]);
-    context.after(() => byHand.stop());
+    const manual = new Program(process.execPath, [MAIN, 'server', dead.configFile]);
+    context.after(() => manual.stop());
     await first.waitFor(new RegExp(`server ${dead.sid} is back`), WAIT_MS);
     assert.deepEqual(await first.stop('SIGINT'), { code: 0, signal: null });
     assert.match(
       first.output,
-      new RegExp(`server ${dead.sid} was started manually and is left running: kill ${byHand.pid}`),
+      new RegExp(`server ${dead.sid} was started manually and is left running: kill ${manual.pid}`),
     );
     for (const peer of plan.peers) {
       if (peer !== dead) assert.equal(await serverReport(peer.clientPort), undefined);
     }
-    const inTheWay = await refused({ peers: 3, dir: plan.dir, basePort: plan.basePort });
-    assert.equal(inTheWay.code, 2);
+    const blocked = await refused({ peers: 3, dir: plan.dir, basePort: plan.basePort });
+    assert.equal(blocked.code, 2);
     assert.match(
-      inTheWay.text,
-      new RegExp(`server ${dead.sid} \\(pid ${byHand.pid}\\) .*kill ${byHand.pid}$`, 's'),
+      blocked.text,
+      new RegExp(`server ${dead.sid} \\(pid ${manual.pid}\\) .*kill ${manual.pid}$`, 's'),
     );
-    assert.deepEqual(await byHand.stop('SIGTERM'), { code: 0, signal: null });
+    assert.deepEqual(await manual.stop('SIGTERM'), { code: 0, signal: null });
 
     const second = up(plan);
     context.after(() => second.stop());
@@ -115,10 +115,10 @@ describe('picket up', () => {
     context.after(() => running.stop());
     await running.waitFor(/server 1 {2}leader/, WAIT_MS);
     await running.waitFor(/Ctrl-C/);
-    const ears = await Listener.start(plan.mqtt.url);
-    context.after(() => ears.stop());
+    const subscriber = await Listener.start(plan.mqtt.url);
+    context.after(() => subscriber.stop());
     await cli(plan, 'create', '/a', 'x');
-    await ears.until('the event', () => ears.events().some((e) => e.path === '/a'));
+    await subscriber.until('the event', () => subscriber.events().some((e) => e.path === '/a'));
 
     const [, password = ''] = /login {8}super, password (\w{20})$/m.exec(running.output) ?? [];
     const client = new ZooKeeperClient({ connectString: plan.connectString });
@@ -167,8 +167,8 @@ describe('picket up', () => {
     };
     assert.equal(await run(`up ${args}`), 'Starting 3 servers ...\nend 0\n');
     for (const { clientPort } of peers) assert.equal(await serverReport(clientPort), undefined);
-    const said = await run(`cli -server 127.0.0.1:${basePort} -timeout 1000 nosuch`);
-    assert.match(said, /^Connecting to .*\nend \d+\n$/);
+    const output = await run(`cli -server 127.0.0.1:${basePort} -timeout 1000 nosuch`);
+    assert.match(output, /^Connecting to .*\nend \d+\n$/);
   });
 
   test('lists the ports that are in use and starts nothing', async (context) => {
@@ -228,14 +228,14 @@ describe('picket up', () => {
 
   test('a second Ctrl-C kills a server that ignores the stop request during startup', async () => {
     const plan = await freePlan(1);
-    const deaf = 'process.on("SIGTERM", () => {}); console.log("deaf"); setInterval(() => {}, 1e6)';
+    const stubborn = 'process.on("SIGTERM", () => {}); console.log("deaf"); setInterval(() => {}, 1e6)';
     const printed: string[] = [];
     const stop = new AbortController();
     const kill = new AbortController();
     const ended = runUp(
       { peers: 1, dir: plan.dir, basePort: plan.basePort },
       {
-        command: () => [process.execPath, '-e', deaf],
+        command: () => [process.execPath, '-e', stubborn],
         print: (text) => printed.push(text),
         stop: stop.signal,
         kill: kill.signal,
@@ -243,8 +243,8 @@ describe('picket up', () => {
     );
     const [peer] = plan.peers;
     assert.ok(peer !== undefined);
-    const isDeaf = () => fs.existsSync(peer.logFile) && fs.readFileSync(peer.logFile).length > 0;
-    await until('the server to ignore SIGTERM', WAIT_MS, isDeaf);
+    const isReady = () => fs.existsSync(peer.logFile) && fs.readFileSync(peer.logFile).length > 0;
+    await until('the server to ignore SIGTERM', WAIT_MS, isReady);
     stop.abort();
     await until('the first attempt', WAIT_MS, () => printed.some((line) => /Stopping/.test(line)));
     kill.abort();

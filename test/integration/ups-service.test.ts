@@ -1,56 +1,56 @@
 /** The host agent's UPS client on real sockets: valid responses and protocol errors. */
 import assert from 'node:assert/strict';
 import { afterEach, beforeEach, describe, it } from 'node:test';
-import { SupplySense } from '../../firmware-host/host/senses/supply-sense.ts';
+import { SupplySensor } from '../../firmware-host/host/senses/supply-sense.ts';
 import { HostReadings } from '../../firmware-host/signals/sources/host-readings.ts';
-import type { ToldReading } from '../../node/net/local/host-messages.ts';
+import type { HostReading } from '../../node/net/local/host-messages.ts';
 import { UpsServer } from '../helpers/boards/ups-server.ts';
 import { eventually, ManualTimers, RecordingLog } from '../helpers/net/ports.ts';
 
-const WELL = { 'ups.status': 'OL', 'battery.charge': '84' };
+const HEALTHY = { 'ups.status': 'OL', 'battery.charge': '84' };
 
 let service: UpsServer;
 let timers: ManualTimers;
 let log: RecordingLog;
-let told: readonly ToldReading[];
+let sent: readonly HostReading[];
 let reasons: string[];
-let sense: SupplySense;
+let sensor: SupplySensor;
 
 beforeEach(async () => {
-  service = await UpsServer.start(WELL);
+  service = await UpsServer.start(HEALTHY);
   timers = new ManualTimers();
   log = new RecordingLog();
   reasons = [];
-  sense = new SupplySense({
+  sensor = new SupplySensor({
     supplies: { ups: service.ups, mainsLost: undefined },
     timers,
     log,
     run: () => Promise.reject(new Error('this needs no program')),
-    tell: (readings) => {
-      told = readings;
+    report: (readings) => {
+      sent = readings;
     },
     powerFails: (reason) => reasons.push(reason),
   });
 });
 afterEach(async () => {
-  sense.stop();
+  sensor.stop();
   await service.stop();
 });
 
 /** Polls, and returns the readings sent to the server as text. */
-async function says(): Promise<string[]> {
-  await sense.look();
-  return told.map(({ signal, state, text }) => `${signal} ${state}: ${text}`);
+async function readingTexts(): Promise<string[]> {
+  await sensor.poll();
+  return sent.map(({ signal, state, text }) => `${signal} ${state}: ${text}`);
 }
 
 async function status(text: string): Promise<string> {
-  service.variables = { ...WELL, 'ups.status': text };
-  return (await says())[0] ?? '';
+  service.variables = { ...HEALTHY, 'ups.status': text };
+  return (await readingTexts())[0] ?? '';
 }
 
 describe('a UPS', () => {
   it('reports its mains state and battery charge', async () => {
-    assert.deepEqual(await says(), ['mains known: present', 'battery known: 84 %']);
+    assert.deepEqual(await readingTexts(), ['mains known: present', 'battery known: 84 %']);
     assert.equal(await status('OB DISCHRG'), 'mains known: lost');
     assert.equal(await status('OL CHRG LB'), 'mains known: present');
     assert.equal(await status('OFF'), 'mains unknown: the UPS does not report it');
@@ -59,10 +59,10 @@ describe('a UPS', () => {
 
   it('may omit its charge', async () => {
     service.variables = { 'ups.status': 'OL' };
-    assert.equal((await says())[1], 'battery unsupported: the UPS does not report its charge');
+    assert.equal((await readingTexts())[1], 'battery unsupported: the UPS does not report its charge');
     for (const charge of ['', '-1', '400', 'full']) {
-      service.variables = { ...WELL, 'battery.charge': charge };
-      assert.equal((await says())[1], 'battery unknown: the sensor does not respond', charge);
+      service.variables = { ...HEALTHY, 'battery.charge': charge };
+      assert.equal((await readingTexts())[1], 'battery unknown: the sensor does not respond', charge);
     }
   });
 
@@ -98,7 +98,7 @@ describe('a UPS', () => {
     const readings = new HostReadings(timers);
     const alarmAfter = async (text: string): Promise<number | undefined> => {
       await status(text);
-      readings.take(told);
+      readings.take(sent);
       return readings.alarm?.count;
     };
     assert.deepEqual([await alarmAfter('OB LB'), await alarmAfter('OB LB')], [1, 2]);
@@ -121,13 +121,13 @@ describe('a UPS service', () => {
   const none = 'mains unknown: no Network UPS Tools service responds at that address';
 
   it('that hangs times out, and is queried again on a new connection', async () => {
-    service.says = '';
-    const asked = says();
+    service.fixedResponse = '';
+    const asked = readingTexts();
     await eventually('the request', () => service.connections === 1);
     timers.advance(1500);
     assert.equal((await asked)[0], none);
-    service.says = null;
-    assert.deepEqual(await says(), ['mains known: present', 'battery known: 84 %']);
+    service.fixedResponse = null;
+    assert.deepEqual(await readingTexts(), ['mains known: present', 'battery known: 84 %']);
     assert.equal(service.connections, 2);
     assert.equal(log.count(/^warn: cannot read the UPS board@127.0.0.1:\d+ \(picket/), 1);
     assert.equal(log.count(/^info: the UPS board@127.0.0.1:\d+ responds again$/), 1);
@@ -135,13 +135,13 @@ describe('a UPS service', () => {
 
   it('that dies is logged once, and reconnected when it is back', async () => {
     const { port } = service.ups;
-    await says();
+    await readingTexts();
     await service.stop();
-    assert.equal((await says())[0], none);
-    assert.equal((await says())[0], none);
+    assert.equal((await readingTexts())[0], none);
+    assert.equal((await readingTexts())[0], none);
     assert.equal(log.count(/cannot read the UPS/), 1);
-    service = await UpsServer.start(WELL, port);
-    assert.equal((await says())[0], 'mains known: present');
+    service = await UpsServer.start(HEALTHY, port);
+    assert.equal((await readingTexts())[0], 'mains known: present');
   });
 
   for (const garbage of [
@@ -154,16 +154,16 @@ describe('a UPS service', () => {
     'x'.repeat(5000),
   ]) {
     it(`that responds ${JSON.stringify(garbage.slice(0, 45))} is rejected`, async () => {
-      service.says = garbage;
-      assert.equal((await says())[0], none);
-      assert.equal((await says())[0], none);
+      service.fixedResponse = garbage;
+      assert.equal((await readingTexts())[0], none);
+      assert.equal((await readingTexts())[0], none);
       assert.deepEqual(reasons, []);
     });
   }
 
   it('that has lost its UPS reports an error', async () => {
     assert.equal(await status('ERR DATA-STALE'), 'mains unknown: the service reports DATA-STALE');
-    service.says = 'ERR UNKNOWN-UPS\n';
-    assert.equal((await says())[0], 'mains unknown: the service has no UPS with that name');
+    service.fixedResponse = 'ERR UNKNOWN-UPS\n';
+    assert.equal((await readingTexts())[0], 'mains unknown: the service has no UPS with that name');
   });
 });

@@ -45,7 +45,7 @@ function pidFile(): string {
   return path.join(dir, 'data', 'zookeeper_server.pid');
 }
 
-function notedPid(): number {
+function recordedPid(): number {
   return Number(fs.readFileSync(pidFile(), 'utf8'));
 }
 
@@ -84,8 +84,8 @@ describe('zkServer.sh', { skip, timeout: 240_000 }, () => {
     writeConfig();
   });
   after(() => {
-    if (fs.existsSync(pidFile()) && notedPid() !== process.pid && isAlive(notedPid())) {
-      process.kill(notedPid(), 'SIGKILL');
+    if (fs.existsSync(pidFile()) && recordedPid() !== process.pid && isAlive(recordedPid())) {
+      process.kill(recordedPid(), 'SIGKILL');
     }
     fs.rmSync(dir, { recursive: true, force: true });
   });
@@ -149,7 +149,7 @@ describe('zkServer.sh', { skip, timeout: 240_000 }, () => {
     });
     const start = await zkServer('start', config);
     assert.deepEqual(start, { code: 0, out: 'Starting zookeeper ... STARTED\n', err: using });
-    const first = notedPid();
+    const first = recordedPid();
     await until('it to serve', 10_000, async () => (await fourLetter(port, 'isro')) === 'rw');
     assert.deepEqual(await zkServer('status', config), {
       code: 0,
@@ -164,7 +164,7 @@ describe('zkServer.sh', { skip, timeout: 240_000 }, () => {
     const restart = await zkServer('restart', config);
     const both = 'Stopping zookeeper ... STOPPED\nStarting zookeeper ... STARTED\n';
     assert.deepEqual(restart, { code: 0, out: both, err: using });
-    const second = notedPid();
+    const second = recordedPid();
     assert.ok(second !== first && isAlive(second) && !isAlive(first));
     assert.deepEqual(await zkServer('stop', config), {
       code: 0,
@@ -187,7 +187,7 @@ describe('zkServer.sh', { skip, timeout: 240_000 }, () => {
       restarted.map(({ code }) => code),
       [0, 0],
     );
-    assert.ok(isAlive(notedPid()));
+    assert.ok(isAlive(recordedPid()));
     assert.match((await zkServer('stop', config)).out, /STOPPED/);
     assert.equal((await zkServer('status', config)).code, 1);
   });
@@ -238,7 +238,7 @@ describe('zkServer.sh', { skip, timeout: 240_000 }, () => {
     fs.mkdirSync(path.dirname(pidFile()), { recursive: true });
     fs.writeFileSync(pidFile(), String(others.pid));
     assert.equal((await zkServer('start', config)).out, 'Starting zookeeper ... STARTED\n');
-    const pid = notedPid();
+    const pid = recordedPid();
     assert.notEqual(pid, others.pid);
     fs.writeFileSync(pidFile(), String(others.pid));
     const elsewhere = await zkServer('stop', config);

@@ -7,7 +7,7 @@ import { spawnSync } from 'node:child_process';
 import { COMMAND_NAMES } from '../../node/admin/commands/command-site.ts';
 import { ZooKeeperClient } from '../../node/client/zookeeper-client.ts';
 import { CreateMode } from '../../node/core/request/requests.ts';
-import { ADMIN_CONFIG, adminPortOf, ask } from '../helpers/admin/admin-port.ts';
+import { ADMIN_CONFIG, adminPortOf, httpRequest } from '../helpers/admin/admin-port.ts';
 import { ApacheEnsemble } from '../helpers/apache/apache.ts';
 import type { Ensemble } from '../helpers/servers/ensemble.ts';
 import { PicketEnsemble } from '../helpers/servers/picket.ts';
@@ -41,16 +41,16 @@ interface Side {
 }
 
 interopTest('AdminServer: standalone', ['zookeeper', 'adminServer'], () =>
-  beside(1, async (apache, picket) => {
+  withBoth(1, async (apache, picket) => {
     await compareAs('standalone', apache, picket);
-    const index = async ({ ports: [port = 0] }: Side) => (await ask(port, '/commands')).text;
+    const index = async ({ ports: [port = 0] }: Side) => (await httpRequest(port, '/commands')).text;
     const ours = (await index(picket)).replace(/.*>(snapshot|restore)<.*\n.*\n/g, '');
     assert.equal(ours, await index(apache));
   }),
 );
 
 interopTest('AdminServer: in an ensemble', ['zookeeper', 'adminServer'], () =>
-  beside(3, async (apache, picket) => {
+  withBoth(3, async (apache, picket) => {
     for (const mode of ['leader', 'follower', 'observer']) await compareAs(mode, apache, picket);
     for (const { ensemble } of [apache, picket]) {
       await ensemble.kill(2);
@@ -60,7 +60,7 @@ interopTest('AdminServer: in an ensemble', ['zookeeper', 'adminServer'], () =>
   }),
 );
 
-async function beside(count: number, body: (apache: Side, picket: Side) => Promise<void>) {
+async function withBoth(count: number, body: (apache: Side, picket: Side) => Promise<void>) {
   const options = { observers: count === 1 ? 0 : 1 };
   const adminPorts = await claimPorts(count);
   const theirs = ApacheEnsemble.start(count, { ...options, adminPorts, jars: JARS });
@@ -100,8 +100,8 @@ async function compareAs(mode: string, apache: Side, picket: Side): Promise<void
 async function compare(mode: string, apachePort: number, picketPort: number): Promise<void> {
   const differences = new Set<string>();
   for (const call of CALLS.filter((name) => !NEWER.test(name))) {
-    const theirs = await ask(apachePort, `/commands/${call}`);
-    const ours = await ask(picketPort, `/commands/${call}`);
+    const theirs = await httpRequest(apachePort, `/commands/${call}`);
+    const ours = await httpRequest(picketPort, `/commands/${call}`);
     assert.deepEqual([ours.status, ours.headers['content-type']], [200, 'application/json']);
     const name = COMMAND_NAMES.find((names) => names.includes(call))?.[0] ?? call;
     if (theirs.status !== 200) {

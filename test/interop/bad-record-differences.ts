@@ -53,6 +53,6 @@ export const DIFFERENCES: readonly Difference[] = [
  * Not sent to ZooKeeper: it never answers a null scheme, and can never close a connection with a
  * watch on the null path.
  */
-export function isNotAsked({ place, what }: BadRecord): boolean {
+export function isSkipped({ place, what }: BadRecord): boolean {
   return what === 'null' && (place === 'auth scheme' || place === 'addWatch path');
 }

@@ -8,7 +8,7 @@ import { BadClient, type BadRecord, badRecords, TREE } from '../helpers/clients/
 import { clientOf } from '../helpers/clients/client-tree.ts';
 import type { Ensemble } from '../helpers/servers/ensemble.ts';
 import { PicketEnsemble } from '../helpers/servers/picket.ts';
-import { DIFFERENCES, isNotAsked } from './bad-record-differences.ts';
+import { DIFFERENCES, isSkipped } from './bad-record-differences.ts';
 import { interopTest, withEnsemble } from './harness.ts';
 
 async function outcomes(
@@ -28,7 +28,7 @@ async function outcomes(
 }
 
 interopTest('bad records are rejected as by ZooKeeper', ['zookeeper'], async () => {
-  const records = [...badRecords()].filter((record) => !isNotAsked(record));
+  const records = [...badRecords()].filter((record) => !isSkipped(record));
   const jvmFlags = ['-Dzookeeper.extendedTypesEnabled=true'];
   const expected = await outcomes(ApacheEnsemble.start(1, { jvmFlags }), records);
   const actual = await outcomes(PicketEnsemble.start(1), records);

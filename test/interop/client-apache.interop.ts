@@ -12,7 +12,7 @@ import { ZooKeeperClient } from '../../node/client/zookeeper-client.ts';
 import { OpCode } from '../../node/core/request/op-code.ts';
 import { CreateMode } from '../../node/core/request/requests.ts';
 import { ApacheEnsemble, apacheMissing } from '../helpers/apache/apache.ts';
-import { questionsAndAnswers, watchesThatStay } from '../helpers/clients/client-operations.ts';
+import { extendedReads, persistentWatches } from '../helpers/clients/client-operations.ts';
 
 const { PICKET_REQUIRE_INTEROP } = process.env;
 const skip = PICKET_REQUIRE_INTEROP === '1' ? false : (apacheMissing() ?? false);
@@ -265,8 +265,8 @@ describe('the client when ZooKeeper servers fail', { skip, timeout: 120_000 }, (
   });
 
   for (const [what, course] of [
-    ['subtrees, ephemerals, identities and membership', questionsAndAnswers],
-    ['persistent watches over a reconnect, and their removal', watchesThatStay],
+    ['subtrees, ephemerals, identities and membership', extendedReads],
+    ['persistent watches over a reconnect, and their removal', persistentWatches],
   ] as const) {
     test(what, async () => {
       const apache = await ApacheEnsemble.start(1);

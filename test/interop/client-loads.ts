@@ -17,7 +17,7 @@ import type { PatroniCluster, PatroniNode } from './patroni-cluster.ts';
 import { holds, write } from './patroni-database.ts';
 
 const SESSION_MS = 20_000;
-const PATIENCE_MS = 60_000;
+const TIMEOUT_MS = 60_000;
 
 /** Each write must be applied exactly once, and the session and its ephemeral must survive. */
 export async function ownClientLoad(connectString: string): Promise<StepLoad> {
@@ -64,13 +64,13 @@ export async function nodeClientLoad(connectString: string): Promise<StepLoad> {
    * means that an earlier attempt succeeded.
    */
   async function answered<T>(call: () => Promise<T>, code?: number): Promise<T | undefined> {
-    for (let isDoubtful = false; ; isDoubtful = true) {
+    for (let isRetry = false; ; isRetry = true) {
       try {
         return await call();
       } catch (error) {
         ending.signal.throwIfAborted();
         const got = error instanceof Exception ? error.getCode() : undefined;
-        if (isDoubtful && got !== undefined && got === code) return undefined;
+        if (isRetry && got !== undefined && got === code) return undefined;
         if (got !== Exception.CONNECTION_LOSS) throw error;
       }
     }
@@ -81,7 +81,7 @@ export async function nodeClientLoad(connectString: string): Promise<StepLoad> {
     const stat = await answered(async () => (await node.getData('/node', () => events++))[1]);
     assert.equal(stat?.version, n, 'one version per set');
     await answered(() => node.setData('/node', Buffer.from(String(n)), n), Exception.BAD_VERSION);
-    await until('the event of the set', PATIENCE_MS, () => events > n);
+    await until('the event of the set', TIMEOUT_MS, () => events > n);
     steps = n + 1;
   };
   const verify = async (): Promise<void> => {
@@ -131,13 +131,13 @@ export async function patroniLoad(cluster: PatroniCluster, leader: PatroniNode):
     working: () => load.working(),
     finish: () => load.finish(),
     abandon: () => load.abandon(),
-    goesOn: async () => {
+    awaitProgress: async () => {
       const pastS = Date.now() / 1000 + 1;
-      await until('every node to reconnect to the store', PATIENCE_MS, async () => {
+      await until('every node to reconnect to the store', TIMEOUT_MS, async () => {
         const statuses = await Promise.all(cluster.nodes.map((node) => node.status()));
         return statuses.every((status) => status !== undefined && status.storeSeenS > pastS);
       });
-      await load.goesOn();
+      await load.awaitProgress();
     },
   };
 }

@@ -14,7 +14,7 @@ import {
   withTempDir,
 } from './harness.ts';
 
-const PATIENCE_MS = 150_000;
+const TIMEOUT_MS = 150_000;
 /** Rounds per process in Processes.java. */
 const ROUNDS = 25;
 
@@ -26,7 +26,7 @@ interopTestOnEach(
   ['curator'],
   async (ensemble) => {
     const program = await curator('Recipes', [ensemble.connectString, '/recipes']);
-    const checks = checksOf(await program.succeeded(PATIENCE_MS));
+    const checks = checksOf(await program.succeeded(TIMEOUT_MS));
     expected ??= checks;
     assert.deepEqual(checks, expected);
     assert.ok(checks.length > 80, `only ${checks.length} checks`);
@@ -43,13 +43,13 @@ interopTest('Curator: two processes, and the owner is killed', ['curator'], () =
       const flags = ['-DsessionMs=5000'];
       const holder = await curator('Processes', ['holder', ...args], flags);
       const heir = await curator('Processes', ['heir', ...args], flags);
-      await holder.waitFor(/^HELD$/m, PATIENCE_MS);
-      await heir.waitFor(/^CONTENDED$/m, PATIENCE_MS);
+      await holder.waitFor(/^HELD$/m, TIMEOUT_MS);
+      await heir.waitFor(/^CONTENDED$/m, TIMEOUT_MS);
       assert.equal(fs.readFileSync(file, 'utf8'), String(2 * ROUNDS), 'two owners at a time');
       heir.write('held\n');
-      await heir.waitFor(/^WAITING$/m, PATIENCE_MS);
+      await heir.waitFor(/^WAITING$/m, TIMEOUT_MS);
       await holder.stop('SIGKILL');
-      const checks = checksOf(await heir.succeeded(PATIENCE_MS));
+      const checks = checksOf(await heir.succeeded(TIMEOUT_MS));
       assert.equal(checks.length, 6, checks.join('\n'));
     }),
   ),

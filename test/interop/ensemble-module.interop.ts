@@ -28,41 +28,41 @@ interface Result {
   }[];
 }
 
-type Ask = (args?: Readonly<Record<string, unknown>>, ...options: string[]) => Promise<Result>;
+type Query = (args?: Readonly<Record<string, unknown>>, ...options: string[]) => Promise<Result>;
 
 interopTest('picket_ensemble: three Picket servers and an observer', ['ansible'], () =>
   withEnsemble(PicketEnsemble.start(4, { observers: 1 }), (ensemble) => {
-    return asking(ensemble, [4], async (ask) => {
+    return withQuery(ensemble, [4], async (query) => {
       const leader = await awaitLeader(ensemble);
-      const [away = 0, other = 0] = [1, 2, 3].filter((sid) => sid !== leader);
-      const well = await ask();
-      assert.equal(well.why, `Server ${leader} is the leader, and all 4 servers are in sync.`);
-      assert.ok(well.servers.every(({ is_picket }) => is_picket));
-      await ensemble.kill(away);
-      assert.equal((await ask({ until: 'spare', board: away })).reached, true);
-      const needed = await ask({ until: 'spare', board: other, timeout: 1 });
+      const [down = 0, other = 0] = [1, 2, 3].filter((sid) => sid !== leader);
+      const healthy = await query();
+      assert.equal(healthy.why, `Server ${leader} is the leader, and all 4 servers are in sync.`);
+      assert.ok(healthy.servers.every(({ is_picket }) => is_picket));
+      await ensemble.kill(down);
+      assert.equal((await query({ until: 'spare', board: down })).reached, true);
+      const needed = await query({ until: 'spare', board: other, timeout: 1 });
       assert.equal(needed.failed, true);
       assert.match(
         needed.msg ?? '',
         /^Timed out after 1 s waiting for .*: 1 of 3 voters would remain in sync/,
       );
-      const predicted = await ask({ until: 'in_sync', board: away }, '--check');
+      const predicted = await query({ until: 'in_sync', board: down }, '--check');
       assert.deepEqual([predicted.failed, predicted.reached], [false, false]);
-      await comesBack(ensemble, away, ask);
+      await assertCatchesUp(ensemble, down, query);
     });
   }),
 );
 
 interopTest('picket_ensemble: three ZooKeeper servers', ['ansible', 'zookeeper'], () =>
   withEnsemble(ApacheEnsemble.start(3), (ensemble) =>
-    asking(ensemble, [], async (ask) => {
+    withQuery(ensemble, [], async (query) => {
       const leader = await awaitLeader(ensemble);
-      const well = await ask({ until: 'in_sync', timeout: 30 });
-      assert.equal(well.why, `Server ${leader} is the leader, and all 3 servers are in sync.`);
-      assert.ok(well.servers.every(({ is_picket }) => !is_picket));
+      const healthy = await query({ until: 'in_sync', timeout: 30 });
+      assert.equal(healthy.why, `Server ${leader} is the leader, and all 3 servers are in sync.`);
+      assert.ok(healthy.servers.every(({ is_picket }) => !is_picket));
       const [first = 0, second = 0] = [1, 2, 3].filter((sid) => sid !== leader);
       await Promise.all([ensemble.kill(first), ensemble.kill(second)]);
-      const gone = await ask({ until: 'serving', timeout: 1 });
+      const gone = await query({ until: 'serving', timeout: 1 });
       assert.deepEqual([gone.failed, gone.serving, gone.leader], [true, false, null]);
       assert.match(
         gone.why,
@@ -72,10 +72,10 @@ interopTest('picket_ensemble: three ZooKeeper servers', ['ansible', 'zookeeper']
   ),
 );
 
-function asking(
+function withQuery(
   ensemble: Ensemble,
   observers: readonly number[],
-  body: (ask: Ask) => Promise<void>,
+  body: (query: Query) => Promise<void>,
 ): Promise<void> {
   const servers = Object.fromEntries(ensemble.servers.map((it) => [it.sid, hostPort(it)]));
   return withTempDir((dir) =>
@@ -87,20 +87,20 @@ function asking(
 }
 
 /** Under write load, a restarted server must catch up with the state at the time of the call. */
-async function comesBack(ensemble: Ensemble, away: number, ask: Ask): Promise<void> {
-  const others = ensemble.servers.filter(({ sid }) => sid !== away).map(hostPort);
+async function assertCatchesUp(ensemble: Ensemble, down: number, query: Query): Promise<void> {
+  const others = ensemble.servers.filter(({ sid }) => sid !== down).map(hostPort);
   const writer = new Writer('load', others.join(','), 20_000);
   await writer.client.connect();
   await writer.client.create(LOAD, '');
   await writer.start();
-  let isOver = false;
-  const load = writer.run(() => !isOver, LIGHT_MS);
-  await ensemble.restart(away, false);
+  let isDone = false;
+  const load = writer.run(() => !isDone, LIGHT_MS);
+  await ensemble.restart(down, false);
   const leader = await awaitLeader(ensemble);
   const committed = await serverReport(ensemble.server(leader).clientPort);
-  const back = await ask({ until: 'in_sync', board: away, timeout: 60 });
-  const own = await serverReport(ensemble.server(away).clientPort);
-  isOver = true;
+  const back = await query({ until: 'in_sync', board: down, timeout: 60 });
+  const own = await serverReport(ensemble.server(down).clientPort);
+  isDone = true;
   await load;
   await writer.client.close();
   assert.equal(back.reached, true, back.why);

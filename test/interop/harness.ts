@@ -11,7 +11,7 @@ import test, { type TestContext } from 'node:test';
 import { ApacheEnsemble, type ApacheOptions } from '../helpers/apache/apache.ts';
 import { type Ensemble, logsOf } from '../helpers/servers/ensemble.ts';
 import { PicketEnsemble, picketMissing, REPO_DIR } from '../helpers/servers/picket.ts';
-import { endAll, Program } from '../helpers/system/processes.ts';
+import { killAll, Program } from '../helpers/system/processes.ts';
 import { PYTHON, type SoftwareName, softwareMissing } from './software.ts';
 
 const { PICKET_INTEROP_ON, PICKET_REQUIRE_INTEROP } = process.env;
@@ -40,7 +40,7 @@ export function interopTest(
     try {
       await body(t);
     } finally {
-      endAll();
+      killAll();
     }
   });
 }

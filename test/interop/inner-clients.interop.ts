@@ -24,7 +24,7 @@ for (const observers of [0, 1]) {
       const config = ['picket.clients.electionPatienceMs=60000'];
       const peers = await LocalPeers.start(1, { members, foreign: apache.servers, config });
       try {
-        await looksAndWrites(apache, peers, role);
+        await readsAndWrites(apache, peers, role);
       } finally {
         await peers.stop();
       }
@@ -34,7 +34,7 @@ for (const observers of [0, 1]) {
   });
 }
 
-async function looksAndWrites(
+async function readsAndWrites(
   apache: ApacheEnsemble,
   { peers: [peer] }: LocalPeers,
   role: string,

@@ -6,12 +6,12 @@ import { spawnSync } from 'node:child_process';
 import process from 'node:process';
 import { SOFTWARE } from './software.ts';
 
-function say(line: string): void {
+function log(line: string): void {
   process.stdout.write(`interop: ${line}\n`);
 }
 
 function aptGet(...args: string[]): boolean {
-  say(`apt-get ${args.join(' ')}`);
+  log(`apt-get ${args.join(' ')}`);
   const { status } = spawnSync('apt-get', args, {
     stdio: ['ignore', 'ignore', 'inherit'],
     env: { ...process.env, DEBIAN_FRONTEND: 'noninteractive' },
@@ -33,12 +33,12 @@ const missing = absent();
 if (missing.length > 0) {
   const packages = [...new Set(missing.flatMap((software) => software.packages))];
   const obstacle = whyNoInstalling();
-  if (obstacle !== undefined) say(`cannot install ${packages.join(' ')}: ${obstacle}`);
+  if (obstacle !== undefined) log(`cannot install ${packages.join(' ')}: ${obstacle}`);
   else if (aptGet('update', '-qq')) {
     aptGet('install', '-y', '-qq', '--no-install-recommends', ...packages);
   }
 }
 for (const software of Object.values(SOFTWARE)) {
   const state = software.isPresent() ? 'present' : 'ABSENT, its tests will not run';
-  say(`${software.what}: ${state}`);
+  log(`${software.what}: ${state}`);
 }

@@ -20,12 +20,12 @@ import {
   withEnsemble,
   withTempDir,
 } from './harness.ts';
-import { KILLS, type Load, PATIENCE_MS, ProgramLoad, underKills } from './load.ts';
+import { KILLS, type Load, LOAD_TIMEOUT_MS, ProgramLoad, underKills } from './load.ts';
 import { closeAllNodeClients } from './node-client.ts';
-import { comesUp, withPatroni } from './patroni-database.ts';
+import { startCluster, withPatroni } from './patroni-database.ts';
 import type { SoftwareName } from './software.ts';
 
-const TIMEOUT_MS = (KILLS + 1) * PATIENCE_MS;
+const TIMEOUT_MS = (KILLS + 1) * LOAD_TIMEOUT_MS;
 /** A minute of kills. */
 const PATRONI_KILLS = 6;
 /** Number of checks that UnderKills.java prints. */
@@ -95,7 +95,7 @@ if (KILLS > 0) {
     () =>
       withEnsemble(startThree(), (ensemble) =>
         withPatroni(ensemble, async (cluster) => {
-          const load = await patroniLoad(cluster, await comesUp(cluster));
+          const load = await patroniLoad(cluster, await startCluster(cluster));
           await underKills(ensemble, [load], PATRONI_KILLS);
         }),
       ),

@@ -5,7 +5,7 @@ import path from 'node:path';
 import { PICKET_MAIN } from '../../node/lab/boards/commands.ts';
 import { openBoards } from '../../node/lab/boards/open-boards.ts';
 import { parseScenario } from '../../node/lab/scenario/read-scenario.ts';
-import { during, leaderAmong, read, WAIT_MS, wordOf } from '../helpers/lab/lab-boards.ts';
+import { during, leaderAmong, read, WAIT_MS, sendFourLetterWord } from '../helpers/lab/lab-boards.ts';
 import { run, until } from '../helpers/system/processes.ts';
 import { Scratch } from '../lab/killed/scratch.ts';
 import { interopTest } from './harness.ts';
@@ -32,7 +32,7 @@ interopTest('the lab upgrades a board next to ZooKeeper', ['zookeeper'], async (
   await boards.start();
   await leaderAmong(boards);
   const srvr = (sid: number) =>
-    until('srvr', WAIT_MS, async () => (await wordOf(boards, sid)) || undefined);
+    until('srvr', WAIT_MS, async () => (await sendFourLetterWord(boards, sid)) || undefined);
   assert.match(await srvr(2), /picket/i);
   assert.doesNotMatch(await srvr(3), /picket/i);
   await during(boards, { kind: 'stop', sids: [1], change: { program: 'this' } }, () =>

@@ -37,7 +37,7 @@ describe('a network that comes up late', { skip, concurrency: true }, () => {
     const one = await newBoard();
     const boards = [one, await newBoard(one), await newBoard(one)] as const;
     publish(boards, [1, 2, 3]);
-    boards[2].knows([]);
+    boards[2].setHosts([]);
     return boards;
   }
 
@@ -78,11 +78,11 @@ describe('a network that comes up late', { skip, concurrency: true }, () => {
     fs.writeFileSync(settings, 'listener 1883 10.99.0.2\nallow_anonymous true\n');
     await two.start([MOSQUITTO, '-c', settings]).waitFor(/running/);
     await three.picket(['cli', '-server', 'board1', 'create', '/late', 'tea']).succeeded();
-    const heard = one.sh('mosquitto_sub -h 10.99.0.2 -t picket/state/late -C 1 -F %t');
+    const received = one.sh('mosquitto_sub -h 10.99.0.2 -t picket/state/late -C 1 -F %t');
 
     const numbers = LATE_MS > 0 ? [11, 2, 13] : [11, 2, 3];
     publish(boards, numbers);
-    assert.match(await heard, /state\/late/);
+    assert.match(await received, /state\/late/);
     await one.plug(11);
     if (LATE_MS > 0) await three.plug(13);
     await until(
@@ -93,13 +93,13 @@ describe('a network that comes up late', { skip, concurrency: true }, () => {
     await serving(boards);
 
     // A leader logs any server's dying gasp, a follower only its leader's.
-    const [dying, hearer] = /leader/.test(await three.ask('srvr'))
+    const [dying, receiver] = /leader/.test(await three.ask('srvr'))
       ? [third, first]
       : [first, third];
     assert.doesNotMatch(first.output + second.output + third.output, /key differs/);
     await dying.stop('SIGPWR');
     await until('the dying gasp', WAIT_MS, async () =>
-      /\d is stopping: SIGPWR/.test(hearer.output + second.output),
+      /\d is stopping: SIGPWR/.test(receiver.output + second.output),
     );
   });
 
@@ -131,15 +131,15 @@ describe('a network that comes up late', { skip, concurrency: true }, () => {
     t.after(() => systemd.close());
     board.configure(1, SERVERS);
     const peer = board.picket(['server', board.home.configFile], systemd.environment(900));
-    await systemd.heard.waitFor(/STATUS=Waiting to open a port: the name board1 is not known/);
-    await systemd.heard.waitFor(/READY=1[\s\S]*WATCHDOG=1[\s\S]*WATCHDOG=1/);
+    await systemd.listener.waitFor(/STATUS=Waiting to open a port: the name board1 is not known/);
+    await systemd.listener.waitFor(/READY=1[\s\S]*WATCHDOG=1[\s\S]*WATCHDOG=1/);
     assert.equal((await peer.stop('SIGTERM')).code, ExitCode.ok);
     assert.doesNotMatch(peer.output, /looking for a leader/);
   });
 
   it('a client reports a refused connection for every address of a name', async () => {
     const board = await newBoard();
-    board.knows(hostLines('board1', 1));
+    board.setHosts(hostLines('board1', 1));
     await board.plug(1);
     const client = board.picket(['cli', '-server', 'board1', 'ls', '/']);
     const [line] = await client.waitFor(/Cannot connect.*\n/);
@@ -153,7 +153,7 @@ describe('a network that comes up late', { skip, concurrency: true }, () => {
   ] as const) {
     it(`port ${port}, found in use when the address appears, causes exit code ${code}`, async () => {
       const board = await newBoard();
-      board.knows(hostLines('board1', 1));
+      board.setHosts(hostLines('board1', 1));
       board.configure(1, lines);
       const squat = `net.createServer().listen(${port}, () => console.log('there'))`;
       await board.start([process.execPath, '-e', squat]).waitFor(/there/);
@@ -184,8 +184,8 @@ function assertWarnsOncePerReason({ output }: Program, processes: number): void 
 /** Writes the addresses of all boards to each board's hosts file. */
 function publish([one, ...others]: Three, numbers: readonly number[]): void {
   const lines = numbers.map((number, index) => hostLines(`board${index + 1}`, number));
-  one.knows(['127.0.1.1 board1', ...lines.slice(1).flat()]);
-  for (const board of others) board.knows(lines.flat());
+  one.setHosts(['127.0.1.1 board1', ...lines.slice(1).flat()]);
+  for (const board of others) board.setHosts(lines.flat());
 }
 
 /** Resolves to the milliseconds from connecting the last board until all are serving. */

@@ -14,7 +14,7 @@ const { PICKET_KILLS = '0' } = process.env;
 /** Number of leader kills, ten seconds apart; 0 means one kill, immediately. */
 export const KILLS = Number(PICKET_KILLS);
 export const KILL_EVERY_MS = 10_000;
-export const PATIENCE_MS = 150_000;
+export const LOAD_TIMEOUT_MS = 150_000;
 const FIRST_KILL_MS = 1_000;
 /** Number of further steps that count as progress. */
 const MORE = 3;
@@ -23,7 +23,7 @@ export interface Load {
   /** Resolves once it has made progress. */
   working(): Promise<void>;
   /** Resolves when it has made progress since the call; `round` numbers the calls. */
-  goesOn(round: number): Promise<void>;
+  awaitProgress(round: number): Promise<void>;
   /** Stops it, checks its invariants and returns its summary. */
   finish(): Promise<string>;
   /** Stops it immediately; safe after `finish`. */
@@ -39,17 +39,17 @@ export class ProgramLoad implements Load {
   }
 
   async working(): Promise<void> {
-    await this.program.waitFor(/^WORKING$/m, PATIENCE_MS);
+    await this.program.waitFor(/^WORKING$/m, LOAD_TIMEOUT_MS);
   }
 
-  async goesOn(round: number): Promise<void> {
+  async awaitProgress(round: number): Promise<void> {
     this.program.write('killed\n');
-    await this.program.waitFor(new RegExp(`^ROUND ${round}$`, 'm'), PATIENCE_MS);
+    await this.program.waitFor(new RegExp(`^ROUND ${round}$`, 'm'), LOAD_TIMEOUT_MS);
   }
 
   async finish(): Promise<string> {
     this.program.closeInput();
-    return await this.program.succeeded(PATIENCE_MS);
+    return await this.program.succeeded(LOAD_TIMEOUT_MS);
   }
 
   /** The harness kills the program when the test ends. */
@@ -89,14 +89,14 @@ export class StepLoad implements Load {
     await this.more(1);
   }
 
-  async goesOn(): Promise<void> {
+  async awaitProgress(): Promise<void> {
     await this.more(this.work.more ?? MORE);
   }
 
   async finish(): Promise<string> {
     this.isStopping = true;
     await this.ended;
-    this.assertWhole();
+    this.throwIfFailed();
     await this.work.verify?.();
     await this.work.close?.();
     return `steps of ${this.work.name}: ${this.steps}\n`;
@@ -109,13 +109,13 @@ export class StepLoad implements Load {
 
   private async more(count: number): Promise<void> {
     const wanted = this.steps + count;
-    await until(`more steps of ${this.work.name}`, PATIENCE_MS, () => {
-      this.assertWhole();
+    await until(`more steps of ${this.work.name}`, LOAD_TIMEOUT_MS, () => {
+      this.throwIfFailed();
       return this.steps >= wanted;
     });
   }
 
-  private assertWhole(): void {
+  private throwIfFailed(): void {
     if (this.failure !== undefined) throw this.failure;
   }
 
@@ -142,24 +142,24 @@ export async function underKills(
     const killer = new LeaderKiller(ensemble, { everyMs });
     try {
       for (let kills = 1; kills <= count; kills += 1) {
-        await killer.killed(kills, PATIENCE_MS);
+        await killer.killed(kills, LOAD_TIMEOUT_MS);
         if (kills === count) await killer.stop();
-        await Promise.all(loads.map((load) => load.goesOn(kills)));
+        await Promise.all(loads.map((load) => load.awaitProgress(kills)));
       }
     } finally {
       await killer.stop();
     }
     const seconds = Math.round((performance.now() - startedMs) / 1000);
-    const told = await Promise.all(loads.map((load) => load.finish()));
-    tell([`killed: servers ${killer.killedSids.join(', ')} in ${seconds} s`, ...told]);
-    return told;
+    const summaries = await Promise.all(loads.map((load) => load.finish()));
+    printStatistics([`killed: servers ${killer.killedSids.join(', ')} in ${seconds} s`, ...summaries]);
+    return summaries;
   } finally {
     for (const load of loads) load.abandon();
   }
 }
 
 /** Prints the statistics from the summaries. */
-function tell(told: readonly string[]): void {
-  const figures = told.flatMap((text) => text.match(/^(killed|steps|suspended).*$/gm) ?? []);
+function printStatistics(summaries: readonly string[]): void {
+  const figures = summaries.flatMap((text) => text.match(/^(killed|steps|suspended).*$/gm) ?? []);
   process.stdout.write(figures.map((line) => `kills: ${line}\n`).join(''));
 }

@@ -6,8 +6,8 @@ import assert from 'node:assert/strict';
 import { ErrorCode } from '../../node/core/request/error-code.ts';
 import { ApacheEnsemble } from '../helpers/apache/apache.ts';
 import { MixedEnsemble } from '../helpers/apache/mixed.ts';
-import { SessionStory } from '../helpers/clients/session-story.ts';
-import { storyWithout, storyWithUpgrading } from '../helpers/clients/session-story-lines.ts';
+import { SessionScenario } from '../helpers/clients/session-story.ts';
+import { linesWithoutUpgrading, linesWithUpgrading } from '../helpers/clients/session-story-lines.ts';
 import { awaitEqualZxids, awaitLeader, type Ensemble } from '../helpers/servers/ensemble.ts';
 import { interopTest, withEnsemble } from './harness.ts';
 
@@ -15,7 +15,7 @@ const ENABLED = ['localSessionsEnabled=true'];
 const UPGRADING = [...ENABLED, 'localSessionsUpgradingEnabled=true'];
 
 /** Runs the scenario on the leader and on a follower of each kind, with and without upgrading. */
-function storiesOn(
+function scenariosOn(
   name: string,
   start: (config: readonly string[]) => Promise<Ensemble>,
   kindOfLeader: 'apache' | 'picket',
@@ -32,10 +32,10 @@ function storiesOn(
         const kinds = new Map(followers.map((sid) => [kindOf(ensemble, sid), sid]));
         for (const home of [leader, ...kinds.values()]) {
           const away = sids.find((sid) => sid !== home && sid !== leader) ?? leader;
-          const lines = await new SessionStory(ensemble, home, away, `/from-${home}`).tell();
+          const lines = await new SessionScenario(ensemble, home, away, `/from-${home}`).run();
           const isApacheFollower = home !== leader && kindOf(ensemble, home) === 'apache';
-          const without = storyWithout(isApacheFollower ? ErrorCode.sessionExpired : undefined);
-          const expected = config === UPGRADING ? storyWithUpgrading() : without;
+          const without = linesWithoutUpgrading(isApacheFollower ? ErrorCode.sessionExpired : undefined);
+          const expected = config === UPGRADING ? linesWithUpgrading() : without;
           assert.deepEqual(lines, expected, `from ${home} to ${away}, ${leader} leads`);
         }
         await awaitEqualZxids(ensemble);
@@ -48,9 +48,9 @@ function kindOf(ensemble: Ensemble, sid: number): 'apache' | 'picket' {
   return ensemble instanceof MixedEnsemble ? ensemble.kindOf(sid) : 'apache';
 }
 
-storiesOn('ZooKeeper alone', (config) => ApacheEnsemble.start(3, { config }), 'apache');
+scenariosOn('ZooKeeper alone', (config) => ApacheEnsemble.start(3, { config }), 'apache');
 
-storiesOn(
+scenariosOn(
   'a Picket follower of a ZooKeeper leader',
   (config) =>
     MixedEnsemble.start({
@@ -63,7 +63,7 @@ storiesOn(
   'apache',
 );
 
-storiesOn(
+scenariosOn(
   'a ZooKeeper follower of a Picket leader',
   (config) =>
     MixedEnsemble.start({

@@ -78,7 +78,7 @@ class Run {
   }
 
   /** Waits until all servers are serving; returns the leader. */
-  async whole(): Promise<number> {
+  async allServing(): Promise<number> {
     await this.ensemble.serving();
     return await awaitLeader(this.ensemble);
   }
@@ -95,7 +95,7 @@ async function restartEach(run: Run): Promise<void> {
       await restartBy(run, sid, DIFF);
     } else {
       await run.ensemble.restart(sid);
-      await run.whole();
+      await run.allServing();
     }
     await run.work([sid]);
     await assertEqualTrees(run.ensemble, `after the restart of ${sid}`);
@@ -125,13 +125,13 @@ async function restartBy(run: Run, sid: number, how: RegExp): Promise<void> {
   const { ensemble } = run;
   const leader = await awaitLeader(ensemble);
   const log = path.join(ensemble.server(leader).dir, 'server.log');
-  const before = readIfThere(log).length;
+  const before = readIfExists(log).length;
   await ensemble.restart(sid);
-  assert.equal(await run.whole(), leader, 'the leader is unchanged');
-  if (before > 0) assert.match(readIfThere(log).slice(before), how);
+  assert.equal(await run.allServing(), leader, 'the leader is unchanged');
+  if (before > 0) assert.match(readIfExists(log).slice(before), how);
 }
 
-function readIfThere(file: string): string {
+function readIfExists(file: string): string {
   return fs.existsSync(file) ? fs.readFileSync(file, 'utf8') : '';
 }
 
@@ -155,10 +155,10 @@ async function orphanedWrites(run: Run): Promise<void> {
 async function orphanedWrite(
   run: Run,
   how: RegExp,
-  goOn: (rest: readonly number[]) => Promise<void>,
+  proceed: (rest: readonly number[]) => Promise<void>,
 ): Promise<void> {
   const { ensemble } = run;
-  const leader = await run.whole();
+  const leader = await run.allServing();
   const rest = run.others(leader);
   const program = kazoo('mixed_orphan.py', hostPort(ensemble.server(leader)), '/orphan');
   await program.waitFor(/^READY$/m);
@@ -170,7 +170,7 @@ async function orphanedWrite(
   program.write('end\n');
   await program.succeeded();
   await Promise.all(rest.map((sid) => ensemble.restart(sid)));
-  await goOn(rest);
+  await proceed(rest);
   // A Picket leader may have stepped down without logging the write.
   await restartBy(run, leader, onApache ? how : ANY_WAY);
   await run.work([leader]);
@@ -185,7 +185,7 @@ async function orphanedWrite(
  */
 async function makeLead(run: Run, wanted: number): Promise<void> {
   const { ensemble } = run;
-  const present = await run.whole();
+  const present = await run.allServing();
   if (present !== wanted) {
     const [third = 0] = run.others(wanted, present);
     await ensemble.kill(third, 'SIGKILL');
@@ -194,20 +194,20 @@ async function makeLead(run: Run, wanted: number): Promise<void> {
     await ensemble.restart(third);
     await ensemble.restart(present);
   }
-  assert.equal(await run.whole(), wanted, `server ${wanted} leads`);
+  assert.equal(await run.allServing(), wanted, `server ${wanted} leads`);
 }
 
 /** Runs `body` while a session holds ephemerals; then closes it and compares all trees. */
 async function mixedRun(plan: MixedPlan, body: (run: Run) => Promise<void>): Promise<void> {
   await withEnsemble(startMixed(plan), async (ensemble) => {
     const run = new Run(ensemble);
-    await run.whole();
+    await run.allServing();
     const holder = kazoo('mixed_hold.py', ensemble.connectString, '/held');
     await holder.waitFor(/^HOLDING$/m);
     await run.work();
     await assertEqualTrees(ensemble, 'after the first writes');
     await body(run);
-    await run.whole();
+    await run.allServing();
     await run.work();
     holder.write('end\n');
     await holder.succeeded();
@@ -217,7 +217,7 @@ async function mixedRun(plan: MixedPlan, body: (run: Run) => Promise<void>): Pro
 
 async function everything(run: Run, how = SNAP): Promise<void> {
   await restartEach(run);
-  const leader = await run.whole();
+  const leader = await run.allServing();
   for (const sid of run.others(leader)) await farBehind(run, sid, how);
   await orphanedWrites(run);
 }

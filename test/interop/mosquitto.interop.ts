@@ -15,7 +15,7 @@ import { interopTest, kazoo, onApache, withEnsemble, withTempDir } from './harne
 import { MOSQUITTO, MOSQUITTO_SUB } from './software.ts';
 import { ZkCliSession } from './zkcli-session.ts';
 
-const HEARD_TIMEOUT_MS = 60_000;
+const RECEIVE_TIMEOUT_MS = 60_000;
 const WRITES = 200;
 
 interface Message {
@@ -53,7 +53,7 @@ async function subscribe(port: number, filter: string): Promise<Program> {
 }
 
 /** The messages that the subscriber has printed so far, without its debug output. */
-function heardBy(subscriber: Program): Message[] {
+function receivedBy(subscriber: Program): Message[] {
   const messages: Message[] = [];
   for (const line of subscriber.output.split('\n').slice(0, -1)) {
     const space = line.indexOf(' ');
@@ -74,13 +74,13 @@ function parse(payload: string): Payload {
   return value;
 }
 
-async function heard(
+async function waitForMessage(
   subscriber: Program,
   what: string,
-  isIt: (message: Message) => boolean,
+  matches: (message: Message) => boolean,
 ): Promise<Message> {
   try {
-    return await until(what, HEARD_TIMEOUT_MS, () => heardBy(subscriber).find(isIt));
+    return await until(what, RECEIVE_TIMEOUT_MS, () => receivedBy(subscriber).find(matches));
   } catch (error) {
     throw new Error(`${error}; received:\n${subscriber.output.slice(-4_000)}`);
   }
@@ -107,23 +107,23 @@ async function typedInZkCli(hosts: string, port: number, all: Program): Promise<
   const event = (kind: string, topic: string) => (message: Message) =>
     message.topic === `picket/event${topic}` && message.value?.event === kind;
   await session.run('create /typed one');
-  const created = await heard(all, 'the event of the create', event('created', '/typed'));
+  const created = await waitForMessage(all, 'the event of the create', event('created', '/typed'));
   assert.equal(created.value?.data, 'one');
   await session.run('set /typed two');
-  const changed = await heard(all, 'the event of the set', event('changed', '/typed'));
+  const changed = await waitForMessage(all, 'the event of the set', event('changed', '/typed'));
   assert.equal(changed.value?.data, 'two');
   await session.run('create -e /typed/mine here');
-  await heard(all, 'the event of the ephemeral', event('created', '/typed/mine'));
-  await heard(all, 'the state', ({ topic, value }) => {
+  await waitForMessage(all, 'the event of the ephemeral', event('created', '/typed/mine'));
+  await waitForMessage(all, 'the state', ({ topic, value }) => {
     return topic === 'picket/state/typed' && value?.data === 'two' && value.version === 1;
   });
   const late = await subscribe(port, 'picket/state/#');
-  await heard(late, 'the retained state', ({ topic, value }) => {
+  await waitForMessage(late, 'the retained state', ({ topic, value }) => {
     return topic === 'picket/state/typed' && value?.data === 'two';
   });
   await session.quit();
-  await heard(all, 'the deletion of the ephemeral', event('deleted', '/typed/mine'));
-  await heard(late, 'the retained ephemeral to be cleared', ({ topic, value }) => {
+  await waitForMessage(all, 'the deletion of the ephemeral', event('deleted', '/typed/mine'));
+  await waitForMessage(late, 'the retained ephemeral to be cleared', ({ topic, value }) => {
     return topic === 'picket/state/typed/mine' && value === undefined;
   });
   await late.stop('SIGTERM');
@@ -152,14 +152,14 @@ interopTest(
         const late = await subscribe(port, 'picket/state/survival/#');
         for (let i = 0; i < WRITES; i += 1) {
           const name = `/survival/n-${String(i).padStart(4, '0')}`;
-          await heard(all, `the event of ${name}`, ({ topic, value }) => {
+          await waitForMessage(all, `the event of ${name}`, ({ topic, value }) => {
             return topic === `picket/event${name}` && value?.data === String(i);
           });
-          await heard(late, `the retained state of ${name}`, ({ topic, value }) => {
+          await waitForMessage(late, `the retained state of ${name}`, ({ topic, value }) => {
             return topic === `picket/state${name}` && value?.data === String(i);
           });
         }
-        assertZxidOrder(heardBy(all));
+        assertZxidOrder(receivedBy(all));
       });
     }),
 );

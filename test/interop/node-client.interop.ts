@@ -80,7 +80,7 @@ async function znodes(one: NodeClient, two: NodeClient): Promise<void> {
 
 async function watches(one: NodeClient, two: NodeClient): Promise<void> {
   const events: string[] = [];
-  const heard = (event: Event): void => {
+  const onEvent = (event: Event): void => {
     events.push(`${event.getType()} ${event.getPath()}`);
   };
   const expected: string[] = [];
@@ -89,16 +89,16 @@ async function watches(one: NodeClient, two: NodeClient): Promise<void> {
     await until(`event ${type} of ${path}`, 60_000, () => events.length >= expected.length);
     assert.deepEqual(events, expected);
   };
-  assert.equal(await one.exists('/w', heard), null);
+  assert.equal(await one.exists('/w', onEvent), null);
   await two.create('/w');
   await expectEvent(Event.NODE_CREATED, '/w');
-  await one.getData('/w', heard);
+  await one.getData('/w', onEvent);
   await two.setData('/w', data('1'));
   await expectEvent(Event.NODE_DATA_CHANGED, '/w');
-  await one.getChildren('/w', heard);
+  await one.getChildren('/w', onEvent);
   await two.create('/w/c');
   await expectEvent(Event.NODE_CHILDREN_CHANGED, '/w');
-  await one.exists('/w/c', heard);
+  await one.exists('/w/c', onEvent);
   await two.remove('/w/c');
   await expectEvent(Event.NODE_DELETED, '/w/c');
   await two.remove('/w');

@@ -13,7 +13,7 @@ import {
 } from 'node-zookeeper-client';
 import { until } from '../helpers/system/processes.ts';
 
-const PATIENCE_MS = 60_000;
+const TIMEOUT_MS = 60_000;
 const DEFAULTS: Options = { sessionTimeout: 8_000, spinDelay: 100 };
 
 type Watcher = (event: Event) => void;
@@ -52,7 +52,7 @@ export class NodeClient {
 
   /** Consumes states until `name` occurs. */
   async awaitState(name: string): Promise<void> {
-    await until(`state ${name} of node-zookeeper-client`, PATIENCE_MS, () => {
+    await until(`state ${name} of node-zookeeper-client`, TIMEOUT_MS, () => {
       const at = this.states.indexOf(name);
       if (at >= 0) this.states.splice(0, at + 1);
       return at >= 0;
@@ -68,7 +68,7 @@ export class NodeClient {
 
   /** Waits until this client's server has the znode. */
   async seen(path: string): Promise<void> {
-    await until(`${path} to be seen`, PATIENCE_MS, async () => (await this.exists(path)) !== null);
+    await until(`${path} to be seen`, TIMEOUT_MS, async () => (await this.exists(path)) !== null);
   }
 
   create(path: string, ...more: CreateArgument[]): Promise<string> {

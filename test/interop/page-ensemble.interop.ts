@@ -3,8 +3,8 @@ import assert from 'node:assert/strict';
 import { adminPortOf } from '../helpers/admin/admin-port.ts';
 import { openBrowser } from '../helpers/admin/browser.ts';
 import { startRegistries } from '../helpers/admin/registry.ts';
-import { anasClient, PAGE_CONFIG, textAt } from '../helpers/admin/web-ui.ts';
-import { OwnBoard, ownBoardsMissing } from '../helpers/boards/own-board.ts';
+import { anasClient, WEB_UI_CONFIG, textAt } from '../helpers/admin/web-ui.ts';
+import { MountedBoard, mountedBoardsMissing } from '../helpers/boards/own-board.ts';
 import { until } from '../helpers/system/processes.ts';
 import { interopTest } from './harness.ts';
 import { PHONE, Visitor } from './page-visitor.ts';
@@ -13,10 +13,10 @@ const RACKS = ['picket.domain.1=rack=a', 'picket.domain.2=rack=a', 'picket.domai
 const SERVICE = '/ISoS/Vectors/Math/Sum';
 
 interopTest('the web UI of an ensemble', ['chromium'], async (t) => {
-  const third = ownBoardsMissing() === undefined ? new OwnBoard() : null;
+  const third = mountedBoardsMissing() === undefined ? new MountedBoard() : null;
   third?.heat(61);
   const { ensemble, at } = await startRegistries(3, {
-    config: [...PAGE_CONFIG, ...RACKS],
+    config: [...WEB_UI_CONFIG, ...RACKS],
     configOf: (sid) => [sid === 1 ? 'readonlymode.enabled=true' : 'picket.page=read'],
     within: (sid) => (sid === 3 ? (third?.within ?? []) : []),
   });
@@ -31,7 +31,7 @@ interopTest('the web UI of an ensemble', ['chromium'], async (t) => {
 
   await t.test(
     'shows the readings of another board',
-    { skip: ownBoardsMissing() ?? false },
+    { skip: mountedBoardsMissing() ?? false },
     async () => {
       await visitor.sees('61 °C', '[aria-label="Server 3"]');
       await visitor.sees('voltage good', '[aria-label="Server 3"]');

@@ -8,7 +8,7 @@ import type { TestContext } from 'node:test';
 import type { Browser, BrowserContextOptions, Locator, Page } from 'playwright-core';
 import { ANAS_PASSWORD } from '../helpers/admin/web-ui.ts';
 
-export const DESK = { viewport: { width: 1200, height: 900 } };
+export const DESKTOP = { viewport: { width: 1200, height: 900 } };
 export const PHONE = {
   viewport: { width: 360, height: 640 },
   isMobile: true,
@@ -25,16 +25,16 @@ export class Visitor {
     t: TestContext,
     browser: Browser,
     base: string,
-    device: BrowserContextOptions = DESK,
+    device: BrowserContextOptions = DESKTOP,
   ): Promise<Visitor> {
     const page = await browser.newPage(device);
-    const mishaps: string[] = [];
-    page.on('pageerror', (error) => mishaps.push(String(error)));
-    page.on('console', (it) => /Content.Security/.test(it.text()) && mishaps.push(it.text()));
-    page.on('request', (it) => it.url().startsWith(base) || mishaps.push(it.url()));
+    const errors: string[] = [];
+    page.on('pageerror', (error) => errors.push(String(error)));
+    page.on('console', (it) => /Content.Security/.test(it.text()) && errors.push(it.text()));
+    page.on('request', (it) => it.url().startsWith(base) || errors.push(it.url()));
     t.after(async () => {
       await page.close();
-      assert.deepEqual(mishaps, []);
+      assert.deepEqual(errors, []);
     });
     await page.goto(base);
     return new Visitor(page, base);

@@ -13,7 +13,7 @@ import {
   ANAS_PASSWORD,
   anasClient,
   ONLY_ANA,
-  PAGE_CONFIG,
+  WEB_UI_CONFIG,
   textAt,
 } from '../helpers/admin/web-ui.ts';
 import { PicketEnsemble } from '../helpers/servers/picket.ts';
@@ -28,7 +28,7 @@ let port: number;
 let base: string;
 
 interopTest('the web UI of one server', ['chromium'], async (t) => {
-  const ensemble = await PicketEnsemble.start(1, { config: PAGE_CONFIG });
+  const ensemble = await PicketEnsemble.start(1, { config: WEB_UI_CONFIG });
   t.after(() => ensemble.stop());
   browser = await openBrowser();
   t.after(() => browser.close());

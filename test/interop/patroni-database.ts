@@ -4,7 +4,7 @@ import { until } from '../helpers/system/processes.ts';
 import { withTempDir } from './harness.ts';
 import { PatroniCluster, type PatroniNode } from './patroni-cluster.ts';
 
-export const PATIENCE_MS = 60_000;
+export const PATRONI_TIMEOUT_MS = 60_000;
 
 /** Runs `body` on a cluster that is stopped afterwards; a failure carries the nodes' logs. */
 export async function withPatroni(
@@ -25,13 +25,13 @@ export async function withPatroni(
 }
 
 /** Starts three nodes and replicates a table with one row; returns the leader. */
-export async function comesUp(cluster: PatroniCluster): Promise<PatroniNode> {
+export async function startCluster(cluster: PatroniCluster): Promise<PatroniNode> {
   // Start one node first: until it has stored its settings, the others poll only every 10 s.
   cluster.nodes[0]?.start();
-  const leader = await cluster.leader(PATIENCE_MS);
+  const leader = await cluster.leader(PATRONI_TIMEOUT_MS);
   const replicas = cluster.othersThan(leader);
   for (const name of replicas) cluster.node(name).start();
-  await cluster.streaming(leader, replicas, PATIENCE_MS);
+  await cluster.streaming(leader, replicas, PATRONI_TIMEOUT_MS);
   await leader.sql('create table event (name text primary key)');
   await write(leader, 'before the failover');
   // Replication is asynchronous, so wait until every node has the row.
@@ -48,7 +48,7 @@ export async function rows(node: PatroniNode): Promise<string[]> {
 }
 
 export async function holds(node: PatroniNode, count: number): Promise<void> {
-  await until(`${node.name} to hold ${count} rows`, PATIENCE_MS, async () => {
+  await until(`${node.name} to hold ${count} rows`, PATRONI_TIMEOUT_MS, async () => {
     return (await rows(node).catch(() => [])).length === count;
   });
 }

@@ -13,12 +13,12 @@ import {
   type PatroniCluster,
   type PatroniNode,
 } from './patroni-cluster.ts';
-import { comesUp, holds, PATIENCE_MS, rows, withPatroni, write } from './patroni-database.ts';
+import { startCluster, holds, PATRONI_TIMEOUT_MS, rows, withPatroni, write } from './patroni-database.ts';
 
 interopTest('Patroni: failover, return, loss of the store leader, switchover', ['patroni'], () =>
   withEnsemble(startThree(), (ensemble) =>
     withPatroni(ensemble, async (cluster) => {
-      const first = await comesUp(cluster);
+      const first = await startCluster(cluster);
       const second = await failsOver(cluster, first);
       await comesBack(cluster, second, first);
       await storeLosesLeader(cluster, ensemble, second);
@@ -30,8 +30,8 @@ interopTest('Patroni: failover, return, loss of the store leader, switchover', [
 async function failsOver(cluster: PatroniCluster, first: PatroniNode): Promise<PatroniNode> {
   const before = await timelineOf(first);
   await first.kill();
-  const second = await cluster.leader(PATIENCE_MS, first);
-  await until('the new timeline', PATIENCE_MS, async () => {
+  const second = await cluster.leader(PATRONI_TIMEOUT_MS, first);
+  await until('the new timeline', PATRONI_TIMEOUT_MS, async () => {
     return (await second.status())?.timeline === before + 1;
   });
   assert.deepEqual(await rows(second), ['before the failover']);
@@ -41,7 +41,7 @@ async function failsOver(cluster: PatroniCluster, first: PatroniNode): Promise<P
 
 async function comesBack(cluster: PatroniCluster, leader: PatroniNode, killed: PatroniNode) {
   killed.start();
-  await cluster.streaming(leader, cluster.othersThan(leader), PATIENCE_MS);
+  await cluster.streaming(leader, cluster.othersThan(leader), PATRONI_TIMEOUT_MS);
   await holds(killed, 2);
 }
 
@@ -60,7 +60,7 @@ async function storeLosesLeader(
   });
   let pastS = Number.POSITIVE_INFINITY;
   let written = 0;
-  await until('every node to reconnect to the store', PATIENCE_MS, async () => {
+  await until('every node to reconnect to the store', PATRONI_TIMEOUT_MS, async () => {
     written += 1;
     await write(leader, `store leader lost ${written}`);
     if (!isElected) return false;
@@ -69,7 +69,7 @@ async function storeLosesLeader(
     return statuses.every((status) => status !== undefined && status.storeSeenS > pastS);
   });
   await election;
-  assert.equal((await cluster.leader(PATIENCE_MS)).name, leader.name);
+  assert.equal((await cluster.leader(PATRONI_TIMEOUT_MS)).name, leader.name);
   const after = await leader.status();
   assert.equal(after?.timeline, before?.timeline, 'the timeline: no promotion in between');
   assert.equal(after?.postmasterStart, before?.postmasterStart, 'PostgreSQL was not restarted');
@@ -89,8 +89,8 @@ async function switchesOver(cluster: PatroniCluster, from: PatroniNode, to: Patr
     '--force',
     CLUSTER_NAME,
   );
-  assert.equal((await cluster.leader(PATIENCE_MS, from)).name, to.name);
-  await cluster.streaming(to, cluster.othersThan(to), PATIENCE_MS);
+  assert.equal((await cluster.leader(PATRONI_TIMEOUT_MS, from)).name, to.name);
+  await cluster.streaming(to, cluster.othersThan(to), PATRONI_TIMEOUT_MS);
   assert.deepEqual(await rows(to), before);
   await write(to, 'after the switchover');
   await holds(from, before.length + 1);

@@ -23,7 +23,7 @@ import {
   decodeReplyHeader,
 } from '../../node/jute/reply-decoder.ts';
 import { encodeRequest, encodeRequestFrame } from '../../node/jute/requests.ts';
-import type { SnapshotSink } from '../../node/jute/snapshot-body.ts';
+import type { SnapStreamSink } from '../../node/jute/snapshot-body.ts';
 import { decodeTxn, encodeTxn } from '../../node/jute/txns.ts';
 import { JuteWriter } from '../../node/jute/writer.ts';
 import { ElectionPort } from '../../node/net/peer/election-port.ts';
@@ -40,7 +40,7 @@ import {
 import { until } from '../helpers/system/processes.ts';
 
 const skip = apacheMissing() ?? false;
-const PATIENCE_MS = 60_000;
+const TIMEOUT_MS = 60_000;
 const PROTOCOL = 0x10000;
 
 /** The election and quorum ports of one server, with the messages received. */
@@ -59,7 +59,7 @@ class Wire {
     sid: number,
     ports: { election: number; quorum: number },
     others: ApacheEnsemble,
-    newImage: () => SnapshotSink,
+    newImage: () => SnapStreamSink,
   ) {
     const at = (port: number) => ({ host: '127.0.0.1', port });
     const common = { sid, listenHost: '127.0.0.1', cnxTimeoutMs: 5000, log: this.log };
@@ -117,7 +117,7 @@ class Wire {
   async next<T extends ZabMessage['type']>(type: T): Promise<ZabMessage & { type: T }> {
     return until(
       `${type} (so far ${this.messages.map((m) => m.type)}; ${this.downs})`,
-      PATIENCE_MS,
+      TIMEOUT_MS,
       () => {
         for (let m = this.messages.shift(); m !== undefined; m = this.messages.shift()) {
           if (m.type === type) return m as ZabMessage & { type: T };
@@ -131,7 +131,7 @@ class Wire {
 async function withWire(
   apaches: number,
   jvmFlags: readonly string[],
-  newImage: () => SnapshotSink,
+  newImage: () => SnapStreamSink,
   body: (wire: Wire, ensemble: ApacheEnsemble) => Promise<void>,
 ): Promise<void> {
   const sid = apaches + 1;
@@ -196,7 +196,7 @@ test(
       async (wire, ensemble) => {
         await ensemble.serving();
         // Both dial us back: their sids are smaller.
-        await until('the votes of a leader and its follower', PATIENCE_MS, () => {
+        await until('the votes of a leader and its follower', TIMEOUT_MS, () => {
           for (const sid of [1, 2]) wire.election.send(sid, looking(3, 0, 1));
           return (
             [...wire.votes.values()].filter((vote) => vote.state !== PeerState.looking).length === 2
@@ -290,7 +290,7 @@ class Client {
   }
 
   async frame(): Promise<Buffer> {
-    return until('a frame', PATIENCE_MS, () => this.parser.next() ?? undefined);
+    return until('a frame', TIMEOUT_MS, () => this.parser.next() ?? undefined);
   }
 
   send(bytes: Buffer): void {
@@ -325,7 +325,7 @@ test(
         wire.onVote = (from, { electionEpoch }) => {
           wire.election.send(from, { ...looking(2, base, electionEpoch, 4), state });
         };
-        await until('its vote for us', PATIENCE_MS, () => wire.votes.get(1)?.leader === 2);
+        await until('its vote for us', TIMEOUT_MS, () => wire.votes.get(1)?.leader === 2);
         state = PeerState.leading;
         wire.quorum.accepting = true;
         const info = await wire.next('learnerInfo');

@@ -43,7 +43,7 @@ export async function prepare(port: number): Promise<Past> {
 }
 
 /** Kills all servers but the first, and waits until it is read-only. */
-export async function leaveAlone(ensemble: Ensemble): Promise<number> {
+export async function isolateFirst(ensemble: Ensemble): Promise<number> {
   const [left, ...others] = ensemble.servers;
   if (left === undefined) throw new Error('an ensemble without servers');
   for (const { sid } of others) await ensemble.kill(sid, 'SIGKILL');
@@ -54,7 +54,7 @@ export async function leaveAlone(ensemble: Ensemble): Promise<number> {
 }
 
 /** Runs all parts in a fixed order. */
-export async function converse(port: number, past: Past): Promise<string[]> {
+export async function recordResponses(port: number, past: Past): Promise<string[]> {
   return [
     ...(await handshakes(port, past)),
     ...(await requests(port, past)),
@@ -221,7 +221,7 @@ async function words(port: number): Promise<string[]> {
   const lines = [`isro: ${await fourLetter(port, 'isro')}`];
   for (const word of ['srvr', 'stat']) {
     const answer = await fourLetter(port, word);
-    lines.push(...answer.split('\n').map((line) => `${word}: ${normalised(line)}`));
+    lines.push(...answer.split('\n').map((line) => `${word}: ${normalized(line)}`));
   }
   const mntr = parseMntr(await fourLetter(port, 'mntr'));
   for (const key of ['server_state', 'ephemerals_count', 'num_alive_connections', 'quorum_size']) {
@@ -232,7 +232,7 @@ async function words(port: number): Promise<string[]> {
   return lines;
 }
 
-function normalised(line: string): string {
+function normalized(line: string): string {
   return (
     line
       .replace(/^Zookeeper version: .*/, 'Zookeeper version: VERSION')

@@ -7,7 +7,7 @@ import { ApacheEnsemble } from '../helpers/apache/apache.ts';
 import { type Ensemble, hostPort } from '../helpers/servers/ensemble.ts';
 import { PicketEnsemble } from '../helpers/servers/picket.ts';
 import { interopTest, kazoo, onApache, withEnsemble } from './harness.ts';
-import { converse, leaveAlone, prepare } from './read-only-conversation.ts';
+import { recordResponses, isolateFirst, prepare } from './read-only-conversation.ts';
 import { ZkCliSession } from './zkcli-session.ts';
 
 /** Without local sessions, ZooKeeper sends a new read-only client a truncated response. */
@@ -28,7 +28,7 @@ async function linesOf(starting: Promise<Ensemble>): Promise<string[]> {
   let lines: string[] = [];
   await withEnsemble(starting, async (ensemble) => {
     const past = await prepare(ensemble.server(1).clientPort);
-    lines = await converse(await leaveAlone(ensemble), past);
+    lines = await recordResponses(await isolateFirst(ensemble), past);
   });
   return lines;
 }
@@ -49,7 +49,7 @@ async function heal(ensemble: Ensemble): Promise<void> {
 interopTest('read-only mode: kazoo keeps reading and later writes', ['kazoo'], () =>
   withEnsemble(start(), async (ensemble) => {
     await prepare(ensemble.server(1).clientPort);
-    await leaveAlone(ensemble);
+    await isolateFirst(ensemble);
     const program = kazoo('kazoo_read_only.py', ensemble.connectString);
     await program.waitFor(/^READ ONLY$/m, 60_000);
     await heal(ensemble);
@@ -61,7 +61,7 @@ interopTest('read-only mode: kazoo keeps reading and later writes', ['kazoo'], (
 interopTest('read-only mode: zkCli -r keeps reading and later writes', ['zookeeper'], () =>
   withEnsemble(start(), async (ensemble) => {
     await prepare(ensemble.server(1).clientPort);
-    await leaveAlone(ensemble);
+    await isolateFirst(ensemble);
     const alone = hostPort(ensemble.server(1));
     const session = await ZkCliSession.open(ensemble.connectString, ['-r'], 'ConnectedReadOnly');
     assert.equal(await session.run('get /ro'), 'x');

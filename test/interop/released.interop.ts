@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { buildReleased, RELEASES, releasedMissing } from '../helpers/apache/released.ts';
-import { OwnBoard, ownBoardsMissing } from '../helpers/boards/own-board.ts';
+import { MountedBoard, mountedBoardsMissing } from '../helpers/boards/own-board.ts';
 import { LOAD, Writer } from '../helpers/clients/writer.ts';
 import { awaitEqualZxids, awaitLeader, connectStringOf } from '../helpers/servers/ensemble.ts';
 import { PicketEnsemble } from '../helpers/servers/picket.ts';
@@ -17,11 +17,11 @@ const WAIT_MS = 60_000;
 const HOT = 'the processor was at 90 °C, over its limit of 80 °C';
 
 for (const release of RELEASES) {
-  const skip = releasedMissing(release) ?? ownBoardsMissing() ?? false;
+  const skip = releasedMissing(release) ?? mountedBoardsMissing() ?? false;
 
   test(`a hot board in an ensemble with a ${release.version} server`, { skip }, async () => {
     const released = buildReleased(release);
-    const board = new OwnBoard();
+    const board = new MountedBoard();
     const ensemble = await PicketEnsemble.start(3, {
       main: new Map([[OLD, released.main]]),
       within: (sid) => (sid === 1 ? board.within : []),
@@ -60,8 +60,8 @@ for (const release of RELEASES) {
       const before = writer.acknowledged;
       await until('writes with all three', WAIT_MS, () => writer.acknowledged > before + 100);
       // Board reports are sent every five seconds.
-      const toldAgainMs = performance.now() + 6000;
-      await until('the next round', WAIT_MS, () => performance.now() > toldAgainMs);
+      const nextReportMs = performance.now() + 6000;
+      await until('the next round', WAIT_MS, () => performance.now() > nextReportMs);
       assert.equal(await ensemble.mode(OLD), 'follower');
       assert.doesNotMatch(
         ensemble.log(OLD, 1e6).slice(started),

@@ -5,22 +5,22 @@
 import path from 'node:path';
 import { adminPortOf } from '../helpers/admin/admin-port.ts';
 import { openBrowser } from '../helpers/admin/browser.ts';
-import { PAGE_CONFIG } from '../helpers/admin/web-ui.ts';
-import { OwnBoard, ownBoardsMissing } from '../helpers/boards/own-board.ts';
+import { WEB_UI_CONFIG } from '../helpers/admin/web-ui.ts';
+import { MountedBoard, mountedBoardsMissing } from '../helpers/boards/own-board.ts';
 import { PicketEnsemble, REPO_DIR } from '../helpers/servers/picket.ts';
 
 const CELSIUS = [48, 52, 61];
 
-const missing = ownBoardsMissing();
+const missing = mountedBoardsMissing();
 if (missing !== undefined) throw new Error(missing);
 const browser = await openBrowser();
 const boards = CELSIUS.map((celsius) => {
-  const board = new OwnBoard();
+  const board = new MountedBoard();
   board.heat(celsius);
   return board;
 });
 const ensemble = await PicketEnsemble.start(boards.length, {
-  config: [...PAGE_CONFIG, ...['a', 'b', 'c'].map((it, i) => `picket.domain.${i + 1}=power=${it}`)],
+  config: [...WEB_UI_CONFIG, ...['a', 'b', 'c'].map((it, i) => `picket.domain.${i + 1}=power=${it}`)],
   within: (sid) => boards[sid - 1]?.within ?? [],
 });
 try {

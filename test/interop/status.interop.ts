@@ -30,10 +30,10 @@ if (!onApache) {
         const { clientPort } = ensemble.server(3);
         const leader = (await ensemble.leader()) ?? 0;
         const other = 3 - leader;
-        const well = await statusJson(clientPort);
-        assert.deepEqual([well.code, well.leaderSid, well.mayFail], [0, leader, 1]);
+        const healthy = await statusJson(clientPort);
+        assert.deepEqual([healthy.code, healthy.leaderSid, healthy.mayFail], [0, leader, 1]);
         assert.deepEqual(
-          well.boards.map(({ health }) => health),
+          healthy.boards.map(({ health }) => health),
           [null, null, 'sound'],
         );
         await ensemble.kill(other);

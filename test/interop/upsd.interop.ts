@@ -5,8 +5,8 @@
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
-import { SupplySense } from '../../firmware-host/host/senses/supply-sense.ts';
-import type { ToldReading } from '../../node/net/local/host-messages.ts';
+import { SupplySensor } from '../../firmware-host/host/senses/supply-sense.ts';
+import type { HostReading } from '../../node/net/local/host-messages.ts';
 import { systemClock } from '../../node/net/system-clock.ts';
 import { RecordingLog } from '../helpers/net/ports.ts';
 import { claimPorts, Program, until } from '../helpers/system/processes.ts';
@@ -37,34 +37,34 @@ interopTest('the host agent reads a UPS and detects its low battery', ['nut'], a
     ups('OL', 84);
     const service = new Program('unshare', ['-m', 'sh', '-c', START, 'sh', directory]);
     const reasons: string[] = [];
-    let told: readonly ToldReading[] = [];
-    const sense = new SupplySense({
+    let sent: readonly HostReading[] = [];
+    const sensor = new SupplySensor({
       supplies: { ups: { name: 'board', host: '127.0.0.1', port }, mainsLost: undefined },
       timers: systemClock,
       log: new RecordingLog(),
       run: () => Promise.reject(new Error('this needs no program')),
-      tell: (readings) => {
-        told = readings;
+      report: (readings) => {
+        sent = readings;
       },
       powerFails: (reason) => reasons.push(reason),
     });
-    const says = (...texts: readonly string[]): Promise<unknown> =>
+    const awaitReadings = (...texts: readonly string[]): Promise<unknown> =>
       until(texts.join(' and '), WAIT_MS, async () => {
-        await sense.look();
-        return told.map(({ text }) => text).join() === texts.join();
+        await sensor.poll();
+        return sent.map(({ text }) => text).join() === texts.join();
       });
     try {
-      await says('present', '84 %');
+      await awaitReadings('present', '84 %');
       ups('OB DISCHRG', 60);
-      await says('lost', '60 %');
+      await awaitReadings('lost', '60 %');
       assert.deepEqual(reasons, []);
       ups('OB DISCHRG LB', 7);
       await until('the power to fail', WAIT_MS, async () => {
-        await sense.look();
+        await sensor.poll();
         return reasons.length > 0;
       });
     } finally {
-      sense.stop();
+      sensor.stop();
       await service.stop();
     }
   });

@@ -49,7 +49,7 @@ export class ZkCliSession {
     await this.program.waitFor(MARKER);
     const text = this.program.output.slice(before).replace(EVENT, '');
     const answer = text.slice(0, text.search(MARKER)).replace(EVENT_HEAD, '');
-    return this.normalised(answer.replace(BLANK_LINE, '').trim());
+    return this.normalized(answer.replace(BLANK_LINE, '').trim());
   }
 
   /** All watch events so far, `TYPE path`, in the order printed; connection states too. */
@@ -79,7 +79,7 @@ export class ZkCliSession {
     await this.program.succeeded(60_000);
   }
 
-  private normalised(text: string): string {
+  private normalized(text: string): string {
     return text
       .replace(/^(.Zxid = )(0x[0-9a-f]+)$/gm, (_, label, zxid) => label + this.nameOf('zxid', zxid))
       .replace(/^(.time = )(.*)$/gm, '$1TIME')

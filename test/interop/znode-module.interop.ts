@@ -107,7 +107,7 @@ interopTest('picket_znode: one ZooKeeper server', ['ansible', 'zookeeper'], () =
 );
 
 interopTest('picket_znode as a replacement for community.general.znode', ['ansible'], () =>
-  withEnsemble(startThree(), stepIn),
+  withEnsemble(startThree(), asReplacement),
 );
 
 interopTest('the examples of docs/znode-module.md', ['ansible'], () =>
@@ -153,7 +153,7 @@ async function loseConnections(hosts: string, dir: string): Promise<void> {
   await new Program(PYTHON, args, { env: collectionIn(dir) }).succeeded();
 }
 
-function stepIn(ensemble: Ensemble): Promise<void> {
+function asReplacement(ensemble: Ensemble): Promise<void> {
   return withTempDir(async (dir) => {
     const theirs = fs.readFileSync(path.join(PROGRAMS_DIR, 'znode.yml'), 'utf8');
     const playbook = path.join(dir, 'znode.yml');

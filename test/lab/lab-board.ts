@@ -13,13 +13,13 @@ type End = number | string;
 
 const ANSWER_TIMEOUT_MS = 1000;
 const BLOCK_BYTES = 4096;
-const ASKED_ENDS: readonly End[] = [Exit.ok, 'SIGTERM', 'SIGKILL'];
-const DISK_ENDS = [Exit.journalIo, Exit.snapshotIo, Exit.dataDir, Exit.cardFailed];
+const REQUESTED_EXITS: readonly End[] = [Exit.ok, 'SIGTERM', 'SIGKILL'];
+const DISK_EXITS = [Exit.journalIo, Exit.snapshotIo, Exit.dataDir, Exit.cardFailed];
 /** SIGPWR kills a server that has not installed its signal handlers yet. */
-const OWN_ENDS: Partial<Record<LabFault['kind'], readonly End[]>> = {
+const EXPECTED_EXITS: Partial<Record<LabFault['kind'], readonly End[]>> = {
   failStop: [Exit.failStop, 'SIGPWR'],
-  fullDisk: DISK_ENDS,
-  readOnlyDisk: DISK_ENDS,
+  fullDisk: DISK_EXITS,
+  readOnlyDisk: DISK_EXITS,
 };
 
 export class LabBoard {
@@ -51,15 +51,15 @@ export class LabBoard {
     this.lasting.delete(fault);
   }
 
-  heard(event: BoardEvent): void {
+  onBoardEvent(event: BoardEvent): void {
     if (event.type === 'started') {
       this.met = [...this.lasting];
       return;
     }
     const { how, isAsked } = event;
     this.ends.push(how);
-    if (isAsked && ASKED_ENDS.includes(how)) return;
-    if (this.met.some(({ kind }) => OWN_ENDS[kind]?.includes(how))) return;
+    if (isAsked && REQUESTED_EXITS.includes(how)) return;
+    if (this.met.some(({ kind }) => EXPECTED_EXITS[kind]?.includes(how))) return;
     this.problems.push(`server ${this.sid} exited with ${how}`);
   }
 

@@ -22,7 +22,7 @@ const LAB_KINDS = {
   readOnlyDisk: 'readOnlyCard',
 } as const;
 
-export interface LabScene {
+export interface NemesisContext {
   readonly plan: LabPlan;
   readonly lab: Boards;
   readonly boards: readonly LabBoard[];
@@ -34,55 +34,55 @@ export interface LabScene {
 export class LabNemesis {
   /** How many times each kind was injected. */
   readonly counts = new Map<string, number>();
-  private readonly scene: LabScene;
+  private readonly context: NemesisContext;
   private readonly undos = new Set<Undo>();
   private isOver = false;
   /** Serializes injections and repairs. */
-  private turn: Promise<void> = Promise.resolve();
+  private queue: Promise<void> = Promise.resolve();
   private failure: unknown;
 
-  constructor(scene: LabScene) {
-    this.scene = scene;
-    const { plan, time } = scene;
+  constructor(context: NemesisContext) {
+    this.context = context;
+    const { plan, time } = context;
     const startMs = time.nowMs;
     for (const fault of plan.faults) {
-      time.at(startMs + fault.atMs, () => this.inTurn(() => this.begin(fault)));
+      time.at(startMs + fault.atMs, () => this.enqueue(() => this.begin(fault)));
     }
   }
 
   /** Repairs all faults and injects no more. */
   async end(): Promise<void> {
     this.isOver = true;
-    await this.turn;
+    await this.queue;
     if (this.failure !== undefined) throw this.failure;
     for (const undo of this.undos) await undo();
-    await this.scene.lab.start();
-    this.scene.note('all faults are repaired');
+    await this.context.lab.start();
+    this.context.note('all faults are repaired');
   }
 
-  private inTurn(what: () => Promise<void>): void {
-    this.turn = this.turn.then(what).catch((error: unknown) => {
+  private enqueue(what: () => Promise<void>): void {
+    this.queue = this.queue.then(what).catch((error: unknown) => {
       this.failure ??= error;
     });
   }
 
   private async begin(fault: TimedLabFault): Promise<void> {
     if (this.isOver) return;
-    const undo = await this.carryOut(fault);
+    const undo = await this.injectFault(fault);
     if (undo === null) return;
     this.counts.set(fault.kind, (this.counts.get(fault.kind) ?? 0) + 1);
     this.undos.add(undo);
-    const { time } = this.scene;
+    const { time } = this.context;
     time.at(time.nowMs + fault.forMs, () => {
-      this.inTurn(async () => {
+      this.enqueue(async () => {
         if (!this.isOver && this.undos.delete(undo)) await undo();
       });
     });
   }
 
   /** Returns the undo function, or null if the fault was skipped or postponed. */
-  private async carryOut(fault: TimedLabFault): Promise<Undo | null> {
-    const { clients, note, time } = this.scene;
+  private async injectFault(fault: TimedLabFault): Promise<Undo | null> {
+    const { clients, note, time } = this.context;
     if (fault.kind === 'moveClients') {
       note('clients move');
       for (const client of clients) client.move();
@@ -91,7 +91,7 @@ export class LabNemesis {
     const board = await this.find(fault.target);
     if (board === undefined) {
       // Postpone a fault that targets the leader until there is one.
-      time.at(time.nowMs + NO_LEADER_MS, () => this.inTurn(() => this.begin(fault)));
+      time.at(time.nowMs + NO_LEADER_MS, () => this.enqueue(() => this.begin(fault)));
       return null;
     }
     if (DISK_KINDS.has(fault.kind) && board.has('fullDisk', 'readOnlyDisk')) return null;
@@ -99,7 +99,7 @@ export class LabNemesis {
     if (fault.kind === 'stop' && board.has('hang')) return null;
     note(`${fault.kind} on server ${board.sid}`);
     board.began(fault);
-    const undo = await this.strike(fault, board);
+    const undo = await this.applyFault(fault, board);
     return () => {
       note(`${fault.kind} on server ${board.sid} is repaired`);
       board.ended(fault);
@@ -107,11 +107,11 @@ export class LabNemesis {
     };
   }
 
-  private async strike(
+  private async applyFault(
     fault: Exclude<LabFault, { kind: 'moveClients' }>,
     board: LabBoard,
   ): Promise<Undo> {
-    const { lab } = this.scene;
+    const { lab } = this.context;
     const sids = [board.sid];
     const inject = async (made: Fault): Promise<Undo> => (await lab.inject(made)).undo;
     switch (fault.kind) {
@@ -120,13 +120,13 @@ export class LabNemesis {
       case 'cutOneWay':
         return await inject({ kind: 'oneWay', from: sids, to: [fault.other] });
       case 'handOver':
-        board.local.peer.signal('SIGUSR2');
+        board.local.server.signal('SIGUSR2');
         return () => undefined;
       case 'failStop':
-        board.local.peer.signal('SIGPWR');
+        board.local.server.signal('SIGPWR');
         return async () => {
           const start = await inject({ kind: 'kill', sids });
-          board.local.clearMemory();
+          board.local.clearRunDir();
           await start();
         };
       case 'fullDisk': {
@@ -142,7 +142,7 @@ export class LabNemesis {
   }
 
   private async find(target: number | 'leader'): Promise<LabBoard | undefined> {
-    const { boards } = this.scene;
+    const { boards } = this.context;
     if (target !== 'leader') return boards[target - 1];
     return await leaderOf(boards);
   }

@@ -15,10 +15,10 @@ import { until } from '../helpers/system/processes.ts';
 import { Workload } from '../sim/workload.ts';
 import { SimClient } from '../sim/world/sim-client.ts';
 import { LabBoard } from './lab-board.ts';
-import { LabNemesis, type LabScene, leaderOf } from './lab-nemesis.ts';
+import { LabNemesis, type NemesisContext, leaderOf } from './lab-nemesis.ts';
 import type { LabPlan } from './lab-plan.ts';
 import { RealTime, realNetwork } from './real-time.ts';
-import { judge } from './verdict.ts';
+import { verifyRun } from './verdict.ts';
 
 const START_TIMEOUT_MS = 60_000;
 /** The time allowed after the last repair for restarts, elections and session expiries. */
@@ -36,26 +36,26 @@ export async function runPlan(
     layout: { boards: Array.from({ length: plan.boards }, () => ({})), config },
     onEvent: (event) => {
       if (event.type === 'ended') run.note(`server ${event.sid} exited with ${event.how}`);
-      run.boards[event.sid - 1]?.heard(event);
+      run.boards[event.sid - 1]?.onBoardEvent(event);
     },
   });
-  const story: string[] = [];
-  const run: LabRun = new LabRun(plan, lab, (text) => story.push(text));
+  const events: string[] = [];
+  const run: LabRun = new LabRun(plan, lab, (text) => events.push(text));
   try {
     return await play(run);
   } catch (cause) {
     for (const { sid } of lab.all) {
       const log = lab.log(sid, LOG_LINES);
-      story.push(`--- server ${sid}:`, ...('value' in log ? log.value : [log.whyNot]));
+      events.push(`--- server ${sid}:`, ...('value' in log ? log.value : [log.whyNot]));
     }
-    throw new Error([...story, String(cause)].join('\n'), { cause });
+    throw new Error([...events, String(cause)].join('\n'), { cause });
   } finally {
     run.time.isStopped = true;
     await lab.close();
   }
 }
 
-export class LabRun implements LabScene {
+export class LabRun implements NemesisContext {
   readonly plan: LabPlan;
   readonly lab: LocalBoards;
   readonly boards: readonly LabBoard[];
@@ -87,13 +87,13 @@ export class LabRun implements LabScene {
     });
     await nemesis.end();
     const healedMs = this.time.nowMs;
-    await this.demand('a write of each client', () => this.haveWritten(healedMs));
+    await this.waitOrFail('a write of each client', () => this.haveWritten(healedMs));
     this.workload.end();
-    const last = await this.demand('the ensemble to be idle', () => this.zxidAtRest());
+    const last = await this.waitOrFail('the ensemble to be idle', () => this.idleZxid());
     const settledMs = this.time.nowMs - healedMs;
     await this.compareDigests();
     const ends = this.boards.map(({ sid, ends }) => `${sid}: ${ends.join(' ')}`).join('; ');
-    const committed = await judge(this, this.history, last);
+    const committed = await verifyRun(this, this.history, last);
     const faults = [...nemesis.counts].map(([kind, n]) => `${kind} ${n}`).join(', ');
     const { length } = this.history.operations;
     return (
@@ -145,7 +145,7 @@ export class LabRun implements LabScene {
     return waiting.size === 0;
   }
 
-  private async demand<T>(
+  private async waitOrFail<T>(
     what: string,
     condition: () => Promise<T | undefined | false> | T | undefined | false,
   ): Promise<T> {
@@ -158,7 +158,7 @@ export class LabRun implements LabScene {
     }
   }
 
-  private async zxidAtRest(): Promise<Zxid | false> {
+  private async idleZxid(): Promise<Zxid | false> {
     if (!this.clients.every((client) => client.isConnected && client.pending === 0)) return false;
     const reports = await Promise.all(this.boards.map((board) => board.report()));
     const zxid = reports[0]?.zxid;
@@ -168,7 +168,7 @@ export class LabRun implements LabScene {
 
   /** Retries until all servers report the same zxid, because a session may expire in between. */
   private async compareDigests(): Promise<void> {
-    const digests = await this.demand('digests of one zxid', async () => {
+    const digests = await this.waitOrFail('digests of one zxid', async () => {
       const all = await Promise.all(this.boards.map((board) => board.digests()));
       const lasts = new Set(all.map((peer) => [...peer.keys()].pop()));
       return lasts.size === 1 && !lasts.has(undefined) && all;

@@ -6,7 +6,7 @@
 import { spawn } from 'node:child_process';
 import fs from 'node:fs';
 import path from 'node:path';
-import { endWithUs, Program, until } from '../helpers/system/processes.ts';
+import { killOnExit, Program, until } from '../helpers/system/processes.ts';
 import { command } from '../helpers/system/system-commands.ts';
 
 /** Three initial boards, and two that are added later. */
@@ -96,7 +96,7 @@ export class Boards {
 
   private async add(sid: number): Promise<void> {
     const holder = spawn('unshare', ['--net', '--mount', '--uts', 'sleep', 'infinity']);
-    endWithUs(holder);
+    killOnExit(holder);
     const pid = holder.pid ?? 0;
     this.pids.push(pid);
     const ours = fs.readlinkSync('/proc/self/ns/uts');

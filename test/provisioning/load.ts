@@ -15,7 +15,7 @@ export class Load {
   private readonly site: Site;
   private readonly writers: readonly Writer[];
   private runs: Promise<PromiseSettledResult<void>[]> = Promise.resolve([]);
-  private isOver = false;
+  private isDone = false;
   private lastWriteMs = 0;
   private longestGapMs = 0;
 
@@ -39,15 +39,15 @@ export class Load {
     try {
       await load.start();
       await work(load);
-      return await load.judge(boards);
+      return await load.verify(boards);
     } finally {
-      load.isOver = true;
+      load.isDone = true;
       await Promise.all(load.writers.map(({ client }) => client.close()));
     }
   }
 
   /** Resolves when every client has written again. */
-  async goesOn(): Promise<void> {
+  async waitForProgress(): Promise<void> {
     const before = this.writers.map(({ acknowledged }) => acknowledged);
     await until('every client to write', WAIT_MS, () =>
       this.writers.every(({ acknowledged }, at) => acknowledged > (before[at] ?? 0) + 1),
@@ -62,8 +62,8 @@ export class Load {
       shuffle: (hosts) => hosts,
       onState: (event) => {
         if (event === 'SyncConnected') server = writer.client.server;
-        const away = `${this.site.turns.at(-1)?.address}:2181`;
-        if (event === 'Disconnected' && server !== away) this.strayLosses.push(`${server}`);
+        const takenDown = `${this.site.takenDown.at(-1)?.address}:2181`;
+        if (event === 'Disconnected' && server !== takenDown) this.strayLosses.push(`${server}`);
       },
     });
     return writer;
@@ -78,17 +78,17 @@ export class Load {
       await client.create(`${home}-lock`, '', { flags: CreateMode.ephemeral });
     }
     this.lastWriteMs = performance.now();
-    const goOn = (): boolean => {
+    const shouldContinue = (): boolean => {
       this.longestGapMs = Math.max(this.longestGapMs, performance.now() - this.lastWriteMs);
       this.lastWriteMs = performance.now();
-      return !this.isOver;
+      return !this.isDone;
     };
-    this.runs = Promise.allSettled(this.writers.map((writer) => writer.run(goOn, PAUSE_MS)));
+    this.runs = Promise.allSettled(this.writers.map((writer) => writer.run(shouldContinue, PAUSE_MS)));
   }
 
-  private async judge(boards: readonly Board[]): Promise<string> {
-    await this.goesOn();
-    this.isOver = true;
+  private async verify(boards: readonly Board[]): Promise<string> {
+    await this.waitForProgress();
+    this.isDone = true;
     for (const run of await this.runs) if (run.status === 'rejected') throw run.reason;
     const tree = await this.site.tree(boards);
     for (const writer of this.writers) {

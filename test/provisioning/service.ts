@@ -8,18 +8,18 @@ export async function propertyOf(board: Board, name: string, unit = 'picket'): P
   return (await board.sh(`systemctl show --value -p ${name} ${unit}`)).trim();
 }
 
-export function statusBecomes(board: Board, pattern: RegExp): Promise<void> {
-  return comesToPrint(board, 'systemctl show --value -p StatusText picket', pattern);
+export function waitForStatus(board: Board, pattern: RegExp): Promise<void> {
+  return waitForOutput(board, 'systemctl show --value -p StatusText picket', pattern);
 }
 
-export function logComesToSay(board: Board, unit: string, pattern: RegExp): Promise<void> {
-  return comesToPrint(board, `journalctl -o cat -u ${unit}`, pattern);
+export function waitForLog(board: Board, unit: string, pattern: RegExp): Promise<void> {
+  return waitForOutput(board, `journalctl -o cat -u ${unit}`, pattern);
 }
 
 /**
  * Repeats `script` until its output matches. Rejects with the last output and the services' log.
  */
-export async function comesToPrint(board: Board, script: string, pattern: RegExp): Promise<void> {
+export async function waitForOutput(board: Board, script: string, pattern: RegExp): Promise<void> {
   let output = '';
   await until(`${pattern} from "${script}" on ${board.name}`, TIMEOUT_MS, async () => {
     output = (await board.sh(`${script} || true`)).trim();

@@ -14,12 +14,12 @@ import { Rig, type RigOptions } from './rig/rig.ts';
 export const WAIT_MS = 120_000;
 export const LOWER_VERSION = '0.1.9';
 /** Matches the task in which a playbook takes down a board. */
-const TURN = /^TASK .* : (?:Stop, .* of|Reboot|Switch back to ZooKeeper on) board(\d)\]/;
+const TAKE_DOWN_TASK = /^TASK .* : (?:Stop, .* of|Reboot|Switch back to ZooKeeper on) board(\d)\]/;
 
 export class Site {
   readonly rig: Rig;
   /** The boards that the last playbook took down, in order. */
-  turns: Board[] = [];
+  takenDown: Board[] = [];
   private readonly inventory: string;
 
   private constructor(rig: Rig) {
@@ -51,35 +51,35 @@ export class Site {
     fs.writeFileSync(this.inventory, ['[picket]', ...lines, ...variables].join('\n'));
   }
 
-  begin(playbook: string, args: readonly string[] = [], hear?: (line: string) => void): Play {
-    this.turns = [];
+  startPlay(playbook: string, args: readonly string[] = [], onOutput?: (line: string) => void): Play {
+    this.takenDown = [];
     const onLine = (line: string): void => {
-      const turn = TURN.exec(line);
-      if (turn !== null) this.turns.push(this.rig.board(Number(turn[1])));
-      hear?.(line);
+      const turn = TAKE_DOWN_TASK.exec(line);
+      if (turn !== null) this.takenDown.push(this.rig.board(Number(turn[1])));
+      onOutput?.(line);
     };
     return this.rig.play(`picket.cluster.${playbook}`, { inventory: this.inventory, args, onLine });
   }
 
   async play(playbook: string, ...args: string[]): Promise<PlayResult> {
-    const result = await this.begin(playbook, args).done;
+    const result = await this.startPlay(playbook, args).done;
     assert.equal(result.code, 0, result.output);
     return result;
   }
 
   /** Asserts that the playbook fails with this message without taking down a board. */
   async refuses(message: RegExp, playbook: string, ...args: string[]): Promise<void> {
-    const { code, output } = await this.begin(playbook, args).done;
+    const { code, output } = await this.startPlay(playbook, args).done;
     assert.ok(code !== 0 && message.test(output), `${message} in ${output}`);
-    assert.deepEqual(this.turns, []);
+    assert.deepEqual(this.takenDown, []);
   }
 
-  /** Kills site.yml as soon as a task that matches `isPlace` completes on one board. */
-  async cutOffSite(isPlace: (task: string) => boolean): Promise<PlayResult> {
-    let isThere = false;
-    const play = this.begin('site', [], (line) => {
-      if (line.startsWith('TASK')) isThere ||= isPlace(line);
-      else if (isThere && /^(?:ok|changed|skipping|included):/.test(line)) play.kill();
+  /** Kills site.yml as soon as a task that matches `isTarget` completes on one board. */
+  async interruptSite(isTarget: (task: string) => boolean): Promise<PlayResult> {
+    let isReached = false;
+    const play = this.startPlay('site', [], (line) => {
+      if (line.startsWith('TASK')) isReached ||= isTarget(line);
+      else if (isReached && /^(?:ok|changed|skipping|included):/.test(line)) play.kill();
     });
     return await play.done;
   }

@@ -27,7 +27,7 @@ test('a leader that cannot write its journal halts and is replaced', async () =>
     assert.ok(leader !== undefined);
     const client = boards.client(leader.sid % 3 === 0 ? 1 : leader.sid + 1);
     await boards.runFor(3000);
-    leader.medium.failAfter(0, code);
+    leader.drive.failAfter(0, code);
     const operation = write(client, '/a');
     await boards.runFor(300);
     assert.equal(leader.halted?.exitCode, ExitCode.journalIo, code);

@@ -36,12 +36,12 @@ interface Running {
 }
 
 /**
- * Runs `story` repeatedly on copies of `disk`, cutting the power one operation later each time.
+ * Runs `scenario` repeatedly on copies of `disk`, cutting the power one operation later each time.
  * `check` receives the recovered state and the last step that the scenario completed.
  */
 function cutAfterEach(
   disk: SimDisk,
-  story: (on: Running, done: (step: number) => void) => void,
+  scenario: (on: Running, done: (step: number) => void) => void,
   check: (recovered: Recovered, reached: number) => void,
 ): void {
   for (let operation = 1; ; operation += 1) {
@@ -51,7 +51,7 @@ function cutAfterEach(
       copy.failAt(operation, { type: 'crash' });
       let reached = 0;
       try {
-        story({ disk: copy, recovered: recoverJournal(options(copy, SMALL)) }, (step) => {
+        scenario({ disk: copy, recovered: recoverJournal(options(copy, SMALL)) }, (step) => {
           reached = step;
         });
       } catch (error) {
@@ -69,9 +69,9 @@ function cutAfterEach(
   }
 }
 
-function prepared(story: (on: Running) => void): SimDisk {
+function prepared(scenario: (on: Running) => void): SimDisk {
   const disk = new SimDisk();
-  story({ disk, recovered: recover(disk, SMALL) });
+  scenario({ disk, recovered: recover(disk, SMALL) });
   return disk;
 }
 

@@ -32,10 +32,10 @@ class Lease {
     this.sinceMs = boards.ensemble.time.nowMs;
     const flags = CreateMode.persistentWithTtl;
     const acl = OPEN_ACL_UNSAFE;
-    this.ask({ type: OpCode.createTtl, path: '/lease', data: null, acl, flags, ttlMs });
+    this.send({ type: OpCode.createTtl, path: '/lease', data: null, acl, flags, ttlMs });
   }
 
-  get isThere(): boolean {
+  get exists(): boolean {
     return this.board.peer?.replica.tree.get('/lease') !== undefined;
   }
 
@@ -44,21 +44,21 @@ class Lease {
   }
 
   renew(): void {
-    this.ask({ type: OpCode.setData, path: '/lease', data: null, version: -1 });
+    this.send({ type: OpCode.setData, path: '/lease', data: null, version: -1 });
   }
 
   /** Advances time to `ageMs` and asserts that the znode still exists. */
   async lastsUntil(ageMs: number): Promise<void> {
     await this.boards.runFor(ageMs - this.ageMs);
-    assert.ok(this.isThere, `it exists after ${ageMs} ms`);
+    assert.ok(this.exists, `it exists after ${ageMs} ms`);
   }
 
-  async isGoneBy(ageMs: number): Promise<void> {
+  async isDeletedBy(ageMs: number): Promise<void> {
     await this.boards.runFor(ageMs - this.ageMs);
-    assert.ok(!this.isThere, `it is deleted after ${ageMs} ms`);
+    assert.ok(!this.exists, `it is deleted after ${ageMs} ms`);
   }
 
-  private ask(request: Request): void {
+  private send(request: Request): void {
     assert.ok(this.client.request(request) !== null, 'the client is connected');
   }
 }
@@ -87,7 +87,7 @@ test('a clock jump in either direction does not shorten or extend a TTL', async 
     lease.renew();
     for (const board of boards.ensemble.boards) board.jumpClock(-byMs);
     await lease.lastsUntil(50 * SECOND);
-    await lease.isGoneBy(50 * SECOND + LATE_MS);
+    await lease.isDeletedBy(50 * SECOND + LATE_MS);
   }
 });
 
@@ -103,7 +103,7 @@ test('a TTL is unaffected when a board boots in 1970 and gets the date later', a
   await lease.lastsUntil(10 * SECOND);
   board.jumpClock(todayMs);
   await lease.lastsUntil(60 * SECOND);
-  await lease.isGoneBy(60 * SECOND + LATE_MS);
+  await lease.isDeletedBy(60 * SECOND + LATE_MS);
 });
 
 test('leader changes do not extend a TTL', async () => {
@@ -121,7 +121,7 @@ test('leader changes do not extend a TTL', async () => {
   }
   assert.ok(leaders.size >= 2, `led by ${[...leaders]}`);
   await lease.lastsUntil(119 * SECOND);
-  await lease.isGoneBy(125 * SECOND);
+  await lease.isDeletedBy(125 * SECOND);
 });
 
 test('a TTL longer than a day expires on a board that is switched off every night', async () => {
@@ -140,7 +140,7 @@ test('a TTL longer than a day expires on a board that is switched off every nigh
   }
   await lease.lastsUntil(3.5 * dayMs + 3 * nightMs - SECOND);
   // After each start, the server needs a moment before it serves.
-  await lease.isGoneBy(3.5 * dayMs + 3 * nightMs + 3 * SECOND + LATE_MS);
+  await lease.isDeletedBy(3.5 * dayMs + 3 * nightMs + 3 * SECOND + LATE_MS);
 });
 
 test('a power cut extends a TTL by at most the time served since the ages were saved', async () => {
@@ -154,5 +154,5 @@ test('a power cut extends a TTL by at most the time served since the ages were s
   }
   await lease.lastsUntil(199 * SECOND);
   // Ages are saved after 10, 20 and 40 seconds.
-  await lease.isGoneBy(200 * SECOND + 2 * 25 * SECOND + LATE_MS);
+  await lease.isDeletedBy(200 * SECOND + 2 * 25 * SECOND + LATE_MS);
 });

@@ -29,19 +29,19 @@ import {
   setData,
   TreeDriver,
 } from '../helpers/tree/tree-driver.ts';
-import { Recorder } from '../helpers/tree/watch-recorder.ts';
+import { WatchRecorder } from '../helpers/tree/watch-recorder.ts';
 
 const OPEN_SESSION: WriteRequest = { type: OpCode.createSession, timeoutMs: 4000 };
 const EPHEMERAL = CreateMode.ephemeral;
 
-interface Story {
+interface Scenario {
   readonly what: string;
   readonly before: readonly WriteRequest[];
   /** Applied when half of the znodes have been written. */
   readonly meanwhile: readonly WriteRequest[];
 }
 
-const STORIES: readonly Story[] = [
+const SCENARIOS: readonly Scenario[] = [
   {
     what: 'never contains half of a multi (ZOOKEEPER-3127)',
     before: [create('/a'), create('/b'), create('/c'), create('/d')],
@@ -110,7 +110,7 @@ class Recorded {
 }
 
 describe('an exact snapshot', () => {
-  for (const { what, before, meanwhile } of STORIES) {
+  for (const { what, before, meanwhile } of SCENARIOS) {
     it(what, () => {
       const recorded = new Recorded();
       for (const request of before) recorded.write(request);
@@ -132,7 +132,7 @@ describe('an exact snapshot', () => {
 });
 
 describe('a fuzzy snapshot from a ZooKeeper leader', () => {
-  for (const { what, before, meanwhile } of STORIES) {
+  for (const { what, before, meanwhile } of SCENARIOS) {
     it(what, () => {
       for (let moment = 0; moment <= before.length + 4; moment += 1) {
         const recorded = new Recorded();
@@ -162,10 +162,10 @@ describe('a fuzzy snapshot from a ZooKeeper leader', () => {
       recorded.write(create('/p/new'));
     });
     recorded.replayOver(tree);
-    const client = new Recorder();
+    const client = new WatchRecorder();
     const none = { dataWatches: [], existWatches: [], persistentWatches: [], recursiveWatches: [] };
     new WatchTable().setWatches({ ...none, relativeZxid, childWatches: ['/p'] }, tree, client);
-    assert.deepEqual(client.heard, ['childrenChanged /p -1']);
+    assert.deepEqual(client.events, ['childrenChanged /p -1']);
   });
 
   it('closes a session whose ephemeral was replaced by a znode with children', () => {

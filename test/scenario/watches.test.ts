@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { CreateMode, WatcherType } from '../../node/core/request/requests.ts';
 import type { WatchTable } from '../../node/core/tree/watches/watches.ts';
 import { CLOSE, create, multi, remove, setData } from '../helpers/tree/tree-driver.ts';
-import { Recorder, setUp } from '../helpers/tree/watch-recorder.ts';
+import { WatchRecorder, setUp } from '../helpers/tree/watch-recorder.ts';
 
 const NONE = {
   dataWatches: [],
@@ -17,7 +17,7 @@ const NONE = {
 test("removing one client's watches keeps those of other clients", () => {
   // ZOOKEEPER-1910. Watches of another kind on the same path are also kept.
   const { driver, watches, client, next } = setUp('/a');
-  const other = new Recorder();
+  const other = new WatchRecorder();
   for (const one of [client, other]) {
     watches.addData('/a', one);
     watches.addChild('/a', one);
@@ -25,8 +25,8 @@ test("removing one client's watches keeps those of other clients", () => {
   assert.equal(watches.removeWatch('/a', WatcherType.data, client), true);
   driver.write(setData('/a', '1'));
   driver.write(create('/a/b'));
-  assert.deepEqual(client.heard, [`childrenChanged /a ${next + 1}`]);
-  assert.deepEqual(other.heard, [`dataChanged /a ${next}`, `childrenChanged /a ${next + 1}`]);
+  assert.deepEqual(client.events, [`childrenChanged /a ${next + 1}`]);
+  assert.deepEqual(other.events, [`dataChanged /a ${next}`, `childrenChanged /a ${next + 1}`]);
 });
 
 test('a recursive watch gets no childrenChanged events', () => {
@@ -36,12 +36,12 @@ test('a recursive watch gets no childrenChanged events', () => {
   watches.addPersistent('/a/b', client, true);
   driver.write(create('/a/b/c'));
   driver.write(remove('/a/b/c'));
-  assert.deepEqual(client.heard, [`created /a/b/c ${next}`, `deleted /a/b/c ${next + 1}`]);
+  assert.deepEqual(client.events, [`created /a/b/c ${next}`, `deleted /a/b/c ${next + 1}`]);
 });
 
 test('a reconnecting client is notified of child changes that it missed', () => {
   // ZOOKEEPER-3145. The parent's pzxid shows the change, even if the child was deleted again.
-  for (const [away, name] of [
+  for (const [missed, name] of [
     [[create('/a/new')], 'a create'],
     [[remove('/a/old')], 'a delete'],
     [[create('/a/brief'), remove('/a/brief')], 'both'],
@@ -50,9 +50,9 @@ test('a reconnecting client is notified of child changes that it missed', () => 
   ] as const) {
     const { driver, watches, client } = setUp('/a', '/a/old', '/b');
     const relativeZxid = driver.tree.lastZxid;
-    for (const request of away) driver.write(request);
+    for (const request of missed) driver.write(request);
     watches.setWatches({ ...NONE, relativeZxid, childWatches: ['/a', '/b'] }, driver.tree, client);
-    assert.deepEqual(client.heard, ['childrenChanged /a -1'], name);
+    assert.deepEqual(client.events, ['childrenChanged /a -1'], name);
   }
 });
 
@@ -60,18 +60,18 @@ test('the watches of closed connections are removed', () => {
   // ZOOKEEPER-1382. They leaked if the connection dropped while it was being closed.
   const { driver, watches } = setUp('/a');
   for (let i = 0; i < 100; i += 1) {
-    const client = new Recorder();
+    const client = new WatchRecorder();
     fill(watches, client);
     watches.removeWatcher(client);
     watches.removeWatcher(client);
     driver.write(setData('/a', `${i}`));
-    assert.deepEqual(client.heard, []);
+    assert.deepEqual(client.events, []);
   }
   assert.equal(watches.count, 0);
   assert.deepEqual(watches.summary, { connections: 0, paths: 0, watches: 0 });
 });
 
-function fill(watches: WatchTable, client: Recorder): void {
+function fill(watches: WatchTable, client: WatchRecorder): void {
   watches.addData('/a', client);
   watches.addData('/missing', client);
   watches.addChild('/a', client);

@@ -25,18 +25,18 @@ describe('transcripts', () => {
     const isQuorum = (sids: ReadonlySet<number>): boolean => sids.size > 1;
     const zxid = parseZxid('1.1');
     const ack: Output = { type: 'send', link: 1, message: { type: 'ack', zxid } };
-    const says = (output: Output) => brokenRule(node, output, others, isQuorum);
-    assert.equal(says(ack), 'ACK of 1.1, which is not on its disk');
+    const ruleBrokenBy = (output: Output) => brokenRule(node, output, others, isQuorum);
+    assert.equal(ruleBrokenBy(ack), 'ACK of 1.1, which is not on its disk');
     node.durable.push({ type: 'txn', zxid, txn: new Uint8Array(1) });
-    assert.equal(says(ack), null);
+    assert.equal(ruleBrokenBy(ack), null);
     const peer = { leading: {}, history: { acceptedEpoch: 2 } };
     Object.assign(node, { peer });
     const entries = [{ zxid, txn: new Uint8Array(1) }];
     const commits = 'commits 1.1, which only 1 has on disk';
-    assert.equal(says({ type: 'apply', entries }), commits);
+    assert.equal(ruleBrokenBy({ type: 'apply', entries }), commits);
     const message = { type: 'ackEpoch', lastZxid: zxid, currentEpoch: 1 } as const;
     const promise: Output = { type: 'send', link: 1, message };
-    assert.equal(says(promise), 'ACKEPOCH of 2, which is not durable');
+    assert.equal(ruleBrokenBy(promise), 'ACKEPOCH of 2, which is not durable');
   });
 
   it('fail when an expectation is not met', () => {

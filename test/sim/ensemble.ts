@@ -9,8 +9,8 @@ import { VirtualTime } from '../helpers/sim/virtual-time.ts';
 import { LinkFaults } from './link-faults.ts';
 import { Operator } from './operator.ts';
 import type { Plan } from './plan.ts';
-import { FalseWords } from './world/false-words.ts';
-import { Hosts } from './world/hosts.ts';
+import { FalseGasps } from './world/false-words.ts';
+import { HostAgents } from './world/hosts.ts';
 import { type BoardOptions, SimBoard } from './world/sim-board.ts';
 import { SimBroker } from './world/sim-broker.ts';
 import { SimLog } from './world/sim-log.ts';
@@ -22,7 +22,7 @@ const STREAM = {
   clocks: 2,
   clients: 3,
   broker: 4,
-  falseWords: 5,
+  falseGasps: 5,
   hosts: 6,
   boards: 100,
 } as const;
@@ -47,9 +47,9 @@ export class SimEnsemble {
   readonly boards: readonly SimBoard[];
   /** Null unless the plan publishes to MQTT. */
   readonly broker: SimBroker | null;
-  readonly falseWords: FalseWords;
+  readonly falseGasps: FalseGasps;
   /** Null unless the plan has host agents. */
-  readonly hosts: Hosts | null;
+  readonly hosts: HostAgents | null;
   readonly operator: Operator;
   readonly linkFaults = new LinkFaults(this);
   private readonly plan: Plan;
@@ -76,7 +76,7 @@ export class SimEnsemble {
         prng: this.prng(STREAM.boards + sid),
         config: configOf(plan, sid, config, votersOf(plan)),
         limits: limitsOf(plan),
-        medium: {
+        drive: {
           latencyMaxMs: plan.diskLatencyMaxMs,
           capacityBytes: Number.POSITIVE_INFINITY,
         },
@@ -94,9 +94,9 @@ export class SimEnsemble {
       });
     });
     const { time, network, boards, log } = this;
-    this.falseWords = new FalseWords(time, network, { prng: this.prng(STREAM.falseWords), boards });
+    this.falseGasps = new FalseGasps(time, network, { prng: this.prng(STREAM.falseGasps), boards });
     this.hosts = plan.hasHosts
-      ? new Hosts({ boards, network, prng: this.prng(STREAM.hosts), log })
+      ? new HostAgents({ boards, network, prng: this.prng(STREAM.hosts), log })
       : null;
     this.operator = new Operator(this, votersOf(plan));
   }

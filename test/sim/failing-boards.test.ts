@@ -21,7 +21,7 @@ const CREATE = {
 const HOT = findingOf({ reason: 'the processor was at 82 °C' });
 const TOO_HOT = findingOf({ ...HOT, action: 'halt', asksFirst: true });
 
-class Room {
+class Cluster {
   readonly boards: Boards;
 
   private constructor(participants: number, config: readonly string[], isWithoutKey: boolean) {
@@ -32,12 +32,12 @@ class Room {
     participants: number,
     config: readonly string[] = [],
     isWithoutKey = false,
-  ): Promise<Room> {
-    const room = new Room(participants, config, isWithoutKey);
-    for (const board of room.all) board.start();
-    await room.boards.runFor(5000);
-    assert.notEqual(room.leader, undefined);
-    return room;
+  ): Promise<Cluster> {
+    const cluster = new Cluster(participants, config, isWithoutKey);
+    for (const board of cluster.all) board.start();
+    await cluster.boards.runFor(5000);
+    assert.notEqual(cluster.leader, undefined);
+    return cluster;
   }
 
   get all(): readonly SimBoard[] {
@@ -83,14 +83,14 @@ class Room {
     }
   }
 
-  view(asked: SimBoard): EnsembleView {
-    assert.ok(asked.peer !== null, `server ${asked.sid} is running`);
-    return asked.peer.board.view;
+  view(viewer: SimBoard): EnsembleView {
+    assert.ok(viewer.peer !== null, `server ${viewer.sid} is running`);
+    return viewer.peer.board.view;
   }
 }
 
 /** A board's role, health and reason in another board's view. */
-function told(view: EnsembleView, { sid }: SimBoard): (string | null | undefined)[] {
+function statusIn(view: EnsembleView, { sid }: SimBoard): (string | null | undefined)[] {
   const board = view.boards.find((other) => other.sid === sid);
   return [board?.role, board?.health, board?.reason];
 }
@@ -108,16 +108,16 @@ function first(boards: readonly SimBoard[]): SimBoard {
 
 describe('failing boards', () => {
   it('a hot leader transfers leadership and follows, and every server reports why', async () => {
-    const room = await Room.of(3);
-    const hot = room.leader;
+    const cluster = await Cluster.of(3);
+    const hot = cluster.leader;
     hot.sensors.findings = [HOT];
-    await room.after(5000);
-    assert.notEqual(room.leader, hot);
-    assert.equal(room.serving, 3);
-    for (const board of room.all) {
-      const view = room.view(board);
-      assert.deepEqual(told(view, hot), ['following', 'degraded', HOT.reason]);
-      assert.deepEqual([view.leaderSid, view.mayFail], [room.leader.sid, 1]);
+    await cluster.after(5000);
+    assert.notEqual(cluster.leader, hot);
+    assert.equal(cluster.serving, 3);
+    for (const board of cluster.all) {
+      const view = cluster.view(board);
+      assert.deepEqual(statusIn(view, hot), ['following', 'degraded', HOT.reason]);
+      assert.deepEqual([view.leaderSid, view.mayFail], [cluster.leader.sid, 1]);
     }
   });
 
@@ -126,23 +126,23 @@ describe('failing boards', () => {
       (rack, i) => `picket.domain.${i + 1}=rack=${rack}`,
     );
     for (const hot of [2, 4]) {
-      const room = await Room.of(5, domains);
-      for (; room.leader.sid !== hot; await room.after(1000)) room.leader.handOver();
-      room.leader.sensors.findings = [HOT];
-      await room.after(5000);
+      const cluster = await Cluster.of(5, domains);
+      for (; cluster.leader.sid !== hot; await cluster.after(1000)) cluster.leader.handOver();
+      cluster.leader.sensors.findings = [HOT];
+      await cluster.after(5000);
       const racks = domains.map((line) => line.at(-1));
-      assert.notEqual(racks[room.leader.sid - 1], racks[hot - 1], `after ${hot}`);
+      assert.notEqual(racks[cluster.leader.sid - 1], racks[hot - 1], `after ${hot}`);
     }
   });
 
   it('no board of three may halt for heat, but one of five may', async () => {
-    const three = await Room.of(3);
+    const three = await Cluster.of(3);
     const hot = first(three.followers);
     hot.sensors.findings = [TOO_HOT];
     await three.after(60_000);
     assert.deepEqual([three.serving, hot.halts.length], [3, 0]);
 
-    const five = await Room.of(5);
+    const five = await Cluster.of(5);
     const [one, other] = five.followers;
     assert.ok(one !== undefined && other !== undefined);
     one.sensors.findings = [TOO_HOT];
@@ -152,68 +152,68 @@ describe('failing boards', () => {
     assert.deepEqual(halts, [{ exitCode: 26, reason: TOO_HOT.reason }]);
     const gone = one.halts.length > 0 ? one : other;
     const view = five.view(five.leader);
-    assert.deepEqual([told(view, gone), view.mayFail], [['waiting', 'failed', TOO_HOT.reason], 1]);
+    assert.deepEqual([statusIn(view, gone), view.mayFail], [['waiting', 'failed', TOO_HOT.reason], 1]);
   });
 
   it('report why they halted, even without the cluster key', async () => {
-    const room = await Room.of(5, [], true);
-    const [hot, broken] = room.followers;
+    const cluster = await Cluster.of(5, [], true);
+    const [hot, broken] = cluster.followers;
     assert.ok(hot !== undefined && broken !== undefined);
     hot.sensors.findings = [TOO_HOT];
-    while (hot.halts.length === 0) await room.after(50);
-    await room.after(500);
+    while (hot.halts.length === 0) await cluster.after(50);
+    await cluster.after(500);
     const gone = ['offline', 'failed', TOO_HOT.reason];
-    for (const asked of room.followers) assert.deepEqual(told(room.view(asked), hot), gone);
-    broken.medium.failAfter(0, 'EIO');
-    room.boards.client(room.leader.sid).request(CREATE);
-    while (broken.halts.length === 0) await room.after(50);
-    await room.after(500);
-    const [role, health, reason] = told(room.view(room.leader), broken);
+    for (const viewer of cluster.followers) assert.deepEqual(statusIn(cluster.view(viewer), hot), gone);
+    broken.drive.failAfter(0, 'EIO');
+    cluster.boards.client(cluster.leader.sid).request(CREATE);
+    while (broken.halts.length === 0) await cluster.after(50);
+    await cluster.after(500);
+    const [role, health, reason] = statusIn(cluster.view(cluster.leader), broken);
     assert.deepEqual([role, health], ['offline', 'failed']);
     assert.match(reason ?? '', /^its disk has failed: /);
   });
 
   it('the ensemble keeps serving when all boards are hot', async () => {
-    const room = await Room.of(3);
-    for (const board of room.all) board.sensors.findings = [TOO_HOT];
-    await room.after(30_000);
-    assert.equal(room.serving, 3);
-    room.leader.kill();
-    await room.after(5000);
-    assert.equal(room.serving, 2, 'a degraded board leads if no healthy one exists');
+    const cluster = await Cluster.of(3);
+    for (const board of cluster.all) board.sensors.findings = [TOO_HOT];
+    await cluster.after(30_000);
+    assert.equal(cluster.serving, 3);
+    cluster.leader.kill();
+    await cluster.after(5000);
+    assert.equal(cluster.serving, 2, 'a degraded board leads if no healthy one exists');
   });
 
   it('a critically hot board halts immediately, and does not vote until it has recovered', async () => {
-    const room = await Room.of(3);
-    const hot = first(room.followers);
+    const cluster = await Cluster.of(3);
+    const hot = first(cluster.followers);
     hot.heat(106);
-    while (hot.halts.length === 0) await room.after(50);
-    await room.after(500);
+    while (hot.halts.length === 0) await cluster.after(50);
+    await cluster.after(500);
     const reason = "the processor was at 106 °C, close to the board's thermal shutdown";
     assert.deepEqual(hot.halts, [{ exitCode: 26, reason }]);
-    assert.deepEqual(told(room.view(room.leader), hot), ['offline', 'failed', reason]);
-    await room.after(20_000);
+    assert.deepEqual(statusIn(cluster.view(cluster.leader), hot), ['offline', 'failed', reason]);
+    await cluster.after(20_000);
     assert.deepEqual([hot.isRunning, hot.isServing], [true, false]);
     const waits = `waiting for the board to recover: ${reason}. ${overrideOf('heat')}`;
-    assert.deepEqual(told(room.view(hot), hot), ['waiting', 'failed', waits]);
+    assert.deepEqual(statusIn(cluster.view(hot), hot), ['waiting', 'failed', waits]);
     hot.heat(50);
-    await room.after(20_000);
+    await cluster.after(20_000);
     assert.equal(hot.isServing, false, 'it must be healthy for a while');
-    await room.after(50_000);
+    await cluster.after(50_000);
     assert.equal(hot.isServing, true);
     assert.equal(hot.halts.length, 1);
   });
 
   it('the rejoin backoff doubles after a repeated fault', async () => {
-    const room = await Room.of(3);
-    const weak = first(room.followers);
+    const cluster = await Cluster.of(3);
+    const weak = first(cluster.followers);
     const waits: number[] = [];
     for (let time = 0; time < 3; time += 1) {
       weak.heat(106);
-      await room.after(6000);
+      await cluster.after(6000);
       weak.heat(50);
       let waitedMs = 0;
-      for (; !weak.isServing; waitedMs += 500) await room.after(500);
+      for (; !weak.isServing; waitedMs += 500) await cluster.after(500);
       waits.push(waitedMs);
     }
     const [once = 0, twice = 0, thrice = 0] = waits;
@@ -221,29 +221,29 @@ describe('failing boards', () => {
   });
 
   it('a board rejoins immediately, and stays, if the others have no quorum without it', async () => {
-    const room = await Room.of(3);
-    const hot = first(room.followers);
+    const cluster = await Cluster.of(3);
+    const hot = first(cluster.followers);
     hot.heat(106);
-    await room.after(6000);
+    await cluster.after(6000);
     hot.heat(88);
     assert.equal(hot.isServing, false);
-    const away = first(room.followers);
+    const away = first(cluster.followers);
     away.cutPower();
-    await room.after(12_000);
-    assert.equal(room.serving, 2);
+    await cluster.after(12_000);
+    assert.equal(cluster.serving, 2);
     assert.equal(hot.halts.length, 1, 'it does not halt again for a past fault');
     away.start();
-    await room.after(100_000);
-    assert.equal(room.serving, 3, 'it does not flap');
+    await cluster.after(100_000);
+    assert.equal(cluster.serving, 3, 'it does not flap');
   });
 
   it('a board waits for a fixed time after SIGPWR, since no sensor reports recovery', async () => {
-    const room = await Room.of(3);
-    const weak = first(room.followers);
+    const cluster = await Cluster.of(3);
+    const weak = first(cluster.followers);
     weak.failStop();
-    await room.after(6000);
+    await cluster.after(6000);
     assert.deepEqual([weak.isRunning, weak.isServing], [true, false]);
-    await room.after(7000);
+    await cluster.after(7000);
     assert.equal(weak.isServing, true);
   });
 
@@ -255,72 +255,72 @@ describe('failing boards', () => {
 });
 
 describe('a critical reading on all boards', () => {
-  const heat = (room: Room, celsius: number): void => {
-    for (const board of room.all) board.heat(celsius);
+  const heat = (cluster: Cluster, celsius: number): void => {
+    for (const board of cluster.all) board.heat(celsius);
   };
-  const CAUSES: readonly (readonly [name: string, signal: string, begin: (room: Room) => void])[] =
+  const CAUSES: readonly (readonly [name: string, signal: string, begin: (cluster: Cluster) => void])[] =
     [
-      ['106 °C', 'heat', (room) => heat(room, 106)],
-      ['OB LB at 31 %', 'battery', (room) => room.ups('OB LB', 31)],
-      ['OB at 9 %', 'battery', (room) => room.ups('OB DISCHRG', 9)],
-      ['FSD', 'battery', (room) => room.ups('FSD OL', 100)],
+      ['106 °C', 'heat', (cluster) => heat(cluster, 106)],
+      ['OB LB at 31 %', 'battery', (cluster) => cluster.ups('OB LB', 31)],
+      ['OB at 9 %', 'battery', (cluster) => cluster.ups('OB DISCHRG', 9)],
+      ['FSD', 'battery', (cluster) => cluster.ups('FSD OL', 100)],
     ];
 
   for (const [name, signal, begin] of CAUSES) {
     it(`keeps them down past the time limit and a reboot, until it clears: ${name}`, async () => {
-      const room = await Room.of(3);
-      begin(room);
-      await room.after(8000);
+      const cluster = await Cluster.of(3);
+      begin(cluster);
+      await cluster.after(8000);
       // The simulator's limit is two minutes.
-      await room.staysDown(130_000);
-      for (const board of room.all) board.cutPower();
-      for (const board of room.all) board.start();
-      await room.staysDown(10_000);
-      const { role, reason, rejoinsAtMs } = room.own(first(room.all));
+      await cluster.staysDown(130_000);
+      for (const board of cluster.all) board.cutPower();
+      for (const board of cluster.all) board.start();
+      await cluster.staysDown(10_000);
+      const { role, reason, rejoinsAtMs } = cluster.own(first(cluster.all));
       assert.deepEqual([role, rejoinsAtMs], ['waiting', null]);
       assert.ok(reason.endsWith(overrideOf(signal)), reason);
-      heat(room, 90);
-      room.ups('OL CHRG LB', 9);
-      await room.after(5000);
-      assert.equal(room.serving, 3);
+      heat(cluster, 90);
+      cluster.ups('OL CHRG LB', 9);
+      await cluster.after(5000);
+      assert.equal(cluster.serving, 3);
     });
   }
 
   it('expires 30 s after the sensor last answered', async () => {
-    const room = await Room.of(3);
-    heat(room, 106);
-    await room.after(60_000);
-    for (const { sensors } of room.all) sensors.isHeatUnknown = true;
-    await room.staysDown(28_000);
-    await room.after(5000);
-    assert.equal(room.serving, 3);
+    const cluster = await Cluster.of(3);
+    heat(cluster, 106);
+    await cluster.after(60_000);
+    for (const { sensors } of cluster.all) sensors.isHeatUnknown = true;
+    await cluster.staysDown(28_000);
+    await cluster.after(5000);
+    assert.equal(cluster.serving, 3);
   });
 
   it('outlasts the restart, even if the sensor never answers again', async () => {
-    const room = await Room.of(3);
-    heat(room, 106);
-    while (room.all.some(({ halts }) => halts.length === 0)) await room.after(50);
-    for (const { sensors } of room.all) sensors.isHeatUnknown = true;
-    await room.after(500);
-    await room.staysDown(27_000);
-    await room.after(6000);
-    assert.equal(room.serving, 3);
+    const cluster = await Cluster.of(3);
+    heat(cluster, 106);
+    while (cluster.all.some(({ halts }) => halts.length === 0)) await cluster.after(50);
+    for (const { sensors } of cluster.all) sensors.isHeatUnknown = true;
+    await cluster.after(500);
+    await cluster.staysDown(27_000);
+    await cluster.after(6000);
+    assert.equal(cluster.serving, 3);
   });
 
   it('is not overridden by clearing the fault', async () => {
-    const room = await Room.of(3);
-    heat(room, 106);
-    await room.after(8000);
-    for (const { faults } of room.all) faults.clear();
-    await room.staysDown(10_000);
+    const cluster = await Cluster.of(3);
+    heat(cluster, 106);
+    await cluster.after(8000);
+    for (const { faults } of cluster.all) faults.clear();
+    await cluster.staysDown(10_000);
   });
 
   it('is ignored during a UPS calibration', async () => {
-    const room = await Room.of(3);
-    room.ups('OB DISCHRG LB CAL', 9);
-    await room.after(30_000);
-    for (const board of room.all) {
-      assert.deepEqual([board.halts, room.own(board).health], [[], 'sound']);
+    const cluster = await Cluster.of(3);
+    cluster.ups('OB DISCHRG LB CAL', 9);
+    await cluster.after(30_000);
+    for (const board of cluster.all) {
+      assert.deepEqual([board.halts, cluster.own(board).health], [[], 'sound']);
     }
   });
 
@@ -333,39 +333,39 @@ describe('a critical reading on all boards', () => {
 
 describe('a board that has recovered', () => {
   it('reports its current temperature, and rejoins at the announced time', async () => {
-    const room = await Room.of(3);
-    const hot = first(room.followers);
+    const cluster = await Cluster.of(3);
+    const hot = first(cluster.followers);
     hot.heat(106);
-    await room.after(20_000);
+    await cluster.after(20_000);
     hot.heat(50);
-    await room.after(3000);
-    const { reason, celsius, rejoinsAtMs } = room.own(hot);
+    await cluster.after(3000);
+    const { reason, celsius, rejoinsAtMs } = cluster.own(hot);
     assert.equal(celsius, 50);
     assert.doesNotMatch(reason, /106|thermal shutdown/);
-    while (!hot.isServing) await room.after(500);
+    while (!hot.isServing) await cluster.after(500);
     assert.ok(Math.abs(hot.clock.wallMs() - (rejoinsAtMs ?? 0)) < 4000);
   });
 
   it('publishes a new temperature even if its health is unchanged', async () => {
-    const room = await Room.of(3);
-    const warm = first(room.followers);
+    const cluster = await Cluster.of(3);
+    const warm = first(cluster.followers);
     warm.heat(70);
-    await room.after(3000);
-    assert.equal(room.boards.shown.get(warm.sid)?.boards[warm.sid - 1]?.celsius, 70);
+    await cluster.after(3000);
+    assert.equal(cluster.boards.shown.get(warm.sid)?.boards[warm.sid - 1]?.celsius, 70);
   });
 
   it('no longer reports the mains as lost, and does not stop again', async () => {
-    const room = await Room.of(5);
-    const [empty, carried] = room.followers;
+    const cluster = await Cluster.of(5);
+    const [empty, carried] = cluster.followers;
     assert.ok(empty !== undefined && carried !== undefined);
     empty.sensors.ups = { status: 'OB', percent: 5 };
     carried.sensors.ups = { status: 'OB', percent: 80 };
-    await room.after(20_000);
-    for (const { sensors } of room.all) sensors.restoreMains();
-    await room.after(1500);
+    await cluster.after(20_000);
+    for (const { sensors } of cluster.all) sensors.restoreMains();
+    await cluster.after(1500);
     for (const board of [empty, carried])
-      assert.match(room.own(board).reason, /mains power is back/);
-    await room.after(70_000);
-    assert.deepEqual([room.serving, empty.halts.length], [5, 1]);
+      assert.match(cluster.own(board).reason, /mains power is back/);
+    await cluster.after(70_000);
+    assert.deepEqual([cluster.serving, empty.halts.length], [5, 1]);
   });
 });

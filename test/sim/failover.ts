@@ -67,11 +67,11 @@ class Writer {
 export async function failovers(
   seed: number,
   ends: readonly SimEnd[],
-  temper: { readonly participants: number; readonly diskLatencyMaxMs: number },
+  settings: { readonly participants: number; readonly diskLatencyMaxMs: number },
 ): Promise<SimGap[]> {
   const plan = {
     ...planOf(seed),
-    ...temper,
+    ...settings,
     observers: 0,
     tickTimeMs: 2000,
     delayMaxMs: 1,

@@ -39,8 +39,8 @@ function assertOwnTree(...boards: SimBoard[]): void {
   }
 }
 
-function reasonFor({ sid }: SimBoard, asked: SimBoard): string {
-  return asked.peer?.board.view.boards.find((board) => board.sid === sid)?.reason ?? '';
+function reasonFor({ sid }: SimBoard, viewer: SimBoard): string {
+  return viewer.peer?.board.view.boards.find((board) => board.sid === sid)?.reason ?? '';
 }
 
 describe('an SD card from another ensemble', () => {
@@ -129,7 +129,7 @@ describe('foreign data without an id', () => {
   it("is recognized even if the member's `ensemble` file remains", async () => {
     const { one, three } = await stopped();
     const card = await foreignCard(3);
-    card.poke('/data/ensemble', three.medium.disk.peek('/data/ensemble'));
+    card.poke('/data/ensemble', three.drive.disk.peek('/data/ensemble'));
     three.changeCard(card);
     for (const board of [one, three]) board.start();
     assert.equal(one.peer?.peer.ensembleId?.isSettled, true);
@@ -140,7 +140,7 @@ describe('foreign data without an id', () => {
 describe('a member without an id', () => {
   it('is elected when it is needed, and the ensemble keeps its id', async () => {
     const { boards, one, three, id } = await stopped();
-    three.medium.disk.poke('/data/ensemble', Buffer.from('damaged'));
+    three.drive.disk.poke('/data/ensemble', Buffer.from('damaged'));
     for (const board of [one, three]) board.start();
     await boards.runFor(7000);
     assertOwnTree(one, three);
@@ -153,13 +153,13 @@ describe('writes lost by a quorum with a stale SD card', () => {
   for (const elections of [0, 1, 6]) {
     it(`are preserved by their only holder, which has seen ${elections} more elections`, async () => {
       const { boards, one, two, three } = await stopped();
-      const stale = two.medium.disk.clone();
+      const stale = two.drive.disk.clone();
       for (let round = 0; round <= elections; round += 1) {
         for (const board of [one, two]) board.kill();
         for (const board of [one, two]) board.start();
         await boards.runFor(1000);
         // The first round establishes the epoch that the others will reuse.
-        if (round === 0) stale.restore(two.medium.disk);
+        if (round === 0) stale.restore(two.drive.disk);
       }
       await boards.create(1, '/lost');
       await boards.create(1, '/after');
@@ -178,7 +178,7 @@ describe('writes lost by a quorum with a stale SD card', () => {
         one.halts[0]?.reason ?? '',
         /picket log dump \/data --after 0x.*picket set-aside/,
       );
-      for (const asked of [two, three]) assert.match(reasonFor(one, asked), /writes that .* lost/);
+      for (const viewer of [two, three]) assert.match(reasonFor(one, viewer), /writes that .* lost/);
       for (const board of [one, two, three]) board.kill();
       one.start();
       assert.ok(has(one, '/lost'));
@@ -191,10 +191,10 @@ describe('the `initialize` file', () => {
     board.cutPower();
     board.changeCard(null);
     if (!isMarked) return;
-    board.medium.disk.makeDirectorySync('/data');
-    board.medium.disk.openSync('/data/initialize', 'create').closeSync();
+    board.drive.disk.makeDirectorySync('/data');
+    board.drive.disk.openSync('/data/initialize', 'create').closeSync();
   }
-  const isMarked = ({ medium }: SimBoard) => medium.disk.listSync('/data').includes('initialize');
+  const isMarked = ({ drive: medium }: SimBoard) => medium.disk.listSync('/data').includes('initialize');
 
   async function serving() {
     const all = await stopped();

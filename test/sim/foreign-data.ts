@@ -26,7 +26,7 @@ export async function foreignCards(servers: number): Promise<readonly SimDisk[]>
   await other.create(1, '/foreign');
   for (const board of boards) board.stop();
   await other.runFor(3000);
-  const images = boards.map(({ medium }) => medium.disk.clone());
+  const images = boards.map(({ drive: medium }) => medium.disk.clone());
   cards.set(servers, images);
   return images;
 }

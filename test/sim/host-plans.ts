@@ -1,10 +1,10 @@
 /** Plans in which servers are declared dead, by false dying gasps or by host agents. */
 import { Prng } from '../../node/core/prng.ts';
 import { type Fault, type Plan, planOf, type TimedFault } from './plan.ts';
-import { HOST_TROUBLES } from './world/board-host.ts';
-import { LIES } from './world/false-words.ts';
-import { CABLE_TROUBLES } from './world/serial-cable.ts';
-import { SUPERVISOR_TROUBLES } from './world/sim-supervisor.ts';
+import { HOST_AGENT_FAULTS } from './world/board-host.ts';
+import { GASP_FAULTS } from './world/false-words.ts';
+import { CABLE_FAULTS } from './world/serial-cable.ts';
+import { SUPERVISOR_FAULTS } from './world/sim-supervisor.ts';
 
 /** A fast network and disks, and a light load. */
 const CALM = {
@@ -23,14 +23,14 @@ const CALM = {
  * False dying gasps and real fail-stops. Odd seeds have no other faults, so that
  * `checkers/relief.ts` applies. One seed in four has host agents.
  */
-export function lastWordsPlanOf(seed: number, durationMs = 30_000): Plan {
+export function dyingGaspPlanOf(seed: number, durationMs = 30_000): Plan {
   const plan = planOf(seed, durationMs);
   const prng = new Prng(seed);
   const participants = Math.max(3, plan.participants);
   const boards = participants + plan.observers;
   const faults = seed % 2 === 0 ? [...plan.faults] : [];
   for (let atMs = 2000; atMs < durationMs; atMs += 200 + prng.below(3000)) {
-    const fault = liesOrStops(prng, boards);
+    const fault = gaspFaultOf(prng, boards);
     faults.push({ ...fault, atMs, forMs: 10 + prng.below(3000) });
   }
   return {
@@ -44,17 +44,17 @@ export function lastWordsPlanOf(seed: number, durationMs = 30_000): Plan {
 
 type Untimed = Pick<Extract<TimedFault, { kind: 'lastWords' }>, 'kind' | 'target' | 'how'>;
 
-function liesOrStops(
+function gaspFaultOf(
   prng: Prng,
   boards: number,
 ): Untimed | { readonly kind: 'failStop'; readonly target: number | 'leader' } {
   const target = prng.oneIn(2) ? 'leader' : 1 + prng.below(boards);
   if (prng.oneIn(4)) return { kind: 'failStop', target };
-  return { kind: 'lastWords', target, how: prng.pick([...LIES, 'forged', 'forged'] as const) };
+  return { kind: 'lastWords', target, how: prng.pick([...GASP_FAULTS, 'forged', 'forged'] as const) };
 }
 
 /** Server faults; repeated entries are more likely. */
-const OF_PEERS = ['busy', 'busy', 'busy', 'hang', 'kill', 'powerCut', 'powerCut'] as const;
+const SERVER_FAULTS = ['busy', 'busy', 'busy', 'hang', 'kill', 'powerCut', 'powerCut'] as const;
 /** From very brief to longer than any healthy pause. Most are short, so that servers can serve. */
 const DURATIONS_MS = [20, 200, 200, 800, 2500, 6000, 12_000] as const;
 
@@ -67,22 +67,22 @@ export function hostPlanOf(seed: number, durationMs = 60_000): Plan {
   for (let atMs = 2000; atMs < durationMs; atMs += 1 + prng.below(2500)) {
     const medianMs = prng.pick(DURATIONS_MS);
     const forMs = Math.ceil(medianMs / 2) + prng.below(medianMs);
-    faults.push({ ...troubleOf(prng, participants + observers), atMs, forMs });
+    faults.push({ ...hostFaultOf(prng, participants + observers), atMs, forMs });
   }
   const plan = planOf(seed, durationMs);
   return { ...plan, ...CALM, participants, observers, hasHosts: true, faults };
 }
 
-function troubleOf(prng: Prng, boards: number): Fault {
+function hostFaultOf(prng: Prng, boards: number): Fault {
   const target = prng.oneIn(4) ? 'leader' : 1 + prng.below(boards);
   switch (prng.below(5)) {
     case 0:
-      return { kind: 'host', target, how: prng.pick(HOST_TROUBLES) };
+      return { kind: 'host', target, how: prng.pick(HOST_AGENT_FAULTS) };
     case 1:
-      return { kind: 'cable', index: prng.below(2), how: prng.pick(CABLE_TROUBLES) };
+      return { kind: 'cable', index: prng.below(2), how: prng.pick(CABLE_FAULTS) };
     case 2:
-      return { kind: 'supervisor', how: prng.pick(SUPERVISOR_TROUBLES) };
+      return { kind: 'supervisor', how: prng.pick(SUPERVISOR_FAULTS) };
     default:
-      return { kind: prng.pick(OF_PEERS), target };
+      return { kind: prng.pick(SERVER_FAULTS), target };
   }
 }

@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { Boards } from './boards.ts';
-import { hostPlanOf, lastWordsPlanOf } from './host-plans.ts';
+import { hostPlanOf, dyingGaspPlanOf } from './host-plans.ts';
 import type { Plan } from './plan.ts';
 import { type RunResult, run } from './run.ts';
 
@@ -35,7 +35,7 @@ async function gapAfter(end: 'freeze' | 'cutPower'): Promise<number> {
 describe('false dying gasps', () => {
   it('cause elections but no other harm', async () => {
     for (const seed of [9, 6]) {
-      const { faults } = await expectClean(lastWordsPlanOf(seed, 10_000));
+      const { faults } = await expectClean(dyingGaspPlanOf(seed, 10_000));
       assert.ok((faults.get('forged dying gasp') ?? 0) > 0, `seed ${seed} has none`);
     }
   });

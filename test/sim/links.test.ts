@@ -59,7 +59,7 @@ async function serving(): Promise<[Boards, SimBoard, SimBoard, SimBoard]> {
   return [boards, ensemble.board(1), ensemble.board(2), ensemble.board(3)];
 }
 
-function isSynchronising({ peer }: SimBoard): boolean {
+function isSynchronizing({ peer }: SimBoard): boolean {
   return [...(peer?.peer.leading?.learners ?? [])].some(({ phase }) => phase === 'syncing');
 }
 
@@ -81,9 +81,9 @@ for (const how of ['whose disk is slow', 'whose process stalls'] as const) {
   it(`the leader waits for a follower ${how} in synchronization`, async () => {
     const [boards, one, two, three] = await serving();
     three.kill();
-    await until(boards, () => isSynchronising(two));
+    await until(boards, () => isSynchronizing(two));
     const leader = two.peer?.peer.leading;
-    if (how === 'whose disk is slow') one.medium.stall(8000);
+    if (how === 'whose disk is slow') one.drive.stall(8000);
     else one.freeze(true);
     await boards.runFor(8000);
     one.thaw();
@@ -97,13 +97,13 @@ it('a follower eventually joins a leader that stalls in every synchronization', 
   three.kill();
   for (let stalls = 0; !one.isServing; stalls += 1) {
     assert.ok(stalls < 5);
-    await until(boards, () => one.isServing || isSynchronising(two));
+    await until(boards, () => one.isServing || isSynchronizing(two));
     if (one.isServing) break;
     two.freeze(true);
     await boards.runFor(1500);
     two.thaw();
     await boards.runFor(0);
-    await until(boards, () => !isSynchronising(two));
+    await until(boards, () => !isSynchronizing(two));
   }
 });
 

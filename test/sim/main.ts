@@ -10,10 +10,10 @@ import { parseArgs } from 'node:util';
 import { WorkerPool } from './campaign/pool.ts';
 import { CampaignReport } from './campaign/report.ts';
 import { shrink } from './campaign/shrink.ts';
-import { unseen } from './campaign/unseen.ts';
+import { coverageGaps } from './campaign/unseen.ts';
 import { asVerdict, type Verdict, verdictOf } from './campaign/verdict.ts';
 import { identityPlanOf } from './foreign-data.ts';
-import { hostPlanOf, lastWordsPlanOf } from './host-plans.ts';
+import { hostPlanOf, dyingGaspPlanOf } from './host-plans.ts';
 import { linkPlanOf, soakPlanOf } from './link-plans.ts';
 import {
   boardPlanOf,
@@ -102,7 +102,7 @@ const SUBJECTS = [
       return corruptedPlanOf({ seed, durationMs }, target, seed % 2 === 0 ? 'memory' : 'apply');
     },
   ],
-  ['words', lastWordsPlanOf],
+  ['words', dyingGaspPlanOf],
   ['hosts', hostPlanOf],
   ['links', linkPlanOf],
   ['cards', forgetfulPlanOf],
@@ -176,7 +176,7 @@ async function soak(): Promise<void> {
   if (values.json !== undefined) fs.writeFileSync(values.json, report.json(nowMs));
   const hasAllFaults = subject === '' || subject === 'cards';
   const hasHosts = subject === 'hosts';
-  const never = hasAllFaults || hasHosts ? unseen(report.sightings, report.seeds, hasHosts) : [];
+  const never = hasAllFaults || hasHosts ? coverageGaps(report.sightings, report.seeds, hasHosts) : [];
   if (never.length > 0) print(`FAILED: these expected events never occurred: ${never.join(', ')}`);
   if (failed.length + never.length > 0) process.exitCode = 1;
 }

@@ -46,9 +46,9 @@ export class Nemesis {
   /** Heals all faults. */
   end(): void {
     this.isOver = true;
-    const { network, boards, broker, falseWords, hosts, operator } = this.ensemble;
+    const { network, boards, broker, falseGasps: falseWords, hosts, operator } = this.ensemble;
     if (broker !== null) broker.breaks = false;
-    network.temper = this.plan;
+    network.settings = this.plan;
     this.ensemble.linkFaults.end();
     network.healAll();
     falseWords.end();
@@ -57,18 +57,18 @@ export class Nemesis {
       board.heat(ROOM_CELSIUS);
       board.sag(false);
       board.sensors.restoreMains();
-      board.medium.calm();
+      board.drive.heal();
       board.driftClock(1);
       board.thaw();
       board.start();
     }
     if (this.plan.faults.some(({ kind }) => kind === 'relist')) operator.end();
-    hosts?.mend();
+    hosts?.heal();
   }
 
   private begin(fault: TimedFault): void {
     if (this.isOver) return;
-    const undo = this.carryOut(fault);
+    const undo = this.inject(fault);
     if (undo === null) return;
     const name = nameOf(fault);
     this.counts.set(name, (this.counts.get(name) ?? 0) + 1);
@@ -79,7 +79,7 @@ export class Nemesis {
   }
 
   /** Returns the function that heals the fault, or null if it has no target. */
-  private carryOut(fault: TimedFault): (() => void) | null {
+  private inject(fault: TimedFault): (() => void) | null {
     const { network, boards, log, hosts } = this.ensemble;
     switch (fault.kind) {
       case 'powerCutAll':
@@ -89,9 +89,9 @@ export class Nemesis {
         };
       case 'slow':
         log.note(0, 'the network is slow');
-        network.temper = SLOW;
+        network.settings = SLOW;
         return () => {
-          network.temper = this.plan;
+          network.settings = this.plan;
         };
       case 'heatAll':
         for (const board of boards) board.heat(fault.celsius);
@@ -110,12 +110,12 @@ export class Nemesis {
         return () => undefined;
       case 'cable':
         log.note(0, `supervisor cable: ${fault.how}`);
-        return hosts?.troubleCable(fault.index, fault.how) ?? null;
+        return hosts?.injectCableFault(fault.index, fault.how) ?? null;
       case 'supervisor':
         log.note(0, `the supervisor ${fault.how}`);
-        return hosts?.troubleSupervisor(fault.how) ?? null;
+        return hosts?.injectSupervisorFault(fault.how) ?? null;
       case 'fell':
-        return this.fell(fault.how);
+        return this.failLeader(fault.how);
       case 'freezeLeader':
       case 'freezeFollower':
       case 'outage':
@@ -168,29 +168,29 @@ export class Nemesis {
         return () => board.thaw();
       case 'host':
         log.note(board.sid, `host agent ${fault.how}`);
-        return this.ensemble.hosts?.troubleHost(board, fault.how) ?? null;
+        return this.ensemble.hosts?.injectAgentFault(board, fault.how) ?? null;
       case 'stall':
         log.note(board.sid, `disk stalls for ${fault.forMs} ms`);
-        board.medium.stall(fault.forMs);
+        board.drive.stall(fault.forMs);
         return () => undefined;
       case 'diskError':
         log.note(board.sid, `disk will fail with ${fault.code}`);
-        board.medium.failAfter(fault.after, fault.code);
+        board.drive.failAfter(fault.after, fault.code);
         return start;
       case 'corrupt':
         board.corrupt(fault.how);
         return () => undefined;
       case 'full':
         log.note(board.sid, 'disk is full');
-        board.medium.fill(true);
+        board.drive.fill(true);
         return () => {
           log.note(board.sid, 'disk has free space again');
-          board.medium.fill(false);
+          board.drive.fill(false);
           board.start();
         };
       case 'flushError':
         log.note(board.sid, `next flush will fail, ${fault.how}`);
-        board.medium.failFlush(fault.how);
+        board.drive.failFlush(fault.how);
         return start;
       case 'bitRot':
         return this.bitRot(fault, board);
@@ -200,7 +200,7 @@ export class Nemesis {
         return this.foreignCard(board);
       case 'lastWords':
         log.note(board.sid, `dying gasps are ${fault.how}`);
-        return this.ensemble.falseWords.begin(fault.how, board);
+        return this.ensemble.falseGasps.begin(fault.how, board);
       case 'oldFile':
         this.ensemble.operator.giveOldFile(board, fault.back);
         return () => this.ensemble.operator.giveFile(board);
@@ -237,7 +237,7 @@ export class Nemesis {
     }
   }
 
-  private fell(how: 'kill' | 'powerCut' | 'stop'): (() => void) | null {
+  private failLeader(how: 'kill' | 'powerCut' | 'stop'): (() => void) | null {
     const { leader, boards } = this.ensemble;
     if (leader === undefined || !boards.every(({ isServing }) => isServing)) return null;
     return this.strike({ kind: how, target: leader.sid, atMs: 0, forMs: 0 }, leader);
@@ -249,11 +249,11 @@ export class Nemesis {
   ): (() => void) | null {
     const { log } = this.ensemble;
     if (cutsPower) board.cutPower();
-    const what = rot(board.medium.disk, board.config, { place, how, isCached: board.host.isOn });
+    const what = rot(board.drive.disk, board.config, { place, how, isCached: board.host.isOn });
     if (what !== null) log.note(board.sid, `${what} on disk`);
     if (cutsPower) board.start();
     if (what === null) return cutsPower ? () => undefined : null;
-    const { disk } = board.medium;
+    const { disk } = board.drive;
     return () => {
       log.note(board.sid, 'bit rot is healed');
       disk.healRot();

@@ -6,7 +6,7 @@
 import type { FaultableEnsemble } from './link-faults.ts';
 import type { SimBoard } from './world/sim-board.ts';
 
-const LOOK_MS = 50;
+const POLL_MS = 50;
 const VOTERS_MIN = 3;
 
 export class Operator {
@@ -68,7 +68,7 @@ export class Operator {
     for (const board of this.ensemble.boards) if (board.voters !== this.list) this.giveFile(board);
   }
 
-  private get isWell(): boolean {
+  private get isHealthy(): boolean {
     const { boards } = this.ensemble;
     const zxids = boards.map(({ peer }) => peer?.replica.tree.lastZxid ?? -1);
     return boards.every(({ isServing }) => isServing) && new Set(zxids).size === 1;
@@ -82,9 +82,9 @@ export class Operator {
       this.isChanging = false;
       return;
     }
-    time.at(time.nowMs + LOOK_MS, () => {
+    time.at(time.nowMs + POLL_MS, () => {
       if (this.isOver) return;
-      if (!this.isWell) return this.next([board, ...others]);
+      if (!this.isHealthy) return this.next([board, ...others]);
       board.stop();
       this.startAgain(board, others);
     });
@@ -92,7 +92,7 @@ export class Operator {
 
   private startAgain(board: SimBoard, others: readonly SimBoard[]): void {
     const { time } = this.ensemble;
-    time.at(time.nowMs + LOOK_MS, () => {
+    time.at(time.nowMs + POLL_MS, () => {
       if (this.isOver) return;
       if (board.peer !== null) return this.startAgain(board, others);
       this.ensemble.configure(board, this.list);

@@ -4,10 +4,10 @@
  */
 import { Prng } from '../../node/core/prng.ts';
 import type { LinkFault } from './link-faults.ts';
-import type { HostTrouble } from './world/board-host.ts';
-import type { Lie } from './world/false-words.ts';
-import type { CableTrouble } from './world/serial-cable.ts';
-import type { SupervisorTrouble } from './world/sim-supervisor.ts';
+import type { HostAgentFault } from './world/board-host.ts';
+import type { GaspFault } from './world/false-words.ts';
+import type { CableFault } from './world/serial-cable.ts';
+import type { SupervisorFault } from './world/sim-supervisor.ts';
 
 /** A sid, or the leader at the time of the fault. */
 export type Target = number | 'leader';
@@ -95,14 +95,14 @@ export type Fault =
   /** Low voltage for `forMs`. */
   | { readonly kind: 'sag'; readonly target: Target }
   /** False dying gasps for `forMs`, some about `target`: see world/false-words.ts. */
-  | { readonly kind: 'lastWords'; readonly target: Target; readonly how: Lie }
+  | { readonly kind: 'lastWords'; readonly target: Target; readonly how: GaspFault }
   /** The server is running but unresponsive for `forMs`. */
   | { readonly kind: 'busy'; readonly target: Target }
   /** A fault of the board's host agent: see world/board-host.ts. */
-  | { readonly kind: 'host'; readonly target: Target; readonly how: HostTrouble }
+  | { readonly kind: 'host'; readonly target: Target; readonly how: HostAgentFault }
   /** A fault of one of the two cables between the supervisor and the host agents. */
-  | { readonly kind: 'cable'; readonly index: number; readonly how: CableTrouble }
-  | { readonly kind: 'supervisor'; readonly how: SupervisorTrouble }
+  | { readonly kind: 'cable'; readonly index: number; readonly how: CableFault }
+  | { readonly kind: 'supervisor'; readonly how: SupervisorFault }
   /** A board becomes a voter or an observer, and all get a new zoo.cfg: see operator.ts. */
   | { readonly kind: 'relist'; readonly sid: number }
   /** For `forMs` a board has the zoo.cfg from `back` changes ago. */
@@ -192,7 +192,7 @@ const KINDS: readonly CommonKind[] = [
 const SECEDED_MS = 1000;
 
 /** Faults that affect disks or trigger recovery. */
-const OF_MEDIA: readonly CommonKind[] = [
+const DISK_KINDS: readonly CommonKind[] = [
   'bitRot',
   'kill',
   'powerCut',
@@ -210,7 +210,7 @@ export function planOf(seed: number, durationMs = 30_000): Plan {
   const observers = prng.pick([0, 0, 0, 0, 0, 1, 1, 2, 3]);
   // Large znodes exercise snapshots: a few requests fill the log.
   const isLarge = prng.oneIn(32);
-  const kinds = isLarge ? OF_MEDIA : KINDS.filter(() => !prng.oneIn(3));
+  const kinds = isLarge ? DISK_KINDS : KINDS.filter(() => !prng.oneIn(3));
   const everyMs = 300 + prng.below(4000);
   const lastsMs = 50 + prng.below(6000);
   const faults: TimedFault[] = [];

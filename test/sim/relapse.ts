@@ -19,12 +19,12 @@ export function relapse(
   how: 'empty card' | 'earlier card',
 ): (() => void) | null {
   const { leader, network, time, log } = ensemble;
-  const [patient, absent, ...more] = voters.filter((board) => board !== leader);
-  const isWell = voters.every(({ isServing, hasVote }) => isServing && hasVote);
-  if (!isWell || !leader || !patient || !absent || more.length > 0) return null;
+  const [victim, absent, ...more] = voters.filter((board) => board !== leader);
+  const isHealthy = voters.every(({ isServing, hasVote }) => isServing && hasVote);
+  if (!isHealthy || !leader || !victim || !absent || more.length > 0) return null;
   const change = (what: 'cut' | 'heal'): void => {
     log.note(absent.sid, what === 'cut' ? 'is cut off from the others' : 'is back');
-    for (const { host } of [leader, patient]) {
+    for (const { host } of [leader, victim]) {
       network[what](host, absent.host);
       network[what](absent.host, host);
     }
@@ -34,14 +34,14 @@ export function relapse(
     leader.kill();
     time.at(time.nowMs + HEAL_AFTER_MS, () => change('heal'));
   };
-  const image = how === 'empty card' ? null : patient.medium.disk.durable().clone();
+  const image = how === 'empty card' ? null : victim.drive.disk.durable().clone();
   change('cut');
   time.at(time.nowMs + WRITES_MS, () => {
-    patient.cutPower();
-    patient.changeCard(image);
-    patient.start();
+    victim.cutPower();
+    victim.changeCard(image);
+    victim.start();
     if (image === null) strike();
-    else whenIntroduced(patient, () => time.at(time.nowMs, strike));
+    else whenIntroduced(victim, () => time.at(time.nowMs, strike));
   });
   return () => leader.start();
 }

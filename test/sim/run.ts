@@ -4,7 +4,7 @@
  */
 import { InvariantError } from '../../node/core/invariant.ts';
 import { formatZxid } from '../../node/core/zxid.ts';
-import { checkDoneOnce, checkNothingLost } from '../../node/lab/checkers/durability.ts';
+import { checkAppliedOnce, checkNothingLost } from '../../node/lab/checkers/durability.ts';
 import { Violation } from '../../node/lab/checkers/violation.ts';
 import { Watches } from '../../node/lab/checkers/watches.ts';
 import { ClientHistory } from '../../node/lab/clients/history.ts';
@@ -18,15 +18,15 @@ import { Digests } from './checkers/digests.ts';
 import { Divergence } from './checkers/divergence.ts';
 import { Identity } from './checkers/identity.ts';
 import { Linearizable } from './checkers/linearizable.ts';
-import { Outlive } from './checkers/outlive.ts';
+import { FailoverClients } from './checkers/outlive.ts';
 import { PrimaryOrder } from './checkers/primary-order.ts';
 import { Published } from './checkers/published.ts';
 import { QuotaCounts } from './checkers/quotas.ts';
 import { Recovery } from './checkers/recovery.ts';
-import { Relief } from './checkers/relief.ts';
+import { GaspRecovery } from './checkers/relief.ts';
 import { Results } from './checkers/results.ts';
 import { restMs, Sessions, TIMEOUT_TICKS_MAX } from './checkers/sessions.ts';
-import { type Sighting, Sightings } from './checkers/sightings.ts';
+import { type CoverageEvent, Coverage } from './checkers/sightings.ts';
 import { Silence } from './checkers/silence.ts';
 import { SoftFaults } from './checkers/soft-faults.ts';
 import { Transients } from './checkers/transients.ts';
@@ -55,7 +55,7 @@ export interface RunResult {
   readonly committed: number;
   readonly faults: ReadonlyMap<string, number>;
   /** Coverage counts: see checkers/sightings.ts. */
-  readonly sightings: ReadonlyMap<Sighting, number>;
+  readonly sightings: ReadonlyMap<CoverageEvent, number>;
   readonly trace: readonly string[];
 }
 
@@ -72,8 +72,8 @@ class Run {
   private readonly history = new ClientHistory();
   private readonly checkers: readonly Checker[];
   private readonly stepping: readonly Checker[];
-  private readonly hearing: readonly Checker[];
-  private readonly sightings: Sightings;
+  private readonly sendCheckers: readonly Checker[];
+  private readonly sightings: Coverage;
   private readonly agreement: Agreement;
   private readonly identity: Identity;
   private readonly clients: readonly SimClient[];
@@ -89,9 +89,9 @@ class Run {
       onStarted: (board) => {
         attach(board, board.hasForeignCard ? [this.identity] : [...this.checkers, this.nemesis]);
       },
-      onHalted: (board) => this.tell((checker) => checker.halted?.(board)),
+      onHalted: (board) => this.notify((checker) => checker.halted?.(board)),
       hooks: (board) => ({
-        onTreeReplaced: () => this.tell((checker) => checker.replaced?.(board)),
+        onTreeReplaced: () => this.notify((checker) => checker.replaced?.(board)),
       }),
     });
     this.workload = new Workload(plan);
@@ -102,18 +102,18 @@ class Run {
     this.identity = new Identity(scene);
     const results = new Results(scene, this.agreement);
     const published = new Published(scene, results);
-    this.sightings = new Sightings(scene, this.agreement, published);
+    this.sightings = new Coverage(scene, this.agreement, published);
     this.checkers = [
       this.agreement,
       new PrimaryOrder(scene, this.agreement),
-      { finished: () => checkDoneOnce(history.operations, this.agreement.committed) },
+      { finished: () => checkAppliedOnce(history.operations, this.agreement.committed) },
       { finished: () => checkNothingLost(history.operations, this.agreement.committed) },
       new AckedDurable(scene),
       new Digests(this.agreement),
       new Silence(),
       new SoftFaults(scene),
       new CriticalReadings(scene),
-      new Relief(scene),
+      new GaspRecovery(scene),
       new Recovery(scene),
       new Announced(),
       new Amnesia(),
@@ -126,19 +126,19 @@ class Run {
       new Transients(scene),
       new Linearizable(scene),
       new Divergence(scene),
-      new Outlive(scene, this.agreement, plan),
+      new FailoverClients(scene, this.agreement, plan),
       this.sightings,
     ];
     this.stepping = this.checkers.filter((checker) => checker.stepped !== undefined);
-    this.hearing = this.checkers.filter((checker) => checker.sent !== undefined);
-    history.onReply = (operation) => this.tell((checker) => checker.replied?.(operation));
+    this.sendCheckers = this.checkers.filter((checker) => checker.sent !== undefined);
+    history.onReply = (operation) => this.notify((checker) => checker.replied?.(operation));
     ensemble.network.onSent = (host, process) => {
-      for (const checker of this.hearing) checker.sent?.(host, process);
+      for (const checker of this.sendCheckers) checker.sent?.(host, process);
     };
     const { hosts } = ensemble;
     if (hosts !== null) {
-      hosts.onAnnounced = (by, run) => this.tell((checker) => checker.announced?.(by, run));
-      hosts.onKill = (board, why) => this.tell((checker) => checker.killedByHost?.(board, why));
+      hosts.onAnnounced = (by, run) => this.notify((checker) => checker.announced?.(by, run));
+      hosts.onKill = (board, why) => this.notify((checker) => checker.killedByHost?.(board, why));
     }
     this.nemesis = new Nemesis(this.ensemble, plan, this.clients);
   }
@@ -161,9 +161,9 @@ class Run {
       if (this.plan.vanishes) this.clients.at(-1)?.stop();
       await this.settle();
       await this.rest();
-      for (const client of this.clients) this.workload.lookAround(client);
+      for (const client of this.clients) this.workload.readFinalState(client);
       await this.settle();
-      this.tell((checker) => checker.finished?.());
+      this.notify((checker) => checker.finished?.());
     } catch (error) {
       violation = asViolation(error);
       this.ensemble.log.note(0, violation.message);
@@ -192,12 +192,12 @@ class Run {
       servers: ensemble.boards.map(({ sid }) => addressOf(sid)),
       timeoutMs: plan.tickTimeMs * prng.pick([2, 2, 3, 4, 8, TIMEOUT_TICKS_MAX]),
       history: this.history,
-      ...(plan.workload === 'wide' ? habitsOf(index) : {}),
+      ...(plan.workload === 'wide' ? clientOptionsOf(index) : {}),
       onIdle: () => undefined,
     });
   }
 
-  private tell(what: (checker: Checker) => void): void {
+  private notify(what: (checker: Checker) => void): void {
     for (const checker of this.checkers) what(checker);
   }
 
@@ -212,7 +212,7 @@ class Run {
 
   /** Idles, with only pings, until the abandoned session has expired. */
   private async rest(): Promise<void> {
-    this.tell((checker) => checker.resting?.());
+    this.notify((checker) => checker.resting?.());
     if (!this.plan.vanishes) return;
     const endMs = this.ensemble.time.nowMs + restMs(this.plan);
     await this.runUntil(endMs, () => false);
@@ -245,11 +245,11 @@ class Run {
 }
 
 /** Varies the clients: with or without credentials, and some reset the xid on each connection. */
-function habitsOf(index: number) {
+function clientOptionsOf(index: number) {
   return {
     credentials: CREDENTIALS[index % 3],
     restoresWatches: true,
-    countsAnew: index % 4 === 3,
+    restartsXids: index % 4 === 3,
   };
 }
 
@@ -267,12 +267,12 @@ export function attach(board: SimBoard, checkers: readonly Checker[]): void {
     return outputs;
   };
   const applying = checkers.filter((checker) => checker.applying !== undefined);
-  const looking = checkers.filter((checker) => checker.applied !== undefined);
+  const appliedCheckers = checkers.filter((checker) => checker.applied !== undefined);
   const apply = replica.apply.bind(replica);
   replica.apply = (entry) => {
     for (const checker of applying) checker.applying?.(board, entry);
     const applied = apply(entry);
-    for (const checker of looking) checker.applied?.(board, applied);
+    for (const checker of appliedCheckers) checker.applied?.(board, applied);
     return applied;
   };
 }

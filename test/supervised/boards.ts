@@ -15,7 +15,7 @@ import { FORGETS_FAULTS } from '../helpers/boards/forgets-faults.ts';
 import { assertNoPoweroff } from '../helpers/boards/no-poweroff.ts';
 import { SupervisorBoard } from '../helpers/boards/supervisor-board.ts';
 import { REPO_DIR } from '../helpers/servers/picket.ts';
-import { endWithUs, SOURCE_MAPS, until } from '../helpers/system/processes.ts';
+import { killOnExit, SOURCE_MAPS, until } from '../helpers/system/processes.ts';
 import { command } from '../helpers/system/system-commands.ts';
 import { BOARDS } from './space.ts';
 
@@ -121,7 +121,7 @@ export class SupervisedBoard {
       stdio: ['ignore', log, log],
       env: { ...process.env, ...FORGETS_FAULTS, PICKET_LOG: 'json', PICKET_LOG_LEVEL: 'info' },
     });
-    endWithUs(child);
+    killOnExit(child);
     fs.closeSync(log);
     return child;
   }

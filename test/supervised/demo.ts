@@ -20,7 +20,7 @@ const LOAD = { writersPerServer: 2, dataBytes: 100 };
 /** The kind of the supervisor's message for a power loss. */
 const FELL = 17;
 
-function say(text: string): void {
+function print(text: string): void {
   process.stdout.write(`${text}\n`);
 }
 
@@ -29,7 +29,7 @@ async function status(all: SupervisedBoards): Promise<void> {
   const hosts = servers.map(({ address }) => `${address}:${CLIENT_PORT}`).join(',');
   const asked = new Program(process.execPath, [MAIN, 'status', '--server', hosts]);
   await asked.ended;
-  say(`\n$ picket status\n${asked.output}`);
+  print(`\n$ picket status\n${asked.output}`);
 }
 
 async function writeAt(boards: readonly SupervisedBoard[]): Promise<readonly FailoverWriter[]> {
@@ -43,11 +43,11 @@ async function loseLeader(all: SupervisedBoards): Promise<void> {
   const leader = await all.together();
   const others = all.boards.filter(({ sid }) => sid !== leader);
   const writers = await writeAt(others);
-  say(`Clients write to the other boards. Now the leader, board ${leader}, loses power.`);
+  print(`Clients write to the other boards. Now the leader, board ${leader}, loses power.`);
   const fromMs = performance.now();
   all.supervisor.on('said', ({ items: [, kind, , count, board] }) => {
     if (kind !== FELL || count !== 0 || board !== leader) return;
-    say(
+    print(
       `The supervisor reports that board ${board} lost power. A host agent sends its dying gasp.`,
     );
   });
@@ -58,9 +58,9 @@ async function loseLeader(all: SupervisedBoards): Promise<void> {
   await haveWritten(writers, WRITES_AFTER);
   for (const writer of writers) writer.stop();
   const { anyMs, errors } = gapOf(writers, fromMs);
-  say(`Clients could not write for ${anyMs.toFixed(0)} ms, and saw ${errors} errors.`);
+  print(`Clients could not write for ${anyMs.toFixed(0)} ms, and saw ${errors} errors.`);
   await status(all);
-  say(`Board ${leader} has power again.`);
+  print(`Board ${leader} has power again.`);
   await all.plug(leader);
   await all.together();
   await status(all);
@@ -68,7 +68,7 @@ async function loseLeader(all: SupervisedBoards): Promise<void> {
 
 async function play(all: SupervisedBoards): Promise<void> {
   const sids = all.boards.map(({ sid }) => sid).join(', ');
-  say(`Your turn. ${sids}: unplug that board, or plug it back in. s: status. q: quit.`);
+  print(`Your turn. ${sids}: unplug that board, or plug it back in. s: status. q: quit.`);
   const input = readline.createInterface({ input: process.stdin, output: process.stdout });
   input.setPrompt('> ');
   input.prompt();
@@ -77,19 +77,19 @@ async function play(all: SupervisedBoards): Promise<void> {
     if (line.trim() === 'q') break;
     if (board?.isPlugged === true) {
       all.unplug(board.sid);
-      say(`board ${board.sid} has no power`);
+      print(`board ${board.sid} has no power`);
     } else if (board !== undefined) {
       await all.plug(board.sid);
-      say(`board ${board.sid} has power, and its host agent is starting the server`);
+      print(`board ${board.sid} has power, and its host agent is starting the server`);
     } else if (line.trim() === 's') await status(all);
-    else say(`${sids}, s or q`);
+    else print(`${sids}, s or q`);
     input.prompt();
   }
   input.close();
 }
 
 async function show(): Promise<void> {
-  say('Starting three boards, each with a host agent and a server, and one supervisor ...');
+  print('Starting three boards, each with a host agent and a server, and one supervisor ...');
   const all = await SupervisedBoards.start();
   await status(all);
   await loseLeader(all);
@@ -99,7 +99,7 @@ async function show(): Promise<void> {
 
 const lack = missing();
 if (lack !== undefined) {
-  say(`Missing requirement: ${lack}`);
+  print(`Missing requirement: ${lack}`);
   process.exitCode = 1;
 } else {
   const code = await enter(import.meta.filename, []);

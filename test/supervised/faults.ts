@@ -10,7 +10,7 @@ import { Prng } from '../../node/core/prng.ts';
 import { OpCode } from '../../node/core/request/op-code.ts';
 import { CreateMode } from '../../node/core/request/requests.ts';
 import { type SupervisedBoard, SupervisedBoards } from './boards.ts';
-import { Lives } from './lives.ts';
+import { IncarnationLog } from './lives.ts';
 import { enter, missing } from './space.ts';
 
 const CLIENT_PORT = 2181;
@@ -21,7 +21,7 @@ const NOISE_BYTES = 200;
 interface Scene {
   readonly all: SupervisedBoards;
   readonly board: SupervisedBoard;
-  readonly lives: Lives;
+  readonly lives: IncarnationLog;
   readonly random: Prng;
 }
 
@@ -74,7 +74,7 @@ const FAULTS: Readonly<Record<string, (scene: Scene) => Promise<void>>> = {
   'wire broken': async ({ all, board, random }) => {
     all.supervisor.breakWire(board.sid);
     await pause(random.below(1000));
-    all.supervisor.mendWire(board.sid);
+    all.supervisor.repairWire(board.sid);
   },
   'noise on the line': async ({ all, random }) => {
     const noise = Uint8Array.from({ length: NOISE_BYTES }, () => random.below(256));
@@ -94,7 +94,7 @@ function pause(ms: number): Promise<void> {
 async function run(seed: number, faults: number): Promise<void> {
   const random = new Prng(seed);
   const all = await SupervisedBoards.start({ hasOwnPeer: true });
-  const lives = new Lives(all);
+  const lives = new IncarnationLog(all);
   const kinds = Object.keys(FAULTS);
   const counts = new Map(kinds.map((kind) => [kind, 0]));
   for (let done = 0; done < faults; ) {
@@ -114,7 +114,7 @@ async function run(seed: number, faults: number): Promise<void> {
     done += boards;
   }
   await all.together();
-  const announced = lives.judge();
+  const announced = lives.verify();
   await all.stop();
   print(`\n${[...counts].map(([kind, count]) => `${kind} ${count}`).join(', ')}`);
   print(`${announced} dying gasps, all for servers that were dead`);

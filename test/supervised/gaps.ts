@@ -18,7 +18,7 @@ const CLIENT_PORT = 2181;
 const WAIT_MS = 60_000;
 const LOAD = { writersPerServer: 4, dataBytes: 100 };
 
-interface End {
+interface FailureKind {
   readonly name: string;
   readonly isOfLeader: boolean;
   readonly happens: (all: SupervisedBoards, sid: number) => void;
@@ -28,7 +28,7 @@ interface End {
 /** A server that exits is restarted automatically. */
 async function nothing(): Promise<void> {}
 
-const ENDS: readonly End[] = [
+const FAILURES: readonly FailureKind[] = [
   {
     name: "the leader's server is killed",
     isOfLeader: true,
@@ -59,7 +59,7 @@ function print(text: string): void {
   process.stdout.write(`${text}\n`);
 }
 
-async function gapAfter(all: SupervisedBoards, end: End) {
+async function gapAfter(all: SupervisedBoards, end: FailureKind) {
   const leader = await all.together();
   const follower = all.boards.find(({ sid }) => sid !== leader)?.sid ?? 0;
   const sid = end.isOfLeader ? leader : follower;
@@ -83,7 +83,7 @@ async function gapAfter(all: SupervisedBoards, end: End) {
 
 async function measure(rounds: number): Promise<void> {
   const all = await SupervisedBoards.start({ hasOwnPeer: true });
-  const results = ENDS.map((end) => ({ end, gaps: [] as ReturnType<typeof gapOf>[] }));
+  const results = FAILURES.map((end) => ({ end, gaps: [] as ReturnType<typeof gapOf>[] }));
   for (let round = 1; round <= rounds; round += 1) {
     for (const { end, gaps } of results) {
       const gap = await gapAfter(all, end);

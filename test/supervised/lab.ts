@@ -16,26 +16,26 @@ import { enter, missing } from './space.ts';
 const KEEPS_MAJORITY = /refuses to break the quorum: omit --power/;
 
 function trials(): void {
-  let desk: SupervisedBoards;
+  let ensemble: SupervisedBoards;
   let boards: Boards;
-  const addresses = (): string => desk.boards.map(({ address }) => address).join();
+  const addresses = (): string => ensemble.boards.map(({ address }) => address).join();
   const open = (powerConfig: string): Promise<Boards> => {
-    const real = { from: { addresses: addresses() }, switching: { powerConfig }, ownZnode: '/own' };
+    const real = { from: { addresses: addresses() }, switching: { powerConfig }, labZnode: '/own' };
     return openBoards({ kind: 'real', layout: { boards: [] }, real });
   };
   before(async () => {
-    desk = await SupervisedBoards.start({ unwired: 2 });
-    boards = await open(desk.board(1).configFile);
+    ensemble = await SupervisedBoards.start({ unwired: 2 });
+    boards = await open(ensemble.board(1).configFile);
   });
   after(async () => {
     await boards?.close();
-    await desk.stop();
+    await ensemble.stop();
   });
 
   it("refuses to switch its own board, a majority, or another ensemble's relays", async () => {
     await assert.rejects(boards.inject({ kind: 'power', sids: [1] }), /itself runs on board 1/);
     await assert.rejects(boards.inject({ kind: 'power', sids: [2, 3] }), KEEPS_MAJORITY);
-    const { configFile } = desk.board(1);
+    const { configFile } = ensemble.board(1);
     const text = fs.readFileSync(configFile, 'utf8');
     for (const other of [
       text.replace('.13:', '.14:'),
@@ -69,21 +69,21 @@ function trials(): void {
 
   // On a busy machine, the simulated chip's clock lags until it rejects every command as too far in
   // the future. A reset makes the host agents read its clock again.
-  const resetClock = (): void => desk.supervisor.pressReset();
+  const resetClock = (): void => ensemble.supervisor.pressReset();
 
   const subject: Subject = {
     flags: () => [
       '--boards=real',
       `--addresses=${addresses()}`,
-      `--power=${desk.board(1).configFile}`,
+      `--power=${ensemble.board(1).configFile}`,
     ],
     steps: ['unplug board 3 for 300ms'],
     lasting: 'unplug board 3',
-    hasStruck: () => desk.supervisor.relayOf(3) === 'off',
+    isFaultActive: () => ensemble.supervisor.relayOf(3) === 'off',
     repairText: /Switched on: the relay of board 3/,
     afterwards: async () => {
-      await desk.together();
-      for (const { sid } of desk.boards) assert.equal(desk.supervisor.relayOf(sid), 'on');
+      await ensemble.together();
+      for (const { sid } of ensemble.boards) assert.equal(ensemble.supervisor.relayOf(sid), 'on');
       resetClock();
     },
   };

@@ -8,7 +8,7 @@ import { decodeFromPeer, PEER_SOCKET } from '../../node/net/local/host-messages.
 import { LocalLink, localAddress } from '../../node/net/local/local-link.ts';
 import type { SupervisedBoard, SupervisedBoards } from './boards.ts';
 
-interface Life {
+interface IncarnationRecord {
   readonly sid: number;
   /** Milliseconds since 1970; Infinity while it is running. */
   endedMs: number;
@@ -21,9 +21,9 @@ const ANNOUNCED = 'sent a dying gasp for server';
 const KILLED = 'killed the server';
 const ROUNDING_MS = 2;
 
-export class Lives {
+export class IncarnationLog {
   private readonly all: SupervisedBoards;
-  private readonly byBoot = new Map<string, Life>();
+  private readonly byBoot = new Map<string, IncarnationRecord>();
   private readonly last = new Map<number, string>();
 
   constructor(all: SupervisedBoards) {
@@ -43,40 +43,40 @@ export class Lives {
 
   /** The server is about to be killed. */
   ends(sid: number): void {
-    const life = this.lifeOf(sid);
-    if (life !== undefined) life.endedMs = Math.min(life.endedMs, Date.now());
+    const record = this.recordOf(sid);
+    if (record !== undefined) record.endedMs = Math.min(record.endedMs, Date.now());
   }
 
   mayEnd(sid: number): void {
-    const life = this.lifeOf(sid);
-    if (life !== undefined) life.mayEnd = true;
+    const record = this.recordOf(sid);
+    if (record !== undefined) record.mayEnd = true;
   }
 
   /**
    * Returns the number of announced incarnations. Fails if one was alive, or was killed without
    * cause.
    */
-  judge(): number {
+  verify(): number {
     let announced = 0;
     for (const { sid, log } of this.all.boards) {
       const lines = log.split('\n').filter((line) => line.startsWith('{'));
       for (const { msg = '', time, run } of lines.map((line) => JSON.parse(line))) {
         if (msg.startsWith(KILLED)) {
-          const isKnown = [...this.byBoot.values()].some((life) => life.sid === sid && life.mayEnd);
+          const isKnown = [...this.byBoot.values()].some((record) => record.sid === sid && record.mayEnd);
           assert.ok(isKnown, `host agent ${sid} killed a working server: ${msg}`);
         }
         if (!msg.startsWith(ANNOUNCED)) continue;
         announced += 1;
-        const life = this.byBoot.get(run);
-        assert.ok(life !== undefined, `host agent ${sid} announced an unknown incarnation: ${msg}`);
-        const hasEnded = life.mayEnd || life.endedMs <= Number(new Date(time)) + ROUNDING_MS;
+        const record = this.byBoot.get(run);
+        assert.ok(record !== undefined, `host agent ${sid} announced an unknown incarnation: ${msg}`);
+        const hasEnded = record.mayEnd || record.endedMs <= Number(new Date(time)) + ROUNDING_MS;
         assert.ok(hasEnded, `host agent ${sid} announced a live server: ${msg}`);
       }
     }
     return announced;
   }
 
-  private lifeOf(sid: number): Life | undefined {
+  private recordOf(sid: number): IncarnationRecord | undefined {
     return this.byBoot.get(this.last.get(sid) ?? '');
   }
 }

@@ -7,7 +7,7 @@ import { spawn, spawnSync } from 'node:child_process';
 import process from 'node:process';
 import { inNewNetwork } from '../../node/lab/boards/virtual/network.ts';
 import { missing as missingPrograms } from '../helpers/boards/supervisor-programs.ts';
-import { endWithUs, SOURCE_MAPS } from '../helpers/system/processes.ts';
+import { killOnExit, SOURCE_MAPS } from '../helpers/system/processes.ts';
 
 /** Set in the environment of a process inside the namespaces. */
 const MARK = 'PICKET_IN_SPACE';
@@ -39,6 +39,6 @@ export async function enter(script: string, args: readonly string[]): Promise<nu
     ...args,
   ]);
   const child = spawn(program, rest, { stdio: 'inherit', env: { ...process.env, [MARK]: '1' } });
-  endWithUs(child);
+  killOnExit(child);
   return await new Promise((resolve) => child.once('exit', (code) => resolve(code ?? 1)));
 }

@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { boardModelOf, KNOWN_MODELS } from '../../firmware-host/signals/board-model.ts';
-import { USUAL_RULES } from '../../firmware-host/signals/fault-rules.ts';
+import { DEFAULT_FAULT_RULES } from '../../firmware-host/signals/fault-rules.ts';
 import { faultTable } from '../../firmware-host/signals/fault-table.ts';
-import { policyWords } from '../../firmware-host/signals/policy-words.ts';
+import { formatPolicyRow } from '../../firmware-host/signals/policy-words.ts';
 import { codesIn, rowsOf } from '../manual/pages.ts';
 import { readFile } from './source-files.ts';
 
@@ -13,10 +13,10 @@ const { text } = readFile('docs/sensors.md');
 describe('docs/sensors.md', () => {
   it('lists exactly the default fault policy', () => {
     const model = boardModelOf('Raspberry Pi 5 Model B Rev 1.0');
-    const rows = faultTable({ model, rules: USUAL_RULES, criticalCelsius: 110 });
+    const rows = faultTable({ model, rules: DEFAULT_FAULT_RULES, criticalCelsius: 110 });
     assert.deepEqual(
       rowsOf(text, 'signal').map(([signal, ...cells]) => [codesIn(signal)[0], ...cells]),
-      rows.map(policyWords).map(({ signal, from, lasting, follows }) => {
+      rows.map(formatPolicyRow).map(({ signal, from, lasting, follows }) => {
         return [signal, from, lasting, follows];
       }),
     );

@@ -13,7 +13,7 @@ const SUITES = ['unit', 'scenario'];
 
 const { PATH = '' } = process.env;
 
-function say(line: string): void {
+function print(line: string): void {
   process.stdout.write(`${line}\n`);
 }
 
@@ -22,7 +22,7 @@ function passes(line: string, files: readonly string[]): boolean {
   const binary = binaryOf(line);
   const version = spawnSync(binary, ['--version'], { encoding: 'utf8' }).stdout?.trim();
   if (version === undefined || version === '') {
-    say(`versions: Node ${line}: ABSENT, npm could not install it`);
+    print(`versions: Node ${line}: ABSENT, npm could not install it`);
     return false;
   }
   const { status } = spawnSync(binary, ['--enable-source-maps', '--test', ...files], {
@@ -31,14 +31,14 @@ function passes(line: string, files: readonly string[]): boolean {
     // Child processes must use the same Node.js.
     env: { ...process.env, PATH: [path.dirname(binary), PATH].join(path.delimiter) },
   });
-  say(`versions: Node ${version}: ${status === 0 ? 'passed' : 'FAILED'}`);
+  print(`versions: Node ${version}: ${status === 0 ? 'passed' : 'FAILED'}`);
   return status === 0;
 }
 
 installLines();
 const files = testFiles(SUITES);
 if (files.length === 0) {
-  say('versions: there are no tests in dist: npm run build');
+  print('versions: there are no tests in dist: npm run build');
   process.exitCode = 1;
 } else {
   const failed = LINES.filter((line) => !passes(line, files));

@@ -21,7 +21,7 @@ import { Perms } from '../../node/core/tree/acl/acl.ts';
 import { formatZxid } from '../../node/core/zxid.ts';
 import { fourLetter, serverReport } from '../helpers/admin/four-letter.ts';
 import { clientOf } from '../helpers/clients/client-tree.ts';
-import { asTold, contentOf, sessionText, znodesBehind } from '../helpers/servers/peer-content.ts';
+import { asSeenByClients, contentOf, sessionText, readZnodes } from '../helpers/servers/peer-content.ts';
 import { PicketEnsemble } from '../helpers/servers/picket.ts';
 import { run, until } from '../helpers/system/processes.ts';
 
@@ -140,7 +140,7 @@ async function keep(
   const dataDir = path.join(dir, 'data');
   const reader = await clientOf(servers, [SID]);
   await reader.addAuth('digest', 'pi:secret');
-  const znodes = await znodesBehind(reader);
+  const znodes = await readZnodes(reader);
   await reader.close();
   const sessions = { [sessionText(owner.sessionId)]: owner.sessionTimeoutMs };
   const dump = await fourLetter(servers.server((await servers.leader()) ?? SID).clientPort, 'dump');
@@ -153,7 +153,7 @@ async function keep(
     tools.href
   );
   const content = contentOf(readPicketData({ dataDir, dataLogDir: dataDir }).tree);
-  assert.deepEqual({ ...content, znodes: asTold(content.znodes) }, { lastZxid, sessions, znodes });
+  assert.deepEqual({ ...content, znodes: asSeenByClients(content.znodes) }, { lastZxid, sessions, znodes });
   const folder = path.join(target, name);
   fs.rmSync(folder, { recursive: true, force: true });
   // Git cannot store the socket that a killed server leaves.

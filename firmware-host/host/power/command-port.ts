@@ -5,21 +5,21 @@ import type { Timers } from '../../../node/core/clock.ts';
 import { type Fields, LocalLink, localAddress } from '../../../node/net/local/local-link.ts';
 import { closeServer } from '../../../node/net/sockets.ts';
 import {
-  BEAT_MS,
-  decodeOrder,
-  type Order,
-  type Outcome,
+  HEARTBEAT_MS,
+  decodePowerCommand,
+  type PowerCommand,
+  type PowerOutcome,
   POWER_SOCKET,
-  type Say,
-  SILENCE_MS,
-  wordOf,
+  type ReportProgress,
+  HEARTBEAT_TIMEOUT_MS,
+  progressMessage,
 } from './orders.ts';
 
 export interface CommandPortOptions {
   /** The server's dataDir. No other host agent uses it. */
   readonly directory: string;
   readonly timers: Timers;
-  readonly carryOut: (order: Order, say: Say) => Promise<Outcome>;
+  readonly execute: (command: PowerCommand, say: ReportProgress) => Promise<PowerOutcome>;
 }
 
 const COMMANDS_MAX = 8;
@@ -52,14 +52,14 @@ export class CommandPort {
   }
 
   private accept(socket: net.Socket): void {
-    let hasOrder = false;
-    const cancel = this.options.timers.after(SILENCE_MS, () => socket.destroy());
+    let hasCommand = false;
+    const cancel = this.options.timers.after(HEARTBEAT_TIMEOUT_MS, () => socket.destroy());
     const link = new LocalLink(socket, (fields: Fields) => {
       cancel();
-      const order = decodeOrder(fields);
-      if (order === null || hasOrder) return link.close();
-      hasOrder = true;
-      void this.obey(link, order).then(() => socket.destroySoon());
+      const command = decodePowerCommand(fields);
+      if (command === null || hasCommand) return link.close();
+      hasCommand = true;
+      void this.serve(link, command).then(() => socket.destroySoon());
     });
     this.links.add(link);
     socket.on('close', () => {
@@ -68,15 +68,15 @@ export class CommandPort {
     });
   }
 
-  private async obey(link: LocalLink, order: Order): Promise<void> {
-    const { carryOut, timers } = this.options;
+  private async serve(link: LocalLink, command: PowerCommand): Promise<void> {
+    const { execute, timers } = this.options;
     let cancel = (): void => undefined;
-    const beat = (): void => {
+    const heartbeat = (): void => {
       link.send({ type: 'beat' });
-      cancel = timers.after(BEAT_MS, beat);
+      cancel = timers.after(HEARTBEAT_MS, heartbeat);
     };
-    beat();
-    const result = await carryOut(order, (text, isProgress) => link.send(wordOf(text, isProgress)));
+    heartbeat();
+    const result = await execute(command, (text, isProgress) => link.send(progressMessage(text, isProgress)));
     cancel();
     link.send({ type: 'outcome', outcome: result });
   }

@@ -1,42 +1,42 @@
 /** A power command in progress: it reports what it waits for, and another command can cancel it. */
 import type { Cancel } from '../../../node/core/clock.ts';
-import type { Order, Say } from './orders.ts';
-import { inWords, type Workbench } from './workbench.ts';
+import type { PowerCommand, ReportProgress } from './orders.ts';
+import { inWords, type SwitchContext } from './workbench.ts';
 
 /** Polls between two progress lines: ten seconds. */
 const POLLS_PER_LINE = 20;
 
-export class Job {
-  readonly order: Order;
-  readonly say: Say;
+export class PowerJob {
+  readonly order: PowerCommand;
+  readonly report: ReportProgress;
   /** Cancellation is a request: a step honors it only if that leaves no board halted. */
-  isCancelled = false;
+  isCanceled = false;
   /** The job was canceled after the shutdown request, while the board still responded. */
   isLeftRunning = false;
-  private readonly bench: Workbench;
+  private readonly context: SwitchContext;
   private wake: () => void = () => undefined;
 
-  constructor(order: Order, bench: Workbench, say: Say) {
+  constructor(order: PowerCommand, context: SwitchContext, say: ReportProgress) {
     this.order = order;
-    this.bench = bench;
-    this.say = say;
+    this.context = context;
+    this.report = say;
   }
 
   /** `on` cancels an `off` or `cycle` of the same board, and `--now` any command for it. */
-  yieldsTo({ sid, deed, isNow }: Order): boolean {
+  yieldsTo({ sid, deed, isNow }: PowerCommand): boolean {
     return sid === this.order.sid && (isNow || (deed === 'on' && this.order.deed !== 'on'));
   }
 
   cancel(): void {
-    this.isCancelled = true;
+    this.isCanceled = true;
     this.wake();
   }
 
   /** Ends early on cancellation. */
   async pause(ms: number): Promise<void> {
-    if (this.isCancelled) return;
+    if (this.isCanceled) return;
     await new Promise<void>((resolve) => {
-      const cancel = this.bench.clock.after(ms, resolve);
+      const cancel = this.context.clock.after(ms, resolve);
       this.wake = () => {
         cancel();
         resolve();
@@ -46,12 +46,12 @@ export class Job {
 
   /** Reports `what` with the elapsed time while `work` runs, less often the longer it takes. */
   async during<Result>(what: string, work: () => Promise<Result>): Promise<Result> {
-    const { clock, paces } = this.bench;
+    const { clock, timeouts: paces } = this.context;
     const sinceMs = clock.nowMs();
-    const intervalMs = POLLS_PER_LINE * paces.lookMs;
+    const intervalMs = POLLS_PER_LINE * paces.pollMs;
     const report = (): void => {
       const elapsedMs = clock.nowMs() - sinceMs;
-      this.say(`After ${inWords(elapsedMs)}: ${what}`, true);
+      this.report(`After ${inWords(elapsedMs)}: ${what}`, true);
       cancel = clock.after(Math.max(intervalMs, elapsedMs / 10), report);
     };
     let cancel: Cancel = clock.after(intervalMs, report);

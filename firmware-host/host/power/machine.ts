@@ -2,18 +2,18 @@
 import net from 'node:net';
 import { errorCode } from '../../../node/core/system-error.ts';
 import { systemNames } from '../../../node/net/names.ts';
-import type { HostPort } from '../../../node/net/sockets.ts';
+import type { NetAddress } from '../../../node/net/sockets.ts';
 
-export interface Machine {
+export interface LivenessProbe {
   answers(): Promise<boolean>;
 }
 
-const PATIENCE_MS = 1000;
+const TIMEOUT_MS = 1000;
 /** These errors come from the remote kernel. */
 const REPLIES: ReadonlySet<string> = new Set(['ECONNREFUSED', 'ECONNRESET']);
 
 /** Resolves the name now, because a board stops answering name queries early in its shutdown. */
-export async function findMachine({ host, port }: HostPort): Promise<Machine> {
+export async function findMachine({ host, port }: NetAddress): Promise<LivenessProbe> {
   const addresses = await systemNames.lookUp(host).catch(() => [host]);
   const answers = async (): Promise<boolean> => {
     const replies = addresses.map((address) => isAnswered({ host: address, port }));
@@ -22,10 +22,10 @@ export async function findMachine({ host, port }: HostPort): Promise<Machine> {
   return { answers };
 }
 
-function isAnswered(place: HostPort): Promise<boolean> {
+function isAnswered(address: NetAddress): Promise<boolean> {
   return new Promise((resolve) => {
-    const socket = net.connect(place);
-    const timer = setTimeout(() => socket.destroy(), PATIENCE_MS);
+    const socket = net.connect(address);
+    const timer = setTimeout(() => socket.destroy(), TIMEOUT_MS);
     let hasReply = false;
     socket.once('connect', () => {
       hasReply = true;

@@ -37,7 +37,7 @@ interface Pending {
 }
 
 const FILE = 'picket-power.json';
-const AGAIN_MS = 5000;
+const RETRY_MS = 5000;
 
 export class OffTimes {
   private readonly options: OffTimesOptions;
@@ -51,8 +51,8 @@ export class OffTimes {
   start(): void {
     for (const time of this.read()) {
       // After a boot, the clock of a board without a battery may be in the past.
-      const goneMs = Math.max(0, this.options.clock.wallMs() - time.sinceMs);
-      this.schedule(time, Math.max(0, time.forMs - goneMs));
+      const elapsedMs = Math.max(0, this.options.clock.wallMs() - time.sinceMs);
+      this.schedule(time, Math.max(0, time.forMs - elapsedMs));
     }
   }
 
@@ -62,7 +62,7 @@ export class OffTimes {
   }
 
   /** Call before cutting the power. Throws if the time cannot be stored. */
-  note(sid: number, forMs: number, hasTimer: boolean): void {
+  record(sid: number, forMs: number, hasTimer: boolean): void {
     const time = { sid, sinceMs: this.options.clock.wallMs(), forMs, hasTimer };
     this.write([...this.times().filter((each) => each.sid !== sid), time]);
     this.schedule(time, forMs);
@@ -115,7 +115,7 @@ export class OffTimes {
     } catch (error) {
       if (this.pending.get(sid) !== pending) return;
       log.error(`cannot restore power to board ${sid}: ${errorMessage(error)}`);
-      pending.cancel = clock.after(AGAIN_MS, () => void this.due(sid));
+      pending.cancel = clock.after(RETRY_MS, () => void this.due(sid));
     }
   }
 

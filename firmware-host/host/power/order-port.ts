@@ -9,17 +9,17 @@ import type { Log } from '../../../node/core/log-sink.ts';
 import { Listener, type ListenPolicy } from '../../../node/net/listener.ts';
 import { LogBurst } from '../../../node/net/log-burst.ts';
 import {
-  BEAT_MS,
-  type Order,
-  type Outcome,
+  HEARTBEAT_MS,
+  type PowerCommand,
+  type PowerOutcome,
   outcome,
-  type Say,
-  type Word,
-  wordOf,
+  type ReportProgress,
+  type PowerMessage,
+  progressMessage,
 } from './orders.ts';
-import { FrameCutter, newChallenge, ORDER_BYTES_MAX, openOrder, sealWord } from './sealed.ts';
+import { FrameCutter, newChallenge, COMMAND_BYTES_MAX, verifyCommand, signResponse } from './sealed.ts';
 
-export interface OrderPortOptions {
+export interface AgentPortOptions {
   readonly sid: number;
   readonly key: Uint8Array;
   /** Empty means all addresses. */
@@ -28,33 +28,33 @@ export interface OrderPortOptions {
   readonly listenPolicy?: ListenPolicy;
   readonly timers: Timers;
   readonly log: Log;
-  readonly carryOut: (order: Order, say: Say) => Promise<Outcome>;
+  readonly execute: (order: PowerCommand, say: ReportProgress) => Promise<PowerOutcome>;
 }
 
-const STRANGER_MS = 2000;
-const STRANGERS_MAX = 16;
+const AUTH_TIMEOUT_MS = 2000;
+const UNAUTHENTICATED_MAX = 16;
 /** Maximum number of concurrent commands. */
-const ORDERS_MAX = 8;
+const COMMANDS_MAX = 8;
 /** Number of recent commands whose outcome is kept for a sender that reconnects. */
 const RESUMABLE_MAX = 64;
 
 /** A command with an id, and the connection that receives its responses. */
 interface Resumable {
-  readonly result: Promise<Outcome>;
-  send: (word: Word) => void;
+  readonly result: Promise<PowerOutcome>;
+  send: (message: PowerMessage) => void;
   socket: net.Socket;
 }
 
-export class OrderPort {
-  private readonly options: OrderPortOptions;
+export class AgentPort {
+  private readonly options: AgentPortOptions;
   private readonly bursts: LogBurst;
   private readonly listener: Listener;
   /** Connections that have not sent a valid command, oldest first. */
-  private readonly strangers = new Set<net.Socket>();
-  private readonly known = new Set<net.Socket>();
+  private readonly unauthenticated = new Set<net.Socket>();
+  private readonly authenticated = new Set<net.Socket>();
   private readonly resumable = new Map<number, Resumable>();
 
-  constructor(options: OrderPortOptions) {
+  constructor(options: AgentPortOptions) {
     this.options = options;
     this.bursts = new LogBurst(options.timers);
     const server = net.createServer((socket) => this.accept(socket));
@@ -75,35 +75,35 @@ export class OrderPort {
   }
 
   async stop(): Promise<void> {
-    for (const socket of [...this.strangers, ...this.known]) socket.destroy();
+    for (const socket of [...this.unauthenticated, ...this.authenticated]) socket.destroy();
     await this.listener.close();
   }
 
   private accept(socket: net.Socket): void {
-    const [oldest] = this.strangers;
-    if (this.strangers.size >= STRANGERS_MAX) oldest?.destroy();
-    this.strangers.add(socket);
+    const [oldest] = this.unauthenticated;
+    if (this.unauthenticated.size >= UNAUTHENTICATED_MAX) oldest?.destroy();
+    this.unauthenticated.add(socket);
     const challenge = newChallenge();
-    const cutter = new FrameCutter(ORDER_BYTES_MAX);
-    const cancel = this.options.timers.after(STRANGER_MS, () => socket.destroy());
+    const cutter = new FrameCutter(COMMAND_BYTES_MAX);
+    const cancel = this.options.timers.after(AUTH_TIMEOUT_MS, () => socket.destroy());
     socket.on('error', () => undefined);
     socket.on('close', () => {
       cancel();
-      this.strangers.delete(socket);
-      this.known.delete(socket);
+      this.unauthenticated.delete(socket);
+      this.authenticated.delete(socket);
     });
     socket.on('data', (chunk) => {
       const contents = cutter.cut(chunk);
       const [content] = contents ?? [];
-      if (contents?.length === 0 && !this.known.has(socket)) return;
+      if (contents?.length === 0 && !this.authenticated.has(socket)) return;
       const { sid, key } = this.options;
-      const opened = content === undefined ? null : openOrder(content, sid, challenge, key);
+      const opened = content === undefined ? null : verifyCommand(content, sid, challenge, key);
       // Each connection carries one command.
-      if (opened === null || this.known.has(socket)) return this.refuse(socket);
+      if (opened === null || this.authenticated.has(socket)) return this.refuse(socket);
       cancel();
-      this.strangers.delete(socket);
-      this.known.add(socket);
-      void this.obey(socket, opened.order, opened.mac);
+      this.unauthenticated.delete(socket);
+      this.authenticated.add(socket);
+      void this.serve(socket, opened.order, opened.mac);
     });
     socket.write(challenge);
   }
@@ -117,18 +117,18 @@ export class OrderPort {
     log.warn(`${from} sent a command that is not valid under the cluster key`, { hidden });
   }
 
-  private async obey(socket: net.Socket, order: Order, mac: Buffer): Promise<void> {
+  private async serve(socket: net.Socket, order: PowerCommand, mac: Buffer): Promise<void> {
     const { key, timers } = this.options;
     let count = 0;
-    const send = (word: Word): void => {
-      if (!socket.destroyed) socket.write(sealWord(word, count++, mac, key));
+    const send = (message: PowerMessage): void => {
+      if (!socket.destroyed) socket.write(signResponse(message, count++, mac, key));
     };
     let cancel = (): void => undefined;
-    const beat = (): void => {
+    const heartbeat = (): void => {
       send({ type: 'beat' });
-      cancel = timers.after(BEAT_MS, beat);
+      cancel = timers.after(HEARTBEAT_MS, heartbeat);
     };
-    beat();
+    heartbeat();
     const result = await this.outcomeOf(order, socket, send);
     cancel();
     send({ type: 'outcome', outcome: result });
@@ -136,8 +136,8 @@ export class OrderPort {
     socket.destroySoon();
   }
 
-  private outcomeOf(order: Order, socket: net.Socket, send: Resumable['send']): Promise<Outcome> {
-    const { carryOut } = this.options;
+  private outcomeOf(order: PowerCommand, socket: net.Socket, send: Resumable['send']): Promise<PowerOutcome> {
+    const { execute } = this.options;
     const { id, deed } = order;
     const earlier = id === undefined ? undefined : this.resumable.get(id);
     if (earlier !== undefined) {
@@ -145,12 +145,12 @@ export class OrderPort {
       Object.assign(earlier, { socket, send });
       return earlier.result;
     }
-    if (this.known.size > ORDERS_MAX) {
+    if (this.authenticated.size > COMMANDS_MAX) {
       const text = 'The host agent has too many commands in progress; try again.';
       return Promise.resolve(outcome('failed', text));
     }
     const receiver = { socket, send };
-    const result = carryOut(order, (text, isProgress) => receiver.send(wordOf(text, isProgress)));
+    const result = execute(order, (text, isProgress) => receiver.send(progressMessage(text, isProgress)));
     if (id !== undefined && deed !== 'busy') {
       this.resumable.set(id, Object.assign(receiver, { result }));
       const [oldest = id] = this.resumable.keys();

@@ -9,8 +9,8 @@ import type { Fields } from '../../../node/net/local/local-link.ts';
  * Only host agents send the last two: `busy` queries which board is being switched, and `shutDown`
  * shuts a board down before its power is cut.
  */
-export const DEEDS = ['status', 'on', 'off', 'cycle', 'busy', 'shutDown'] as const;
-export type Deed = (typeof DEEDS)[number];
+export const POWER_ACTIONS = ['status', 'on', 'off', 'cycle', 'busy', 'shutDown'] as const;
+export type PowerAction = (typeof POWER_ACTIONS)[number];
 
 /** The host agent's command socket, in the server's dataDir. */
 export const POWER_SOCKET = 'picket-power.sock';
@@ -20,8 +20,8 @@ export const OFF_MS_MAX = 24 * 3_600_000;
 /** After a shorter cut, a board might not restart. */
 export const OFF_MS_MIN = 5000;
 
-export interface Order {
-  readonly deed: Deed;
+export interface PowerCommand {
+  readonly deed: PowerAction;
   /** The id of the board's server. Ignored by `status` and `busy`. */
   readonly sid: number;
   /** How long the power stays off. */
@@ -55,11 +55,11 @@ export interface PowerState {
  * - `needed`: the board is not safe to take down.
  * - `notHere`: this host agent cannot reach the relay, but another one might.
  */
-export const ENDS = ['done', 'needed', 'failed', 'notHere'] as const;
-export type End = (typeof ENDS)[number];
+export const POWER_RESULTS = ['done', 'needed', 'failed', 'notHere'] as const;
+export type PowerResult = (typeof POWER_RESULTS)[number];
 
-export interface Outcome {
-  readonly end: End;
+export interface PowerOutcome {
+  readonly end: PowerResult;
   /** User-facing sentences. */
   readonly text: string;
   /** With `needed`: the confirmation number that overrides the refusal. */
@@ -76,43 +76,43 @@ export interface Outcome {
   readonly isBusy: boolean;
 }
 
-export type Word =
+export type PowerMessage =
   /** A user-facing description of the current step. */
   | { readonly type: 'step'; readonly text: string }
   /** A heartbeat. It also carries progress, because 0.2.0 disconnects on an unknown type. */
   | { readonly type: 'beat'; readonly text?: string }
-  | { readonly type: 'outcome'; readonly outcome: Outcome };
+  | { readonly type: 'outcome'; readonly outcome: PowerOutcome };
 
 /** `isProgress` marks a progress report on the current step, as opposed to a new step. */
-export type Say = (text: string, isProgress?: boolean) => void;
+export type ReportProgress = (text: string, isProgress?: boolean) => void;
 
 /** The heartbeat interval during a command, and the timeout for declaring the agent hung. */
-export const BEAT_MS = 1000;
-export const SILENCE_MS = 5000;
+export const HEARTBEAT_MS = 1000;
+export const HEARTBEAT_TIMEOUT_MS = 5000;
 
 const TEXT_MAX = 600;
 
 /** Builds a command without options. */
-export function plainOrder(deed: Deed, sid = 0): Order {
+export function plainCommand(deed: PowerAction, sid = 0): PowerCommand {
   return { deed, sid, forMs: 0, isNow: false, anyway: null };
 }
 
-export function outcome(end: End, text: string, more: Partial<Outcome> = {}): Outcome {
+export function outcome(end: PowerResult, text: string, more: Partial<PowerOutcome> = {}): PowerOutcome {
   return { end, text, number: null, boards: [], switching: null, isBusy: false, ...more };
 }
 
-export function wordOf(text: string, isProgress = false): Word {
+export function progressMessage(text: string, isProgress = false): PowerMessage {
   return { type: isProgress ? 'beat' : 'step', text };
 }
 
 /** Forwards the text of a step or progress report. */
-export function forward(word: Word, say: Say): void {
-  if (word.type !== 'outcome' && word.text !== undefined) say(word.text, word.type === 'beat');
+export function forwardProgress(message: PowerMessage, report: ReportProgress): void {
+  if (message.type !== 'outcome' && message.text !== undefined) report(message.text, message.type === 'beat');
 }
 
 /** Returns null for an invalid command, or one from a later version. */
-export function decodeOrder(fields: Fields): Order | null {
-  const deed = DEEDS.find((known) => known === fields.get('deed'));
+export function decodePowerCommand(fields: Fields): PowerCommand | null {
+  const deed = POWER_ACTIONS.find((known) => known === fields.get('deed'));
   const sid = countOf(fields.get('sid'), SID_MAX);
   const forMs = countOf(fields.get('forMs'), OFF_MS_MAX);
   const isNow = fields.get('isNow');
@@ -120,21 +120,21 @@ export function decodeOrder(fields: Fields): Order | null {
     return null;
   const isCut = deed === 'off' || deed === 'cycle';
   if (isCut && forMs < OFF_MS_MIN) return null;
-  const order = { deed, sid, forMs, isNow, anyway: countOf(fields.get('anyway')) };
+  const command = { deed, sid, forMs, isNow, anyway: countOf(fields.get('anyway')) };
   const id = countOf(fields.get('id'));
-  return id === null ? order : { ...order, id };
+  return id === null ? command : { ...command, id };
 }
 
 /** Returns null for a message type that this version does not know. */
-export function decodeWord(fields: Fields): Word | null {
+export function decodePowerMessage(fields: Fields): PowerMessage | null {
   switch (fields.get('type')) {
     case 'beat':
-      return fields.has('text') ? wordOf(textOf(fields.get('text')), true) : { type: 'beat' };
+      return fields.has('text') ? progressMessage(textOf(fields.get('text')), true) : { type: 'beat' };
     case 'step':
       return { type: 'step', text: textOf(fields.get('text')) };
     case 'outcome': {
-      const { end: said, text, ...rest } = objectOf(fields.get('outcome'));
-      const end = ENDS.find((known) => known === said);
+      const { end: rawEnd, text, ...rest } = objectOf(fields.get('outcome'));
+      const end = POWER_RESULTS.find((known) => known === rawEnd);
       if (end === undefined) return null;
       const { number, boards, switching, isBusy } = rest;
       const states: readonly unknown[] = Array.isArray(boards) ? boards.slice(0, SID_MAX + 1) : [];

@@ -7,42 +7,42 @@
  */
 import type { PeerConfig } from '../../../node/config/peer-config.ts';
 import { isLoopback, type Names, systemNames } from '../../../node/net/names.ts';
-import type { HostContext, HostPart } from '../part.ts';
+import type { HostContext, HostComponent } from '../part.ts';
 import { CommandPort } from './command-port.ts';
-import { Desk } from './desk.ts';
-import type { Ensemble } from './ensemble.ts';
-import { findMachine, type Machine } from './machine.ts';
+import { PowerDispatcher } from './desk.ts';
+import type { EnsembleProbe } from './ensemble.ts';
+import { findMachine, type LivenessProbe } from './machine.ts';
 import { OffTimes } from './off-times.ts';
-import { OrderPort } from './order-port.ts';
-import { OtherHosts } from './other-hosts.ts';
-import { Refusals } from './refusals.ts';
+import { AgentPort } from './order-port.ts';
+import { RemoteAgents } from './other-hosts.ts';
+import { Confirmations } from './refusals.ts';
 import { RelayBank, type RelayOpeners } from './relay-bank.ts';
-import { PACES, type Paces } from './workbench.ts';
+import { POWER_TIMEOUTS, type PowerTimeouts } from './workbench.ts';
 
-export interface PowerOptions {
+export interface PowerControlOptions {
   readonly relays: RelayOpeners;
-  readonly ensemble: Ensemble;
+  readonly ensemble: EnsembleProbe;
   /** Returns a liveness probe for the board of server `sid`. The default probes over TCP. */
-  readonly findMachine?: (sid: number) => Promise<Machine>;
-  readonly paces?: Partial<Paces>;
+  readonly findMachine?: (sid: number) => Promise<LivenessProbe>;
+  readonly timeouts?: Partial<PowerTimeouts>;
 }
 
-export class PowerPart implements HostPart {
+export class PowerControl implements HostComponent {
   private readonly relays: RelayBank;
   private readonly times: OffTimes;
-  private readonly commands: CommandPort;
+  private readonly commandPort: CommandPort;
   /** Null without a key: commands from other host agents are then not accepted. */
-  private readonly orders: OrderPort | null;
+  private readonly agentPort: AgentPort | null;
 
-  constructor(context: HostContext, options: PowerOptions) {
+  constructor(context: HostContext, options: PowerControlOptions) {
     const { config, clock, log, clusterKey: key } = context;
     const { sid, servers, dataDir: directory } = config;
     const { port } = config.host;
-    const places = new Map(servers.map((server) => [server.sid, { host: server.host, port }]));
-    const machineOf = (other: number): Promise<Machine> => {
-      return findMachine(places.get(other) ?? { host: 'localhost', port });
+    const addresses = new Map(servers.map((server) => [server.sid, { host: server.host, port }]));
+    const machineOf = (other: number): Promise<LivenessProbe> => {
+      return findMachine(addresses.get(other) ?? { host: 'localhost', port });
     };
-    const others = new Map([...places].filter(([other]) => other !== sid));
+    const others = new Map([...addresses].filter(([other]) => other !== sid));
     this.relays = new RelayBank(options.relays);
     this.times = new OffTimes({
       directory,
@@ -50,29 +50,29 @@ export class PowerPart implements HostPart {
       log,
       restore: async (board) => (await this.relays.reach(board)).relay.on(),
     });
-    const desk = new Desk(context, {
+    const dispatcher = new PowerDispatcher(context, {
       ownSid: sid,
       clock,
       relays: this.relays,
       times: this.times,
-      refusals: new Refusals(clock),
+      confirmations: new Confirmations(clock),
       ensemble: options.ensemble,
-      others: new OtherHosts({ sid, key, places: others, timers: clock }),
+      others: new RemoteAgents({ sid, key, addresses: others, timers: clock }),
       findMachine: options.findMachine ?? machineOf,
       brokerOn: (board) => brokerOnBoard(config, board),
-      runOf: (board) => context.peer.word?.runs.get(board) ?? null,
-      paces: { ...PACES, ...options.paces },
+      incarnationOf: (board) => context.peer.word?.runs.get(board) ?? null,
+      timeouts: { ...POWER_TIMEOUTS, ...options.timeouts },
     });
-    this.commands = new CommandPort({
+    this.commandPort = new CommandPort({
       directory,
       timers: clock,
-      carryOut: (order, say) => desk.carryOut(order, 'person', say),
+      execute: (command, report) => dispatcher.execute(command, 'person', report),
     });
-    const ownHost = places.get(sid)?.host;
-    this.orders =
+    const ownHost = addresses.get(sid)?.host;
+    this.agentPort =
       key === undefined || ownHost === undefined
         ? null
-        : new OrderPort({
+        : new AgentPort({
             sid,
             key,
             listenHost: config.quorumListenOnAllIps ? '' : ownHost,
@@ -80,20 +80,20 @@ export class PowerPart implements HostPart {
             listenPolicy: { others: [...others.values()].map(({ host }) => host) },
             timers: clock,
             log,
-            carryOut: (order, say) => desk.carryOut(order, 'host', say),
+            execute: (command, report) => dispatcher.execute(command, 'host', report),
           });
   }
 
   /** Overdue boards get their power back first, even if a later step fails. */
   async start(): Promise<void> {
     this.times.start();
-    await this.commands.start();
-    await this.orders?.start();
+    await this.commandPort.start();
+    await this.agentPort?.start();
   }
 
   async stop(): Promise<void> {
-    await this.commands.stop();
-    await this.orders?.stop();
+    await this.commandPort.stop();
+    await this.agentPort?.stop();
     this.times.stop();
     await this.relays.close();
   }

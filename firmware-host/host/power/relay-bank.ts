@@ -4,7 +4,7 @@ import { type Relay, RelayError } from '../../relays/relay.ts';
 /** Keyed by the id of the server that the relay powers. */
 export type RelayOpeners = ReadonlyMap<number, () => Promise<Relay>>;
 
-export interface Reached {
+export interface RelayState {
   readonly relay: Relay;
   /** Null if the device cannot report its state. */
   readonly isOn: boolean | null;
@@ -23,7 +23,7 @@ export class RelayBank {
   }
 
   /** Queries the device's state. Rejects with a RelayError if it does not respond. */
-  async reach(sid: number): Promise<Reached> {
+  async reach(sid: number): Promise<RelayState> {
     const relay = await this.open(sid);
     return { relay, isOn: await relay.isOn() };
   }

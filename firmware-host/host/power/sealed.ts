@@ -10,29 +10,29 @@
 import { createHmac, randomBytes, timingSafeEqual } from 'node:crypto';
 import { Encoder } from 'cbor-x/encode';
 import type { Fields } from '../../../node/net/local/local-link.ts';
-import { decodeOrder, decodeWord, type Order, type Word } from './orders.ts';
+import { decodePowerCommand, decodePowerMessage, type PowerCommand, type PowerMessage } from './orders.ts';
 
 export const CHALLENGE_BYTES = 32;
-export const ORDER_BYTES_MAX = 1024;
-export const WORD_BYTES_MAX = 65_536;
+export const COMMAND_BYTES_MAX = 1024;
+export const RESPONSE_BYTES_MAX = 65_536;
 
 const MAC_BYTES = 32;
 const LENGTH_BYTES = 4;
 const NONCE_BYTES = 16;
 /** The labels distinguish commands from responses, and one protocol version from another. */
-const ORDER_LABEL = 'picket host order 1\0';
-const WORD_LABEL = 'picket host answer 1\0';
+const COMMAND_LABEL = 'picket host order 1\0';
+const RESPONSE_LABEL = 'picket host answer 1\0';
 
 const codec = new Encoder({ useRecords: false, variableMapSize: true, tagUint8Array: false });
 
-export interface SealedOrder {
+export interface SignedCommand {
   readonly frame: Buffer;
   /** Identifies this command. The responses are bound to it. */
   readonly mac: Buffer;
 }
 
-export interface OpenedOrder {
-  readonly order: Order;
+export interface VerifiedCommand {
+  readonly order: PowerCommand;
   readonly fromSid: number;
   readonly mac: Buffer;
 }
@@ -42,51 +42,51 @@ export function newChallenge(): Buffer {
 }
 
 /** `toSid` names the receiver, so the command cannot be redirected to another host agent. */
-export function sealOrder(
-  order: Order,
+export function signCommand(
+  order: PowerCommand,
   [fromSid, toSid]: readonly [number, number],
   challenge: Uint8Array,
   key: Uint8Array,
-): SealedOrder {
+): SignedCommand {
   // Without the nonce, two equal commands for one challenge would have interchangeable responses.
   const nonce = randomBytes(NONCE_BYTES).toString('base64');
   const body = codec.encode({ ...order, fromSid, toSid, nonce });
-  const mac = macOf(key, ORDER_LABEL, challenge, body);
+  const mac = macOf(key, COMMAND_LABEL, challenge, body);
   return { frame: frameOf(mac, body), mac };
 }
 
 /** Returns null unless a holder of the key sent the command to `ownSid` for this challenge. */
-export function openOrder(
+export function verifyCommand(
   content: Buffer,
   ownSid: number,
   challenge: Uint8Array,
   key: Uint8Array,
-): OpenedOrder | null {
+): VerifiedCommand | null {
   const mac = content.subarray(0, MAC_BYTES);
-  const fields = openBody(content, (body) => macOf(key, ORDER_LABEL, challenge, body));
-  const order = fields === null ? null : decodeOrder(fields);
+  const fields = verifyBody(content, (body) => macOf(key, COMMAND_LABEL, challenge, body));
+  const order = fields === null ? null : decodePowerCommand(fields);
   const fromSid = fields?.get('fromSid');
   if (order === null || typeof fromSid !== 'number' || fields?.get('toSid') !== ownSid) return null;
   return { order, fromSid, mac };
 }
 
 /** `count` is the sequence number of the response, starting at 0. */
-export function sealWord(word: Word, count: number, order: Uint8Array, key: Uint8Array): Buffer {
-  const body = codec.encode(word);
-  return frameOf(macOf(key, WORD_LABEL, order, countBytes(count), body), body);
+export function signResponse(message: PowerMessage, count: number, order: Uint8Array, key: Uint8Array): Buffer {
+  const body = codec.encode(message);
+  return frameOf(macOf(key, RESPONSE_LABEL, order, countBytes(count), body), body);
 }
 
 /** Returns null unless this is response number `count` to this command. */
-export function openWord(
+export function verifyResponse(
   content: Buffer,
   count: number,
   order: Uint8Array,
   key: Uint8Array,
-): Word | null {
-  const fields = openBody(content, (body) =>
-    macOf(key, WORD_LABEL, order, countBytes(count), body),
+): PowerMessage | null {
+  const fields = verifyBody(content, (body) =>
+    macOf(key, RESPONSE_LABEL, order, countBytes(count), body),
   );
-  return fields === null ? null : decodeWord(fields);
+  return fields === null ? null : decodePowerMessage(fields);
 }
 
 /** Splits a stream into frames. */
@@ -120,7 +120,7 @@ function frameOf(mac: Uint8Array, body: Uint8Array): Buffer {
   return Buffer.concat([length, mac, body]);
 }
 
-function openBody(content: Buffer, expected: (body: Buffer) => Buffer): Fields | null {
+function verifyBody(content: Buffer, expected: (body: Buffer) => Buffer): Fields | null {
   if (content.length <= MAC_BYTES) return null;
   const body = content.subarray(MAC_BYTES);
   if (!timingSafeEqual(expected(body), content.subarray(0, MAC_BYTES))) return null;

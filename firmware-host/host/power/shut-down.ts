@@ -4,13 +4,13 @@ import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { errorMessage } from '../../../node/core/system-error.ts';
 import type { HostContext } from '../part.ts';
-import { type Outcome, outcome } from './orders.ts';
+import { type PowerOutcome, outcome } from './orders.ts';
 
 const PROGRAM_MS_MAX = 30_000;
 /** The service name is the one in docs/host-agent.md. */
 const START = 'start it on that board, for example with `sudo systemctl start picket`';
 
-export async function shutDown({ config, log, peer }: HostContext): Promise<Outcome> {
+export async function shutDown({ config, log, peer }: HostContext): Promise<PowerOutcome> {
   const { sid, host } = config;
   const [program, ...args] = host.poweroff;
   if (program === undefined) {
@@ -29,12 +29,12 @@ export async function shutDown({ config, log, peer }: HostContext): Promise<Outc
     return outcome('done', `Board ${sid} is shutting down.`);
   } catch (error) {
     const [why = ''] = errorMessage(error).split('\n').slice(-2);
-    const fate = peer.startAgain()
+    const serverState = peer.restart()
       ? 'Its server is restarting.'
       : `Its server has stopped: ${START}.`;
-    log.error(`cannot shut down the board: ${why}. ${fate}`);
+    log.error(`cannot shut down the board: ${why}. ${serverState}`);
     const remedy = "allow the host agent's user to run it";
     const text = `Board ${sid} cannot shut down: ${command} failed (${why}); ${remedy}.`;
-    return outcome('failed', `${text} ${fate}`);
+    return outcome('failed', `${text} ${serverState}`);
   }
 }

@@ -1,17 +1,17 @@
 /** The authorization table for power commands. */
-import type { Deed } from './orders.ts';
+import type { PowerAction } from './orders.ts';
 
 /**
  * - `person`: a user who can open the socket in the data directory (the server's user or root).
  * - `host`: another host agent that has authenticated with the cluster key.
  */
-export type Asker = 'person' | 'host';
+export type PowerRequester = 'person' | 'host';
 
 /** The boards for which an action is allowed. */
-type Reach = 'every' | 'own' | 'none';
+type Scope = 'every' | 'own' | 'none';
 
 /** Without a cluster key, other agents are rejected and only the local board can be switched. */
-const MAY: Readonly<Record<Deed, Readonly<Record<Asker | 'personWithoutKey', Reach>>>> = {
+const PERMISSIONS: Readonly<Record<PowerAction, Readonly<Record<PowerRequester | 'personWithoutKey', Scope>>>> = {
   status: /*  */ { person: 'every', personWithoutKey: 'every', host: 'every' },
   on: /*      */ { person: 'every', personWithoutKey: 'own', host: 'every' },
   off: /*     */ { person: 'every', personWithoutKey: 'own', host: 'every' },
@@ -23,9 +23,9 @@ const MAY: Readonly<Record<Deed, Readonly<Record<Asker | 'personWithoutKey', Rea
 const NO_KEY = 'Without picket.cluster.keyFile';
 const SEE = 'see docs/host-agent.md, "Authorization"';
 
-export interface Question {
-  readonly asker: Asker;
-  readonly deed: Deed;
+export interface AuthorizationRequest {
+  readonly asker: PowerRequester;
+  readonly deed: PowerAction;
   /** The target board. */
   readonly sid: number;
   readonly ownSid: number;
@@ -33,9 +33,9 @@ export interface Question {
 }
 
 /** Returns null if the command is allowed, or else a user-facing reason. */
-export function whyNot({ asker, deed, sid, ownSid, hasKey }: Question): string | null {
-  const reach = MAY[deed][asker === 'person' && !hasKey ? 'personWithoutKey' : asker];
-  if (reach === 'every' || (reach === 'own' && sid === ownSid)) return null;
+export function denialReason({ asker, deed, sid, ownSid, hasKey }: AuthorizationRequest): string | null {
+  const scope = PERMISSIONS[deed][asker === 'person' && !hasKey ? 'personWithoutKey' : asker];
+  if (scope === 'every' || (scope === 'own' && sid === ownSid)) return null;
   return hasKey
     ? `The host agent of board ${ownSid} does not accept this command for board ${sid}.`
     : `${NO_KEY}, the host agent of board ${ownSid} cannot switch other boards: ${SEE}.`;

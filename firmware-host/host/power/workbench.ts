@@ -1,31 +1,31 @@
 /** The dependencies and timeouts shared by the steps of a power command. */
 import type { Clock } from '../../../node/core/clock.ts';
-import type { Ensemble } from './ensemble.ts';
-import type { Machine } from './machine.ts';
+import type { EnsembleProbe } from './ensemble.ts';
+import type { LivenessProbe } from './machine.ts';
 import type { OffTimes } from './off-times.ts';
-import type { OtherHosts } from './other-hosts.ts';
-import type { Refusals } from './refusals.ts';
+import type { RemoteAgents } from './other-hosts.ts';
+import type { Confirmations } from './refusals.ts';
 import type { RelayBank } from './relay-bank.ts';
 
-export interface Workbench {
+export interface SwitchContext {
   readonly ownSid: number;
   readonly clock: Clock;
   readonly relays: RelayBank;
   readonly times: OffTimes;
-  readonly refusals: Refusals;
-  readonly ensemble: Ensemble;
-  readonly others: OtherHosts;
-  readonly findMachine: (sid: number) => Promise<Machine>;
+  readonly confirmations: Confirmations;
+  readonly ensemble: EnsembleProbe;
+  readonly others: RemoteAgents;
+  readonly findMachine: (sid: number) => Promise<LivenessProbe>;
   /** The URL of the MQTT broker that switches a board, if it runs on that board. */
   readonly brokerOn: (sid: number) => Promise<string | null>;
   /** The id of a server's latest incarnation, as known to the local server. */
-  readonly runOf: (sid: number) => string | null;
-  readonly paces: Paces;
+  readonly incarnationOf: (sid: number) => string | null;
+  readonly timeouts: PowerTimeouts;
 }
 
-export interface Paces {
+export interface PowerTimeouts {
   /** The polling interval. */
-  readonly lookMs: number;
+  readonly pollMs: number;
   /** How long a board must be unreachable to count as halted. Allows for its last disk writes. */
   readonly haltMs: number;
   /** systemd gives a service 90 seconds to stop. */
@@ -38,8 +38,8 @@ export interface Paces {
   readonly startMsMax: number;
 }
 
-export const PACES: Paces = {
-  lookMs: 500,
+export const POWER_TIMEOUTS: PowerTimeouts = {
+  pollMs: 500,
   haltMs: 10_000,
   downMsMax: 120_000,
   cutMsMax: 30_000,

@@ -13,7 +13,7 @@ import type { Reading } from '../../signals/signal.ts';
 import { known, unknown } from '../../signals/sources/source.ts';
 import type { RunProgram } from '../../signals/sources/vcgencmd.ts';
 
-const AGAIN_MS = 10_000;
+const RETRY_MS = 10_000;
 const NO_PROGRAM = 'gpiomon or setpriv is not installed: apt-get install gpiod util-linux';
 
 /** The GPIO chip of the Raspberry Pi's pin header. Its number depends on the kernel. */
@@ -29,7 +29,7 @@ export interface MainsLineOptions {
 
 export class MainsLine {
   private readonly options: MainsLineOptions;
-  private said: Reading = unknown('gpiomon has not reported yet');
+  private current: Reading = unknown('gpiomon has not reported yet');
   private child: ChildProcess | null = null;
   private isStopped = false;
   private cancel: Cancel | null = null;
@@ -41,7 +41,7 @@ export class MainsLine {
 
   /** Whether mains power is present. */
   get reading(): Reading {
-    return this.said;
+    return this.current;
   }
 
   async start(): Promise<void> {
@@ -71,14 +71,14 @@ export class MainsLine {
     const [, chip] = HEADER.exec(await run('gpiodetect', [])) ?? [];
     if (chip === undefined) throw new Error('gpiodetect found no Raspberry Pi GPIO header');
     const offset = String(line.offset);
-    const place = isFirstVersion ? [chip, offset] : ['--chip', chip, offset];
+    const lineArgs = isFirstVersion ? [chip, offset] : ['--chip', chip, offset];
     const level = (
-      await run('gpioget', [...(isFirstVersion ? [] : ['--numeric']), ...place])
+      await run('gpioget', [...(isFirstVersion ? [] : ['--numeric']), ...lineArgs])
     ).trim();
     if (level !== '0' && level !== '1') throw new Error('gpioget did not print a level');
     const flags = [...(isFirstVersion ? ['--line-buffered'] : []), '--format=%e'];
     // gpiomon must die with its parent, or it would keep the line from the next host agent.
-    const command = ['--pdeathsig', 'KILL', 'gpiomon', ...flags, ...place];
+    const command = ['--pdeathsig', 'KILL', 'gpiomon', ...flags, ...lineArgs];
     const child = spawn('setpriv', command, { stdio: ['ignore', 'pipe', 'ignore'] });
     return { level: level === '1', child };
   }
@@ -101,7 +101,7 @@ export class MainsLine {
 
   private set(isHigh: boolean): void {
     const isLost = isHigh === this.options.line.isLostWhenHigh;
-    this.said = isLost ? known(0, 'lost') : known(1, 'present');
+    this.current = isLost ? known(0, 'lost') : known(1, 'present');
     this.options.onChange();
   }
 
@@ -109,11 +109,11 @@ export class MainsLine {
   private fail(problem: string): void {
     if (this.isStopped) return;
     const { line, log, timers } = this.options;
-    this.said = unknown('gpiomon is not running');
+    this.current = unknown('gpiomon is not running');
     if (problem !== this.problem)
       log.warn(`cannot watch gpio${line.offset} for mains power: ${problem}`);
     this.problem = problem;
     this.cancel?.();
-    this.cancel = timers.after(AGAIN_MS, () => void this.start());
+    this.cancel = timers.after(RETRY_MS, () => void this.start());
   }
 }

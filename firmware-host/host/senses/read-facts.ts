@@ -14,14 +14,14 @@ export async function readFacts(): Promise<BoardFacts> {
   const { total, available } = await information.mem();
   const disks = await information.fsSize();
   const found = await information.networkInterfaces();
-  const cards = Array.isArray(found) ? found : [found];
+  const interfaces = Array.isArray(found) ? found : [found];
   return boardFactsOf({
     model: raspberry === undefined ? `${manufacturer} ${model}`.trim() : model,
     memory: sizeText(total, available),
     disk: listText(disks.map((disk) => `${disk.mount} ${sizeText(disk.size, disk.available)}`)),
     // Omit the addresses: anyone who can reach the client port can read these facts.
     network: listText(
-      cards
+      interfaces
         .filter(({ internal, virtual, ip4, ip6 }) => !internal && !virtual && `${ip4}${ip6}` !== '')
         .map(({ iface, speed }) => `${iface}${speedText(speed)}`),
     ),

@@ -4,11 +4,11 @@ import { promisify } from 'node:util';
 import type { RunProgram } from '../../signals/sources/vcgencmd.ts';
 
 /** Just below the timeout for reading a sensor. */
-const PATIENCE_MS = 900;
+const TIMEOUT_MS = 900;
 
 /** Rejects if the program fails, does not exist (ENOENT), or is killed after the timeout. */
 export const runProgram: RunProgram = async (program, args) => {
-  const limits = { timeout: PATIENCE_MS, killSignal: 'SIGKILL' } as const;
+  const limits = { timeout: TIMEOUT_MS, killSignal: 'SIGKILL' } as const;
   const { stdout } = await promisify(execFile)(program, args, limits);
   return stdout;
 };

@@ -8,44 +8,44 @@ import type { BoardFacts } from '../../../node/core/boards/board-facts.ts';
 import type { Cancel } from '../../../node/core/clock.ts';
 import { readBoardModel } from '../../signals/board-model.ts';
 import { mayHalt } from '../../signals/fault-rules.ts';
-import { type ToldReading, told } from '../../signals/sources/host-readings.ts';
+import { type AgentReading, toAgentReading } from '../../signals/sources/host-readings.ts';
 import { findInputVoltage } from '../../signals/sources/input-voltage.ts';
 import { findThrottling } from '../../signals/sources/throttling.ts';
 import { PROGRAM_EVERY_MS, type RunProgram } from '../../signals/sources/vcgencmd.ts';
-import type { HostContext, HostPart } from '../part.ts';
+import type { HostContext, HostComponent } from '../part.ts';
 import { readFacts } from './read-facts.ts';
 import { runProgram } from './run-program.ts';
-import { SupplySense } from './supply-sense.ts';
+import { SupplySensor } from './supply-sense.ts';
 
 /** The same interval at which a server polls a UPS that has a kernel driver. */
 const SUPPLY_EVERY_MS = 2000;
 const FACTS_EVERY_MS = 3_600_000;
 
-export interface SensesOptions {
+export interface HostSensorsOptions {
   /** The directory that contains the board's `sys` and `proc`. */
   readonly root?: string;
   readonly run?: RunProgram;
   readonly readFacts?: () => Promise<BoardFacts>;
 }
 
-export class Senses implements HostPart {
+export class HostSensors implements HostComponent {
   private readonly context: HostContext;
-  private readonly options: Required<SensesOptions>;
-  private readonly supply: SupplySense | null;
+  private readonly options: Required<HostSensorsOptions>;
+  private readonly supply: SupplySensor | null;
   private readonly rounds = new Set<Cancel>();
   private facts: BoardFacts = {};
   private isStopped = false;
 
-  constructor(context: HostContext, options: SensesOptions = {}) {
+  constructor(context: HostContext, options: HostSensorsOptions = {}) {
     this.context = context;
     this.options = { root: '/', run: runProgram, readFacts, ...options };
     const { config, clock: timers, log, peer } = context;
     const { supplies } = config;
     const hasSupply = supplies.ups !== undefined || supplies.mainsLost !== undefined;
     this.supply = hasSupply
-      ? new SupplySense({
+      ? new SupplySensor({
           ...{ supplies, timers, log, run: this.options.run },
-          tell: (readings) => peer.tell({ type: 'readings', readings }),
+          report: (readings) => peer.send({ type: 'readings', readings }),
           powerFails: (reason) => {
             if (mayHalt(config.faults, 'battery')) peer.powerFails(reason);
           },
@@ -57,16 +57,16 @@ export class Senses implements HostPart {
     const { supply } = this;
     if (supply !== null) {
       await supply.start();
-      this.repeat(SUPPLY_EVERY_MS, () => supply.look());
+      this.repeat(SUPPLY_EVERY_MS, () => supply.poll());
     }
     const { peer } = this.context;
-    const readFirmware = await findFirmwareSense(this.options.root, this.options.run);
+    const readFirmware = await findFirmwareSensor(this.options.root, this.options.run);
     this.repeat(PROGRAM_EVERY_MS, async () => {
-      peer.tell({ type: 'readings', readings: await readFirmware() });
+      peer.send({ type: 'readings', readings: await readFirmware() });
       // Resent on every poll, because the server may have restarted.
-      peer.tell({ type: 'facts', facts: { ...this.facts } });
+      peer.send({ type: 'facts', facts: { ...this.facts } });
     });
-    this.repeat(FACTS_EVERY_MS, () => this.learnFacts());
+    this.repeat(FACTS_EVERY_MS, () => this.refreshFacts());
   }
 
   async stop(): Promise<void> {
@@ -75,19 +75,19 @@ export class Senses implements HostPart {
     this.supply?.stop();
   }
 
-  private async learnFacts(): Promise<void> {
+  private async refreshFacts(): Promise<void> {
     try {
       this.facts = await this.options.readFacts();
     } catch (error) {
       this.context.log.info(`cannot read the board's hardware description: ${error}`);
     }
-    this.context.peer.tell({ type: 'facts', facts: { ...this.facts } });
+    this.context.peer.send({ type: 'facts', facts: { ...this.facts } });
   }
 
   /** Polls immediately, and then `everyMs` after each poll completes. */
-  private repeat(everyMs: number, look: () => Promise<void>): void {
+  private repeat(everyMs: number, poll: () => Promise<void>): void {
     const round = async (): Promise<void> => {
-      await look();
+      await poll();
       if (this.isStopped) return;
       const cancel = this.context.clock.after(everyMs, () => {
         this.rounds.delete(cancel);
@@ -100,15 +100,15 @@ export class Senses implements HostPart {
 }
 
 /** Resolves to a function that reads the input voltage and throttling state from the firmware. */
-export async function findFirmwareSense(
+export async function findFirmwareSensor(
   root: string,
   run: RunProgram,
-): Promise<() => Promise<ToldReading[]>> {
+): Promise<() => Promise<AgentReading[]>> {
   const model = await readBoardModel(root);
   const inputVoltage = findInputVoltage(model, run);
   const throttling = findThrottling(model, run);
   return async () => [
-    told('inputVoltage', 'read' in inputVoltage ? await inputVoltage.read() : inputVoltage),
-    told('throttling', 'read' in throttling ? await throttling.read() : throttling),
+    toAgentReading('inputVoltage', 'read' in inputVoltage ? await inputVoltage.read() : inputVoltage),
+    toAgentReading('throttling', 'read' in throttling ? await throttling.read() : throttling),
   ];
 }

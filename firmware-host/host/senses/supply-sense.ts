@@ -8,38 +8,38 @@ import type { Timers } from '../../../node/core/clock.ts';
 import type { Log } from '../../../node/core/log-sink.ts';
 import { printable } from '../../../node/core/printable.ts';
 import { ALARM_CONFIRMED } from '../../signals/signal.ts';
-import { type ToldReading, told, toldAlarm } from '../../signals/sources/host-readings.ts';
+import { type AgentReading, toAgentReading, alarmToAgentReading } from '../../signals/sources/host-readings.ts';
 import type { RunProgram } from '../../signals/sources/vcgencmd.ts';
 import { MainsLine } from './mains-line.ts';
 import { readUps, type UpsReadings } from './ups-readings.ts';
 import { UpsService } from './ups-service.ts';
 
-export interface SupplySenseOptions {
+export interface SupplySensorOptions {
   readonly supplies: SupplyConfig;
   readonly timers: Timers;
   readonly log: Log;
   readonly run: RunProgram;
-  readonly tell: (readings: readonly ToldReading[]) => void;
+  readonly report: (readings: readonly AgentReading[]) => void;
   /** Called once for each imminent power failure. */
   readonly powerFails: (reason: string) => void;
 }
 
-export class SupplySense {
-  private readonly options: SupplySenseOptions;
+export class SupplySensor {
+  private readonly options: SupplySensorOptions;
   private readonly service: UpsService | null;
   private readonly line: MainsLine | null;
   private ups: UpsReadings | null = null;
   private problem: string | null = null;
   /** Consecutive responses that reported an imminent power failure. */
-  private endings = 0;
+  private alarmCount = 0;
   private hasAlarmed = false;
 
-  constructor(options: SupplySenseOptions) {
+  constructor(options: SupplySensorOptions) {
     this.options = options;
     const { supplies, timers, log, run } = options;
     const { ups, mainsLost: line } = supplies;
     this.service = ups === undefined ? null : new UpsService(ups, timers);
-    const onChange = (): void => this.tell();
+    const onChange = (): void => this.report();
     this.line = line === undefined ? null : new MainsLine({ line, timers, log, run, onChange });
   }
 
@@ -53,39 +53,39 @@ export class SupplySense {
   }
 
   /** Queries the UPS service and sends the readings to the server. */
-  async look(): Promise<void> {
+  async poll(): Promise<void> {
     if (this.service !== null) {
       this.ups = await readUps(this.service);
-      this.note(this.ups.problem);
-      this.watchForTheEnd(this.ups.end);
+      this.logProblem(this.ups.problem);
+      this.trackAlarm(this.ups.alarmReason);
     }
-    this.tell();
+    this.report();
   }
 
-  private tell(): void {
+  private report(): void {
     const { line, ups } = this;
-    const said = line?.reading;
-    const mains = said?.state === 'known' ? said : (ups?.mains ?? said);
+    const lineReading = line?.reading;
+    const mains = lineReading?.state === 'known' ? lineReading : (ups?.mains ?? lineReading);
     // Only a UPS that reports its state can end an alarm. Otherwise the alarm expires.
-    const isReported = ups !== null && (ups.end !== null || ups.mains.state === 'known');
-    const alarm = { reason: ups?.end ?? '', count: this.endings };
-    this.options.tell([
-      ...(mains === undefined ? [] : [told('mains', mains)]),
-      ...(ups === null ? [] : [told('battery', ups.battery)]),
-      ...(this.hasAlarmed && isReported ? [toldAlarm(alarm)] : []),
+    const isReported = ups !== null && (ups.alarmReason !== null || ups.mains.state === 'known');
+    const alarm = { reason: ups?.alarmReason ?? '', count: this.alarmCount };
+    this.options.report([
+      ...(mains === undefined ? [] : [toAgentReading('mains', mains)]),
+      ...(ups === null ? [] : [toAgentReading('battery', ups.battery)]),
+      ...(this.hasAlarmed && isReported ? [alarmToAgentReading(alarm)] : []),
     ]);
   }
 
-  private watchForTheEnd(end: string | null): void {
-    this.endings = end === null ? 0 : this.endings + 1;
+  private trackAlarm(end: string | null): void {
+    this.alarmCount = end === null ? 0 : this.alarmCount + 1;
     this.hasAlarmed ||= end !== null;
-    if (end === null || this.endings !== ALARM_CONFIRMED) return;
+    if (end === null || this.alarmCount !== ALARM_CONFIRMED) return;
     this.options.log.warn(`power failure is imminent: ${end}`);
     this.options.powerFails(end);
   }
 
   /** Logs each problem with the service once, and the recovery. */
-  private note(problem: string | null): void {
+  private logProblem(problem: string | null): void {
     const { log, supplies } = this.options;
     if (problem === this.problem) return;
     this.problem = problem;

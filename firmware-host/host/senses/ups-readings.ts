@@ -1,40 +1,40 @@
 /** Interprets the mains and battery state that Network UPS Tools reports for a UPS. */
 import type { Reading } from '../../signals/signal.ts';
 import { known, unknown, unsupported } from '../../signals/sources/source.ts';
-import type { UpsAnswer, UpsService } from './ups-service.ts';
+import type { UpsResponse, UpsService } from './ups-service.ts';
 
 export interface UpsReadings {
   readonly mains: Reading;
   readonly battery: Reading;
   /** The reason why a power failure is imminent, or null. */
-  readonly end: string | null;
+  readonly alarmReason: string | null;
   /** Why the state is unknown; null if the service responded. */
   readonly problem: string | null;
 }
 
 export async function readUps(service: UpsService): Promise<UpsReadings> {
-  const status = await service.ask('ups.status');
+  const status = await service.get('ups.status');
   if (status.kind === 'value') {
-    const battery = batteryOf(await service.ask('battery.charge'));
+    const battery = batteryOf(await service.get('battery.charge'));
     return { ...statusOf(status.text), battery, problem: null };
   }
   const problem = problemIn(status);
-  return { mains: unknown(problem), battery: unknown(problem), end: null, problem };
+  return { mains: unknown(problem), battery: unknown(problem), alarmReason: null, problem };
 }
 
 /** Interprets a status such as `OB DISCHRG LB` as NUT's `upsmon` does. */
-export function statusOf(text: string): Pick<UpsReadings, 'mains' | 'end'> {
-  const words = text.toUpperCase().split(' ');
+export function statusOf(text: string): Pick<UpsReadings, 'mains' | 'alarmReason'> {
+  const flags = text.toUpperCase().split(' ');
   // A calibration runs the battery down on purpose, with the mains present.
-  const source = words.includes('CAL') ? 'OL' : words.findLast((it) => it === 'OL' || it === 'OB');
-  const isNearlyEmpty = source === 'OB' && words.includes('LB');
+  const source = flags.includes('CAL') ? 'OL' : flags.findLast((it) => it === 'OL' || it === 'OB');
+  const isNearlyEmpty = source === 'OB' && flags.includes('LB');
   let end = isNearlyEmpty ? 'mains power is lost, and the UPS is nearly empty' : null;
-  if (words.includes('FSD')) end ??= 'the UPS service has announced a shutdown';
-  if (source === undefined) return { mains: unknown('the UPS does not report it'), end };
-  return { mains: source === 'OB' ? known(0, 'lost') : known(1, 'present'), end };
+  if (flags.includes('FSD')) end ??= 'the UPS service has announced a shutdown';
+  if (source === undefined) return { mains: unknown('the UPS does not report it'), alarmReason: end };
+  return { mains: source === 'OB' ? known(0, 'lost') : known(1, 'present'), alarmReason: end };
 }
 
-function batteryOf(charge: UpsAnswer): Reading {
+function batteryOf(charge: UpsResponse): Reading {
   if (charge.kind === 'error' && charge.word === 'VAR-NOT-SUPPORTED') {
     return unsupported('the UPS does not report its charge');
   }
@@ -43,7 +43,7 @@ function batteryOf(charge: UpsAnswer): Reading {
   return percent <= 100 ? known(percent, `${Math.round(percent)} %`) : unknown();
 }
 
-function problemIn(answer: Exclude<UpsAnswer, { kind: 'value' }>): string {
+function problemIn(answer: Exclude<UpsResponse, { kind: 'value' }>): string {
   if (answer.kind === 'none') return 'no Network UPS Tools service responds at that address';
   if (answer.word === 'UNKNOWN-UPS') return 'the service has no UPS with that name';
   return `the service reports ${answer.word}`;

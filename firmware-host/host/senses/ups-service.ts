@@ -6,20 +6,20 @@ import net from 'node:net';
 import type { UpsConfig } from '../../../node/config/peer-config.ts';
 import type { Timers } from '../../../node/core/clock.ts';
 
-export type UpsAnswer =
+export type UpsResponse =
   | { readonly kind: 'value'; readonly text: string }
   /** An error code such as `DATA-STALE`. */
   | { readonly kind: 'error'; readonly word: string }
   /** No valid response arrived in time. */
   | { readonly kind: 'none' };
 
-const PATIENCE_MS = 1500;
+const TIMEOUT_MS = 1500;
 const LINE_CHARS_MAX = 2000;
-const NONE: UpsAnswer = { kind: 'none' };
+const NONE: UpsResponse = { kind: 'none' };
 
-interface Question {
+interface PendingRequest {
   readonly variable: string;
-  readonly answer: (answer: UpsAnswer) => void;
+  readonly answer: (answer: UpsResponse) => void;
 }
 
 export class UpsService {
@@ -27,7 +27,7 @@ export class UpsService {
   private readonly timers: Timers;
   private socket: net.Socket | null = null;
   private rest = '';
-  private question: Question | null = null;
+  private pending: PendingRequest | null = null;
 
   constructor(ups: UpsConfig, timers: Timers) {
     this.ups = ups;
@@ -35,15 +35,15 @@ export class UpsService {
   }
 
   /** `variable` is a name such as `ups.status`. Only one request may be outstanding. */
-  ask(variable: string): Promise<UpsAnswer> {
+  get(variable: string): Promise<UpsResponse> {
     return new Promise((resolve) => {
-      const cancel = this.timers.after(PATIENCE_MS, () => this.close());
-      const answer = (given: UpsAnswer): void => {
+      const cancel = this.timers.after(TIMEOUT_MS, () => this.close());
+      const answer = (given: UpsResponse): void => {
         cancel();
-        this.question = null;
+        this.pending = null;
         resolve(given);
       };
-      this.question = { variable, answer };
+      this.pending = { variable, answer };
       this.socket ??= this.connect();
       this.socket.write(`GET VAR ${this.ups.name} ${variable}\n`);
     });
@@ -54,7 +54,7 @@ export class UpsService {
     this.socket?.destroy();
     this.socket = null;
     this.rest = '';
-    this.question?.answer(NONE);
+    this.pending?.answer(NONE);
   }
 
   private connect(): net.Socket {
@@ -76,16 +76,16 @@ export class UpsService {
     this.rest = lines.pop() ?? '';
     const [line, ...more] = lines;
     if (line !== undefined) {
-      const { question } = this;
-      const given = question === null ? NONE : this.parse(line.trimEnd(), question.variable);
+      const { pending } = this;
+      const given = pending === null ? NONE : this.parse(line.trimEnd(), pending.variable);
       // A real `upsd` sends exactly one line per request.
       if (given.kind === 'none' || more.length > 0) return this.close();
-      question?.answer(given);
+      pending?.answer(given);
     }
     if (this.rest.length > LINE_CHARS_MAX) this.close();
   }
 
-  private parse(line: string, variable: string): UpsAnswer {
+  private parse(line: string, variable: string): UpsResponse {
     const [, word] = /^ERR ([A-Z-]{1,40})(?: |$)/.exec(line) ?? [];
     if (word !== undefined) return { kind: 'error', word };
     const start = `VAR ${this.ups.name} ${variable} "`;

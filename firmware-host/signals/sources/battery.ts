@@ -2,9 +2,9 @@
 import path from 'node:path';
 import { readNumber } from '../kernel-files.ts';
 import { findPowerSupplies, NO_UPS } from './power-supplies.ts';
-import { type Found, known, unknown } from './source.ts';
+import { type SourceLookup, known, unknown } from './source.ts';
 
-export async function findBattery(root: string): Promise<Found> {
+export async function findBattery(root: string): Promise<SourceLookup> {
   const { battery } = await findPowerSupplies(root);
   if (battery === undefined) return NO_UPS;
   const capacity = path.join(battery, 'capacity');

@@ -3,13 +3,13 @@
  * clock boots with the time of its last shutdown, and jumps when it synchronizes.
  */
 import type { Timers } from '../../../node/core/clock.ts';
-import { known, type Source } from './source.ts';
+import { known, type SignalSource } from './source.ts';
 
 /** A smaller difference may just be the delay between reading the two clocks. */
 const STEP_MS = 500;
 const SHOWN_MS = 60_000;
 
-export function clockSource(timers: Pick<Timers, 'nowMs'>, wallMs: () => number): Source {
+export function clockSource(timers: Pick<Timers, 'nowMs'>, wallMs: () => number): SignalSource {
   const ahead = (): number => wallMs() - timers.nowMs();
   let before = ahead();
   let stepMs = 0;

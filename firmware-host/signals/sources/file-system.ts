@@ -5,15 +5,15 @@
 import path from 'node:path';
 import type { BlockDevice } from '../flash-device.ts';
 import { readNumber, readText } from '../kernel-files.ts';
-import { type Found, known, unknown, unsupported } from './source.ts';
+import { type SourceLookup, known, unknown, unsupported } from './source.ts';
 
 export async function findFileSystem(
   root: string,
-  medium: BlockDevice | null,
+  disk: BlockDevice | null,
   wallMs: () => number,
-): Promise<Found> {
-  if (medium === null) return unsupported('the journal is not on a block device');
-  const { partition } = medium;
+): Promise<SourceLookup> {
+  if (disk === null) return unsupported('the journal is not on a block device');
+  const { partition } = disk;
   const counters = path.join(root, 'sys/fs/ext4', partition);
   const first = await readNumber(path.join(counters, 'errors_count'));
   if (first === null) return unsupported(`${partition} is not ext4, and only ext4 counts errors`);
@@ -24,7 +24,7 @@ export async function findFileSystem(
     everyMs: 5000,
     read: async () => {
       const count = await readNumber(path.join(counters, 'errors_count'));
-      const readOnly = await isReadOnly(root, medium);
+      const readOnly = await isReadOnly(root, disk);
       if (count === null || readOnly === null) return unknown();
       // fsck resets the counter.
       const errors = Math.max(0, count - old);

@@ -1,9 +1,9 @@
 /** The processor temperature, and the temperature at which the kernel shuts the board down. */
 import path from 'node:path';
 import { devicesIn, readNumber, readText } from '../kernel-files.ts';
-import { known, type Source, type Unsupported, unknown, unsupported } from './source.ts';
+import { known, type SignalSource, type Unsupported, unknown, unsupported } from './source.ts';
 
-export interface HeatSource extends Source {
+export interface HeatSource extends SignalSource {
   /** The critical trip point; null where the board has none. */
   readonly criticalCelsius: number | null;
 }

@@ -11,7 +11,7 @@ export const HOST_READS = ['inputVoltage', 'throttling', 'battery', 'mains'] as 
 export type HostSignal = (typeof HOST_READS)[number];
 
 /** A reading from the host agent. `text` is the display value, or the reason why there is none. */
-export interface ToldReading {
+export interface AgentReading {
   readonly signal: string;
   readonly state: Reading['state'];
   readonly value: number;
@@ -21,12 +21,12 @@ export interface ToldReading {
 /** Sent like a signal, so that earlier versions skip it. Its value is `UpsAlarm.count`. */
 const ALARM = 'upsAlarm';
 
-const SILENT = unknown('the host agent has stopped reporting it');
+const EXPIRED = unknown('the host agent has stopped reporting it');
 
 export class HostReadings {
   private readonly timers: Timers;
   private readonly expected: readonly HostSignal[];
-  private readonly told = new Map<string, { readonly reading: Reading; readonly atMs: number }>();
+  private readonly latest = new Map<string, { readonly reading: Reading; readonly atMs: number }>();
 
   /** `supplies` are the power supplies that zoo.cfg configures. */
   constructor(timers: Timers, supplies: { ups?: unknown; mainsLost?: unknown } = {}) {
@@ -35,17 +35,17 @@ export class HostReadings {
     else this.expected = supplies.mainsLost === undefined ? [] : ['mains'];
   }
 
-  take(readings: readonly ToldReading[]): void {
+  take(readings: readonly AgentReading[]): void {
     const atMs = this.timers.nowMs();
     for (const each of readings) {
       const isWanted = each.signal === ALARM || HOST_READS.some((name) => name === each.signal);
-      if (isWanted) this.told.set(each.signal, { reading: readingOf(each), atMs });
+      if (isWanted) this.latest.set(each.signal, { reading: readingOf(each), atMs });
     }
   }
 
   /** True until every configured power supply has been reported, even if as unknown. */
   get isAwaited(): boolean {
-    return this.expected.some((signal) => !this.told.has(signal));
+    return this.expected.some((signal) => !this.latest.has(signal));
   }
 
   get alarm(): UpsAlarm | undefined {
@@ -56,26 +56,26 @@ export class HostReadings {
 
   /** Returns the same object until a new reading arrives or this one expires. */
   current(signal: HostSignal | typeof ALARM): Reading | undefined {
-    const told = this.told.get(signal);
-    if (told === undefined) return undefined;
-    if (this.timers.nowMs() - told.atMs < READING_EXPIRES_MS) return told.reading;
-    return told.reading.state === 'unsupported' ? undefined : SILENT;
+    const toAgentReading = this.latest.get(signal);
+    if (toAgentReading === undefined) return undefined;
+    if (this.timers.nowMs() - toAgentReading.atMs < READING_EXPIRES_MS) return toAgentReading.reading;
+    return toAgentReading.reading.state === 'unsupported' ? undefined : EXPIRED;
   }
 }
 
 /** A count of 0 ends the alarm. */
-export function toldAlarm({ reason, count }: UpsAlarm): ToldReading {
+export function alarmToAgentReading({ reason, count }: UpsAlarm): AgentReading {
   return { signal: ALARM, state: 'known', value: count, text: reason };
 }
 
 /** Converts a reading for sending from the host agent to the server. */
-export function told(signal: HostSignal, reading: Reading): ToldReading {
+export function toAgentReading(signal: HostSignal, reading: Reading): AgentReading {
   const { state } = reading;
   if (state === 'known') return { signal, state, value: reading.value, text: reading.text };
   return { signal, state, value: 0, text: reading.why };
 }
 
-function readingOf({ state, value, text }: ToldReading): Reading {
+function readingOf({ state, value, text }: AgentReading): Reading {
   if (state === 'known') return known(value, text);
   return state === 'unknown' ? unknown(text) : unsupported(text);
 }

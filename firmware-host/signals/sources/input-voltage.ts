@@ -1,28 +1,28 @@
 /** The input voltage of a Raspberry Pi 5, after its protection circuit: 4.9 V is still normal. */
 import type { BoardModel } from '../board-model.ts';
-import { type Found, known, unsupported } from './source.ts';
+import { type SourceLookup, known, unsupported } from './source.ts';
 import {
   PROGRAM_EVERY_MS,
   parseInputVoltage,
   type RunProgram,
-  SILENT,
+  NO_RESPONSE,
   vcgencmdOf,
 } from './vcgencmd.ts';
 
-const QUESTION = ['pmic_read_adc', 'EXT5V_V'];
+const ARGS = ['pmic_read_adc', 'EXT5V_V'];
 
-export function findInputVoltage(model: BoardModel, run: RunProgram | undefined): Found {
+export function findInputVoltage(model: BoardModel, run: RunProgram | undefined): SourceLookup {
   const lack = model.isKnown ? model.lacks.get('inputVoltage') : 'this is not a Raspberry Pi 5';
   if (lack !== undefined) return unsupported(lack);
-  const ask = vcgencmdOf(run);
-  if (typeof ask !== 'function') return ask;
+  const query = vcgencmdOf(run);
+  if (typeof query !== 'function') return query;
   return {
     everyMs: PROGRAM_EVERY_MS,
     read: async () => {
-      const output = await ask(...QUESTION);
+      const output = await query(...ARGS);
       if (typeof output !== 'string') return output;
       const volts = parseInputVoltage(output);
-      return volts === null ? SILENT : known(volts, `${volts.toFixed(2)} V`);
+      return volts === null ? NO_RESPONSE : known(volts, `${volts.toFixed(2)} V`);
     },
   };
 }

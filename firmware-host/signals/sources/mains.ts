@@ -2,17 +2,17 @@
 import path from 'node:path';
 import { namesIn, readText } from '../kernel-files.ts';
 import { findPowerSupplies, NO_UPS } from './power-supplies.ts';
-import { type Found, known, unknown, unsupported } from './source.ts';
+import { type SourceLookup, known, unknown, unsupported } from './source.ts';
 
 /** Maps the battery's status to whether mains power is present. `Unknown` has no entry. */
-const ARE_THERE: Readonly<Record<string, boolean>> = {
+const HAS_MAINS: Readonly<Record<string, boolean>> = {
   Charging: true,
   Full: true,
   'Not charging': true,
   Discharging: false,
 };
 
-export async function findMains(root: string): Promise<Found> {
+export async function findMains(root: string): Promise<SourceLookup> {
   const { battery, chargers } = await findPowerSupplies(root);
   if (battery === undefined) return NO_UPS;
   const status = path.join(battery, 'status');
@@ -22,9 +22,9 @@ export async function findMains(root: string): Promise<Found> {
   return {
     everyMs: 2000,
     read: async () => {
-      const said = ARE_THERE[(await readText(status)) ?? ''] ?? (await isAnyOnline(chargers));
-      if (said === null) return unknown();
-      return said ? known(1, 'present') : known(0, 'lost');
+      const hasMains = HAS_MAINS[(await readText(status)) ?? ''] ?? (await isAnyOnline(chargers));
+      if (hasMains === null) return unknown();
+      return hasMains ? known(1, 'present') : known(0, 'lost');
     },
   };
 }

@@ -1,9 +1,9 @@
 /** Memory pressure: the percentage of the last ten seconds in which all processes were stalled. */
 import path from 'node:path';
 import { readText } from '../kernel-files.ts';
-import { type Found, known, unknown, unsupported } from './source.ts';
+import { type SourceLookup, known, unknown, unsupported } from './source.ts';
 
-export async function findMemory(root: string): Promise<Found> {
+export async function findMemory(root: string): Promise<SourceLookup> {
   const file = path.join(root, 'proc/pressure/memory');
   if ((await readText(file)) === null) {
     return unsupported('the kernel does not measure it: add psi=1 to its command line');

@@ -1,5 +1,5 @@
 /** Signals that only a running server measures: its longest event-loop pause and journal flush. */
-import { type Found, known, unsupported } from './source.ts';
+import { type SourceLookup, known, unsupported } from './source.ts';
 
 /**
  * Returns the longest duration since the previous call. An operation in progress counts too, or a
@@ -7,7 +7,7 @@ import { type Found, known, unsupported } from './source.ts';
  */
 export type LongestMs = () => number;
 
-export function findPeerTime(longestMs: LongestMs | undefined): Found {
+export function findPeerTime(longestMs: LongestMs | undefined): SourceLookup {
   if (longestMs === undefined) return unsupported('only a running server measures it');
   return {
     everyMs: 0,

@@ -5,9 +5,9 @@
 import path from 'node:path';
 import { readNumber, readText } from '../kernel-files.ts';
 import { suppliesIn } from './power-supplies.ts';
-import { type Found, known, unknown, unsupported } from './source.ts';
+import { type SourceLookup, known, unknown, unsupported } from './source.ts';
 
-export async function findPoe(root: string): Promise<Found> {
+export async function findPoe(root: string): Promise<SourceLookup> {
   const hat = path.join(suppliesIn(root), 'rpi-poe');
   if ((await readText(path.join(hat, 'type'))) === null) {
     return unsupported('the kernel reports no PoE+ HAT');

@@ -1,7 +1,7 @@
 /** The interface of a signal source, and constructors for the three kinds of reading. */
 import type { Reading } from '../signal.ts';
 
-export interface Source {
+export interface SignalSource {
   /** The minimum useful interval between reads; 0 reads on every poll. */
   readonly everyMs: number;
   /** The source reads only in-process state, so it cannot hang. */
@@ -12,7 +12,7 @@ export interface Source {
 export type Unsupported = Extract<Reading, { state: 'unsupported' }>;
 
 /** The result of discovery: a source, or the reason why this board has none. */
-export type Found = Source | Unsupported;
+export type SourceLookup = SignalSource | Unsupported;
 
 export function unsupported(why: string): Unsupported {
   return { state: 'unsupported', why };

@@ -3,32 +3,32 @@
  * Raspberry Pi 3+ at 60 °C is normal and does not count.
  */
 import type { BoardModel } from '../board-model.ts';
-import { type Found, known, unsupported } from './source.ts';
+import { type SourceLookup, known, unsupported } from './source.ts';
 import {
   PROGRAM_EVERY_MS,
   parseThrottled,
   type RunProgram,
-  SILENT,
+  NO_RESPONSE,
   vcgencmdOf,
 } from './vcgencmd.ts';
 
 /** An additional argument would clear the firmware's flags, which other programs read too. */
-const QUESTION = ['get_throttled'];
+const ARGS = ['get_throttled'];
 /** The frequency is currently capped, or the processor is currently throttled. */
-const HELD_BACK = 0x2 | 0x4;
+const THROTTLED = 0x2 | 0x4;
 
-export function findThrottling(model: BoardModel, run: RunProgram | undefined): Found {
+export function findThrottling(model: BoardModel, run: RunProgram | undefined): SourceLookup {
   if (!model.isKnown) return unsupported('this is not a known Raspberry Pi model');
-  const ask = vcgencmdOf(run);
-  if (typeof ask !== 'function') return ask;
+  const query = vcgencmdOf(run);
+  if (typeof query !== 'function') return query;
   return {
     everyMs: PROGRAM_EVERY_MS,
     read: async () => {
-      const output = await ask(...QUESTION);
+      const output = await query(...ARGS);
       if (typeof output !== 'string') return output;
-      const word = parseThrottled(output);
-      if (word === null) return SILENT;
-      return (word & HELD_BACK) === 0 ? known(0, 'full speed') : known(1, 'throttled');
+      const flags = parseThrottled(output);
+      if (flags === null) return NO_RESPONSE;
+      return (flags & THROTTLED) === 0 ? known(0, 'full speed') : known(1, 'throttled');
     },
   };
 }

@@ -12,7 +12,7 @@ export type RunProgram = (program: string, args: readonly string[]) => Promise<s
 /** Starting a subprocess is expensive, so poll rarely. */
 export const PROGRAM_EVERY_MS = 10_000;
 
-export const SILENT = unknown('vcgencmd does not respond');
+export const NO_RESPONSE = unknown('vcgencmd does not respond');
 const NO_PROGRAM = unsupported('vcgencmd is not installed: apt-get install raspi-utils');
 
 /** Resolves to the output, or to a reading that explains the failure. */
@@ -25,15 +25,15 @@ export function vcgencmdOf(run: RunProgram | undefined): Vcgencmd | Unsupported 
     try {
       return await run('vcgencmd', args);
     } catch (error) {
-      return errorCode(error) === 'ENOENT' ? NO_PROGRAM : SILENT;
+      return errorCode(error) === 'ENOENT' ? NO_PROGRAM : NO_RESPONSE;
     }
   };
 }
 
 /** Parses `throttled=0x50005`; returns null for anything else. */
 export function parseThrottled(output: string): number | null {
-  const [, word] = /^throttled=(0x[\da-f]+)\s*$/i.exec(output) ?? [];
-  return word === undefined ? null : Number(word);
+  const [, flags] = /^throttled=(0x[\da-f]+)\s*$/i.exec(output) ?? [];
+  return flags === undefined ? null : Number(flags);
 }
 
 /** Parses the volts from the line `EXT5V_V volt(24)=5.14300000V`; returns null if it is missing. */

@@ -2,9 +2,9 @@
 import path from 'node:path';
 import type { BoardModel } from '../board-model.ts';
 import { devicesIn, readNumber } from '../kernel-files.ts';
-import { type Found, known, unknown, unsupported } from './source.ts';
+import { type SourceLookup, known, unknown, unsupported } from './source.ts';
 
-export async function findVoltage(root: string, model: BoardModel): Promise<Found> {
+export async function findVoltage(root: string, model: BoardModel): Promise<SourceLookup> {
   // The file also exists on these models, but always reads 0.
   const lack = model.lacks.get('voltage');
   if (lack !== undefined) return unsupported(lack);

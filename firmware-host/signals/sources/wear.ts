@@ -6,24 +6,24 @@
 import path from 'node:path';
 import { type BlockDevice, usedPercentOf } from '../flash-device.ts';
 import { readText } from '../kernel-files.ts';
-import { type Found, known, unknown, unsupported } from './source.ts';
+import { type SourceLookup, known, unknown, unsupported } from './source.ts';
 
 /** More than 90 % of the reserved blocks are used. */
 const URGENT = '0x03';
 
-export async function findWear(medium: BlockDevice | null): Promise<Found> {
-  if (medium === null) return unsupported('the journal is not on a block device');
-  const lifeTime = path.join(medium.disk, 'device/life_time');
+export async function findWear(disk: BlockDevice | null): Promise<SourceLookup> {
+  if (disk === null) return unsupported('the journal is not on a block device');
+  const lifeTime = path.join(disk.disk, 'device/life_time');
   if (usedPercentOf(await readText(lifeTime)) === null) {
-    return unsupported(`${medium.name} does not report its wear`);
+    return unsupported(`${disk.name} does not report its wear`);
   }
   return {
     everyMs: 60_000,
     read: async () => {
       const percent = usedPercentOf(await readText(lifeTime));
       if (percent === null) return unknown();
-      const spares = await readText(path.join(medium.disk, 'device/pre_eol_info'));
-      const text = `${medium.name}, up to ${percent} % used`;
+      const spares = await readText(path.join(disk.disk, 'device/pre_eol_info'));
+      const text = `${disk.name}, up to ${percent} % used`;
       if (spares !== URGENT) return known(percent, text);
       return known(Math.max(percent, 100), `${text}, almost no spare blocks left`);
     },

@@ -18,7 +18,7 @@ import type { PeerRuntime } from '../../runtime/peer-runtime.ts';
 
 /** Backlog limit, as a fraction of `picket.tree.bytesMax`. */
 const BACKLOG_SHARE = 1 / 4;
-const LOOK_MS = 100;
+const POLL_MS = 100;
 /** Bytes encoded per event-loop iteration. */
 const CHUNK_BYTES = 128 * 1024;
 
@@ -37,9 +37,9 @@ export class Backups {
 
   /** Throws HttpError. */
   async send(exchange: Exchange): Promise<void> {
-    this.expectEntitled(exchange);
-    if (!exchange.source.isLoopback) this.expectAllReadable(exchange);
-    this.expectPossible(exchange);
+    this.checkAuthorized(exchange);
+    if (!exchange.source.isLoopback) this.checkAllReadable(exchange);
+    this.checkAvailable(exchange);
     this.isSending = true;
     this.nextAtMs = performance.now() + this.config.snapshotIntervalMs;
     const { replica, peer, config } = this.runtime;
@@ -48,19 +48,19 @@ export class Backups {
     // The size goes into a header, so the same state is walked twice.
     const measured = new ApacheSnapshot(tree, options);
     const sent = new ApacheSnapshot(tree, options);
-    const giveUp = (reason: string): void => {
+    const abort = (reason: string): void => {
       this.log.warn(`aborted a backup: ${reason}`);
       exchange.request.socket.destroy();
     };
     const timer = setInterval(() => {
-      if (replica.tree !== tree) giveUp('the leader replaced the tree; try again');
+      if (replica.tree !== tree) abort('the leader replaced the tree; try again');
       else if (measured.backlogBytes + sent.backlogBytes > config.treeBytesMax * BACKLOG_SHARE) {
-        giveUp(
+        abort(
           'the tree changes faster than it is downloaded; use a faster link or retry under ' +
             'less load',
         );
       }
-    }, LOOK_MS);
+    }, POLL_MS);
     try {
       await this.stream(exchange, sent, await sizeOf(measured, exchange));
     } finally {
@@ -72,7 +72,7 @@ export class Backups {
   }
 
   /** A backup contains every znode regardless of its ACL, so a world-open root is not enough. */
-  private expectEntitled(exchange: Exchange): void {
+  private checkAuthorized(exchange: Exchange): void {
     if (exchange.request.headers.authorization === undefined) {
       throw new HttpError(401, 'Auth info is missing for the command');
     }
@@ -85,7 +85,7 @@ export class Backups {
   }
 
   /** Any client can add itself to the default ACL of /. That must not expose other znodes. */
-  private expectAllReadable(exchange: Exchange): void {
+  private checkAllReadable(exchange: Exchange): void {
     const { ids } = exchange.caller();
     const { config, replica } = this.runtime;
     for (const acl of replica.tree.aclLists()) {
@@ -95,7 +95,7 @@ export class Backups {
     }
   }
 
-  private expectPossible({ query }: Exchange): void {
+  private checkAvailable({ query }: Exchange): void {
     if (!this.config.isSnapshotEnabled) {
       throw new HttpError(503, 'Backups are disabled by admin.snapshot.enabled');
     }
@@ -115,7 +115,7 @@ export class Backups {
 
   private async stream(exchange: Exchange, snapshot: ApacheSnapshot, bytes: number): Promise<void> {
     const zxid = formatZxid(snapshot.zxid);
-    exchange.begin(200, {
+    exchange.writeHead(200, {
       ...asDownload(`snapshot.${snapshot.zxid.toString(16)}`),
       'Content-Length': bytes,
       last_zxid: zxid,

@@ -2,7 +2,7 @@
 import type { SessionId } from '../../core/session-id.ts';
 import type { ConnectionView, ServerView } from '../view/view-types.ts';
 import { addressText, operationText } from '../words/stat.ts';
-import { type Call, type Command, resetCommand } from './command.ts';
+import { type AdminCommandContext, type Command, resetCommand } from './command.ts';
 import { Fields, type JsonObject } from './json-text.ts';
 
 export const CLIENT_COMMANDS: readonly Command[] = [
@@ -24,11 +24,11 @@ export function briefConnection(connection: ConnectionView): JsonObject {
   };
 }
 
-function connections({ view }: Call): JsonObject {
-  return { connections: lazily(view.connections, wholeConnection), secure_connections: [] };
+function connections({ view }: AdminCommandContext): JsonObject {
+  return { connections: lazily(view.connections, fullConnection), secure_connections: [] };
 }
 
-function wholeConnection(connection: ConnectionView): JsonObject {
+function fullConnection(connection: ConnectionView): JsonObject {
   const { session } = connection;
   return {
     ...briefConnection(connection),
@@ -46,7 +46,7 @@ function wholeConnection(connection: ConnectionView): JsonObject {
   };
 }
 
-function dump({ view }: Call): JsonObject {
+function dump({ view }: AdminCommandContext): JsonObject {
   const { global } = view.sessions;
   const sets = global.kind === 'tracked' ? global.sets : [];
   return {
@@ -57,7 +57,7 @@ function dump({ view }: Call): JsonObject {
   };
 }
 
-function watchSummary({ view: { watchSummary: summary } }: Call): JsonObject {
+function watchSummary({ view: { watchSummary: summary } }: AdminCommandContext): JsonObject {
   return {
     num_connections: summary.connections,
     num_paths: summary.paths,
@@ -65,11 +65,11 @@ function watchSummary({ view: { watchSummary: summary } }: Call): JsonObject {
   };
 }
 
-function watches({ view }: Call): JsonObject {
+function watches({ view }: AdminCommandContext): JsonObject {
   return { session_id_to_watched_paths: pathsBySession(view.watchesBySession) };
 }
 
-function watchesByPath({ view }: Call): JsonObject {
+function watchesByPath({ view }: AdminCommandContext): JsonObject {
   const entries = lazily(view.watchesByPath, ([path, ids]) => [path, lazily(ids, asLong)] as const);
   return { path_to_session_ids: new Fields(entries) };
 }

@@ -18,7 +18,7 @@ import { ENSEMBLE_COMMANDS } from './ensemble-commands.ts';
 import { type JsonObject, jsonText } from './json-text.ts';
 import { SERVER_COMMANDS } from './server-commands.ts';
 
-export interface CommandParts {
+export interface CommandDependencies {
   readonly runtime: PeerRuntime;
   readonly view: () => ServerView;
   readonly control: ServerControl;
@@ -37,20 +37,20 @@ const NO_RESTORE =
   'on each board: picket import BACKUP --to zoo.cfg --sid N, where N is its server id. Then ' +
   "make the server's user the owner of the new files.";
 /** Longer responses are sent in chunks of this size, one per event-loop iteration. */
-const PIECE_CHARS = 32 * 1024;
+const CHUNK_CHARS = 32 * 1024;
 
 export class CommandSite implements Site {
   private readonly url: string;
-  private readonly parts: CommandParts;
+  private readonly parts: CommandDependencies;
   private readonly backups: Backups;
 
-  constructor(config: AdminConfig, parts: CommandParts) {
+  constructor(config: AdminConfig, parts: CommandDependencies) {
     this.url = config.commandUrl;
     this.parts = parts;
     this.backups = new Backups(config, parts.runtime, parts.log);
   }
 
-  async answer(exchange: Exchange): Promise<void> {
+  async handle(exchange: Exchange): Promise<void> {
     if (exchange.method === 'OPTIONS') return exchange.empty(200, { Allow: 'GET, HEAD, OPTIONS' });
     const name = exchange.path.slice(this.url.length + 1);
     if (RESTORE.includes(name)) {
@@ -71,7 +71,7 @@ export class CommandSite implements Site {
     const command = COMMANDS.find(({ names }) => names.includes(name));
     if (command === undefined) return { command: name, error: `Unknown command: ${name}` };
     const view = this.parts.view();
-    if (!view.isServing && !command.answersWithoutQuorum) {
+    if (!view.isServing && !command.worksWithoutQuorum) {
       return { command: name, error: NOT_SERVING };
     }
     const answer = command.run({ ...this.parts, view, query });
@@ -102,8 +102,8 @@ async function send(
   let text = '';
   for (const piece of jsonText(answer)) {
     text += piece;
-    if (text.length < PIECE_CHARS) continue;
-    if (!response.headersSent) exchange.begin(status, { 'Content-Type': 'application/json' });
+    if (text.length < CHUNK_CHARS) continue;
+    if (!response.headersSent) exchange.writeHead(status, { 'Content-Type': 'application/json' });
     await exchange.write(text);
     text = '';
   }

@@ -3,7 +3,7 @@ import type { PeerRuntime } from '../../runtime/peer-runtime.ts';
 import type { ServerControl, ServerView } from '../view/view-types.ts';
 import type { JsonObject } from './json-text.ts';
 
-export interface Call {
+export interface AdminCommandContext {
   readonly view: ServerView;
   readonly runtime: PeerRuntime;
   readonly control: ServerControl;
@@ -13,13 +13,13 @@ export interface Call {
 export interface Command {
   /** The primary name, then its aliases. */
   readonly names: readonly [string, ...string[]];
-  readonly answersWithoutQuorum?: boolean;
+  readonly worksWithoutQuorum?: boolean;
   /** Returns the response fields except `command`. Sets `error` only on failure. */
-  readonly run: (call: Call) => JsonObject;
+  readonly run: (call: AdminCommandContext) => JsonObject;
 }
 
 /** A command that resets statistics and returns an empty response. */
-export function resetCommand(names: Command['names'], reset: (call: Call) => void): Command {
+export function resetCommand(names: Command['names'], reset: (call: AdminCommandContext) => void): Command {
   return {
     names,
     run: (call) => {

@@ -3,29 +3,29 @@ import type { PeerConfig, ServerSpec } from '../../config/peer-config.ts';
 import type { LearnerHandler } from '../../core/zab/leader/learner-handler.ts';
 import { counterOf, epochOf, formatZxid } from '../../core/zxid.ts';
 import { formatAddress } from '../../net/sockets.ts';
-import { type Call, type Command, resetCommand } from './command.ts';
+import { type AdminCommandContext, type Command, resetCommand } from './command.ts';
 import { Fields, type JsonObject } from './json-text.ts';
 
 export const ENSEMBLE_COMMANDS: readonly Command[] = [
   { names: ['leader', 'lead'], run: leader },
   { names: ['voting_view'], run: votingView },
-  { names: ['zabstate'], answersWithoutQuorum: true, run: zabState },
+  { names: ['zabstate'], worksWithoutQuorum: true, run: zabState },
   { names: ['observers', 'obsr'], run: observers },
   resetCommand(['observer_connection_stat_reset', 'orst'], resetObservers),
 ];
 
 /** As in ZooKeeper, a server in read-only mode answers like a standalone one. */
-function isInEnsemble({ runtime }: Call): boolean {
+function isInEnsemble({ runtime }: AdminCommandContext): boolean {
   return runtime.config.mode === 'replicated' && runtime.peer.isServing;
 }
 
-function leader(call: Call): JsonObject {
-  const { mode, room } = call.view;
+function leader(call: AdminCommandContext): JsonObject {
+  const { mode, memory: room } = call.view;
   if (!isInEnsemble(call) || room.leader === null) return { error: 'server is not initialized' };
   return { is_leader: mode === 'leader', leader_id: room.leader.sid, leader_ip: room.leader.host };
 }
 
-function votingView(call: Call): JsonObject {
+function votingView(call: AdminCommandContext): JsonObject {
   const { config } = call.runtime;
   const servers = isInEnsemble(call) ? config.servers : [];
   const voters = servers.filter(({ role }) => role === 'participant');
@@ -41,7 +41,7 @@ function voter(server: ServerSpec, config: PeerConfig): JsonObject {
   };
 }
 
-function zabState(call: Call): JsonObject {
+function zabState(call: AdminCommandContext): JsonObject {
   const { config, peer } = call.runtime;
   const own = config.servers.find(({ sid }) => sid === config.sid);
   if (!isInEnsemble(call) || own === undefined) return { voting: false, zabstate: '' };
@@ -85,7 +85,7 @@ function clientAddress(server: ServerSpec, config: PeerConfig): string | null {
   return port === 0 ? null : formatAddress(host ?? '0.0.0.0', port);
 }
 
-function observers(call: Call): JsonObject {
+function observers(call: AdminCommandContext): JsonObject {
   const all = syncedObservers(call).flatMap(({ sid, link }) => {
     const stats = call.runtime.linkStats(link);
     if (stats === undefined) return [];
@@ -105,11 +105,11 @@ function observers(call: Call): JsonObject {
   return { synced_observers: all.length, observers: all };
 }
 
-function resetObservers(call: Call): void {
+function resetObservers(call: AdminCommandContext): void {
   for (const { link } of syncedObservers(call)) call.runtime.linkStats(link)?.counts.reset();
 }
 
-function syncedObservers({ runtime }: Call): LearnerHandler[] {
+function syncedObservers({ runtime }: AdminCommandContext): LearnerHandler[] {
   const learners = [...(runtime.peer.leading?.learners ?? [])];
   return learners.filter(({ isObserver, phase }) => isObserver && phase === 'synced');
 }

@@ -6,7 +6,7 @@ import { snapshotName, snapshotZxid } from '../../log/snapshots/snapshot-format.
 import type { LastMinMax } from '../view/view-types.ts';
 import { formatDouble, mntrNumbers, mntrStates } from '../words/mntr.ts';
 import { briefConnection } from './client-commands.ts';
-import { type Call, type Command, resetCommand } from './command.ts';
+import { type AdminCommandContext, type Command, resetCommand } from './command.ts';
 import { Digits, type JsonObject } from './json-text.ts';
 
 export const SERVER_COMMANDS: readonly Command[] = [
@@ -14,10 +14,10 @@ export const SERVER_COMMANDS: readonly Command[] = [
   { names: ['is_read_only', 'isro'], run: isReadOnly },
   { names: ['configuration', 'conf', 'config'], run: configuration },
   { names: ['initial_configuration', 'icfg'], run: initialConfiguration },
-  { names: ['environment', 'env', 'envi'], answersWithoutQuorum: true, run: environment },
-  { names: ['system_properties', 'sysp'], answersWithoutQuorum: true, run: systemProperties },
-  { names: ['get_trace_mask', 'gtmk'], answersWithoutQuorum: true, run: getTraceMask },
-  { names: ['set_trace_mask', 'stmk'], answersWithoutQuorum: true, run: setTraceMask },
+  { names: ['environment', 'env', 'envi'], worksWithoutQuorum: true, run: environment },
+  { names: ['system_properties', 'sysp'], worksWithoutQuorum: true, run: systemProperties },
+  { names: ['get_trace_mask', 'gtmk'], worksWithoutQuorum: true, run: getTraceMask },
+  { names: ['set_trace_mask', 'stmk'], worksWithoutQuorum: true, run: setTraceMask },
   { names: ['monitor', 'mntr'], run: monitor },
   { names: ['server_stats', 'srvr'], run: serverStats },
   { names: ['stats', 'stat'], run: stats },
@@ -27,11 +27,11 @@ export const SERVER_COMMANDS: readonly Command[] = [
   { names: ['last_snapshot', 'lsnp'], run: lastSnapshot },
 ];
 
-function isReadOnly({ view }: Call): JsonObject {
+function isReadOnly({ view }: AdminCommandContext): JsonObject {
   return { read_only: view.mode === 'read-only' };
 }
 
-function configuration({ view: { conf } }: Call): JsonObject {
+function configuration({ view: { conf } }: AdminCommandContext): JsonObject {
   return {
     client_port: conf.clientPort,
     data_dir: conf.dataDir,
@@ -46,7 +46,7 @@ function configuration({ view: { conf } }: Call): JsonObject {
 }
 
 /** Returns selected keys only: the file can contain secrets in any key or comment. */
-function initialConfiguration({ runtime: { config } }: Call): JsonObject {
+function initialConfiguration({ runtime: { config } }: AdminCommandContext): JsonObject {
   if (config.mode !== 'standalone') return { initial_configuration: null };
   const lines = [
     `tickTime=${config.tickTimeMs}`,
@@ -60,21 +60,21 @@ function initialConfiguration({ runtime: { config } }: Call): JsonObject {
   return { initial_configuration: `${lines.join('\n')}\n` };
 }
 
-function environment({ view }: Call): JsonObject {
+function environment({ view }: AdminCommandContext): JsonObject {
   return { 'zookeeper.version': view.version, ...Object.fromEntries(view.environment) };
 }
 
 /** Omits environment variables and arguments, which can contain passwords. */
-function systemProperties({ view }: Call): JsonObject {
+function systemProperties({ view }: AdminCommandContext): JsonObject {
   const properties = view.environment.filter(([name]) => !/^(host|os\.memory)\./.test(name));
   return Object.fromEntries(properties.sort());
 }
 
-function getTraceMask({ control }: Call): JsonObject {
+function getTraceMask({ control }: AdminCommandContext): JsonObject {
   return { tracemask: control.traceMask };
 }
 
-function setTraceMask({ control, query }: Call): JsonObject {
+function setTraceMask({ control, query }: AdminCommandContext): JsonObject {
   const error = 'setTraceMask requires long traceMask argument';
   const text = query.get('traceMask');
   if (text === null) return { error };
@@ -84,15 +84,15 @@ function setTraceMask({ control, query }: Call): JsonObject {
   return { tracemask: mask };
 }
 
-function monitor({ view }: Call): JsonObject {
+function monitor({ view }: AdminCommandContext): JsonObject {
   const numbers = mntrNumbers(view).map(([name, text]) => [name, new Digits(text)]);
   // Observers always sync directly from the leader.
   const master =
-    view.mode === 'observer' ? [['observer_master_id', view.room.leader?.sid ?? -1]] : [];
+    view.mode === 'observer' ? [['observer_master_id', view.memory.leader?.sid ?? -1]] : [];
   return Object.fromEntries([...mntrStates(view), ...numbers, ...master]);
 }
 
-function serverStats(call: Call): JsonObject {
+function serverStats(call: AdminCommandContext): JsonObject {
   const { view } = call;
   const { conf, latencyMs, leader } = view;
   return {
@@ -128,16 +128,16 @@ function bufferSizes({ last, min, max }: LastMinMax): JsonObject {
   return { last_buffer_size: last, min_buffer_size: min, max_buffer_size: max };
 }
 
-function stats(call: Call): JsonObject {
+function stats(call: AdminCommandContext): JsonObject {
   const connections = call.view.connections.map(briefConnection);
   return { ...serverStats(call), connections, secure_connections: [] };
 }
 
-function dirs({ view: { conf } }: Call): JsonObject {
+function dirs({ view: { conf } }: AdminCommandContext): JsonObject {
   return { datadir_size: conf.dataDirBytes, logdir_size: conf.dataLogBytes };
 }
 
-function hash({ control }: Call): JsonObject {
+function hash({ control }: AdminCommandContext): JsonObject {
   const digests = control.digests().map(({ zxid, digest }) => ({
     zxid,
     digest: BigInt.asIntN(64, BigInt(`0x${digest}`)),
@@ -147,7 +147,7 @@ function hash({ control }: Call): JsonObject {
 }
 
 /** Before the first snapshot both values are -1, as in ZooKeeper. */
-function lastSnapshot({ view }: Call): JsonObject {
+function lastSnapshot({ view }: AdminCommandContext): JsonObject {
   const { dataDir } = view.conf;
   const zxid = Math.max(-1, ...fs.readdirSync(dataDir).map((name) => snapshotZxid(name) ?? -1));
   if (zxid === -1) return { zxid: 'ffffffffffffffff', timestamp: -1 };

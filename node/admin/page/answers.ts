@@ -6,14 +6,14 @@
 import type { BoardView } from '../../core/boards/board-report.ts';
 import type { OwnerKind } from '../../core/tree/owner.ts';
 
-export interface Me {
+export interface CurrentUser {
   /** Null if not logged in. */
   readonly user: string | null;
   /** False if the configuration gives this caller read-only access. */
   readonly isWritable: boolean;
 }
 
-export interface Boards {
+export interface BoardsResponse {
   readonly timeMs: number;
   readonly askedSid: number;
   readonly leaderSid: number | null;
@@ -49,7 +49,7 @@ export interface AclEntry {
   readonly password?: string;
 }
 
-export interface ZnodeAnswer extends Content {
+export interface ZnodeResponse extends Content {
   readonly path: string;
   readonly owner: OwnerKind;
   readonly session: string | null;
@@ -158,8 +158,8 @@ export interface ImportPlan {
 }
 
 /** A message of the live stream. A field is present only if it changed. */
-export interface Live {
-  readonly boards?: Boards;
+export interface LiveMessage {
+  readonly boards?: BoardsResponse;
   /** Incremented on each event. */
   readonly events?: number;
   readonly znode?: LiveZnode;

@@ -1,5 +1,5 @@
 /** Web UI limits, shared by the server and the browser. docs/web-ui.md lists them. */
-export const PAGE_LIMITS = {
+export const WEB_UI_LIMITS = {
   /** Changes kept in the history, and the memory for their paths, old data and old ACLs. */
   changesMax: 2000,
   changesBytesMax: 2 * 1024 * 1024,
@@ -19,6 +19,6 @@ export const PAGE_LIMITS = {
   batchZnodesMax: 500,
   aclEntriesMax: 1000,
   /** Paths per live message, and the minimum interval between messages. */
-  marksMax: 50,
-  liveEveryMs: 1000,
+  changedPathsMax: 50,
+  liveIntervalMs: 1000,
 } as const;

@@ -6,96 +6,96 @@
 import type { DataTree } from '../../core/tree/data-tree.ts';
 import { formatZxid } from '../../core/zxid.ts';
 import type { EventStream } from '../../http/event-stream.ts';
-import type { Boards, Live, LiveZnode } from './answers.ts';
-import { PAGE_LIMITS } from './limits.ts';
+import type { BoardsResponse, LiveMessage, LiveZnode } from './answers.ts';
+import { WEB_UI_LIMITS } from './limits.ts';
 import { boardsOf } from './looking/boards.ts';
-import { History, idOf, withoutRoutine } from './looking/history.ts';
-import type { Rights } from './looking/rights.ts';
+import { ChangeHistory, idOf, withoutSelfRegistrations } from './looking/history.ts';
+import type { AccessChecker } from './looking/rights.ts';
 import type { RecordedChange } from './memory/change-memory.ts';
-import type { PageParts } from './page-parts.ts';
+import type { WebUiDependencies } from './page-parts.ts';
 
 /** Interval for readings such as temperature. Role and health changes go out on the next tick. */
-const FIGURES_EVERY_MS = 5000;
-const MARKS_CHARS_MAX = 8192;
+const READINGS_INTERVAL_MS = 5000;
+const CHANGED_PATHS_CHARS_MAX = 8192;
 
-type Message = { -readonly [Name in keyof Live]: Live[Name] };
+type Message = { -readonly [Name in keyof LiveMessage]: LiveMessage[Name] };
 
-interface Reader {
+interface Subscriber {
   readonly stream: EventStream;
-  readonly rights: Rights;
+  readonly access: AccessChecker;
   /** Null to receive only board state and events. */
   readonly path: string | null;
   /** Serial number of the first change after the subscription. */
   readonly since: number;
-  toldBoards: string;
-  toldEvents: number;
-  toldZnode: string;
+  sentBoards: string;
+  sentEvents: number;
+  sentZnode: string;
 }
 
 export class LiveStreams {
-  private readonly parts: PageParts;
-  private readonly readers = new Set<Reader>();
+  private readonly deps: WebUiDependencies;
+  private readonly subscribers = new Set<Subscriber>();
   private timer: NodeJS.Timeout | undefined;
   private since = 0;
 
-  constructor(parts: PageParts) {
-    this.parts = parts;
+  constructor(deps: WebUiDependencies) {
+    this.deps = deps;
   }
 
-  add(stream: EventStream, rights: Rights, path: string | null): void {
-    const since = this.parts.changes.end;
-    const reader = { stream, rights, path, since, toldBoards: '', toldEvents: -1, toldZnode: '' };
-    if (this.readers.size === 0) {
+  add(stream: EventStream, access: AccessChecker, path: string | null): void {
+    const since = this.deps.changes.end;
+    const subscriber = { stream, access, path, since, sentBoards: '', sentEvents: -1, sentZnode: '' };
+    if (this.subscribers.size === 0) {
       this.since = since;
-      this.timer = setInterval(() => this.tick(), PAGE_LIMITS.liveEveryMs).unref();
+      this.timer = setInterval(() => this.tick(), WEB_UI_LIMITS.liveIntervalMs).unref();
     }
-    this.readers.add(reader);
+    this.subscribers.add(subscriber);
     stream.onClose(() => {
-      this.readers.delete(reader);
-      if (this.readers.size === 0) clearInterval(this.timer);
+      this.subscribers.delete(subscriber);
+      if (this.subscribers.size === 0) clearInterval(this.timer);
     });
-    this.tell([reader], 0);
+    this.sendUpdates([subscriber], 0);
   }
 
   private tick(): void {
-    this.tell(this.readers, this.since);
-    this.since = this.parts.changes.end;
+    this.sendUpdates(this.subscribers, this.since);
+    this.since = this.deps.changes.end;
   }
 
-  private tell(readers: Iterable<Reader>, since: number): void {
-    const { runtime, view, changes, events } = this.parts;
+  private sendUpdates(subscribers: Iterable<Subscriber>, since: number): void {
+    const { runtime, view, changes, events } = this.deps;
     const { tree } = runtime.replica;
     const boards = boardsOf(runtime, view());
     const state = stateOf(boards);
-    const history = new History(tree, changes, since);
+    const history = new ChangeHistory(tree, changes, since);
     const latest = latestOfEachPath(history.changes);
-    for (const reader of readers) {
-      const { rights, path } = reader;
+    for (const subscriber of subscribers) {
+      const { access, path } = subscriber;
       const message: Message = {};
-      if (reader.toldBoards !== state) message.boards = boards;
-      if (reader.toldEvents !== events.serial) message.events = events.serial;
-      reader.toldBoards = state;
-      reader.toldEvents = events.serial;
+      if (subscriber.sentBoards !== state) message.boards = boards;
+      if (subscriber.sentEvents !== events.serial) message.events = events.serial;
+      subscriber.sentBoards = state;
+      subscriber.sentEvents = events.serial;
       if (path !== null && boards.tree !== 'closed') {
-        const znode = liveZnodeOf(tree, rights, path);
-        const told = JSON.stringify(znode);
-        if (reader.toldZnode !== told) message.znode = znode;
-        reader.toldZnode = told;
-        addMarks(
+        const znode = liveZnodeOf(tree, access, path);
+        const json = JSON.stringify(znode);
+        if (subscriber.sentZnode !== json) message.znode = znode;
+        subscriber.sentZnode = json;
+        addChangedPaths(
           message,
-          withoutRoutine(history.visible(rights, path, latest), path),
-          reader.since,
+          withoutSelfRegistrations(history.visible(access, path, latest), path),
+          subscriber.since,
         );
       }
-      if (Object.keys(message).length > 0) reader.stream.send('news', message);
+      if (Object.keys(message).length > 0) subscriber.stream.send('news', message);
     }
   }
 }
 
 /** A fingerprint that changes whenever the board state must be resent. */
-function stateOf({ timeMs, leaderSid, mayFail, tree, boards }: Boards): string {
+function stateOf({ timeMs, leaderSid, mayFail, tree, boards }: BoardsResponse): string {
   const states = boards.map(({ role, health, reason }) => [role, health, reason]);
-  return JSON.stringify([Math.floor(timeMs / FIGURES_EVERY_MS), leaderSid, mayFail, tree, states]);
+  return JSON.stringify([Math.floor(timeMs / READINGS_INTERVAL_MS), leaderSid, mayFail, tree, states]);
 }
 
 function latestOfEachPath(changes: readonly RecordedChange[]): RecordedChange[] {
@@ -104,21 +104,21 @@ function latestOfEachPath(changes: readonly RecordedChange[]): RecordedChange[] 
   return [...latest.values()];
 }
 
-function liveZnodeOf(tree: DataTree, rights: Rights, path: string): LiveZnode {
+function liveZnodeOf(tree: DataTree, access: AccessChecker, path: string): LiveZnode {
   const node = tree.get(path);
   if (node === undefined) return 'missing';
-  if (!rights.mayRead(node.acl)) return 'forbidden';
+  if (!access.mayRead(node.acl)) return 'forbidden';
   return { mzxid: formatZxid(node.mzxid), pzxid: formatZxid(node.pzxid), aversion: node.aversion };
 }
 
-function addMarks(message: Message, changes: Iterable<RecordedChange>, since: number): void {
+function addChangedPaths(message: Message, changes: Iterable<RecordedChange>, since: number): void {
   const paths: string[] = [];
   let chars = 0;
   for (const change of changes) {
     message.newest ??= idOf(change);
     if (change.serial < since) break;
     chars += change.path.length;
-    if (paths.push(change.path) === PAGE_LIMITS.marksMax || chars > MARKS_CHARS_MAX) break;
+    if (paths.push(change.path) === WEB_UI_LIMITS.changedPathsMax || chars > CHANGED_PATHS_CHARS_MAX) break;
   }
   if (paths.length > 0) message.paths = paths;
 }

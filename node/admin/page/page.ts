@@ -11,46 +11,46 @@ import { HttpError } from '../../http/http-error.ts';
 import type { Site } from '../../http/http-service.ts';
 import { Registry } from '../../isos/registry.ts';
 import { BROWSER_FILES } from './browser-files.js';
-import { Call, type PageState } from './calls/call.ts';
-import { CALLS } from './calls/call-table.ts';
+import { ApiCall, type WebUiState } from './calls/call.ts';
+import { API_ROUTES } from './calls/call-table.ts';
 import { LiveStreams } from './live.ts';
-import type { PageParts } from './page-parts.ts';
+import type { WebUiDependencies } from './page-parts.ts';
 
 const API = '/api/';
 /** Being leaderless for longer than this is treated as an outage, not an election. */
 const ELECTION_MS = 1000;
 const POLL_MS = 25;
 
-export class Page implements Site {
-  private readonly state: PageState;
-  private readonly calls = new Map(Object.entries(CALLS));
+export class WebUi implements Site {
+  private readonly state: WebUiState;
+  private readonly calls = new Map(Object.entries(API_ROUTES));
 
-  constructor(parts: PageParts) {
+  constructor(deps: WebUiDependencies) {
     this.state = {
-      ...parts,
-      live: new LiveStreams(parts),
-      registry: new Registry(parts.runtime, parts.inner),
+      ...deps,
+      live: new LiveStreams(deps),
+      registry: new Registry(deps.runtime, deps.inner),
       running: { scans: 0, subtrees: 0 },
     };
   }
 
-  async answer(exchange: Exchange): Promise<void> {
+  async handle(exchange: Exchange): Promise<void> {
     const { path, method } = exchange;
     const methods = path.startsWith(API) ? this.calls.get(path.slice(API.length)) : undefined;
     if (methods === undefined) return sendFile(exchange);
     exchange.allow(...Object.keys(methods));
-    const call = new Call(exchange, this.state);
+    const call = new ApiCall(exchange, this.state);
     if (method !== 'GET' && call.caller.user === null) {
       throw new HttpError(401, 'Log in to change the tree.');
     }
-    await electionOver(this.state);
+    await waitForElection(this.state);
     const answer = await methods[method]?.(call);
     if (!exchange.response.headersSent) exchange.json(200, answer ?? {});
   }
 }
 
 /** Like a client request, an API request waits out an election instead of failing. */
-async function electionOver({ runtime }: PageParts): Promise<void> {
+async function waitForElection({ runtime }: WebUiDependencies): Promise<void> {
   for (let ms = runtime.roleMs; ms < ELECTION_MS && !runtime.peer.isServing; ms += POLL_MS) {
     await delay(POLL_MS, null, { ref: false });
   }
@@ -61,10 +61,10 @@ function sendFile(exchange: Exchange): void {
   if (file === undefined) throw new HttpError(404, 'Not found; the web UI is at /.');
   exchange.allow('GET');
   const packed = Buffer.from(file.gzip, 'base64');
-  const takesGzip = /\bgzip\b/.test(String(exchange.request.headers['accept-encoding']));
-  exchange.send(200, file.type, takesGzip ? packed : gunzipSync(packed), {
+  const acceptsGzip = /\bgzip\b/.test(String(exchange.request.headers['accept-encoding']));
+  exchange.send(200, file.type, acceptsGzip ? packed : gunzipSync(packed), {
     Vary: 'Accept-Encoding',
-    ...(takesGzip ? { 'Content-Encoding': 'gzip' } : {}),
+    ...(acceptsGzip ? { 'Content-Encoding': 'gzip' } : {}),
     ...(file.name === '' ? {} : { 'Cache-Control': 'max-age=31536000, immutable' }),
   });
 }

@@ -6,8 +6,8 @@ import v8 from 'node:v8';
 import { Gauge, type Registry, Summary } from 'prom-client';
 
 /** Call after the default process metrics have been added to the registry. */
-export function addHeapMetrics(ofProcess: Registry): void {
-  const registers = [ofProcess];
+export function addHeapMetrics(processRegistry: Registry): void {
+  const registers = [processRegistry];
   const gauge = (name: string, label: 'area' | 'pool', values: () => Map<string, number>): void => {
     new Gauge({
       name,
@@ -26,12 +26,12 @@ export function addHeapMetrics(ofProcess: Registry): void {
     const spaces = v8.getHeapSpaceStatistics();
     return new Map(spaces.map((space) => [space.space_name, space.space_used_size]));
   });
-  addCollections(ofProcess);
+  addCollections(processRegistry);
 }
 
 /** Derives GC times from the default process metrics, which already observe the collector. */
-function addCollections(ofProcess: Registry): void {
-  const watched = ofProcess.getSingleMetric('nodejs_gc_duration_seconds');
+function addCollections(processRegistry: Registry): void {
+  const watched = processRegistry.getSingleMetric('nodejs_gc_duration_seconds');
   if (watched === undefined) return;
   const name = 'jvm_gc_collection_seconds';
   const family = new Summary({ name, help: name, labelNames: ['gc'], registers: [] });
@@ -47,7 +47,7 @@ function addCollections(ofProcess: Registry): void {
     }
     return { ...(await shape), values: samples };
   };
-  ofProcess.registerMetric(family);
+  processRegistry.registerMetric(family);
 }
 
 /** A histogram sample. `metricName` identifies it as a bucket, the sum or the count. */

@@ -9,11 +9,11 @@ import { droppedLogLines } from '../../runtime/logger.ts';
 import type { PeerRuntime } from '../../runtime/peer-runtime.ts';
 import type { MetricsView, SummarySetView } from './view-types.ts';
 
-interface Counting extends Pick<PeerRuntime, 'metrics'> {
+interface MetricsSource extends Pick<PeerRuntime, 'metrics'> {
   readonly clientPort: Pick<ClientPort, 'stats'>;
 }
 
-export function metricsView(runtime: Counting): MetricsView {
+export function metricsView(runtime: MetricsSource): MetricsView {
   const { metrics } = runtime;
   return {
     counters: countersOf(runtime),
@@ -28,7 +28,7 @@ function setsOf(sets: Readonly<Record<string, SummarySet>>): readonly SummarySet
   return Object.entries(sets).map(([name, { byKey }]) => [name, byKey]);
 }
 
-function* countersOf({ metrics, clientPort }: Counting): Generator<[string, number]> {
+function* countersOf({ metrics, clientPort }: MetricsSource): Generator<[string, number]> {
   yield* Object.entries(metrics.counters);
   const { stats } = clientPort;
   yield ['bytes_received_count', stats.bytesReceived];

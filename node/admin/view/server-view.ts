@@ -24,7 +24,7 @@ import type {
   ConnectionView,
   LeaderView,
   QuorumConfView,
-  RoomView,
+  MemoryUsageView,
   ServerMode,
   ServerView,
 } from './view-types.ts';
@@ -60,7 +60,7 @@ export function viewOf(runtime: PeerRuntime, context: ViewContext): ServerView {
     outstandingRequests: clients.outstanding,
     zxid: replica.tree.lastZxid,
     nodeCount: replica.tree.nodeCount,
-    room: roomView(runtime),
+    memory: memoryUsageView(runtime),
     ephemeralCount: replica.tree.ephemeralsCount,
     watchCount: replica.watches.count,
     approximateDataBytes: replica.tree.approximateDataSize,
@@ -120,7 +120,7 @@ export function viewOf(runtime: PeerRuntime, context: ViewContext): ServerView {
   };
 }
 
-function roomView({ config, replica, peer }: PeerRuntime): RoomView {
+function memoryUsageView({ config, replica, peer }: PeerRuntime): MemoryUsageView {
   const { limits, bytes } = replica.watches;
   const leader = config.servers.find(({ sid }) => sid === peer.leaderSid);
   return {
@@ -191,8 +191,8 @@ function connectionView(runtime: PeerRuntime, connection: ClientConnection): Con
 /** ZooKeeper rounds connection expiry times up to a multiple of this. */
 const EXPIRY_INTERVAL_MS = 10_000;
 
-function expiryOf(lastHeardMs: number, timeoutMs: number): number {
-  return (Math.floor((lastHeardMs + timeoutMs) / EXPIRY_INTERVAL_MS) + 1) * EXPIRY_INTERVAL_MS;
+function expiryOf(lastActiveMs: number, timeoutMs: number): number {
+  return (Math.floor((lastActiveMs + timeoutMs) / EXPIRY_INTERVAL_MS) + 1) * EXPIRY_INTERVAL_MS;
 }
 
 function opCodeOf(code: number | null): OpCode | undefined {

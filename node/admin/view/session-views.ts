@@ -6,14 +6,14 @@ import type { PeerRuntime } from '../../runtime/peer-runtime.ts';
 import { ClientSession } from '../../sessions/client-session.ts';
 import type { SessionsView } from './view-types.ts';
 
-const PATHS_AT_ONCE = 1000;
+const PATHS_PER_BATCH = 1000;
 
 export function sessionsView(runtime: PeerRuntime): SessionsView {
   const { clients, config, leaderInfo, replica } = runtime;
   const { localSessions } = clients;
   // If only in-process clients use local sessions, show the section only when it is not empty.
-  const isUsual = config.localSessions !== 'off' || clients.isReadOnly;
-  const hasLocal = localSessions !== null && (isUsual || localSessions.size > 0);
+  const isAlwaysShown = config.localSessions !== 'off' || clients.isReadOnly;
+  const hasLocal = localSessions !== null && (isAlwaysShown || localSessions.size > 0);
   return {
     global:
       leaderInfo === null
@@ -37,7 +37,7 @@ function* pathsOf(tree: DataTree, id: SessionId): Generator<string> {
   const walk = tree.listEphemerals(id);
   try {
     do {
-      walk.write(PATHS_AT_ONCE, sink);
+      walk.write(PATHS_PER_BATCH, sink);
       yield* paths.splice(0);
     } while (walk.remaining > 0);
   } finally {

@@ -159,7 +159,7 @@ export interface QuorumConfView {
 }
 
 /** Memory usage and limits for znodes and watches, and the leader that enforces the tree limit. */
-export interface RoomView {
+export interface MemoryUsageView {
   readonly treeBytes: number;
   /** This server's setting. Writes are checked against the leader's. */
   readonly treeBytesMax: number;
@@ -183,7 +183,7 @@ export interface ServerView {
   readonly outstandingRequests: number;
   readonly zxid: Zxid;
   readonly nodeCount: number;
-  readonly room: RoomView;
+  readonly memory: MemoryUsageView;
   readonly ephemeralCount: number;
   readonly watchCount: number;
   /** Total size of all paths and data. */

@@ -6,7 +6,7 @@
 import { quorumVerifierOf } from '../../config/config-text.ts';
 import type { PeerConfig } from '../../config/peer-config.ts';
 import type { EnsembleView } from '../../core/boards/board-report.ts';
-import { type DomainFindings, judgeDomains } from '../../core/boards/domains.ts';
+import { type DomainFindings, analyzeDomains } from '../../core/boards/domains.ts';
 import type { BridgeReport } from '../../core/bridge-report.ts';
 import type { ForeignServer } from '../../core/zab/election/affiliations.ts';
 import type { MembershipMemory } from '../../core/zab/membership-memory.ts';
@@ -45,13 +45,13 @@ export interface VotersView {
   readonly remembered: readonly VoterList[];
 }
 
-export interface BoardsAnswer extends BoardsView {
+export interface BrdsResponse extends BoardsView {
   /** As in `srvr`. */
   readonly version: string;
 }
 
 export function boardsText({ version, boards }: { version: string; boards: BoardsView }): string {
-  const answer: BoardsAnswer = { version, ...boards };
+  const answer: BrdsResponse = { version, ...boards };
   return `${JSON.stringify(answer)}\n`;
 }
 
@@ -78,7 +78,7 @@ export function boardsView(
 function domainsOf(config: PeerConfig): DomainFindings {
   const known = FINDINGS.get(config);
   if (known !== undefined) return known;
-  const findings = judgeDomains(quorumVerifierOf(config), config.domains);
+  const findings = analyzeDomains(quorumVerifierOf(config), config.domains);
   FINDINGS.set(config, findings);
   return findings;
 }

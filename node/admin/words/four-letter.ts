@@ -11,7 +11,7 @@ import { roomText } from './room.ts';
 import { confText, consText, enviText, srvrText, statText } from './stat.ts';
 
 /** A generator for long output. Null closes the connection without a response. */
-export type Answer = string | Generator<string> | null;
+export type FourLetterResponse = string | Generator<string> | null;
 
 export interface FourLetterServer {
   /** Called at most once per command. */
@@ -24,7 +24,7 @@ export interface Whitelist {
   has(word: string): boolean;
 }
 
-type Command = (server: FourLetterServer, argument: Uint8Array) => Answer;
+type Command = (server: FourLetterServer, argument: Uint8Array) => FourLetterResponse;
 
 export const NOT_SERVING = 'This ZooKeeper instance is not currently serving requests';
 
@@ -82,11 +82,11 @@ export function fourLetterWhitelist(configured: Iterable<string>, readOnlyMode =
  * The full response to one of FOUR_LETTER_WORDS, after which the connection closes. `argument`
  * holds the bytes received after the word.
  */
-export function answerFourLetterWord(
+export function runFourLetterWord(
   word: string,
   argument: Uint8Array,
   server: FourLetterServer,
-): Answer {
+): FourLetterResponse {
   if (!server.whitelist.has(word)) {
     return `${word} is not executed because it is not in the whitelist.\n`;
   }

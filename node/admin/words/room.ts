@@ -1,11 +1,11 @@
 /**
- * The Picket-specific `room` command: memory usage and limits for znodes and watches. A client sees
+ * The Picket-specific `memory` command: memory usage and limits for znodes and watches. A client sees
  * only SystemError at the limit, so `picket cli` uses this to explain the error.
  */
 import type { ServerView } from '../view/view-types.ts';
 
 /** One name TAB value per line. Sizes are in bytes. */
-export function roomText({ room, mode }: ServerView): string {
+export function roomText({ memory: room, mode }: ServerView): string {
   const { leader } = room;
   const lines = [
     `mode\t${mode}`,

@@ -8,7 +8,7 @@ import type { ClientConnection } from '../../net/client/client-connection.ts';
 import { LogBurst } from '../../net/log-burst.ts';
 import { systemTimers } from '../../net/system-clock.ts';
 import { type SlicedJob, type SlicedWork, WorkUnits } from '../../sessions/sliced-work.ts';
-import { answerFourLetterWord, type FourLetterServer } from './four-letter.ts';
+import { runFourLetterWord, type FourLetterServer } from './four-letter.ts';
 
 export class FourLetterService {
   private readonly server: FourLetterServer;
@@ -25,10 +25,10 @@ export class FourLetterService {
   answer(connection: ClientConnection, word: string, argument: Uint8Array): void {
     const onError = (error: unknown): void => this.fail(connection, word, error);
     try {
-      const answer = answerFourLetterWord(word, argument, this.server);
+      const answer = runFourLetterWord(word, argument, this.server);
       if (answer === null) connection.close(`${word} is missing its argument`);
       else if (typeof answer === 'string') connection.answer(answer);
-      else this.slices.add(new LongAnswer(connection, answer, onError));
+      else this.slices.add(new SlicedResponse(connection, answer, onError));
     } catch (error) {
       onError(error);
     }
@@ -43,22 +43,22 @@ export class FourLetterService {
   }
 }
 
-class LongAnswer implements SlicedJob {
+class SlicedResponse implements SlicedJob {
   /** Unknown, so jobs of known size go first. */
   readonly remaining = Number.MAX_SAFE_INTEGER;
   readonly isBoundToState = false;
   private readonly connection: ClientConnection;
-  private readonly pieces: Generator<string>;
+  private readonly chunks: Generator<string>;
   private readonly onError: (error: unknown) => void;
   private text = '';
 
   constructor(
     connection: ClientConnection,
-    pieces: Generator<string>,
+    chunks: Generator<string>,
     onError: (error: unknown) => void,
   ) {
     this.connection = connection;
-    this.pieces = pieces;
+    this.chunks = chunks;
     this.onError = onError;
   }
 
@@ -73,11 +73,11 @@ class LongAnswer implements SlicedJob {
 
   private advance(units: number): boolean {
     if (!this.connection.isUsable) {
-      this.pieces.return(undefined);
+      this.chunks.return(undefined);
       return true;
     }
     for (let left = units; left > 0; left -= WorkUnits.path) {
-      const { done, value } = this.pieces.next();
+      const { done, value } = this.chunks.next();
       if (done === true) {
         this.connection.answer(this.text);
         return true;

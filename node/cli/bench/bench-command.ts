@@ -10,10 +10,10 @@ import { systemTimers } from '../../net/system-clock.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { ownCommand } from '../invocation.ts';
 import { refusalReason } from '../refusal-reason.ts';
-import { HEADING, jsonOf, lineOf, type Measured, remarkOn } from './bench-report.ts';
+import { HEADING, resultsJson, resultLine, type Measurement, caveatFor } from './bench-report.ts';
 import { BenchTree } from './bench-tree.ts';
 import { LoadSession } from './load-session.ts';
-import { prepare, WORKLOADS, type Work, type Workload } from './workloads.ts';
+import { prepare, WORKLOADS, type WorkloadSettings, type Workload } from './workloads.ts';
 
 const PROGRESS_MS = 250;
 const WARMUP_MS_MAX = 1000;
@@ -34,14 +34,14 @@ export interface BenchOptions {
 export async function runBench(names: readonly string[], options: BenchOptions): Promise<number> {
   const unknown = names.find((name) => !isWorkload(name));
   if (unknown !== undefined) {
-    say(`unknown workload '${unknown}'; choose from ${Object.keys(WORKLOADS).join(', ')}`);
+    printError(`unknown workload '${unknown}'; choose from ${Object.keys(WORKLOADS).join(', ')}`);
     return ExitCode.invalidInvocation;
   }
   let hosts: readonly HostPort[];
   try {
     ({ hosts } = parseConnectString(options.server));
   } catch (error) {
-    say(errorMessage(error));
+    printError(errorMessage(error));
     return ExitCode.invalidInvocation;
   }
   const workloads = (names.length === 0 ? Object.keys(WORKLOADS) : names).filter(isWorkload);
@@ -51,7 +51,7 @@ export async function runBench(names: readonly string[], options: BenchOptions):
   try {
     return await measureAll(workloads, hosts, options, stopping.signal);
   } catch (error) {
-    say(errorMessage(error));
+    printError(errorMessage(error));
     return ExitCode.unexpected;
   } finally {
     for (const signal of SIGNALS) process.off(signal, stop);
@@ -65,13 +65,13 @@ async function measureAll(
   stopping: AbortSignal,
 ): Promise<number> {
   // Load on a server that accepts no session would only measure timeouts.
-  const reasons = await Promise.all(hosts.map(whyNot));
+  const reasons = await Promise.all(hosts.map(probeServer));
   const servers = hosts.filter((host, index) => {
-    if (reasons[index] !== null) say(`skipping ${formatHostPort(host)}: ${reasons[index]}`);
+    if (reasons[index] !== null) printError(`skipping ${formatHostPort(host)}: ${reasons[index]}`);
     return reasons[index] === null;
   });
   if (servers.length === 0) throw new Error(`no server of ${options.server} accepts a session`);
-  const work = workOf(options, servers);
+  const work = workloadSettings(options, servers);
   const print = options.json
     ? () => undefined
     : (line: string) => process.stdout.write(`${line}\n`);
@@ -81,28 +81,28 @@ async function measureAll(
     `${names.join(', ')}: ${work.connections} connections, up to ${work.outstanding} requests ` +
       `outstanding on each, ${work.dataBytes} bytes of data, ${rate}\n\n${HEADING}`,
   );
-  const all: Measured[] = [];
+  const all: Measurement[] = [];
   const tree = await BenchTree.make(options.server);
   try {
     for (const workload of workloads) {
       if (stopping.aborted) break;
       const measured = await measure({ ...work, workload }, tree, stopping);
       all.push(measured);
-      print(lineOf(measured));
+      print(resultLine(measured));
     }
   } finally {
     await tree.remove().catch((error: Error) => {
       const remove = `${ownCommand()} cli -server ${names.join(',')} deleteall ${tree.root}`;
-      say(`${error.message}; to remove the remaining benchmark znodes, run: ${remove}`);
+      printError(`${error.message}; to remove the remaining benchmark znodes, run: ${remove}`);
     });
   }
-  for (const remark of all.map(remarkOn)) if (remark !== null) say(remark);
-  if (options.json) process.stdout.write(`${jsonOf(names, work, all)}\n`);
+  for (const remark of all.map(caveatFor)) if (remark !== null) printError(remark);
+  if (options.json) process.stdout.write(`${resultsJson(names, work, all)}\n`);
   if (stopping.aborted) return ExitCode.ok;
   return all.some(({ result }) => result.latency.count === 0) ? ExitCode.unexpected : ExitCode.ok;
 }
 
-async function measure(work: Work, tree: BenchTree, stopping: AbortSignal): Promise<Measured> {
+async function measure(work: WorkloadSettings, tree: BenchTree, stopping: AbortSignal): Promise<Measurement> {
   const driver = await prepare(work, tree, systemTimers);
   const stop = (): void => driver.stop();
   stopping.addEventListener('abort', stop);
@@ -121,7 +121,7 @@ async function measure(work: Work, tree: BenchTree, stopping: AbortSignal): Prom
   }
 }
 
-function workOf(options: BenchOptions, servers: readonly HostPort[]): Omit<Work, 'workload'> {
+function workloadSettings(options: BenchOptions, servers: readonly HostPort[]): Omit<WorkloadSettings, 'workload'> {
   const { connections, outstanding, size, duration, rate } = options;
   const durationMs = duration * 1000;
   return {
@@ -139,7 +139,7 @@ function isWorkload(name: string): name is Workload {
   return Object.hasOwn(WORKLOADS, name);
 }
 
-function say(text: string): void {
+function printError(text: string): void {
   process.stderr.write(`picket bench: ${printableLines(text)}\n`);
 }
 
@@ -149,14 +149,14 @@ function showProgress(text: string): void {
 }
 
 /** Resolves to null if the server accepts a session, otherwise to the reason. */
-function whyNot(host: HostPort): Promise<string | null> {
+function probeServer(host: HostPort): Promise<string | null> {
   return new Promise((resolve) => {
     const fail = (error: Error): void => resolve(refusalReason(host, error));
     const session = new LoadSession(host, {
       ready: () => session.close().then(() => resolve(null), fail),
       replies: () => undefined,
       event: () => undefined,
-      turnOver: () => undefined,
+      batchDone: () => undefined,
       lost: fail,
     });
   });

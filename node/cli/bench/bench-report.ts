@@ -2,7 +2,7 @@
 import type { LoadResult, LoadShape } from './load-driver.ts';
 import type { Workload } from './workloads.ts';
 
-export interface Measured {
+export interface Measurement {
   readonly workload: Workload;
   readonly result: LoadResult;
   /** Fraction of the time that the load generator was busy, 0 to 1. */
@@ -20,7 +20,7 @@ export const HEADING = [
   '  errors',
 ].join('');
 
-export function lineOf({ workload, result }: Measured): string {
+export function resultLine({ workload, result }: Measurement): string {
   const { latency, errors, perSecond } = result;
   const times = [...PERCENTILES.map((percent) => latency.percentileMs(percent)), latency.maxMs];
   const failed = [...errors].map(([name, count]) => `${count} ${name}`).join(', ');
@@ -33,7 +33,7 @@ export function lineOf({ workload, result }: Measured): string {
 }
 
 /** A caveat about the result, or null. */
-export function remarkOn({ workload, result, generatorBusy }: Measured): string | null {
+export function caveatFor({ workload, result, generatorBusy }: Measurement): string | null {
   if (result.latency.count === 0) return `${workload}: no request succeeded`;
   if (generatorBusy < BUSY_LIMIT) return null;
   return (
@@ -43,10 +43,10 @@ export function remarkOn({ workload, result, generatorBusy }: Measured): string 
   );
 }
 
-export function jsonOf(
+export function resultsJson(
   servers: readonly string[],
   shape: LoadShape & { readonly dataBytes: number },
-  all: readonly Measured[],
+  all: readonly Measurement[],
 ): string {
   const results = all.map(({ workload, result, generatorBusy }) => {
     const { latency, errors, perSecond } = result;

@@ -3,9 +3,9 @@ import { parseConnectString } from '../../client/connect-string.ts';
 import { ZooKeeperClient } from '../../client/zookeeper-client.ts';
 import { OpCode } from '../../core/request/op-code.ts';
 
-const CREATES_AT_ONCE = 200;
-const DELETES_IN_ONE = 100;
-const DELETES_AT_ONCE = 8;
+const CREATES_IN_FLIGHT = 200;
+const DELETES_PER_MULTI = 100;
+const MULTIS_IN_FLIGHT = 8;
 
 export class BenchTree {
   /** Path of the root znode, relative to the chroot of the connect string. */
@@ -40,12 +40,12 @@ export class BenchTree {
   }
 
   /** Creates the directory `name` with `count` znodes; returns their full paths. */
-  async grow(name: string, count: number, dataBytes: number): Promise<readonly string[]> {
+  async populate(name: string, count: number, dataBytes: number): Promise<readonly string[]> {
     const parent = `${this.root}/${name}`;
     const data = new Uint8Array(dataBytes);
     await this.client.create(parent, '');
     const names = Array.from({ length: count }, (_, index) => `${index}`);
-    await inBatches(names, CREATES_AT_ONCE, (child) =>
+    await inBatches(names, CREATES_IN_FLIGHT, (child) =>
       this.client.create(`${parent}/${child}`, data),
     );
     return names.map((child) => `${this.fullPath(name)}/${child}`);
@@ -64,17 +64,17 @@ export class BenchTree {
   }
 
   /** Closes the session and keeps the znodes. */
-  async leave(): Promise<void> {
+  async close(): Promise<void> {
     await this.client.close();
   }
 
   private async prune(directory: string): Promise<void> {
     const names = await this.client.getChildren(directory);
     const groups: string[][] = [];
-    for (let at = 0; at < names.length; at += DELETES_IN_ONE) {
-      groups.push(names.slice(at, at + DELETES_IN_ONE));
+    for (let at = 0; at < names.length; at += DELETES_PER_MULTI) {
+      groups.push(names.slice(at, at + DELETES_PER_MULTI));
     }
-    await inBatches(groups, DELETES_AT_ONCE, (group) =>
+    await inBatches(groups, MULTIS_IN_FLIGHT, (group) =>
       this.client.multi(
         group.map((name) => ({
           type: OpCode.delete,

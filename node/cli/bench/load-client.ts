@@ -21,10 +21,10 @@ export interface LoadEvents {
   ready(): void;
   /** `count` operations completed. `error` is the name of their error, or null on success. */
   done(count: number, dueMs: number, error: string | null): void;
-  /** The connection has capacity for `count` more requests; send them in `turnOver`. */
+  /** The connection has capacity for `count` more requests; send them in `batchDone`. */
   free(count: number): void;
   /** All received responses have been reported: send more requests and flush. */
-  turnOver(): void;
+  batchDone(): void;
   /** The connection and its outstanding requests are lost. Not called after `close`. */
   lost(reason: Error): void;
 }
@@ -33,7 +33,7 @@ export interface LoadEvents {
 export type OpenLoadClient = (index: number, attempt: number, events: LoadEvents) => LoadClient;
 
 /** Picks the item for connection `n`, round-robin. `items` must not be empty. */
-export function dealt<T>(items: readonly T[], n: number): T {
+export function roundRobin<T>(items: readonly T[], n: number): T {
   const item = items[n % items.length];
   if (item === undefined) throw new Error('cannot pick from an empty list');
   return item;

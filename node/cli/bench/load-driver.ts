@@ -11,7 +11,7 @@ import { LatencyHistogram } from './latency-histogram.ts';
 import type { LoadClient, OpenLoadClient } from './load-client.ts';
 
 /** Timeout for connecting at the start, and for the last responses at the end. */
-const PATIENCE_MS = 15_000;
+const TIMEOUT_MS = 15_000;
 const REOPEN_MS = 50;
 
 const CONNECTION_LOSS = 'ConnectionLoss';
@@ -48,7 +48,7 @@ interface Lane {
   outstanding: number;
   /** With a rate: the number of requests due so far, and the number of those sent. */
   due: number;
-  begun: number;
+  sent: number;
 }
 
 type Phase = 'connecting' | 'running' | 'draining' | 'over';
@@ -68,7 +68,7 @@ export class LoadDriver {
   private released = 0;
   private answered = 0;
   /** Cached time of this event-loop iteration; null until its first call to `nowMs`. */
-  private turnMs: number | null = null;
+  private cachedNowMs: number | null = null;
   private lastLoss: Error | null = null;
   private settle: (failure?: Error) => void = () => undefined;
   private cancelDeadline: Cancel = () => undefined;
@@ -91,7 +91,7 @@ export class LoadDriver {
     const over = new Promise<Error | undefined>((resolve) => {
       this.settle = resolve;
     });
-    this.cancelDeadline = this.timers.after(PATIENCE_MS, () => {
+    this.cancelDeadline = this.timers.after(TIMEOUT_MS, () => {
       const reason = this.lastLoss?.message ?? 'no answer';
       this.finish(new Error(`not all connections were established: ${reason}`));
     });
@@ -122,7 +122,7 @@ export class LoadDriver {
       free: (count) => {
         lane.outstanding -= count;
       },
-      turnOver: () => this.onTurnOver(lane),
+      batchDone: () => this.onBatchDone(lane),
       lost: (reason) => this.onLost(lane, reason),
     });
   }
@@ -130,10 +130,10 @@ export class LoadDriver {
   private onReady(lane: Lane): void {
     lane.isReady = true;
     if (this.phase !== 'connecting') this.pump(lane);
-    else if (this.lanes.every(({ isReady }) => isReady)) this.begin();
+    else if (this.lanes.every(({ isReady }) => isReady)) this.start();
   }
 
-  private begin(): void {
+  private start(): void {
     const { durationMs, warmupMs, rate } = this.shape;
     this.phase = 'running';
     this.startMs = this.timers.nowMs();
@@ -145,7 +145,7 @@ export class LoadDriver {
     else for (const lane of this.lanes) this.pump(lane);
   }
 
-  private onTurnOver(lane: Lane): void {
+  private onBatchDone(lane: Lane): void {
     this.pump(lane);
     if (this.phase === 'draining') this.finishIfIdle();
   }
@@ -155,30 +155,30 @@ export class LoadDriver {
     const { client } = lane;
     if (client === null) return;
     if (lane.isReady) {
-      const room = this.shape.outstanding - lane.outstanding;
-      if (this.shape.rate !== null) this.sendDue(lane, client, room);
-      else if (this.phase === 'running' && room > 0) {
-        lane.outstanding += room;
-        client.send(room, this.nowMs());
+      const capacity = this.shape.outstanding - lane.outstanding;
+      if (this.shape.rate !== null) this.sendDue(lane, client, capacity);
+      else if (this.phase === 'running' && capacity > 0) {
+        lane.outstanding += capacity;
+        client.send(capacity, this.nowMs());
       }
     }
     client.flush();
-    this.turnMs = null;
+    this.cachedNowMs = null;
   }
 
-  private sendDue(lane: Lane, client: LoadClient, room: number): void {
-    const count = Math.min(room, lane.due - lane.begun);
+  private sendDue(lane: Lane, client: LoadClient, capacity: number): void {
+    const count = Math.min(capacity, lane.due - lane.sent);
     for (let i = 0; i < count; i += 1) {
-      client.send(1, this.dueAtMs(lane.begun * this.lanes.length + lane.index));
-      lane.begun += 1;
+      client.send(1, this.dueAtMs(lane.sent * this.lanes.length + lane.index));
+      lane.sent += 1;
     }
     lane.outstanding += count;
   }
 
   /** Reads the clock once per batch of responses and follow-up requests. */
   private nowMs(): number {
-    this.turnMs ??= this.timers.nowMs();
-    return this.turnMs;
+    this.cachedNowMs ??= this.timers.nowMs();
+    return this.cachedNowMs;
   }
 
   /** Due time of request `n`. Requests are assigned to the connections round-robin. */
@@ -227,7 +227,7 @@ export class LoadDriver {
     if (this.shape.rate !== null) this.release();
     this.phase = 'draining';
     this.cancelDeadline();
-    this.cancelDeadline = this.timers.after(PATIENCE_MS, () => this.finish());
+    this.cancelDeadline = this.timers.after(TIMEOUT_MS, () => this.finish());
     this.finishIfIdle();
   }
 
@@ -241,7 +241,7 @@ export class LoadDriver {
     this.cancelDeadline();
     this.cancelRelease();
     for (const lane of this.lanes) {
-      this.count(NO_ANSWER, lane.outstanding + lane.due - Math.min(lane.begun, lane.due));
+      this.count(NO_ANSWER, lane.outstanding + lane.due - Math.min(lane.sent, lane.due));
     }
     this.settle(failure);
   }
@@ -252,9 +252,9 @@ export class LoadDriver {
 }
 
 function newLane(index: number): Lane {
-  return { index, client: null, isReady: false, attempts: 0, outstanding: 0, due: 0, begun: 0 };
+  return { index, client: null, isReady: false, attempts: 0, outstanding: 0, due: 0, sent: 0 };
 }
 
 function isIdle(lane: Lane): boolean {
-  return lane.outstanding === 0 && lane.begun >= lane.due;
+  return lane.outstanding === 0 && lane.sent >= lane.due;
 }

@@ -31,7 +31,7 @@ export interface LoadSessionEvents {
   /** A watch fired. The path ends at offset `end`. `bytes` is valid only during the call. */
   event(bytes: Buffer, end: number): void;
   /** All received frames have been reported. */
-  turnOver(): void;
+  batchDone(): void;
   lost(reason: Error): void;
 }
 
@@ -65,7 +65,7 @@ export class LoadSession {
   constructor(server: HostPort, events: LoadSessionEvents) {
     this.events = events;
     this.socket = new LoadSocket(server, {
-      connected: () => this.greet(),
+      connected: () => this.sendConnectRequest(),
       data: (chunk) => this.onData(chunk),
       lost: (reason) => {
         clearInterval(this.pings);
@@ -80,7 +80,7 @@ export class LoadSession {
     let at = this.socket.write(frames, from, to);
     const { pending } = this.socket;
     for (const end = at + to - from; at < end; at += LENGTH_BYTES + pending.readInt32BE(at)) {
-      this.sentXid = following(this.sentXid);
+      this.sentXid = nextXid(this.sentXid);
       pending.writeInt32BE(this.sentXid, at + LENGTH_BYTES);
       this.tags.push(tag);
     }
@@ -96,7 +96,7 @@ export class LoadSession {
     return this.socket.end();
   }
 
-  private greet(): void {
+  private sendConnectRequest(): void {
     const greeting = encodeConnectRequest({
       protocolVersion: 0,
       lastZxidSeen: 0,
@@ -127,7 +127,7 @@ export class LoadSession {
       }
     }
     this.report();
-    this.events.turnOver();
+    this.events.batchDone();
   }
 
   /** Handles the complete frames in the chunk. Returns the offset of the first incomplete one. */
@@ -146,19 +146,19 @@ export class LoadSession {
 
   private onFrame(bytes: Buffer, start: number, end: number): void {
     if (this.state === 'greeting') {
-      this.welcomed(bytes.subarray(start, end));
+      this.onConnectResponse(bytes.subarray(start, end));
       return;
     }
     const xid = bytes.readInt32BE(start);
     const err = bytes.readInt32BE(start + ERR_AT);
-    if (xid >= 0) this.answered(xid, err);
+    if (xid >= 0) this.onReply(xid, err);
     else if (xid === Xid.notification) {
       this.report();
       this.events.event(bytes, end);
     }
   }
 
-  private welcomed(frame: Buffer): void {
+  private onConnectResponse(frame: Buffer): void {
     const { timeoutMs } = decodeConnectResponse(frame);
     if (timeoutMs <= 0) throw new Error('the server refused a new session');
     this.state = 'syncing';
@@ -166,8 +166,8 @@ export class LoadSession {
     this.socket.flush();
   }
 
-  private answered(xid: number, err: number): void {
-    this.answeredXid = following(this.answeredXid);
+  private onReply(xid: number, err: number): void {
+    this.answeredXid = nextXid(this.answeredXid);
     if (xid !== this.answeredXid || this.tags.length === 0) {
       throw new Error(`received reply ${xid}, expected ${this.answeredXid}`);
     }
@@ -196,7 +196,7 @@ export class LoadSession {
   }
 }
 
-function following(xid: number): number {
+function nextXid(xid: number): number {
   return xid === XID_MAX ? 1 : xid + 1;
 }
 

@@ -10,7 +10,7 @@ import { fillMessage } from '../../core/system-error.ts';
 const READ_BYTES = 64 * 1024;
 const WRITE_BYTES = 16 * 1024;
 /** Timeout from connecting to the first byte, and from closing to the remote side's close. */
-const PATIENCE_MS = 5_000;
+const TIMEOUT_MS = 5_000;
 
 const received = Buffer.allocUnsafe(READ_BYTES);
 
@@ -27,8 +27,8 @@ export class LoadSocket {
   private readonly events: LoadSocketEvents;
   private out = Buffer.allocUnsafe(WRITE_BYTES);
   private length = 0;
-  private isAnswered = false;
-  private isOver = false;
+  private hasReceived = false;
+  private isClosed = false;
 
   constructor(server: HostPort, events: LoadSocketEvents) {
     this.events = events;
@@ -38,8 +38,8 @@ export class LoadSocket {
       noDelay: true,
       onread: { buffer: received, callback: (bytes) => this.onRead(bytes) },
     });
-    this.socket.setTimeout(PATIENCE_MS, () =>
-      this.fail(new Error(`no answer within ${PATIENCE_MS} ms`)),
+    this.socket.setTimeout(TIMEOUT_MS, () =>
+      this.fail(new Error(`no answer within ${TIMEOUT_MS} ms`)),
     );
     this.socket.once('connect', () => events.connected());
     this.socket.on('error', fillMessage).on('error', (error) => this.fail(error));
@@ -62,7 +62,7 @@ export class LoadSocket {
   }
 
   flush(): void {
-    if (this.length === 0 || this.isOver) return;
+    if (this.length === 0 || this.isClosed) return;
     this.socket.write(this.out.subarray(0, this.length));
     this.length = 0;
     // The unfinished write still references the old buffer.
@@ -72,19 +72,19 @@ export class LoadSocket {
   /** Flushes and closes. Resolves when the remote side has closed too. */
   end(): Promise<void> {
     this.flush();
-    this.isOver = true;
+    this.isClosed = true;
     if (this.socket.destroyed) return Promise.resolve();
     return new Promise((resolve) => {
       this.socket.once('close', () => resolve());
-      this.socket.setTimeout(PATIENCE_MS, () => this.socket.destroy());
+      this.socket.setTimeout(TIMEOUT_MS, () => this.socket.destroy());
       this.socket.end();
     });
   }
 
   private onRead(bytes: number): boolean {
-    if (this.isOver) return true;
-    if (!this.isAnswered) this.socket.setTimeout(0);
-    this.isAnswered = true;
+    if (this.isClosed) return true;
+    if (!this.hasReceived) this.socket.setTimeout(0);
+    this.hasReceived = true;
     try {
       this.events.data(received.subarray(0, bytes));
     } catch (error) {
@@ -94,8 +94,8 @@ export class LoadSocket {
   }
 
   private fail(reason: Error): void {
-    if (this.isOver) return;
-    this.isOver = true;
+    if (this.isClosed) return;
+    this.isClosed = true;
     this.socket.destroy();
     this.events.lost(reason);
   }

@@ -17,7 +17,7 @@ export class RequestLoad implements LoadClient {
         events.free(count);
       },
       event: () => undefined,
-      turnOver: () => events.turnOver(),
+      batchDone: () => events.batchDone(),
       lost: (reason) => events.lost(reason),
     });
   }

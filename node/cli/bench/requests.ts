@@ -6,7 +6,7 @@
 import { randomBytes } from 'node:crypto';
 import { OpCode } from '../../core/request/op-code.ts';
 import { OPEN_ACL_UNSAFE } from '../../core/tree/acl/acl.ts';
-import { dealt } from './load-client.ts';
+import { roundRobin } from './load-client.ts';
 import { type LoadSession, requestFrame } from './load-session.ts';
 
 export interface Requests {
@@ -18,7 +18,7 @@ export interface Requests {
 const FRAMES_MAX = 2000;
 const BYTES_MAX = 8 * 1024 * 1024;
 /** Maximum number of frames per copy. */
-const RUN_MAX = 64;
+const BATCH_MAX = 64;
 
 const LENGTH_BYTES = 4;
 const ZERO = 0x30;
@@ -40,7 +40,7 @@ export class EncodedRequests implements Requests {
     const frames: Buffer[] = [];
     const starts = [0];
     let end = 0;
-    while (frames.length < RUN_MAX || (frames.length < FRAMES_MAX && end < BYTES_MAX)) {
+    while (frames.length < BATCH_MAX || (frames.length < FRAMES_MAX && end < BYTES_MAX)) {
       const frame = make();
       frames.push(frame);
       end += frame.length;
@@ -51,8 +51,8 @@ export class EncodedRequests implements Requests {
   }
 
   send(session: LoadSession, count: number, tag: number): void {
-    for (let left = count; left > 0; left -= RUN_MAX) {
-      const run = Math.min(left, RUN_MAX);
+    for (let left = count; left > 0; left -= BATCH_MAX) {
+      const run = Math.min(left, BATCH_MAX);
       const first = Math.floor(Math.random() * (this.starts.length - run));
       session.send(this.bytes, tag, this.starts[first], this.starts[first + run]);
     }
@@ -131,5 +131,5 @@ export function mixture(readShare: number, read: MakeFrame, write: MakeFrame): M
 }
 
 function anyOf(paths: readonly string[]): string {
-  return dealt(paths, Math.floor(Math.random() * paths.length));
+  return roundRobin(paths, Math.floor(Math.random() * paths.length));
 }

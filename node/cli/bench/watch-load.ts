@@ -6,7 +6,7 @@
 import { randomBytes } from 'node:crypto';
 import type { HostPort } from '../../client/connect-string.ts';
 import { OpCode } from '../../core/request/op-code.ts';
-import { dealt, type LoadClient, type LoadEvents } from './load-client.ts';
+import { roundRobin, type LoadClient, type LoadEvents } from './load-client.ts';
 import { LoadSession, requestFrame } from './load-session.ts';
 
 const ZERO = 0x30;
@@ -52,15 +52,15 @@ export class WatchLoad implements LoadClient {
     });
     this.free = [...paths.keys()];
     this.unready = 1 + watchers * paths.length;
-    this.writer = new LoadSession(dealt(servers, first), {
+    this.writer = new LoadSession(roundRobin(servers, first), {
       ready: () => this.oneReady(),
       replies: (_count, index, error) => this.onSet(index, error),
       event: () => undefined,
-      turnOver: () => events.turnOver(),
+      batchDone: () => events.batchDone(),
       lost: (reason) => this.onLost(reason),
     });
     this.watchers = Array.from({ length: watchers }, (_, n) =>
-      this.watcher(dealt(servers, first + n)),
+      this.watcher(roundRobin(servers, first + n)),
     );
   }
 
@@ -90,9 +90,9 @@ export class WatchLoad implements LoadClient {
       },
       replies: (_count, index, error) => this.onRead(index, error),
       event: (bytes, end) => this.onNotification(session, numberBefore(bytes, end)),
-      turnOver: () => {
+      batchDone: () => {
         session.flush();
-        this.events.turnOver();
+        this.events.batchDone();
       },
       lost: (reason) => this.onLost(reason),
     });

@@ -7,7 +7,7 @@
 import type { HostPort } from '../../client/connect-string.ts';
 import type { Timers } from '../../core/clock.ts';
 import type { BenchTree } from './bench-tree.ts';
-import { dealt, type OpenLoadClient } from './load-client.ts';
+import { roundRobin, type OpenLoadClient } from './load-client.ts';
 import { LoadDriver, type LoadShape } from './load-driver.ts';
 import { RequestLoad } from './request-load.ts';
 import {
@@ -33,7 +33,7 @@ export type Workload = keyof typeof WORKLOADS;
 const ZNODES = 1000;
 const READ_SHARE = 0.9;
 
-export interface Work extends LoadShape {
+export interface WorkloadSettings extends LoadShape {
   readonly workload: Workload;
   /** The connections are spread over these servers. */
   readonly servers: readonly HostPort[];
@@ -41,35 +41,35 @@ export interface Work extends LoadShape {
 }
 
 /** Creates the workload's znodes in `tree` and returns its driver. */
-export async function prepare(work: Work, tree: BenchTree, timers: Timers): Promise<LoadDriver> {
+export async function prepare(work: WorkloadSettings, tree: BenchTree, timers: Timers): Promise<LoadDriver> {
   const shape = work.workload === 'watch' ? { ...work, connections: 1 } : work;
   return new LoadDriver(shape, await clientsOf(work, tree), timers);
 }
 
-async function clientsOf(work: Work, tree: BenchTree): Promise<OpenLoadClient> {
+async function clientsOf(work: WorkloadSettings, tree: BenchTree): Promise<OpenLoadClient> {
   const { workload, servers, connections, outstanding, dataBytes } = work;
   const spread = (...requests: readonly Requests[]): OpenLoadClient => {
     return (index, attempt, events) =>
-      new RequestLoad(dealt(servers, index + attempt), dealt(requests, index), events);
+      new RequestLoad(roundRobin(servers, index + attempt), roundRobin(requests, index), events);
   };
-  const grow = (count: number): Promise<readonly string[]> => tree.grow(workload, count, dataBytes);
+  const populate = (count: number): Promise<readonly string[]> => tree.populate(workload, count, dataBytes);
   switch (workload) {
     case 'write':
-      return spread(new EncodedRequests(writes(await grow(ZNODES), dataBytes)));
+      return spread(new EncodedRequests(writes(await populate(ZNODES), dataBytes)));
     case 'read':
-      return spread(new EncodedRequests(reads(await grow(ZNODES))));
+      return spread(new EncodedRequests(reads(await populate(ZNODES))));
     case 'mixed': {
-      const paths = await grow(ZNODES);
+      const paths = await populate(ZNODES);
       const make = mixture(READ_SHARE, reads(paths), writes(paths, dataBytes));
       return spread(new EncodedRequests(make));
     }
     case 'create': {
       const names = Array.from({ length: connections }, (_, index) => `create-${index}`);
-      for (const name of names) await tree.grow(name, 0, 0);
+      for (const name of names) await tree.populate(name, 0, 0);
       return spread(...names.map((name) => new CreateRequests(tree.fullPath(name), dataBytes)));
     }
     case 'watch': {
-      const options = { watchers: connections, paths: await grow(outstanding), dataBytes };
+      const options = { watchers: connections, paths: await populate(outstanding), dataBytes };
       return (_index, attempt, events) => new WatchLoad({ servers, ...options }, attempt, events);
     }
   }

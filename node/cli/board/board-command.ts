@@ -6,7 +6,7 @@
 import process from 'node:process';
 import { readFacts } from '../../../firmware-host/host/senses/read-facts.ts';
 import { runProgram } from '../../../firmware-host/host/senses/run-program.ts';
-import { USUAL_RULES } from '../../../firmware-host/signals/fault-rules.ts';
+import { DEFAULT_FAULT_RULES } from '../../../firmware-host/signals/fault-rules.ts';
 import { ConfigError } from '../../config/config-error.ts';
 import { loadConfigFile } from '../../config/load-config.ts';
 import type { Health } from '../../core/boards/board-report.ts';
@@ -15,11 +15,11 @@ import { errorMessage } from '../../core/system-error.ts';
 import { clearFaultsOfBoard, type Fault } from '../../runtime/board/fault-memory.ts';
 import { overrideText } from '../../runtime/board/way-back.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
-import { asTyped } from '../invocation.ts';
-import { askBoard } from './board-look.ts';
+import { withOwnCommand } from '../invocation.ts';
+import { inspectBoard } from './board-look.ts';
 import { boardLines } from './board-text.ts';
 
-export interface BoardOptions {
+export interface BoardCommandOptions {
   readonly json: boolean;
   /** Clear the recorded faults of this board's servers. */
   readonly clear: boolean;
@@ -34,13 +34,13 @@ const EXIT_CODES: Readonly<Record<Health, ExitCode>> = {
 /** Resolves to the exit code. `file` is a zoo.cfg with the fault rules and journal directory. */
 export async function runBoard(
   file: string | undefined,
-  { json, clear }: BoardOptions,
+  { json, clear }: BoardCommandOptions,
 ): Promise<number> {
   if (clear) return clearFaults();
   try {
     const config = file === undefined ? undefined : loadConfigFile(file).config;
-    const report = await askBoard({
-      rules: config?.faults ?? USUAL_RULES,
+    const report = await inspectBoard({
+      rules: config?.faults ?? DEFAULT_FAULT_RULES,
       directory: config?.dataLogDir ?? '/',
       run: runProgram,
       readFacts,
@@ -51,7 +51,7 @@ export async function runBoard(
     return EXIT_CODES[report.health];
   } catch (error) {
     if (!(error instanceof ConfigError)) throw error;
-    process.stderr.write(`${asTyped(error.message)}\n`);
+    process.stderr.write(`${withOwnCommand(error.message)}\n`);
     return ExitCode.invalidInvocation;
   }
 }

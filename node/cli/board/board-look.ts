@@ -1,15 +1,15 @@
 /** Polls the board once and builds the report of `picket board`. */
 import { readUps } from '../../../firmware-host/host/senses/ups-readings.ts';
 import { UpsService } from '../../../firmware-host/host/senses/ups-service.ts';
-import { Board } from '../../../firmware-host/signals/board.ts';
+import { BoardSensors } from '../../../firmware-host/signals/board.ts';
 import type { FaultRules } from '../../../firmware-host/signals/fault-rules.ts';
 import { blockDeviceOf } from '../../../firmware-host/signals/flash-device.ts';
 import type { Finding, Reading, SignalName } from '../../../firmware-host/signals/signal.ts';
 import { isReadOnly } from '../../../firmware-host/signals/sources/file-system.ts';
 import {
   HostReadings,
-  told,
-  toldAlarm,
+  toAgentReading,
+  alarmToAgentReading,
 } from '../../../firmware-host/signals/sources/host-readings.ts';
 import type { RunProgram } from '../../../firmware-host/signals/sources/vcgencmd.ts';
 import type { SupplyConfig } from '../../config/peer-config.ts';
@@ -20,7 +20,7 @@ import { type Fault, faultsOfBoard } from '../../runtime/board/fault-memory.ts';
 import { deviceOf } from './device-of.ts';
 import { policyLines } from './policy-lines.ts';
 
-export interface BoardLook {
+export interface BoardInspection {
   /** `failed` means that no server can run on this board. */
   readonly health: Health;
   readonly model: string;
@@ -45,7 +45,7 @@ export interface BoardFinding extends Omit<Finding, 'sinceMs' | 'endsInMs'> {
   readonly isActedOn: boolean;
 }
 
-export interface Asked {
+export interface InspectionOptions {
   readonly rules: FaultRules;
   /** The journal directory, which need not exist yet. */
   readonly directory: string;
@@ -58,28 +58,28 @@ export interface Asked {
   readonly device?: number;
 }
 
-export async function askBoard(asked: Asked): Promise<BoardLook> {
-  const { rules, directory, run, readFacts, supplies, root = '/' } = asked;
-  const { device = deviceOf(directory) } = asked;
+export async function inspectBoard(options: InspectionOptions): Promise<BoardInspection> {
+  const { rules, directory, run, readFacts, supplies, root = '/' } = options;
+  const { device = deviceOf(directory) } = options;
   const timers = systemClock;
-  const place = { rules, timers, root, device };
-  const host = await askUps(supplies);
-  const board = await Board.open({ ...place, host, ...(run ? { run } : {}) });
-  const { watched } = await Board.open(place);
-  const { readings } = await board.look();
+  const base = { rules, timers, root, device };
+  const host = await queryUps(supplies);
+  const board = await BoardSensors.open({ ...base, host, ...(run ? { run } : {}) });
+  const { watched } = await BoardSensors.open(base);
+  const { readings } = await board.poll();
   const findings = board.policy.wouldFind(timers.nowMs(), readings);
   const medium = blockDeviceOf(root, device);
-  const takesNothing = medium !== null && (await isReadOnly(root, medium)) === true;
+  const isDiskReadOnly = medium !== null && (await isReadOnly(root, medium)) === true;
   const { model } = board;
   const lastFaults = faultsOfBoard();
   const hasCardFailed = lastFaults.some(({ cause }) => cause === 'card');
   return {
-    health: takesNothing || hasCardFailed ? 'failed' : healthOf(findings),
+    health: isDiskReadOnly || hasCardFailed ? 'failed' : healthOf(findings),
     model: model.name,
     isKnown: model.isKnown,
     facts: (await readFacts?.()) ?? {},
     medium: board.medium,
-    isReadOnly: takesNothing,
+    isReadOnly: isDiskReadOnly,
     signals: Object.fromEntries(readings),
     findings: findings.map(({ sinceMs: _now, ...finding }) => {
       return { ...finding, isActedOn: watched.has(finding.signal) };
@@ -90,14 +90,14 @@ export async function askBoard(asked: Asked): Promise<BoardLook> {
 }
 
 /** Queries the service in `picket.ups`. The GPIO line is exclusive to the host agent. */
-async function askUps(supplies: SupplyConfig | undefined): Promise<HostReadings> {
+async function queryUps(supplies: SupplyConfig | undefined): Promise<HostReadings> {
   const host = new HostReadings(systemClock);
   if (supplies?.ups === undefined) return host;
   const service = new UpsService(supplies.ups, systemClock);
-  const { mains, battery, end } = await readUps(service);
+  const { mains, battery, alarmReason: end } = await readUps(service);
   service.close();
-  host.take([told('mains', mains), told('battery', battery)]);
-  if (end !== null) host.take([toldAlarm({ reason: end, count: 1 })]);
+  host.take([toAgentReading('mains', mains), toAgentReading('battery', battery)]);
+  if (end !== null) host.take([alarmToAgentReading({ reason: end, count: 1 })]);
   return host;
 }
 

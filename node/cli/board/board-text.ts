@@ -1,12 +1,12 @@
 /** The text output of `picket board`: the health, each signal, and the fault policy. */
 import os from 'node:os';
-import { whatFollows } from '../../../firmware-host/signals/policy-words.ts';
+import { formatAction } from '../../../firmware-host/signals/policy-words.ts';
 import type { Reading } from '../../../firmware-host/signals/signal.ts';
 import { printable } from '../../core/printable.ts';
-import type { BoardLook } from './board-look.ts';
+import type { BoardInspection } from './board-look.ts';
 import { tableLines } from './table-lines.ts';
 
-export function boardLines(report: BoardLook): string[] {
+export function boardLines(report: BoardInspection): string[] {
   const rows = Object.entries(report.signals).map(([signal, reading]) => {
     const isCached = signal === 'wear' && reading.state === 'known';
     return [signal, `${now(reading)}${isCached ? ' (as of the last boot)' : ''}`];
@@ -20,7 +20,7 @@ export function boardLines(report: BoardLook): string[] {
     .map(printable);
 }
 
-function* summaryOf(report: BoardLook): Generator<string> {
+function* summaryOf(report: BoardInspection): Generator<string> {
   const { health, model, isReadOnly, findings, lastFaults } = report;
   if (health === 'sound') yield `this ${model} is healthy: no known faults`;
   else yield `this ${model} is ${health === 'failed' ? 'unhealthy' : 'degraded'}:`;
@@ -28,7 +28,7 @@ function* summaryOf(report: BoardLook): Generator<string> {
   for (const finding of findings) {
     yield `  ${finding.reason}`;
     const who = finding.isActedOn ? 'the server' : 'a server with a host agent';
-    yield `  if this persists, ${who} ${whatFollows(finding)}`;
+    yield `  if this persists, ${who} ${formatAction(finding)}`;
   }
   for (const { reason, atSeconds, returnedAtSeconds } of lastFaults) {
     const ago = timeText(os.uptime() - atSeconds);

@@ -1,6 +1,6 @@
 /** Formats the fault policy for the local board as a table. */
-import { Board, type BoardOptions } from '../../../firmware-host/signals/board.ts';
-import { policyWords } from '../../../firmware-host/signals/policy-words.ts';
+import { BoardSensors, type BoardSensorsOptions } from '../../../firmware-host/signals/board.ts';
+import { formatPolicyRow } from '../../../firmware-host/signals/policy-words.ts';
 import {
   HOST_READS,
   type HostSignal,
@@ -9,16 +9,16 @@ import type { SupplyConfig } from '../../config/peer-config.ts';
 import { systemClock } from '../../net/system-clock.ts';
 import { tableLines } from './table-lines.ts';
 
-export interface PolicyQuestion extends Pick<BoardOptions, 'rules' | 'root' | 'device'> {
+export interface PolicyLinesOptions extends Pick<BoardSensorsOptions, 'rules' | 'root' | 'device'> {
   /** As in `zoo.cfg`, if there is one. */
   readonly supplies?: SupplyConfig;
 }
 
-export async function policyLines(asked: PolicyQuestion): Promise<string[]> {
-  const { rules, supplies, ...place } = asked;
+export async function policyLines(options: PolicyLinesOptions): Promise<string[]> {
+  const { rules, supplies, ...location } = options;
   if (rules.isTrial) return ['board signals are only logged, because picket.trial is set'];
-  const board = await Board.open({
-    ...place,
+  const board = await BoardSensors.open({
+    ...location,
     rules,
     timers: systemClock,
     // A server always measures these two itself.
@@ -36,7 +36,7 @@ export async function policyLines(asked: PolicyQuestion): Promise<string[]> {
     `fault policy for this ${model.name}:`,
     ...tableLines([
       ['signal', 'limit', 'for', 'the server'],
-      ...rows.map(policyWords).map(({ signal, from, lasting, follows }) => {
+      ...rows.map(formatPolicyRow).map(({ signal, from, lasting, follows }) => {
         return [signal, from, lasting, follows];
       }),
     ]),
@@ -45,15 +45,15 @@ export async function policyLines(asked: PolicyQuestion): Promise<string[]> {
 }
 
 /** Lists the signals that the server receives only from a host agent. */
-function hostLine({ model, watched }: Board, supplies: SupplyConfig | undefined): string {
+function hostLine({ model, watched }: BoardSensors, supplies: SupplyConfig | undefined): string {
   const { ups, mainsLost } = supplies ?? {};
-  const isThere: Readonly<Record<HostSignal, boolean>> = {
+  const isAvailable: Readonly<Record<HostSignal, boolean>> = {
     inputVoltage: !model.lacks.has('inputVoltage'),
     throttling: true,
     battery: ups !== undefined,
     mains: ups !== undefined || mainsLost !== undefined,
   };
-  const signals = HOST_READS.filter((signal) => isThere[signal] && !watched.has(signal));
-  const hint = isThere.mains || watched.has('mains') ? [] : ['a UPS configured in picket.ups'];
+  const signals = HOST_READS.filter((signal) => isAvailable[signal] && !watched.has(signal));
+  const hint = isAvailable.mains || watched.has('mains') ? [] : ['a UPS configured in picket.ups'];
   return `a host agent (picket host) adds: ${[...signals, ...hint].join(', ')}`;
 }

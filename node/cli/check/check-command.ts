@@ -7,18 +7,18 @@ import process from 'node:process';
 import { unknownWordsWarning } from '../../admin/words/four-letter.ts';
 import { ConfigError, type ConfigProblem, formatProblem } from '../../config/config-error.ts';
 import { configText, quorumVerifierOf } from '../../config/config-text.ts';
-import { type ConfigReading, readConfig, readConfigText } from '../../config/load-config.ts';
+import { type ConfigReadResult, readConfig, readConfigText } from '../../config/load-config.ts';
 import type { PeerConfig } from '../../config/peer-config.ts';
-import { judgeDomains, lethalText, sharedText } from '../../core/boards/domains.ts';
+import { analyzeDomains, criticalDomainText, sharedText } from '../../core/boards/domains.ts';
 import { printable } from '../../core/printable.ts';
 import type { Names } from '../../net/names.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { deviceOf } from '../board/device-of.ts';
 import { policyLines } from '../board/policy-lines.ts';
-import { asTyped } from '../invocation.ts';
+import { withOwnCommand } from '../invocation.ts';
 import { checkData } from './data-findings.ts';
 import { checkPortNumbers, tryPorts } from './port-findings.ts';
-import { powerLines } from './power-lines.ts';
+import { powerWarnings } from './power-lines.ts';
 
 const WORDS_KEY = '4lw.commands.whitelist';
 const NO_KEY =
@@ -34,10 +34,10 @@ export interface CheckFinding {
 
 /** Resolves to the exit code. */
 export async function runCheck(file: string, { json }: { json: boolean }): Promise<number> {
-  let reading: ConfigReading | undefined;
+  let reading: ConfigReadResult | undefined;
   let findings: CheckFinding[];
   try {
-    reading = await examine(file);
+    reading = await checkConfig(file);
     findings = listFindings(reading);
   } catch (error) {
     if (!(error instanceof ConfigError)) throw error;
@@ -58,7 +58,7 @@ export async function runCheck(file: string, { json }: { json: boolean }): Promi
 }
 
 /** Checks the file, then this machine. Throws ConfigError if the file cannot be read. */
-export async function examine(file: string, names?: Names): Promise<ConfigReading> {
+export async function checkConfig(file: string, names?: Names): Promise<ConfigReadResult> {
   const reading = readConfig(readConfigText(file), { file, mayBeElsewhere: true });
   const words = unknownWordsWarning(reading.config.fourLetterWhitelist);
   if (words !== undefined) reading.settings.warn(WORDS_KEY, words.replace(`${WORDS_KEY}: `, ''));
@@ -68,13 +68,13 @@ export async function examine(file: string, names?: Names): Promise<ConfigReadin
   return reading;
 }
 
-export function listFindings({ config, findings, note }: ConfigReading): CheckFinding[] {
+export function listFindings({ config, findings, note }: ConfigReadResult): CheckFinding[] {
   const { problems, warningDetails } = findings;
   const domains = problems.length === 0 ? domainLines(config).warnings : [];
   return [
     ...problems.map((it) => toFinding('error', it)),
     ...warningDetails.map((it) => toFinding('warning', it)),
-    ...[...powerLines(config), ...domains].map((text) => ({ severity: 'warning', text }) as const),
+    ...[...powerWarnings(config), ...domains].map((text) => ({ severity: 'warning', text }) as const),
     ...(note === undefined ? [] : [{ severity: 'note', text: note } as const]),
   ];
 }
@@ -85,16 +85,16 @@ export function findingLine({ severity, text }: CheckFinding): string {
 
 /** Warns about each failure domain whose loss would cost the quorum, and lists the shared ones. */
 export function domainLines(config: PeerConfig): { warnings: string[]; summary: string[] } {
-  const { lethal, shared } = judgeDomains(quorumVerifierOf(config), config.domains);
-  const warnings = lethal.map((each) => `${config.file}: ${lethalText(each)}`);
+  const { lethal, shared } = analyzeDomains(quorumVerifierOf(config), config.domains);
+  const warnings = lethal.map((each) => `${config.file}: ${criticalDomainText(each)}`);
   return { warnings, summary: shared.map(sharedText) };
 }
 
 function toFinding(severity: CheckFinding['severity'], problem: ConfigProblem): CheckFinding {
-  return { severity, key: problem.key, ...problem.id, text: asTyped(formatProblem(problem)) };
+  return { severity, key: problem.key, ...problem.id, text: withOwnCommand(formatProblem(problem)) };
 }
 
-async function summaryLines({ config, ownSid }: ConfigReading): Promise<string[]> {
+async function summaryLines({ config, ownSid }: ConfigReadResult): Promise<string[]> {
   const { file, mode, sid, dataDir, clientPort, faults: rules, supplies } = config;
   const isHere = ownSid !== 'elsewhere';
   const clients = clientPort === 0 ? 'no client port' : `clients on port ${clientPort}`;

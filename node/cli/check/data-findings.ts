@@ -3,7 +3,7 @@
  * permissions and mounts may differ when the server starts.
  */
 import fs from 'node:fs';
-import type { ConfigReading } from '../../config/load-config.ts';
+import type { ConfigReadResult } from '../../config/load-config.ts';
 import { inspectDataDirs } from '../../log/data-dir.ts';
 import {
   ApacheDataError,
@@ -20,23 +20,23 @@ import { readVoters } from '../../replica/voters-file.ts';
 import { journalDirectoryOf } from '../storage/picket-data.ts';
 
 /** Records the findings in `settings`. Returns whether a server is using the directories. */
-export function checkData({ config, settings, ownSid }: ConfigReading): 'in use' | 'free' {
+export function checkData({ config, settings, ownSid }: ConfigReadResult): 'in use' | 'free' {
   if (config.dataDir === '') return 'free';
   for (const key of ['dataDir', 'dataLogDir'] as const) {
-    const there = nearestExisting(config[key]);
-    if (fs.statSync(there, { throwIfNoEntry: false })?.isDirectory() !== true) {
-      settings.problemBehind(key, `${there} is not a directory; move it, or correct the path`);
+    const existing = nearestExisting(config[key]);
+    if (fs.statSync(existing, { throwIfNoEntry: false })?.isDirectory() !== true) {
+      settings.problemWithTarget(key, `${existing} is not a directory; move it, or correct the path`);
       return 'free';
     }
   }
   const owners = [...new Set([config.dataDir, config.dataLogDir])].map((it) => lockOwner(it));
   const owner = owners.find((it) => it !== undefined);
   if (owner !== undefined) {
-    const who = owner === null ? 'a process that is not visible from here' : `process ${owner}`;
+    const holder = owner === null ? 'a process that is not visible from here' : `process ${owner}`;
     const key = owners[0] === undefined ? 'dataLogDir' : 'dataDir';
     settings.warn(
       key,
-      `${config[key]} is in use by ${who}, which must exit before the server can start`,
+      `${config[key]} is in use by ${holder}, which must exit before the server can start`,
     );
   }
   try {
@@ -49,7 +49,7 @@ export function checkData({ config, settings, ownSid }: ConfigReading): 'in use'
     const error = explainOwnership(explainDirectoryError(thrown, config.dataDir), directories);
     if (!(error instanceof StorageError)) throw error;
     const isWrongPlace = error instanceof ApacheDataError || error instanceof ForeignJournalError;
-    if (isWrongPlace) settings.problemBehind('dataDir', error.message);
+    if (isWrongPlace) settings.problemWithTarget('dataDir', error.message);
     else settings.warn('dataDir', `the server would fail to start: ${error.message}`);
   }
   return owner === undefined ? 'free' : 'in use';

@@ -8,14 +8,14 @@
 import net from 'node:net';
 import { setTimeout as delay } from 'node:timers/promises';
 import { isAnyAddress } from '../../config/keys/zookeeper-keys.ts';
-import type { ConfigReading } from '../../config/load-config.ts';
+import type { ConfigReadResult } from '../../config/load-config.ts';
 import { localNames } from '../../config/local-names.ts';
 import type { PeerConfig } from '../../config/peer-config.ts';
 import { errorCode } from '../../core/system-error.ts';
 import { findListenAddress, type ListenAddress } from '../../net/listen-address.ts';
 import { isLoopback, type Names } from '../../net/names.ts';
 
-const LOOK_UP_MS_MAX = 2000;
+const LOOKUP_TIMEOUT_MS = 2000;
 
 interface OwnPort {
   readonly purpose: string;
@@ -29,7 +29,7 @@ interface OwnPort {
   readonly isOptional?: boolean;
 }
 
-export function checkPortNumbers(reading: ConfigReading): void {
+export function checkPortNumbers(reading: ConfigReadResult): void {
   const { config, settings } = reading;
   const ports = ownPorts(reading);
   for (const [index, { port, host, portKey, isOptional }] of ports.entries()) {
@@ -52,7 +52,7 @@ function clashWith(purpose: string, port: number): string {
 
 /** Opens each port briefly, unless the server for this file is running and holds them. */
 export async function tryPorts(
-  reading: ConfigReading,
+  reading: ConfigReadResult,
   isPeerRunning: boolean,
   names?: Names,
 ): Promise<void> {
@@ -62,9 +62,9 @@ export async function tryPorts(
   for (const { purpose, port, host, portKey, hostKey } of ownPorts(reading)) {
     const found = addresses.get(host) ?? (await addressOf(host, others, names));
     addresses.set(host, found);
-    if (!found.isThere) {
-      const doubt = hostKey === `server.${config.sid}` ? doubtAboutMyId(config) : '';
-      settings.warn(hostKey, `${found.reason}; a start would wait for it${doubt}`, {
+    if (!found.isAvailable) {
+      const hint = hostKey === `server.${config.sid}` ? myIdHint(config) : '';
+      settings.warn(hostKey, `${found.reason}; a start would wait for it${hint}`, {
         code: 'address-unavailable',
         host,
       });
@@ -73,7 +73,7 @@ export async function tryPorts(
     if (found.warning !== undefined) {
       settings.warn(hostKey, found.warning, { code: 'name-is-loopback', host });
     }
-    const code = isPeerRunning ? undefined : await codeOfListening(found.address, port);
+    const code = isPeerRunning ? undefined : await listenErrorCode(found.address, port);
     if (code === undefined) continue;
     const subject = `the ${purpose} port ${port}`;
     if (code === 'EADDRINUSE') {
@@ -85,14 +85,14 @@ export async function tryPorts(
 }
 
 /** A cloned SD card carries the myid of another board. */
-function doubtAboutMyId({ servers, sid }: PeerConfig): string {
+function myIdHint({ servers, sid }: PeerConfig): string {
   const local = localNames().filter((name) => !isLoopback(name));
   const other = servers.find((it) => it.sid !== sid && local.includes(it.host));
   if (other === undefined) return '';
   return `; myid is ${sid}, but server.${other.sid} names this machine: was the SD card cloned?`;
 }
 
-function ownPorts({ config, settings, ownSid }: ConfigReading): OwnPort[] {
+function ownPorts({ config, settings, ownSid }: ConfigReadResult): OwnPort[] {
   const { clientPort, clientPortAddress = '', metrics, http } = config;
   const self = config.servers.find(({ sid }) => sid === ownSid);
   const line = { portKey: `server.${ownSid}`, hostKey: `server.${ownSid}` };
@@ -115,28 +115,28 @@ function ownPorts({ config, settings, ownSid }: ConfigReading): OwnPort[] {
   }
   // Port 8080 is often in use, which matters only if the AdminServer is configured explicitly.
   const admin = { portKey: 'admin.serverPort', hostKey: 'admin.serverAddress' };
-  const isAsked = [...Object.values(admin), 'picket.page'].some((key) => settings.get(key));
-  if (http.admin !== undefined && (isAsked || http.admin.port === http.isosPort)) {
+  const isConfigured = [...Object.values(admin), 'picket.page'].some((key) => settings.get(key));
+  if (http.admin !== undefined && (isConfigured || http.admin.port === http.isosPort)) {
     const { port, address: host = '127.0.0.1' } = http.admin;
     ports.push({ purpose: 'admin', port, host, ...admin, isOptional: true });
   }
   return ports
     .filter(
-      (it) => it.port > 0 && !settings.isRefused(it.portKey) && !settings.isRefused(it.hostKey),
+      (it) => it.port > 0 && !settings.isInvalid(it.portKey) && !settings.isInvalid(it.hostKey),
     )
     .map((it) => (isAnyAddress(it.host) ? { ...it, host: '' } : it));
 }
 
 function addressOf(host: string, others: readonly string[], names?: Names): Promise<ListenAddress> {
-  const late: ListenAddress = { isThere: false, reason: `no name server answers for ${host}` };
+  const timedOut: ListenAddress = { isAvailable: false, reason: `no name server answers for ${host}` };
   return Promise.race([
     findListenAddress(host, others, names),
-    delay(LOOK_UP_MS_MAX, late, { ref: false }),
+    delay(LOOKUP_TIMEOUT_MS, timedOut, { ref: false }),
   ]);
 }
 
 /** Resolves to the error code, or to undefined if the port can be opened. */
-function codeOfListening(host: string, port: number): Promise<string | undefined> {
+function listenErrorCode(host: string, port: number): Promise<string | undefined> {
   return new Promise((resolve) => {
     const server = net.createServer((socket) => socket.destroy());
     server.once('error', (error) => resolve(errorCode(error)));

@@ -7,13 +7,13 @@ import type { PeerConfig } from '../../config/peer-config.ts';
 /** These folders are on the host agent's PATH, but may be missing from the user's. */
 const SYSTEM_FOLDERS = ['/usr/local/sbin', '/usr/sbin', '/sbin'];
 /** The default poweroff program. It is required only if power control is configured. */
-const USUAL_PROGRAM = 'systemctl';
+const DEFAULT_PROGRAM = 'systemctl';
 
-export function powerLines({ file, power, host, servers, clusterKeyFile }: PeerConfig): string[] {
+export function powerWarnings({ file, power, host, servers, clusterKeyFile }: PeerConfig): string[] {
   const lines: string[] = [];
   const [program] = host.poweroff;
-  const isNeeded = power.size > 0 || program !== USUAL_PROGRAM;
-  if (program !== undefined && isNeeded && !isThere(program)) {
+  const isNeeded = power.size > 0 || program !== DEFAULT_PROGRAM;
+  if (program !== undefined && isNeeded && !isInstalled(program)) {
     const remedy = 'specify a program that shuts down this board';
     lines.push(`${file}: picket.host.poweroff: there is no program ${program}; ${remedy}`);
   }
@@ -31,7 +31,7 @@ export function powerLines({ file, power, host, servers, clusterKeyFile }: PeerC
   return lines;
 }
 
-function isThere(program: string): boolean {
+function isInstalled(program: string): boolean {
   const { PATH = '' } = process.env;
   const folders = [...PATH.split(path.delimiter), ...SYSTEM_FOLDERS];
   const files = program.includes('/') ? [program] : folders.map((it) => path.join(it, program));

@@ -6,13 +6,13 @@
  */
 import process from 'node:process';
 import { Findings, Settings } from '../../config/settings.ts';
-import { readWrittenFile, WrittenFileError } from '../../config/written-text.ts';
+import { readTextFile, TextFileError } from '../../config/written-text.ts';
 import { printable } from '../../core/printable.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 
 export function runSetting(file: string, keys: readonly string[]): number {
   try {
-    const settings = new Settings(file, readWrittenFile(file).text, new Findings());
+    const settings = new Settings(file, readTextFile(file).text, new Findings());
     for (const key of keys) {
       const value = settings.text(key) ?? '';
       const isRaw = !process.stdout.isTTY && !value.includes('\n');
@@ -20,7 +20,7 @@ export function runSetting(file: string, keys: readonly string[]): number {
     }
     return ExitCode.ok;
   } catch (error) {
-    if (!(error instanceof WrittenFileError)) throw error;
+    if (!(error instanceof TextFileError)) throw error;
     process.stderr.write(`${printable(error.message)}\n`);
     return ExitCode.invalidInvocation;
   }

@@ -2,12 +2,12 @@
 
 import process from 'node:process';
 import type { Announcer } from '../../../firmware-host/host/announcer.ts';
-import { Host } from '../../../firmware-host/host/host.ts';
-import { PlaceTakenError } from '../../../firmware-host/host/host-place.ts';
-import type { HostContext, HostPart } from '../../../firmware-host/host/part.ts';
-import { PowerPart } from '../../../firmware-host/host/power/power-part.ts';
-import { Senses } from '../../../firmware-host/host/senses/senses.ts';
-import { SupervisorPart } from '../../../firmware-host/host/supervisor-part.ts';
+import { HostAgent } from '../../../firmware-host/host/host.ts';
+import { HostLockedError } from '../../../firmware-host/host/host-place.ts';
+import type { HostContext, HostComponent } from '../../../firmware-host/host/part.ts';
+import { PowerControl } from '../../../firmware-host/host/power/power-part.ts';
+import { HostSensors } from '../../../firmware-host/host/senses/senses.ts';
+import { SupervisorComponent } from '../../../firmware-host/host/supervisor-part.ts';
 import { openRelay } from '../../../firmware-host/relays/open-relay.ts';
 import { readClusterKey } from '../../config/cluster-key.ts';
 import { loadConfigFile } from '../../config/load-config.ts';
@@ -18,9 +18,9 @@ import { ExitCode } from '../../runtime/exit-codes.ts';
 import { exitCodeOf } from '../../runtime/halt.ts';
 import { exitSoon, reportFailedStart } from '../../server/ending.ts';
 import { onStopSignal } from '../../server/signals.ts';
-import { asTyped } from '../invocation.ts';
+import { withOwnCommand } from '../invocation.ts';
 import { MAIN_FILE } from '../package-files.ts';
-import { ensembleOf } from '../spare/ensemble-eyes.ts';
+import { createEnsembleProbe } from '../spare/ensemble-eyes.ts';
 import { setUpDaemon } from './daemon.ts';
 
 export interface HostCommandOptions {
@@ -51,30 +51,30 @@ export async function runHost(file: string, { watch }: HostCommandOptions): Prom
   });
   const manager = ServiceManager.open(log);
   try {
-    const asked = new Promise((resolve) => onStopSignal(resolve));
+    const stopRequested = new Promise((resolve) => onStopSignal(resolve));
     const { config } = loadConfigFile(file);
-    const host = new Host({
+    const host = new HostAgent({
       config,
       clusterKey: readClusterKey(config),
       clock: systemClock,
       log,
       command: watch ? null : serverCommand(file),
       finalCodes: FINAL_CODES,
-      parts: hostParts,
+      parts: hostComponents,
     });
     // init and UPS daemons may send SIGPWR only to the host agent.
     process.on('SIGPWR', () => host.powerFails('SIGPWR'));
     await host.start();
     manager?.ready();
-    manager?.watch(systemClock, () => true);
-    await asked;
+    manager?.startWatchdog(systemClock, () => true);
+    await stopRequested;
     manager?.stopping();
     await host.stop();
     return ExitCode.ok;
   } catch (error) {
     const message = errorMessage(error);
-    for (const line of asTyped(message).split('\n')) log.error(line);
-    const exitCode = error instanceof PlaceTakenError ? ExitCode.dataDirInUse : exitCodeOf(error);
+    for (const line of withOwnCommand(message).split('\n')) log.error(line);
+    const exitCode = error instanceof HostLockedError ? ExitCode.dataDirInUse : exitCodeOf(error);
     await reportFailedStart(manager, exitCode, error);
     return exitCode;
   } finally {
@@ -87,14 +87,14 @@ function serverCommand(file: string): readonly string[] {
 }
 
 /** The components that run in addition to managing the server, in start order. */
-function hostParts(context: HostContext, announcer: Announcer): readonly HostPart[] {
+function hostComponents(context: HostContext, announcer: Announcer): readonly HostComponent[] {
   const { config, clock: timers } = context;
-  const supervisor = new SupervisorPart(context, announcer);
+  const supervisor = new SupervisorComponent(context, announcer);
   const relays = new Map(
     Array.from(config.power, ([sid, line]) => {
       return [sid, () => openRelay(line, { timers, supervisor: supervisor.link })] as const;
     }),
   );
-  const power = new PowerPart(context, { relays, ensemble: ensembleOf(config) });
-  return [supervisor, power, new Senses(context)];
+  const power = new PowerControl(context, { relays, ensemble: createEnsembleProbe(config) });
+  return [supervisor, power, new HostSensors(context)];
 }

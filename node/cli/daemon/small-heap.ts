@@ -11,7 +11,7 @@ import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8';
 /** Both semi-spaces of the young generation. V8 shrinks it when the server is idle. */
 const YOUNG_BYTES = 8 * 1024 * 1024;
 /** Same interval as the pause monitor. */
-const LOOK_MS = 500;
+const POLL_MS = 500;
 
 /**
  * Call this right after the server's modules are loaded. Any later, and the heap would keep the
@@ -29,7 +29,7 @@ export function keepHeapSmall(): void {
   setInterval(() => {
     const wanted = youngBytes() < YOUNG_BYTES ? 2 : 1;
     if (wanted !== factor) factor = growYoung(wanted);
-  }, LOOK_MS).unref();
+  }, POLL_MS).unref();
 }
 
 /** V8 grows the young generation by this factor once the surviving bytes exceed its capacity. */

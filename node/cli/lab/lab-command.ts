@@ -4,14 +4,14 @@ import os from 'node:os';
 import path from 'node:path';
 import process from 'node:process';
 import readline from 'node:readline';
-import { WrittenFileError } from '../../config/written-text.ts';
+import { TextFileError } from '../../config/written-text.ts';
 import { printableLines } from '../../core/printable.ts';
-import { type Ask, BoardsError } from '../../lab/boards/boards.ts';
+import { type OperatorPrompt, BoardsError } from '../../lab/boards/boards.ts';
 import { cleanUp } from '../../lab/boards/cleanup/clean.ts';
 import { checkOther, usesOther } from '../../lab/boards/local/other-version.ts';
 import type { RunRecord } from '../../lab/record.ts';
 import { liveView } from '../../lab/report/live-view.ts';
-import { duration } from '../../lab/report/words.ts';
+import { formatLabDuration } from '../../lab/report/words.ts';
 import { runScenario } from '../../lab/run/run-scenario.ts';
 import { findScenario, namesIn, ScenarioError } from '../../lab/scenario/read-scenario.ts';
 import type { Scenario } from '../../lab/scenario/scenario.ts';
@@ -22,7 +22,7 @@ import { PACKAGE_DIR, packageVersion } from '../package-files.ts';
 import { prepareReports, ReportError, writeReport } from './report-file.ts';
 import {
   type LabRunOptions,
-  patienceMsOf,
+  waitTimeoutMsOf,
   problemOf,
   realOptionsOf,
   repeatCommand,
@@ -31,18 +31,18 @@ import {
 const BUNDLED = path.join(PACKAGE_DIR, 'deploy/lab');
 /** Random seeds are kept short enough to read out to a class. */
 const SEEDS = 100_000;
-const REFUSALS = [ScenarioError, WrittenFileError, BoardsError, ReportError];
+const USER_ERRORS = [ScenarioError, TextFileError, BoardsError, ReportError];
 
 export function runList({ json }: { json: boolean }): Promise<number> {
-  return refusing(() => {
+  return reportingErrors(() => {
     const all = namesIn(BUNDLED).map((name) => findScenario(BUNDLED, name));
     if (json)
-      say(
+      printLines(
         process.stdout,
         JSON.stringify(all.map(({ name, title, lesson }) => ({ name, title, lesson }))),
       );
     else
-      say(
+      printLines(
         process.stdout,
         ...tableLines(all.map(({ name, title }) => [name, title])),
         '',
@@ -53,24 +53,24 @@ export function runList({ json }: { json: boolean }): Promise<number> {
 }
 
 export function runShow(name: string): Promise<number> {
-  return refusing(() => {
-    say(process.stdout, findScenario(BUNDLED, name).text.trimEnd());
+  return reportingErrors(() => {
+    printLines(process.stdout, findScenario(BUNDLED, name).text.trimEnd());
     return ExitCode.ok;
   });
 }
 
 export function runClean(): Promise<number> {
-  return refusing(async () => {
+  return reportingErrors(async () => {
     const { done, left } = await cleanUp();
-    for (const line of done) say(process.stdout, line);
-    for (const thing of left) say(process.stderr, `Not cleaned up: ${thing}`);
-    if (done.length + left.length === 0) say(process.stdout, 'Nothing to clean up.');
+    for (const line of done) printLines(process.stdout, line);
+    for (const thing of left) printLines(process.stderr, `Not cleaned up: ${thing}`);
+    if (done.length + left.length === 0) printLines(process.stdout, 'Nothing to clean up.');
     return left.length === 0 ? ExitCode.ok : ExitCode.unexpected;
   });
 }
 
 export function runLab(names: readonly string[], options: LabRunOptions): Promise<number> {
-  return refusing(async () => {
+  return reportingErrors(async () => {
     const problem = problemOf(names, options);
     if (problem !== undefined) throw new ScenarioError(problem);
     const asked = (options.all ? namesIn(BUNDLED) : names).map((name) => ({
@@ -80,21 +80,21 @@ export function runLab(names: readonly string[], options: LabRunOptions): Promis
     prepareReports(options.reports);
     // Check --other now, or a bad path fails minutes later and Ctrl-C has to wait for npm.
     if (options.other !== undefined && asked.some(({ scenario }) => usesOther(scenario.layout))) {
-      await checkOther(options.other, (line) => say(viewOf(options), line));
+      await checkOther(options.other, (line) => printLines(viewOf(options), line));
     }
     const signal = interruption();
     const outcomes: RunRecord['outcome'][] = [];
     const rows: string[][] = [];
     for (const { name, scenario } of asked) {
-      if (rows.length > 0) say(viewOf(options), '');
+      if (rows.length > 0) printLines(viewOf(options), '');
       const { outcome, durationMs, summary } = await runOne(name, scenario, options, signal);
       if (signal.aborted) return signal.reason;
       outcomes.push(outcome);
-      rows.push([name, outcome, duration(durationMs), summary]);
+      rows.push([name, outcome, formatLabDuration(durationMs), summary]);
       // Inject no more faults into real boards after a failed or aborted run.
       if (options.boards === 'real' && (outcome === 'broken' || outcome === 'aborted')) break;
     }
-    if (asked.length > 1) say(viewOf(options), '', ...tableLines(rows));
+    if (asked.length > 1) printLines(viewOf(options), '', ...tableLines(rows));
     if (outcomes.includes('broken')) return ExitCode.promiseBroken;
     // With --all, some scenarios always need another kind of board or another program.
     const isUntried =
@@ -114,7 +114,7 @@ async function runOne(
 ): Promise<RunRecord> {
   const seed = options.seed ?? randomInt(SEEDS);
   const listener = liveView(viewOf(options));
-  const ask: Ask = async (request, done) => {
+  const ask: OperatorPrompt = async (request, done) => {
     listener.asks(request);
     await waitForEnter(done).finally(() => listener.asks(null));
   };
@@ -124,14 +124,14 @@ async function runOne(
     version: packageVersion(),
     command: repeatCommand(name, seed, options),
     boards: { kind: options.boards, other: options.other, real: realOptionsOf(options, ask) },
-    patienceMs: patienceMsOf(options),
+    waitTimeoutMs: waitTimeoutMsOf(options),
     listener,
     signal,
   });
   let report: string | null = null;
   try {
     report = writeReport(options.reports, record);
-    say(viewOf(options), `Report: ${report}`);
+    printLines(viewOf(options), `Report: ${report}`);
   } finally {
     if (options.json) process.stdout.write(`${JSON.stringify({ report, ...record })}\n`);
   }
@@ -150,17 +150,17 @@ function viewOf({ json }: LabRunOptions): NodeJS.WriteStream {
   return json ? process.stderr : process.stdout;
 }
 
-async function refusing(command: () => number | Promise<number>): Promise<number> {
+async function reportingErrors(command: () => number | Promise<number>): Promise<number> {
   try {
     return await command();
   } catch (error) {
-    if (!(error instanceof Error && REFUSALS.some((kind) => error instanceof kind))) throw error;
-    say(process.stderr, error.message);
+    if (!(error instanceof Error && USER_ERRORS.some((kind) => error instanceof kind))) throw error;
+    printLines(process.stderr, error.message);
     return ExitCode.invalidInvocation;
   }
 }
 
-function say(stream: NodeJS.WriteStream, ...lines: string[]): void {
+function printLines(stream: NodeJS.WriteStream, ...lines: string[]): void {
   stream.write(`${printableLines(lines.join('\n'))}\n`);
 }
 

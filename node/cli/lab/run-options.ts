@@ -1,8 +1,8 @@
 /** Validates the options of `picket lab run` and builds the command line that repeats a run. */
 
-import { quoted } from '../../config/shell-word.ts';
-import type { Ask, BoardKind, RealOptions } from '../../lab/boards/boards.ts';
-import { OWN_ZNODE } from '../../lab/run/own-tree.ts';
+import { shellQuote } from '../../config/shell-word.ts';
+import type { OperatorPrompt, BoardKind, RealOptions } from '../../lab/boards/boards.ts';
+import { LAB_ZNODE } from '../../lab/run/own-tree.ts';
 import { ownCommand } from '../invocation.ts';
 
 export interface LabRunOptions {
@@ -37,29 +37,29 @@ export function problemOf(names: readonly string[], options: LabRunOptions): str
 }
 
 /** The default is longer for real boards, which have to boot. */
-export function patienceMsOf({ patience, boards }: LabRunOptions): number {
+export function waitTimeoutMsOf({ patience, boards }: LabRunOptions): number {
   return patience ?? (boards === 'real' ? 300_000 : 60_000);
 }
 
 export function realOptionsOf(
   { boards, inventory, addresses = '', power }: LabRunOptions,
-  ask: Ask,
+  ask: OperatorPrompt,
 ): RealOptions | undefined {
   if (boards !== 'real') return undefined;
   return {
     from: inventory === undefined ? { addresses } : { inventory },
     switching: power === undefined ? { ask } : { powerConfig: power },
-    ownZnode: OWN_ZNODE,
+    labZnode: LAB_ZNODE,
   };
 }
 
 export function repeatCommand(name: string, seed: number, options: LabRunOptions): string {
-  const words = ['lab', 'run', name, '--seed', `${seed}`];
-  if (options.boards !== 'processes') words.push('--boards', options.boards);
-  if (options.patience !== undefined) words.push('--patience', `${options.patience / 1000}s`);
+  const args = ['lab', 'run', name, '--seed', `${seed}`];
+  if (options.boards !== 'processes') args.push('--boards', options.boards);
+  if (options.patience !== undefined) args.push('--patience', `${options.patience / 1000}s`);
   for (const option of ['other', ...REAL_ONLY] as const) {
     const value = options[option];
-    if (value !== undefined) words.push(`--${option}`, value);
+    if (value !== undefined) args.push(`--${option}`, value);
   }
-  return [ownCommand(), ...words.map(quoted)].join(' ');
+  return [ownCommand(), ...args.map(shellQuote)].join(' ');
 }

@@ -27,9 +27,9 @@ import {
 import { OsDisk } from '../../log/os-disk.ts';
 import { snapshotZxid } from '../../log/snapshots/snapshot-format.ts';
 import { loadSnapshot } from '../../log/snapshots/snapshot-reader.ts';
-import { type Fields, recordFields, sessionFields, txnFields, znodeFields } from './fields.ts';
+import { type DumpFields, recordFields, sessionFields, txnFields, znodeFields } from './fields.ts';
 
-export type Emit = (place: string, fields: Fields) => void;
+export type Emit = (place: string, fields: DumpFields) => void;
 
 /** Emits all records up to the first damage, then throws StorageError. */
 export async function dumpFile(file: string, emit: Emit): Promise<void> {
@@ -89,7 +89,7 @@ function recordsOf(
   }
 }
 
-function placedFields(record: PlacedRecord): Fields {
+function placedFields(record: PlacedRecord): DumpFields {
   if (record.type === RecordType.begin) {
     const { previous } = decodeSegmentBegin(record.payload);
     return { type: 'begin', after: previous?.seq ?? 0, endOfThat: previous?.end ?? 0 };

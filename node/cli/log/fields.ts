@@ -10,9 +10,9 @@ import { formatZxid } from '../../core/zxid.ts';
 import { decodeTxn } from '../../jute/txns.ts';
 import { aclText } from '../shell/acl-text.ts';
 
-export type Field = string | number | boolean | null | readonly Fields[];
-export interface Fields {
-  readonly [name: string]: Field;
+export type DumpField = string | number | boolean | null | readonly DumpFields[];
+export interface DumpFields {
+  readonly [name: string]: DumpField;
 }
 
 const NAMES = new Map<number, string>(Object.entries(OpCode).map(([name, code]) => [code, name]));
@@ -21,7 +21,7 @@ const TEXT_MAX = 80;
 /** A spreadsheet that splits at spaces, commas or semicolons would run this as a formula. */
 const FORMULA_START = /(?<=[ ,;])[=+@-](?=[^,;]*[(|])/g;
 
-export function recordFields(record: JournalRecord): Fields {
+export function recordFields(record: JournalRecord): DumpFields {
   switch (record.type) {
     case 'txn':
       return txnFields(record.txn);
@@ -37,14 +37,14 @@ export function recordFields(record: JournalRecord): Fields {
 }
 
 /** The fields of a Picket or ZooKeeper transaction. Throws JuteError. */
-export function txnFields(bytes: Uint8Array): Fields {
+export function txnFields(bytes: Uint8Array): DumpFields {
   const { header, txn } = decodeTxn(bytes);
   const head = headerFields(header);
   if (txn.type !== OpCode.multi) return { ...head, ...opFields(txn) };
   return { ...head, type: 'multi', ops: txn.txns.map(opFields) };
 }
 
-export function znodeFields(node: ZnodeRecord): Fields {
+export function znodeFields(node: ZnodeRecord): DumpFields {
   return {
     type: 'znode',
     path: node.path,
@@ -63,25 +63,25 @@ export function znodeFields(node: ZnodeRecord): Fields {
 }
 
 /** `type name=value …`, with long values truncated. */
-export function lineOf({ type, ...fields }: Fields): string {
-  const words = Object.entries(fields).map(([name, value]) => `${name}=${shown(value)}`);
-  return [type, ...words].join(' ');
+export function formatDumpLine({ type, ...fields }: DumpFields): string {
+  const pairs = Object.entries(fields).map(([name, value]) => `${name}=${formatValue(value)}`);
+  return [type, ...pairs].join(' ');
 }
 
-function shown(value: Field): string {
-  if (Array.isArray(value)) return `[${value.map(lineOf).join('; ')}]`;
+function formatValue(value: DumpField): string {
+  if (Array.isArray(value)) return `[${value.map(formatDumpLine).join('; ')}]`;
   if (typeof value !== 'string') return String(value);
   const text = value.length > TEXT_MAX ? `${value.slice(0, TEXT_MAX)}…` : value;
   if (/^[\w:/.,@+=-]+$/.test(text)) return text;
   return JSON.stringify(text).replace(FORMULA_START, escaped);
 }
 
-function headerFields({ session, cxid, zxid, timeMs }: TxnHeader): Fields {
+function headerFields({ session, cxid, zxid, timeMs }: TxnHeader): DumpFields {
   return { type: '', zxid: formatZxid(zxid), time: timeText(timeMs), session: `${session}`, cxid };
 }
 
-function opFields(txn: SingleTxn): Fields {
-  const fields: Record<string, Field> = { type: NAMES.get(txn.type) ?? String(txn.type) };
+function opFields(txn: SingleTxn): DumpFields {
+  const fields: Record<string, DumpField> = { type: NAMES.get(txn.type) ?? String(txn.type) };
   for (const [name, value] of Object.entries(txn)) {
     if (name === 'type') continue;
     if (name === 'data') Object.assign(fields, dataFields(value));
@@ -93,7 +93,7 @@ function opFields(txn: SingleTxn): Fields {
 }
 
 /** Valid UTF-8 is returned as `data`, anything else as `base64`. */
-function dataFields(data: Uint8Array | null): Fields {
+function dataFields(data: Uint8Array | null): DumpFields {
   if (data === null) return { data: null };
   const bytes = Buffer.from(data.buffer, data.byteOffset, data.length);
   const content = isUtf8(bytes) ? { data: bytes.toString() } : { base64: bytes.toString('base64') };
@@ -106,6 +106,6 @@ function timeText(timeMs: number): string {
   return Number.isNaN(date.getTime()) ? `${timeMs} ms` : date.toISOString();
 }
 
-export function sessionFields(id: SessionId, timeoutMs: number): Fields {
+export function sessionFields(id: SessionId, timeoutMs: number): DumpFields {
   return { type: 'session', id: id.toString(), timeoutMs };
 }

@@ -8,9 +8,9 @@ import path from 'node:path';
 import process from 'node:process';
 import { flashDeviceOf } from '../../../firmware-host/signals/flash-device.ts';
 import { estimateWear } from '../../../firmware-host/signals/flash-wear.ts';
-import { homeOf, isApacheLog, isApacheSnapshot, VERSION_DIRECTORY } from '../../apache/files.ts';
+import { stripVersionDirectory, isApacheLog, isApacheSnapshot, VERSION_DIRECTORY } from '../../apache/files.ts';
 import { loadConfigFile } from '../../config/load-config.ts';
-import { quoted } from '../../config/shell-word.ts';
+import { shellQuote } from '../../config/shell-word.ts';
 import { printable, printableLines } from '../../core/printable.ts';
 import { lockOwner } from '../../log/lock/lock-file.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
@@ -18,8 +18,8 @@ import { journalDirectoryOf, NotPicketDataError } from '../storage/picket-data.t
 import { Progress } from '../storage/progress.ts';
 import { runTool } from '../storage/tool-errors.ts';
 import { dumpFile, dumpJournal, isDumpable } from './dump.ts';
-import { type Fields, lineOf } from './fields.ts';
-import { settledReport } from './settled-report.ts';
+import { type DumpFields, formatDumpLine } from './fields.ts';
+import { stableReport } from './settled-report.ts';
 import { type DataReport, type FileReport, verifyData, verifyFile } from './verify.ts';
 import { journalCost, wearLines } from './wear.ts';
 
@@ -31,7 +31,7 @@ export interface LogOptions {
 }
 
 /** `verify` gives up after this time if a running server keeps changing its files. */
-const PATIENCE_MS = 60_000;
+const VERIFY_TIMEOUT_MS = 60_000;
 
 const TOO_BUSY =
   'cannot verify the files: the server recycles them faster than they can be read. Try again ' +
@@ -39,11 +39,11 @@ const TOO_BUSY =
 
 /** Resolves to the exit code, as do the next two functions. */
 export function runDump(target: string, options: LogOptions): Promise<number> {
-  const emit = (place: string, fields: Fields): void => {
+  const emit = (place: string, fields: DumpFields): void => {
     const { session, zxid } = fields;
     const isTxn = session !== undefined && zxid !== undefined;
     if (options.after !== undefined && !(isTxn && Number(zxid) > options.after)) return;
-    const line = options.json ? JSON.stringify({ place, ...fields }) : `${place} ${lineOf(fields)}`;
+    const line = options.json ? JSON.stringify({ place, ...fields }) : `${place} ${formatDumpLine(fields)}`;
     process.stdout.write(`${printable(line)}\n`);
   };
   return runTool(new Progress(), async () => {
@@ -72,8 +72,8 @@ export function runVerify(target: string, options: LogOptions): Promise<number> 
     const directories = directoriesOf(target, options);
     const owner = lockOwner(directories.dataLogDir);
     if (options.json !== true) noteOwner(owner);
-    const until = performance.now() + PATIENCE_MS;
-    const report = settledReport(
+    const until = performance.now() + VERIFY_TIMEOUT_MS;
+    const report = stableReport(
       () => verifyData(directories),
       () => performance.now() > until,
     );
@@ -106,9 +106,9 @@ export function runWear(target: string, options: LogOptions): Promise<number> {
 /** `owner` is the result of `lockOwner`. */
 function noteOwner(owner: number | null | undefined): void {
   if (owner === undefined) return;
-  const who =
+  const holder =
     owner === null ? 'a process in another container or on another board' : `process ${owner}`;
-  process.stderr.write(`${who} is using this directory: a write in progress may look torn\n`);
+  process.stderr.write(`${holder} is using this directory: a write in progress may look torn\n`);
 }
 
 function* linesOf({ files, state, canStart, problem }: DataReport): Generator<string> {
@@ -122,20 +122,20 @@ function* linesOf({ files, state, canStart, problem }: DataReport): Generator<st
 }
 
 function fileLine({ file, state, problem, ...facts }: FileReport): string {
-  const what = problem === undefined ? lineOf({ type: '', ...facts }) : ` ${problem}`;
+  const what = problem === undefined ? formatDumpLine({ type: '', ...facts }) : ` ${problem}`;
   return `${state.padEnd(8)}${path.basename(file)}${what}`;
 }
 
 function isFile(target: string): boolean {
   const stat = fs.statSync(target, { throwIfNoEntry: false });
-  if (stat === undefined) throw new NotPicketDataError(`${target} does not exist`, NAME_ONE);
+  if (stat === undefined) throw new NotPicketDataError(`${target} does not exist`, SPECIFY_TARGET);
   if (stat.isFile() && !isDumpable(path.basename(target))) {
-    throw new NotPicketDataError(`${target} is not a Picket or ZooKeeper file name`, NAME_ONE);
+    throw new NotPicketDataError(`${target} is not a Picket or ZooKeeper file name`, SPECIFY_TARGET);
   }
   return stat.isFile();
 }
 
-const NAME_ONE =
+const SPECIFY_TARGET =
   "Specify a server's dataDir, or a file: *.seg, *.snap, or ZooKeeper's log.* or snapshot.*";
 
 function directoriesOf(
@@ -163,15 +163,15 @@ function directoriesOf(
 }
 
 function refuseApacheDirectory(directory: string): void {
-  const home = homeOf(directory);
+  const home = stripVersionDirectory(directory);
   for (const folder of [path.join(home, VERSION_DIRECTORY), home]) {
     const names = fs.existsSync(folder) ? fs.readdirSync(folder) : [];
     const name = names.find((it) => isApacheLog(it) || isApacheSnapshot(it));
     if (name === undefined) continue;
     throw new NotPicketDataError(
       `${directory} contains Apache ZooKeeper files, not a Picket journal`,
-      `Specify one file, as in: picket log verify ${quoted(path.join(folder, name))}. To check ` +
-        `all of them without changing any: picket import ${quoted(home)} --to NEW-DIRECTORY`,
+      `Specify one file, as in: picket log verify ${shellQuote(path.join(folder, name))}. To check ` +
+        `all of them without changing any: picket import ${shellQuote(home)} --to NEW-DIRECTORY`,
     );
   }
 }

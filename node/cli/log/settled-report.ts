@@ -7,7 +7,7 @@ import { errorCode } from '../../core/system-error.ts';
 import type { DataReport } from './verify.ts';
 
 /** Returns null if `isLate` returns true before two passes agree. */
-export function settledReport(read: () => DataReport, isLate: () => boolean): DataReport | null {
+export function stableReport(read: () => DataReport, isLate: () => boolean): DataReport | null {
   let before = '';
   do {
     let found: string;

@@ -39,11 +39,11 @@ import {
   type PicketDirectories,
   snapshotDirectoryOf,
 } from '../storage/picket-data.ts';
-import type { Fields } from './fields.ts';
+import type { DumpFields } from './fields.ts';
 
 export type FileState = 'whole' | 'torn' | 'damaged';
 
-export interface FileReport extends Fields {
+export interface FileReport extends DumpFields {
   readonly file: string;
   readonly state: FileState;
 }
@@ -66,7 +66,7 @@ export function verifyData(directories: PicketDirectories): DataReport {
   for (const name of disk.listSync(journal)) {
     const seq = segmentSeq(name);
     if (seq === null) continue;
-    const report = judged(path.join(journal, name), () => {
+    const report = catchDamage(path.join(journal, name), () => {
       const seal = seals.get(seq) ?? null;
       const segment = readLiveSegment(disk, journal, seq, seal);
       return segment === null ? null : segmentReport(segment, seal);
@@ -80,7 +80,7 @@ export function verifyData(directories: PicketDirectories): DataReport {
   const states = new Set(files.map(({ state }) => state));
   const problem = problemOf(() => {
     const place = { disk, directory: journal, snapshotDirectory: snapshots, sid: null };
-    const reading = readJournal(place, FORGET);
+    const reading = readJournal(place, DISCARD);
     if (reading === null) {
       expectNoSnapshot(disk, journal, snapshots);
       expectJournal(journal, snapshots);
@@ -97,9 +97,9 @@ export async function verifyFile(file: string): Promise<FileReport> {
   const name = path.basename(file);
   const zxid = snapshotZxid(name);
   if (zxid !== null) return snapshotReport(file, zxid);
-  if (isApacheLog(name)) return judged(file, () => apacheLogReport(file));
+  if (isApacheLog(name)) return catchDamage(file, () => apacheLogReport(file));
   if (!isApacheSnapshot(name)) {
-    return judged(file, () => segmentReport(openSegment(file, disk.readFileSync(file)), null));
+    return catchDamage(file, () => segmentReport(openSegment(file, disk.readFileSync(file)), null));
   }
   let znodes = 0;
   let sessions = 0;
@@ -113,7 +113,7 @@ export async function verifyFile(file: string): Promise<FileReport> {
 }
 
 /** Discards transactions after checking them, because they may need as much memory as the tree. */
-const FORGET: CommittedSink = { begin() {}, apply() {} };
+const DISCARD: CommittedSink = { begin() {}, apply() {} };
 
 function worstOf(states: ReadonlySet<FileState>): FileState {
   return states.has('torn') ? 'torn' : 'whole';
@@ -143,7 +143,7 @@ function segmentReport(segment: OpenedSegment, seal: Seal | null): FileReport {
 }
 
 function snapshotReport(file: string, zxid: Zxid): FileReport {
-  return judged(file, () => {
+  return catchDamage(file, () => {
     const { bytes } = verifySnapshot(disk, path.dirname(file), zxid);
     return { file, state: 'whole', zxid: formatZxid(zxid), bytes };
   });
@@ -163,14 +163,14 @@ function apacheLogReport(file: string): FileReport {
   return { file, state: 'torn', ...rangeOf(zxids), tornBytes: reader.tornBytes };
 }
 
-function rangeOf(zxids: readonly Zxid[]): Fields {
+function rangeOf(zxids: readonly Zxid[]): DumpFields {
   const [first] = zxids;
   const last = zxids.at(-1);
   if (first === undefined || last === undefined) return { transactions: 0 };
   return { transactions: zxids.length, first: formatZxid(first), last: formatZxid(last) };
 }
 
-function judged<T>(file: string, report: () => T): T | FileReport {
+function catchDamage<T>(file: string, report: () => T): T | FileReport {
   try {
     return report();
   } catch (error) {

@@ -1,7 +1,7 @@
 /** The MQTT section of `picket status`, built from each server's bridge report. */
 import { serversText } from '../../core/boards/domains.ts';
 import type { BridgeReport } from '../../core/bridge-report.ts';
-import type { Answer } from '../status/ask-server.ts';
+import type { StatusResponse } from '../status/ask-server.ts';
 
 export interface BridgeStatus extends BridgeReport {
   readonly sid: number;
@@ -11,7 +11,7 @@ type Bridges = readonly BridgeStatus[];
 
 /** Empty when no server has a bridge. */
 export function bridgesOf(
-  answers: ReadonlyMap<number, Answer>,
+  answers: ReadonlyMap<number, StatusResponse>,
   leaderSid: number | null,
 ): { mqtt?: Bridges } {
   // Followers infer this from the cursor too, but later and without the cause.
@@ -55,7 +55,7 @@ export function* bridgeNotes(
 }
 
 /** Picket 0.1.0 responds like an Apache ZooKeeper server, except for its version string. */
-function isApache(answer: Answer | undefined): boolean {
+function isApache(answer: StatusResponse | undefined): boolean {
   const [version = ''] = answer?.kind === 'plain' ? answer.lines : [];
   return version.startsWith('Zookeeper version') && !version.includes('picket');
 }

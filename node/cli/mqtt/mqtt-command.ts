@@ -11,7 +11,7 @@ import { BrokerError } from '../../mqtt/cursor-client.ts';
 import { isEnsembleId } from '../../mqtt/ensemble-id.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { loadOwnConfig, NotAllowedError } from '../power/own-config.ts';
-import { askEnsembleId, openCursor, takeOverCommand } from './topic-questions.ts';
+import { fetchEnsembleId, openCursor, takeOverCommand } from './topic-questions.ts';
 
 export interface MqttOptions {
   readonly ensemble?: string;
@@ -30,11 +30,11 @@ export async function runMqtt(action: Action, file: string, options: MqttOptions
       const problem = `cannot get the ensemble id from the server in ${file} (${error.message})`;
       return fail(`${problem}; ${remedy}`, ExitCode.unexpected);
     }
-    const isOfFile =
+    const isFileError =
       error instanceof ConfigError ||
       error instanceof NotAllowedError ||
       error instanceof SecretFileError;
-    if (!isOfFile) throw error;
+    if (!isFileError) throw error;
     return fail(error.message);
   }
 }
@@ -47,7 +47,7 @@ async function act(action: Action, file: string, { ensemble }: MqttOptions): Pro
   }
   const { mqtt, clientPort, clientPortAddress = 'localhost' } = loadOwnConfig(file);
   if (mqtt === undefined) return fail(`${file} has no MQTT broker: set picket.mqtt.url`);
-  const own = ensemble ?? (await askEnsembleId({ host: clientPortAddress, port: clientPort }));
+  const own = ensemble ?? (await fetchEnsembleId({ host: clientPortAddress, port: clientPort }));
   if (own === undefined) {
     const remedy = 'it gets one once the leader runs this version with picket.mqtt.url set';
     return fail(`this ensemble has no id yet; ${remedy}`, ExitCode.unexpected);
@@ -57,25 +57,25 @@ async function act(action: Action, file: string, { ensemble }: MqttOptions): Pro
     const owner = client.cursor?.ensemble;
     const topic = `The topic ${mqtt.topic} at ${mqtt.url}`;
     if (action === 'resync' && (owner ?? own) === own) {
-      if (await client.resync(own)) return say(`${topic} has been republished.`);
-      return say(`${topic} is being republished; picket status shows the progress.`);
+      if (await client.resync(own)) return print(`${topic} has been republished.`);
+      return print(`${topic} is being republished; picket status shows the progress.`);
     }
-    if (owner === own) return say(`${topic} belongs to this ensemble (${own}).`);
+    if (owner === own) return print(`${topic} belongs to this ensemble (${own}).`);
     if (action === 'take-over') {
-      await client.giveTo(own);
-      return say(`${topic} now belongs to this ensemble (${own}).`);
+      await client.assignTo(own);
+      return print(`${topic} now belongs to this ensemble (${own}).`);
     }
-    if (owner === undefined) return say(`${topic} does not belong to any ensemble yet.`);
-    say(`${topic} belongs to another ensemble (${owner}), so this one (${own}) publishes nothing.`);
-    say('To keep both, set a different picket.mqtt.topic.');
-    say(`To replace the other ensemble's retained znodes: ${takeOverCommand(file)}`);
+    if (owner === undefined) return print(`${topic} does not belong to any ensemble yet.`);
+    print(`${topic} belongs to another ensemble (${owner}), so this one (${own}) publishes nothing.`);
+    print('To keep both, set a different picket.mqtt.topic.');
+    print(`To replace the other ensemble's retained znodes: ${takeOverCommand(file)}`);
     return ExitCode.invalidInvocation;
   } finally {
     await client.close();
   }
 }
 
-function say(line: string): ExitCode {
+function print(line: string): ExitCode {
   process.stdout.write(`${line}\n`);
   return ExitCode.ok;
 }

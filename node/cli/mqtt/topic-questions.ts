@@ -3,15 +3,15 @@ import { formatHostPort, type HostPort } from '../../client/connect-string.ts';
 import { ZooKeeperClient } from '../../client/zookeeper-client.ts';
 import type { MqttConfig } from '../../config/peer-config.ts';
 import { MQTT_PASSWORD, readSecret } from '../../config/secret-file.ts';
-import { quoted } from '../../config/shell-word.ts';
+import { shellQuote } from '../../config/shell-word.ts';
 import { CursorClient } from '../../mqtt/cursor-client.ts';
 import { ENSEMBLE_ID_PATH, ensembleIdOf } from '../../mqtt/ensemble-id.ts';
-import { ownCommand, shown } from '../invocation.ts';
+import { ownCommand, displayPath } from '../invocation.ts';
 
 const TIMEOUT_MS = 5000;
 
 /** Rejects with a ZooKeeperError. */
-export async function askEnsembleId(server: HostPort): Promise<string | undefined> {
+export async function fetchEnsembleId(server: HostPort): Promise<string | undefined> {
   const connectString = formatHostPort(server);
   const client = new ZooKeeperClient({ connectString, sessionTimeoutMs: TIMEOUT_MS });
   try {
@@ -37,5 +37,5 @@ export async function openCursor(mqtt: MqttConfig): Promise<CursorClient> {
 }
 
 export function takeOverCommand(configFile: string): string {
-  return `${ownCommand()} mqtt take-over ${quoted(shown(configFile))}`;
+  return `${ownCommand()} mqtt take-over ${shellQuote(displayPath(configFile))}`;
 }

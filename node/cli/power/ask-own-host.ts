@@ -2,38 +2,38 @@
 import net from 'node:net';
 import path from 'node:path';
 import {
-  decodeWord,
-  forward,
-  type Order,
-  type Outcome,
+  decodePowerMessage,
+  forwardProgress,
+  type PowerCommand,
+  type PowerOutcome,
   POWER_SOCKET,
-  type Say,
-  SILENCE_MS,
+  type ReportProgress,
+  HEARTBEAT_TIMEOUT_MS,
 } from '../../../firmware-host/host/power/orders.ts';
 import type { PeerConfig } from '../../config/peer-config.ts';
-import { quoted } from '../../config/shell-word.ts';
+import { shellQuote } from '../../config/shell-word.ts';
 import { errorCode } from '../../core/system-error.ts';
 import { LocalLink, localAddress } from '../../net/local/local-link.ts';
 import { NotAllowedError } from './own-config.ts';
 
-type Place = Pick<PeerConfig, 'dataDir' | 'file'>;
+type AgentLocation = Pick<PeerConfig, 'dataDir' | 'file'>;
 
 /** Rejects with a user-facing error. */
-export function askOwnHost(place: Place, order: Order, say: Say): Promise<Outcome> {
+export function sendToLocalAgent(location: AgentLocation, command: PowerCommand, report: ReportProgress): Promise<PowerOutcome> {
   return new Promise((resolve, reject) => {
-    const socket = net.connect(localAddress(place.dataDir, POWER_SOCKET));
-    let timer = setTimeout(() => socket.destroy(), SILENCE_MS);
+    const socket = net.connect(localAddress(location.dataDir, POWER_SOCKET));
+    let timer = setTimeout(() => socket.destroy(), HEARTBEAT_TIMEOUT_MS);
     const link = new LocalLink(socket, (fields) => {
       clearTimeout(timer);
-      timer = setTimeout(() => socket.destroy(), SILENCE_MS);
-      const word = decodeWord(fields);
-      if (word !== null) forward(word, say);
-      if (word?.type !== 'outcome') return;
-      resolve(word.outcome);
+      timer = setTimeout(() => socket.destroy(), HEARTBEAT_TIMEOUT_MS);
+      const message = decodePowerMessage(fields);
+      if (message !== null) forwardProgress(message, report);
+      if (message?.type !== 'outcome') return;
+      resolve(message.outcome);
       link.close();
     });
-    socket.once('connect', () => link.send(order));
-    socket.once('error', (error) => reject(explained(errorCode(error), place)));
+    socket.once('connect', () => link.send(command));
+    socket.once('error', (error) => reject(explained(errorCode(error), location)));
     socket.once('close', () => {
       clearTimeout(timer);
       reject(new Error('the local host agent has stopped responding; see its log'));
@@ -41,11 +41,11 @@ export function askOwnHost(place: Place, order: Order, say: Say): Promise<Outcom
   });
 }
 
-function explained(code: string, { dataDir, file }: Place): Error {
+function explained(code: string, { dataDir, file }: AgentLocation): Error {
   const socket = path.join(dataDir, POWER_SOCKET);
   if (code === 'EACCES') return new NotAllowedError(socket);
   if (code === 'ENOENT' || code === 'ECONNREFUSED') {
-    const remedy = `start its service, or run as the server's user: picket host ${quoted(file)}`;
+    const remedy = `start its service, or run as the server's user: picket host ${shellQuote(file)}`;
     return new Error(`no host agent is listening on ${socket}; ${remedy}`);
   }
   return new Error(`cannot connect to ${socket} (${code}); see the host agent's log`);

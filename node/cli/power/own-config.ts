@@ -4,7 +4,7 @@
  */
 import { loadConfigFile } from '../../config/load-config.ts';
 import type { PeerConfig } from '../../config/peer-config.ts';
-import { decodeWritten, readWrittenBytes } from '../../config/written-text.ts';
+import { decodeText, readFileBytes } from '../../config/written-text.ts';
 import { errorCode } from '../../core/system-error.ts';
 
 /** Names the file and the remedy. */
@@ -23,7 +23,7 @@ export function loadOwnConfig(file: string): PeerConfig {
 
 function readText(file: string): string | undefined {
   try {
-    return decodeWritten(readWrittenBytes(file)).text;
+    return decodeText(readFileBytes(file)).text;
   } catch (error) {
     if (errorCode(error) === 'EACCES') throw new NotAllowedError(file);
     if (errorCode(error) === 'ENOENT') return undefined;

@@ -5,28 +5,28 @@
 
 import process from 'node:process';
 import {
-  type End,
-  type Order,
-  type Outcome,
+  type PowerResult,
+  type PowerCommand,
+  type PowerOutcome,
   type PowerState,
-  plainOrder,
+  plainCommand,
 } from '../../../firmware-host/host/power/orders.ts';
-import { NUMBER_MINUTES } from '../../../firmware-host/host/power/refusals.ts';
+import { CONFIRMATION_MINUTES } from '../../../firmware-host/host/power/refusals.ts';
 import { inWords } from '../../../firmware-host/host/power/workbench.ts';
 import { ConfigError } from '../../config/config-error.ts';
 import type { PeerConfig } from '../../config/peer-config.ts';
-import { quoted } from '../../config/shell-word.ts';
+import { shellQuote } from '../../config/shell-word.ts';
 import { boardNamed } from '../../core/boards/board-name.ts';
 import { printableLines } from '../../core/printable.ts';
 import { errorMessage } from '../../core/system-error.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
-import { asTyped } from '../invocation.ts';
-import { askOwnHost } from './ask-own-host.ts';
+import { withOwnCommand } from '../invocation.ts';
+import { sendToLocalAgent } from './ask-own-host.ts';
 import { loadOwnConfig, NotAllowedError } from './own-config.ts';
 
-export type Action = 'status' | 'off' | 'on' | 'cycle';
+export type PowerCliAction = 'status' | 'off' | 'on' | 'cycle';
 
-export interface PowerOptions {
+export interface PowerCommandOptions {
   readonly config: string;
   /** In milliseconds. */
   readonly for?: number;
@@ -50,7 +50,7 @@ export const CONFIG_DEFAULT = '/etc/picket/zoo.cfg';
 const OFF_MS_DEFAULT = 600_000;
 const CYCLE_MS_DEFAULT = 5000;
 
-const EXIT_CODES: Readonly<Record<End, ExitCode>> = {
+const EXIT_CODES: Readonly<Record<PowerResult, ExitCode>> = {
   done: ExitCode.ok,
   needed: ExitCode.boardNeeded,
   failed: ExitCode.notSwitched,
@@ -59,13 +59,13 @@ const EXIT_CODES: Readonly<Record<End, ExitCode>> = {
 
 /** Resolves to the exit code. */
 export async function runPower(
-  action: Action,
+  action: PowerCliAction,
   board: string | undefined,
-  options: PowerOptions,
+  options: PowerCommandOptions,
   { print, printError } = STANDARD,
 ): Promise<number> {
   const fail = (message: string, code: ExitCode): number => {
-    printError(`picket power: ${asTyped(message)}\n`);
+    printError(`picket power: ${withOwnCommand(message)}\n`);
     return code;
   };
   let config: PeerConfig;
@@ -76,37 +76,37 @@ export async function runPower(
     if (!(error instanceof ConfigError)) throw error;
     return fail(error.message, ExitCode.invalidInvocation);
   }
-  const order = orderOf(action, board, options, config);
-  if (typeof order === 'string') return fail(order, ExitCode.invalidInvocation);
-  let outcome: Outcome;
+  const command = commandOf(action, board, options, config);
+  if (typeof command === 'string') return fail(command, ExitCode.invalidInvocation);
+  let outcome: PowerOutcome;
   try {
-    outcome = await askOwnHost(config, order, (text, isProgress) => {
+    outcome = await sendToLocalAgent(config, command, (text, isProgress) => {
       // With --json, programs treat the last line of standard error as the last step.
       if (!(isProgress && options.json)) printError(`${text}\n`);
     });
   } catch (error) {
     return fail(errorMessage(error), ExitCode.notSwitched);
   }
-  const lines = linesOf(outcome, order, config, board === undefined);
-  const text = options.json ? JSON.stringify(outcome, null, 2) : asTyped(lines.join('\n'));
+  const lines = linesOf(outcome, command, config, board === undefined);
+  const text = options.json ? JSON.stringify(outcome, null, 2) : withOwnCommand(lines.join('\n'));
   print(`${text}\n`);
   return EXIT_CODES[outcome.end];
 }
 
 /** Returns the command, or an error message for invalid arguments. */
-function orderOf(
-  action: Action,
+function commandOf(
+  action: PowerCliAction,
   name: string | undefined,
-  options: PowerOptions,
+  options: PowerCommandOptions,
   { servers }: PeerConfig,
-): Order | string {
+): PowerCommand | string {
   if (name === undefined) {
-    if (action === 'status') return plainOrder(action);
+    if (action === 'status') return plainCommand(action);
     return `specify a board: picket power ${action} BOARD`;
   }
   const board = boardNamed(name, servers);
   if (typeof board === 'string') return board;
-  if (action === 'on' || action === 'status') return plainOrder(action, board.sid);
+  if (action === 'on' || action === 'status') return plainCommand(action, board.sid);
   return {
     deed: action,
     sid: board.sid,
@@ -117,20 +117,20 @@ function orderOf(
 }
 
 function linesOf(
-  { end, text, number, boards }: Outcome,
-  order: Order,
+  { end, text, number, boards }: PowerOutcome,
+  command: PowerCommand,
   { servers, file }: PeerConfig,
-  isAboutAll: boolean,
+  showsAll: boolean,
 ): string[] {
-  const { deed, sid } = order;
+  const { deed, sid } = command;
   if (deed === 'status' && end === 'done') {
-    const shown = servers.filter((server) => isAboutAll || server.sid === sid);
+    const shown = servers.filter((server) => showsAll || server.sid === sid);
     return powerLines(shown, boards);
   }
   if (number === null) return [text];
-  const typed = { configFile: file === CONFIG_DEFAULT ? undefined : file, isSudo: isUnderSudo() };
-  const how = `To override, run this command within ${NUMBER_MINUTES} minutes:`;
-  return [text, how, `  ${repeatCommand(order, number, typed)}`];
+  const invocation = { configFile: file === CONFIG_DEFAULT ? undefined : file, isSudo: isUnderSudo() };
+  const how = `To override, run this command within ${CONFIRMATION_MINUTES} minutes:`;
+  return [text, how, `  ${repeatCommand(command, number, invocation)}`];
 }
 
 interface Server {
@@ -165,7 +165,7 @@ function cellsOf(state: PowerState | undefined): readonly string[] {
   return [power, ...times, problem === '' ? relay : problem];
 }
 
-interface Typed {
+interface Invocation {
   /** Undefined for the default file. */
   readonly configFile: string | undefined;
   /** The command was run with `sudo`. */
@@ -174,19 +174,19 @@ interface Typed {
 
 /** Builds the command line that overrides a refusal, with the confirmation number. */
 export function repeatCommand(
-  { deed, sid, forMs, isNow }: Order,
+  { deed, sid, forMs, isNow }: PowerCommand,
   number: number,
-  { configFile, isSudo }: Typed,
+  { configFile, isSudo }: Invocation,
 ): string {
-  const words = [
+  const args = [
     isSudo ? 'sudo picket power' : 'picket power',
     deed,
     sid,
     `--for ${forMs / 1000}s`,
   ];
-  if (isNow) words.push('--now');
-  if (configFile !== undefined) words.push(`--config ${quoted(configFile)}`);
-  return `${words.join(' ')} --anyway ${number}`;
+  if (isNow) args.push('--now');
+  if (configFile !== undefined) args.push(`--config ${shellQuote(configFile)}`);
+  return `${args.join(' ')} --anyway ${number}`;
 }
 
 /** Whether this process runs as root through `sudo`, so that the repeated command needs it too. */

@@ -6,7 +6,7 @@
 
 import readline from 'node:readline';
 import { Readable } from 'node:stream';
-import { decodeWritten } from '../../config/written-text.ts';
+import { decodeText } from '../../config/written-text.ts';
 import { errorMessage } from '../../core/system-error.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { readClientConfiguration } from './client-configuration.ts';
@@ -61,7 +61,7 @@ function openShell(...[options, output]: ConstructorParameters<typeof Shell>): S
 async function runPiped(shell: Shell): Promise<void> {
   for await (const line of pipedLines(process.stdin)) {
     await shell.runLine(line);
-    if (shell.isOver) break;
+    if (shell.isFinished) break;
   }
   // After `quit`, a pipe that is still open must not keep the process alive.
   process.stdin.pause().unref?.();
@@ -71,7 +71,7 @@ async function runPiped(shell: Shell): Promise<void> {
 async function* pipedLines(input: AsyncIterable<Buffer>): AsyncGenerator<string> {
   const bytes = Readable.from(withoutUtf16(input), { objectMode: false }).setEncoding('latin1');
   for await (const line of readline.createInterface({ input: bytes, crlfDelay: Infinity })) {
-    yield decodeWritten(Buffer.from(line, 'latin1')).text;
+    yield decodeText(Buffer.from(line, 'latin1')).text;
   }
 }
 
@@ -80,9 +80,9 @@ async function* withoutUtf16(input: AsyncIterable<Buffer>): AsyncGenerator<Buffe
   const held: Buffer[] = [];
   let isUtf16: boolean | undefined;
   for await (const chunk of input) {
-    isUtf16 ??= decodeWritten(chunk).encoding === 'UTF-16';
+    isUtf16 ??= decodeText(chunk).encoding === 'UTF-16';
     if (isUtf16) held.push(chunk);
     else yield chunk;
   }
-  if (isUtf16) yield Buffer.from(decodeWritten(Buffer.concat(held)).text);
+  if (isUtf16) yield Buffer.from(decodeText(Buffer.concat(held)).text);
 }

@@ -38,7 +38,7 @@ const TEXTS = new Map<number, string>([
   [ErrorCode.quotaExceeded, 'Quota has exceeded '],
 ]);
 /** Errors without a path. */
-const WHOLE_TEXTS = new Map<number, string>([
+const PATHLESS_TEXTS = new Map<number, string>([
   [
     ErrorCode.reconfigInProgress,
     'Another reconfiguration is in progress -- concurrent reconfigs not supported (yet)',
@@ -60,7 +60,7 @@ export function errorText(error: unknown): string {
   if (text !== undefined && error instanceof ZooKeeperError) {
     return `${text}: ${error.path ?? 'null'}`;
   }
-  const whole = error instanceof ZooKeeperError ? WHOLE_TEXTS.get(error.code) : undefined;
+  const whole = error instanceof ZooKeeperError ? PATHLESS_TEXTS.get(error.code) : undefined;
   if (whole !== undefined) return whole;
   return errorMessage(error);
 }

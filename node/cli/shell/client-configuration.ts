@@ -4,7 +4,7 @@
  */
 
 import { parseProperties } from '../../config/properties.ts';
-import { readWrittenFile } from '../../config/written-text.ts';
+import { readTextFile } from '../../config/written-text.ts';
 import { errorMessage } from '../../core/system-error.ts';
 import { CliError } from './cli-error.ts';
 
@@ -22,7 +22,7 @@ export function readClientConfiguration(file: string): string[] {
 
 function textOf(file: string): string {
   try {
-    return readWrittenFile(file).text;
+    return readTextFile(file).text;
   } catch (error) {
     throw new CliError(`-client-configuration cannot be read: ${errorMessage(error)}`);
   }

@@ -45,8 +45,8 @@ function lastWord(line: string): LastWord {
   let last: LastWord = { raw: '', quote: '', text: '' };
   for (const { text, quote, isOpen, at, end } of scanWords(line)) {
     // Do not complete a word that is terminated by a closing quote or by whitespace.
-    const isOver = quote !== '' && !isOpen;
-    last = isOver || end < line.length ? last : { raw: line.slice(at), quote, text };
+    const isClosed = quote !== '' && !isOpen;
+    last = isClosed || end < line.length ? last : { raw: line.slice(at), quote, text };
   }
   return last;
 }
@@ -57,19 +57,19 @@ async function completePath(source: CompletionSource, word: LastWord): Promise<s
   const slash = text.lastIndexOf('/');
   const parent = slash === 0 ? '/' : text.slice(0, slash);
   const children = await source.childrenOf(parent);
-  const fitting = children.filter(
+  const matches = children.filter(
     (name) => printable(name) === name && !(quote === '' ? /\s/.test(name) : name.includes(quote)),
   );
   return startingWith(
-    fitting.map((name) => `${quote}${text.slice(0, slash + 1)}${name}`),
+    matches.map((name) => `${quote}${text.slice(0, slash + 1)}${name}`),
     raw,
   ).sort();
 }
 
 /** Appends a space to a unique match. Paths do not use this, because they may continue. */
 function wholeWords(words: readonly string[], prefix: string): string[] {
-  const fitting = startingWith(words, prefix);
-  return fitting.length === 1 ? fitting.map((word) => `${word} `) : fitting;
+  const matches = startingWith(words, prefix);
+  return matches.length === 1 ? matches.map((word) => `${word} `) : matches;
 }
 
 function startingWith(words: readonly string[], prefix: string): string[] {

@@ -2,7 +2,7 @@
 
 import type { Reconfiguration } from '../../client/zookeeper-client.ts';
 import { parseProperties } from '../../config/properties.ts';
-import { readWrittenFile, WrittenFileError } from '../../config/written-text.ts';
+import { readTextFile, TextFileError } from '../../config/written-text.ts';
 import { CliError } from './cli-error.ts';
 import { type Command, printLines, usageError } from './command.ts';
 import type { Flags } from './flags.ts';
@@ -66,11 +66,11 @@ function clientConfig(text: string): string {
 function reconfiguration(flags: Flags): Reconfiguration {
   const [file, members] = [flags.value('file'), flags.value('members')];
   const [add, remove] = [flags.value('add'), flags.value('remove')];
-  const isWhole = file !== undefined || members !== undefined;
-  const isStep = add !== undefined || remove !== undefined;
-  if (!isWhole && !isStep) throw usageError(RECONFIG);
+  const isBulk = file !== undefined || members !== undefined;
+  const isIncremental = add !== undefined || remove !== undefined;
+  if (!isBulk && !isIncremental) throw usageError(RECONFIG);
   const configVersion = parseVersion(flags.value('v'));
-  if (isWhole && isStep) {
+  if (isBulk && isIncremental) {
     throw new CliError(
       "Can't use -file or -members together with -add or -remove (mixing incremental" +
         ' and non-incremental modes is not allowed)',
@@ -100,9 +100,9 @@ function parseVersion(text: string | undefined): number {
 function membersOf(file: string): string {
   let text: string;
   try {
-    text = readWrittenFile(file).text;
+    text = readTextFile(file).text;
   } catch (error) {
-    if (!(error instanceof WrittenFileError)) throw error;
+    if (!(error instanceof TextFileError)) throw error;
     const why = error.code === 'ENOENT' ? 'No such file or directory' : error.reason;
     throw new CliError(`Error processing ${file}${file} (${why})`);
   }

@@ -28,16 +28,16 @@ export function parseFlags(
 ): Flags {
   const values = new Map<string, string>();
   const operands: string[] = [];
-  let areOver = false;
+  let flagsEnded = false;
   for (let at = 0; at < words.length; at += 1) {
     const typed = words[at] ?? '';
     const plain = plainPunctuation(typed);
     const isData = operands.length === dataAt;
     const word = !isData && isFlag(plain, letters, names) ? plain : typed;
-    if (areOver || word === '-' || !word.startsWith('-')) {
+    if (flagsEnded || word === '-' || !word.startsWith('-')) {
       operands.push(typed);
     } else if (word === '--') {
-      areOver = true;
+      flagsEnded = true;
     } else if (names.includes(word.slice(1))) {
       at += 1;
       values.set(word.slice(1), requiredValue(word.slice(1), words[at]));
@@ -66,9 +66,9 @@ function takeFlags(
 ): boolean {
   for (let i = 1; i < word.length; i += 1) {
     const letter = word.charAt(i);
-    const place = letter === ':' ? -1 : letters.indexOf(letter);
-    if (place === -1) throw new CliError(`Unrecognized option: ${word}`);
-    if (letters.charAt(place + 1) !== ':') {
+    const position = letter === ':' ? -1 : letters.indexOf(letter);
+    if (position === -1) throw new CliError(`Unrecognized option: ${word}`);
+    if (letters.charAt(position + 1) !== ':') {
       values.set(letter, '');
       continue;
     }

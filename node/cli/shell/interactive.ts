@@ -71,7 +71,7 @@ export async function runInteractive(shell: Shell, output: TerminalOutput): Prom
   const lines = new LineQueue(editor);
   try {
     await Promise.race([shell.connected(CONNECT_WAIT_MS), lines.closed]);
-    while (!shell.isOver) {
+    while (!shell.isFinished) {
       const line = await ask(editor, lines, output, shell.prompt);
       if (line === undefined) break;
       // Ctrl-C exits the shell even while a command is waiting for a server.

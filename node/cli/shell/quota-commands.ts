@@ -42,12 +42,12 @@ const SET_QUOTA: Command = {
       context.err(`cannot set a quota under the path: ${ROOT}`);
       return;
     }
-    const asked = askedLimit(context, flags);
-    if (asked === undefined) return;
+    const requested = requestedLimit(context, flags);
+    if (requested === undefined) return;
     const { client } = context;
     if ((await client.exists(path)) === null) throw new CliError(`${path} does not exist.`);
     await refuseNested(client, path);
-    await writeLimits(context, path, asked);
+    await writeLimits(context, path, requested);
   },
 };
 
@@ -60,7 +60,7 @@ const LIST_QUOTA: Command = {
     const [path = ''] = flags.operands;
     const { client } = context;
     context.err(`absolute path is ${ROOT}${path}${LIMITS}`);
-    await whereQuotaExists(context, path, async () => {
+    await withExistingQuota(context, path, async () => {
       const limits = await client.getData(ROOT + path + LIMITS);
       context.out(`Output quota for ${path} ${quotaText(limits.data)}`);
       const stats = await client.getData(ROOT + path + STATS);
@@ -82,7 +82,7 @@ const DELETE_QUOTA: Command = {
       context.out(`Quota does not exist for ${path}`);
       return;
     }
-    await whereQuotaExists(context, path, async () => {
+    await withExistingQuota(context, path, async () => {
       const key = KEYS.find(([letter]) => flags.has(letter))?.[1];
       if (key === undefined) await deleteQuota(client, ROOT + path);
       else {
@@ -96,15 +96,15 @@ const DELETE_QUOTA: Command = {
 export const QUOTA_COMMANDS: readonly Command[] = [SET_QUOTA, LIST_QUOTA, DELETE_QUOTA];
 
 /** The limit that the flag sets. Prints an error and returns undefined if the value is invalid. */
-function askedLimit(context: CommandContext, flags: Flags): Partial<QuotaNumbers> | undefined {
+function requestedLimit(context: CommandContext, flags: Flags): Partial<QuotaNumbers> | undefined {
   const [letter = '', key = 'count'] = KEYS.find(([known]) => flags.has(known)) ?? [];
   const text = flags.value(letter) ?? '';
   const value = Number(text);
-  const isOfCount = key === 'count' || key === 'countHardLimit';
-  const max = isOfCount ? INT_MAX : Number.MAX_SAFE_INTEGER;
+  const isCount = key === 'count' || key === 'countHardLimit';
+  const max = isCount ? INT_MAX : Number.MAX_SAFE_INTEGER;
   if (!/^[+-]?\d+$/.test(text) || Math.abs(value) > max) {
     context.err('NumberFormatException happens when parsing the option value');
-  } else if (isOfCount && value <= 0) {
+  } else if (isCount && value <= 0) {
     context.err('the num quota must be greater than zero');
   } else if (value < 0) {
     context.err('the bytes quota must be greater than or equal to zero');
@@ -136,7 +136,7 @@ async function refuseNested(client: ZooKeeperClient, path: string): Promise<void
 async function writeLimits(
   context: CommandContext,
   path: string,
-  asked: Partial<QuotaNumbers>,
+  requested: Partial<QuotaNumbers>,
 ): Promise<void> {
   const { client } = context;
   const file = ROOT + path + LIMITS;
@@ -145,14 +145,14 @@ async function writeLimits(
       await createIfMissing(client, ROOT + path.slice(0, end));
     }
     await createIfMissing(client, ROOT + path);
-    const limits = { ...NONE, ...asked };
+    const limits = { ...NONE, ...requested };
     await client.create(file, limitsText(limits));
     await client.create(ROOT + path + STATS, 'count=0,bytes=0');
-    await warnOfTooMuch(context, path, limits);
+    await warnIfExceeded(context, path, limits);
     return;
   }
-  const limits = { ...parseQuota((await client.getData(file)).data), ...asked };
-  await warnOfTooMuch(context, path, limits);
+  const limits = { ...parseQuota((await client.getData(file)).data), ...requested };
+  await warnIfExceeded(context, path, limits);
   await client.setData(file, limitsText(limits));
 }
 
@@ -162,7 +162,7 @@ async function createIfMissing(client: ZooKeeperClient, path: string): Promise<v
   });
 }
 
-async function warnOfTooMuch(
+async function warnIfExceeded(
   context: CommandContext,
   path: string,
   limits: QuotaNumbers,
@@ -185,7 +185,7 @@ async function deleteQuota(client: ZooKeeperClient, path: string): Promise<void>
   }
 }
 
-async function whereQuotaExists(
+async function withExistingQuota(
   context: CommandContext,
   path: string,
   body: () => Promise<void>,

@@ -3,14 +3,14 @@
  * znodes or watches is reached. Picket reports the details through the four-letter word `room`;
  * ZooKeeper does not.
  */
-import { askWord } from '../../client/four-letter-word.ts';
+import { sendFourLetterWord } from '../../client/four-letter-word.ts';
 import { CliError } from './cli-error.ts';
 import type { Command } from './command.ts';
 
 const TIMEOUT_MS = 3000;
 const MIB = 1024 * 1024;
 
-interface Room {
+interface MemoryUsage {
   /** Human-readable description of the leader. */
   readonly leader: string;
   /** The queried server is the one that enforces the tree size limit. */
@@ -23,17 +23,17 @@ interface Room {
 }
 
 /** Explains a command's SystemError. Null if the server reports no details. */
-export async function reasonOfRefusal(
+export async function explainSystemError(
   server: string | undefined,
   isAboutWatch: boolean,
 ): Promise<string | null> {
-  const room = await askRoom(server);
+  const room = await queryMemoryUsage(server);
   if (room === null) return null;
   return isAboutWatch ? watchReason(room, server) : treeReason(room);
 }
 
 /** Parses the response to `room`. Null for any other response. */
-export function parseRoom(answer: string, server: string): Room | null {
+export function parseMemoryUsage(answer: string, server: string): MemoryUsage | null {
   const values = new Map(
     answer.split('\n').map((line): [string, string] => {
       const [name = '', value = ''] = line.split('\t');
@@ -54,16 +54,16 @@ export function parseRoom(answer: string, server: string): Room | null {
   };
 }
 
-export function treeReason({ leader, isLeader, treeBytes, treeBytesMax }: Room): string {
-  const most = isLeader ? ` of ${mib(treeBytesMax)}` : '';
+export function treeReason({ leader, isLeader, treeBytes, treeBytesMax }: MemoryUsage): string {
+  const limit = isLeader ? ` of ${mib(treeBytesMax)}` : '';
   return (
     `The tree is full: ${leader} rejects writes that enlarge it. The tree uses ` +
-    `${mib(treeBytes)}${most}; delete znodes, or raise picket.tree.bytesMax there and on every ` +
+    `${mib(treeBytes)}${limit}; delete znodes, or raise picket.tree.bytesMax there and on every ` +
     'other server that can become leader.'
   );
 }
 
-export function watchReason(room: Room, server = 'this server'): string {
+export function watchReason(room: MemoryUsage, server = 'this server'): string {
   const { watchBytes, watchBytesMax, clientWatchBytesMax } = room;
   return (
     `The memory limit for watches is reached: all clients together use ${mib(watchBytes)} of ` +
@@ -81,22 +81,22 @@ export const ROOM: Command = {
   async run({ client, out }) {
     await client.connect();
     const { server } = client;
-    const room = await askRoom(server);
+    const room = await queryMemoryUsage(server);
     if (room === null)
       throw new CliError(`${server} does not report its memory use: it is not a Picket server`);
     const { leader, isLeader, treeBytes, treeBytesMax, watchBytes, watchBytesMax } = room;
-    const decides = isLeader ? ` of ${mib(treeBytesMax)}` : `; ${leader} enforces the limit`;
-    out(`znodes: ${mib(treeBytes)}${decides} (picket.tree.bytesMax)`);
+    const limit = isLeader ? ` of ${mib(treeBytesMax)}` : `; ${leader} enforces the limit`;
+    out(`znodes: ${mib(treeBytes)}${limit} (picket.tree.bytesMax)`);
     out(`watches: ${mib(watchBytes)} of ${mib(watchBytesMax)} (picket.watches.bytesMax)`);
   },
 };
 
-async function askRoom(server: string | undefined): Promise<Room | null> {
+async function queryMemoryUsage(server: string | undefined): Promise<MemoryUsage | null> {
   if (server === undefined) return null;
   const colon = server.lastIndexOf(':');
   const host = server.slice(0, colon).replace(/^\[|\]$/g, '');
   const port = Number(server.slice(colon + 1));
-  return parseRoom(await askWord('room', { host, port, timeoutMs: TIMEOUT_MS }), server);
+  return parseMemoryUsage(await sendFourLetterWord('room', { host, port, timeoutMs: TIMEOUT_MS }), server);
 }
 
 /** Small sizes are printed in bytes, because tests use small limits. */

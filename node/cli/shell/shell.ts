@@ -21,7 +21,7 @@ import { parseFlags } from './flags.ts';
 import { CLI_USAGE, type CliOptions } from './options.ts';
 import { QUOTA_COMMANDS } from './quota-commands.ts';
 import { READ_COMMANDS } from './read-commands.ts';
-import { ROOM, reasonOfRefusal } from './room.ts';
+import { ROOM, explainSystemError } from './room.ts';
 import { WATCH_COMMANDS } from './watch-commands.ts';
 import { splitWords } from './words.ts';
 import { WRITE_COMMANDS } from './write-commands.ts';
@@ -68,8 +68,8 @@ export class Shell {
   private isSilent = false;
   private status = 0;
   private hasQuit = false;
-  private readonly failuresTold = new Set<string>();
-  private readonly beingAsked = new Set<string>();
+  private readonly reportedFailures = new Set<string>();
+  private readonly pendingProbes = new Set<string>();
   private readonly disposal = new AbortController();
 
   /** Starts connecting. Throws if the connect string is invalid. */
@@ -91,7 +91,7 @@ export class Shell {
   }
 
   /** True after `quit`. */
-  get isOver(): boolean {
+  get isFinished(): boolean {
     return this.hasQuit;
   }
 
@@ -169,7 +169,7 @@ export class Shell {
   // The built-in commands.
 
   async close(): Promise<void> {
-    refuseOver(this.client);
+    assertOpen(this.client);
     await this.client.close();
   }
 
@@ -226,7 +226,7 @@ export class Shell {
     if (!hasCode(error, ErrorCode.systemError)) return;
     // A full tree rejects only writes. Other commands can hit only the watch limit.
     const isWrite = [...WRITE_COMMANDS, ...QUOTA_COMMANDS].some((command) => command.name === name);
-    const reason = await reasonOfRefusal(this.client.server, !isWrite);
+    const reason = await explainSystemError(this.client.server, !isWrite);
     if (reason !== null) this.output.err(reason);
   }
 
@@ -251,7 +251,7 @@ export class Shell {
         out: (line) => output.out(line),
         err: (line) => output.err(line),
         get client() {
-          refuseOver(client);
+          assertOpen(client);
           return client;
         },
       },
@@ -266,7 +266,7 @@ export class Shell {
       canBeReadOnly: this.options.readOnly,
       onState: (event) => this.show(event, 'None', null),
       onWatch: ({ type, path }) => this.show('SyncConnected', type, path),
-      onConnectFailure: (server, reason) => void this.tellFailure(server, reason),
+      onConnectFailure: (server, reason) => void this.reportFailure(server, reason),
     });
     // Each command waits for the connection itself and reports a failure.
     client.connect().catch(() => undefined);
@@ -281,19 +281,19 @@ export class Shell {
   }
 
   /** Prints a failure only once per server and reason, because the client keeps retrying. */
-  private async tellFailure(server: string, failure: Error): Promise<void> {
+  private async reportFailure(server: string, failure: Error): Promise<void> {
     const [address] = parseConnectString(server).hosts;
-    if (this.isSilent || address === undefined || this.beingAsked.has(server)) return;
-    this.beingAsked.add(server);
+    if (this.isSilent || address === undefined || this.pendingProbes.has(server)) return;
+    this.pendingProbes.add(server);
     const reason = await refusalReason(address, failure, this.disposal.signal);
-    this.beingAsked.delete(server);
+    this.pendingProbes.delete(server);
     const line = `Cannot connect to ${server}: ${reason}; still trying`;
-    if (this.failuresTold.has(line)) return;
-    this.failuresTold.add(line);
+    if (this.reportedFailures.has(line)) return;
+    this.reportedFailures.add(line);
     this.output.err(line);
   }
 }
 
-function refuseOver({ state }: ZooKeeperClient): void {
+function assertOpen({ state }: ZooKeeperClient): void {
   if (state === 'CLOSED' || state === 'AUTH_FAILED') throw new NotConnectedError();
 }

@@ -85,10 +85,10 @@ const DELETE_ALL: Command = {
     const [path = ''] = flags.operands;
     const batch = batchOf(flags);
     // The root and /zookeeper belong to the server, so `deleteall /` deletes everything else.
-    const isOurs = (other: string) => other !== '/' && !/^\/zookeeper(\/|$)/.test(other);
+    const isDeletable = (other: string) => other !== '/' && !/^\/zookeeper(\/|$)/.test(other);
     const paths = await listSubtree(context.client, path);
-    const doomed = path === '/' ? paths.filter(isOurs) : paths;
-    if (await deleteBottomUp(context.client, doomed, batch)) return;
+    const toDelete = path === '/' ? paths.filter(isDeletable) : paths;
+    if (await deleteBottomUp(context.client, toDelete, batch)) return;
     context.err('Failed to delete some node(s) in the subtree!');
   },
 };

@@ -1,25 +1,25 @@
 /** The host agent's view of the ensemble, from the same queries as `picket spare` and `status`. */
-import type { Ensemble, Sight, SpareWord } from '../../../firmware-host/host/power/ensemble.ts';
+import type { EnsembleProbe, BoardProbeResult, SpareVerdict } from '../../../firmware-host/host/power/ensemble.ts';
 import type { HostPort } from '../../client/connect-string.ts';
 import type { PeerConfig } from '../../config/peer-config.ts';
-import { askAny } from '../status/ask-any.ts';
-import { askServer } from '../status/ask-server.ts';
-import { ensembleStatus, WORKING } from '../status/ensemble-status.ts';
-import { askSpare } from './spare-answer.ts';
+import { queryAny } from '../status/ask-any.ts';
+import { queryServer } from '../status/ask-server.ts';
+import { ensembleStatus, SERVING_ROLES } from '../status/ensemble-status.ts';
+import { querySpare } from './spare-answer.ts';
 import { spareText } from './spare-text.ts';
 
-type Places = ReadonlyMap<number, HostPort>;
+type Addresses = ReadonlyMap<number, HostPort>;
 
-export function ensembleOf(config: PeerConfig): Ensemble {
-  const places = clientPlaces(config);
+export function createEnsembleProbe(config: PeerConfig): EnsembleProbe {
+  const addresses = clientAddresses(config);
   return {
-    maySpare: (sid) => maySpare(sid, places),
-    lookAt: (sid) => lookAt(sid, places),
+    checkSpare: (sid) => maySpare(sid, addresses),
+    probe: (sid) => lookAt(sid, addresses),
   };
 }
 
-async function maySpare(sid: number, places: Places): Promise<SpareWord> {
-  const outcome = places.size === 0 ? null : await askSpare(String(sid), [...places.values()]);
+async function maySpare(sid: number, addresses: Addresses): Promise<SpareVerdict> {
+  const outcome = addresses.size === 0 ? null : await querySpare(String(sid), [...addresses.values()]);
   if (outcome?.kind === 'answered') {
     return { isSpare: outcome.answer.isSpare, text: spareText(outcome.answer) };
   }
@@ -27,33 +27,33 @@ async function maySpare(sid: number, places: Places): Promise<SpareWord> {
   return { isSpare: false, text };
 }
 
-async function lookAt(sid: number, places: Places): Promise<Sight> {
-  const own = places.get(sid);
-  const others = [...places].filter(([other]) => other !== sid).map(([, place]) => place);
-  const [itself, told] = await Promise.all([
-    own === undefined ? null : askServer(own),
-    others.length === 0 ? null : askAny(others),
+async function lookAt(sid: number, addresses: Addresses): Promise<BoardProbeResult> {
+  const own = addresses.get(sid);
+  const others = [...addresses].filter(([other]) => other !== sid).map(([, address]) => address);
+  const [itself, response] = await Promise.all([
+    own === undefined ? null : queryServer(own),
+    others.length === 0 ? null : queryAny(others),
   ]);
   const answers = itself !== null && itself.kind !== 'silent';
-  if (told?.answer.kind !== 'boards') return { answers, isAtWork: null, away: [] };
-  const { leaderSid, boards } = await ensembleStatus(told.answer.boards, told.server.port);
+  if (response?.answer.kind !== 'boards') return { answers, isOnline: null, offline: [] };
+  const { leaderSid, boards } = await ensembleStatus(response.answer.boards, response.server.port);
   const role = boards.find((board) => board.sid === sid)?.role ?? null;
   const away = boards.filter((board) => board.role === 'offline' && board.sid !== sid);
   return {
     answers,
-    isAtWork: leaderSid === null ? null : WORKING.has(role),
-    away: away.map((board) => board.sid),
+    isOnline: leaderSid === null ? null : SERVING_ROLES.has(role),
+    offline: away.map((board) => board.sid),
   };
 }
 
 /** The client address of each server. The port defaults to the local server's. */
-function clientPlaces(config: PeerConfig): Places {
-  const places = new Map<number, HostPort>();
+function clientAddresses(config: PeerConfig): Addresses {
+  const addresses = new Map<number, HostPort>();
   for (const { sid, host, clientHost, clientPort = config.clientPort } of config.servers) {
     const isAnywhere = clientHost === undefined || ['0.0.0.0', '::', ''].includes(clientHost);
-    if (clientPort > 0) places.set(sid, { host: isAnywhere ? host : clientHost, port: clientPort });
+    if (clientPort > 0) addresses.set(sid, { host: isAnywhere ? host : clientHost, port: clientPort });
   }
   const { clientPortAddress: ownHost = 'localhost', clientPort } = config;
-  if (clientPort > 0) places.set(config.sid, { host: ownHost, port: clientPort });
-  return places;
+  if (clientPort > 0) addresses.set(config.sid, { host: ownHost, port: clientPort });
+  return addresses;
 }

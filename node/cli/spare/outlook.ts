@@ -4,7 +4,7 @@
  */
 import { mayFail } from '../../core/boards/spare.ts';
 import { MajorityVerifier } from '../../core/zab/quorum-verifier.ts';
-import { type EnsembleStatus, WORKING } from '../status/ensemble-status.ts';
+import { type EnsembleStatus, SERVING_ROLES } from '../status/ensemble-status.ts';
 
 /** Servers whose joint failure would cost the quorum, and their shared failure domain, if any. */
 export interface FatalFailure {
@@ -32,8 +32,8 @@ export function outlookWithout(sid: number, status: EnsembleStatus): Outlook {
   const voters = status.boards.filter(({ isObserver }) => !isObserver);
   const isObserver = voters.every((board) => board.sid !== sid);
   const others = voters.filter((board) => board.sid !== sid);
-  const left = others.filter(({ role }) => WORKING.has(role)).map((board) => board.sid);
-  const missing = others.filter(({ role }) => !WORKING.has(role)).map((board) => board.sid);
+  const left = others.filter(({ role }) => SERVING_ROLES.has(role)).map((board) => board.sid);
+  const missing = others.filter(({ role }) => !SERVING_ROLES.has(role)).map((board) => board.sid);
   const parties = { isObserver, left, missing };
   if (status.hasGroups || voters.length === 0) {
     return { ...parties, needed: null, isMajority: null, mayFail: null, fatal: null };

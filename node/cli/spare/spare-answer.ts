@@ -3,12 +3,12 @@
  * leader decides if it can. If the leader runs ZooKeeper or an earlier Picket, each server is
  * queried individually, and unreachable servers do not count.
  */
-import type { BoardsAnswer } from '../../admin/words/boards.ts';
+import type { BrdsResponse } from '../../admin/words/boards.ts';
 import type { HostPort } from '../../client/connect-string.ts';
 import { boardNamed } from '../../core/boards/board-name.ts';
 import type { BoardRole } from '../../core/boards/board-report.ts';
-import { askAny } from '../status/ask-any.ts';
-import { askServer } from '../status/ask-server.ts';
+import { queryAny } from '../status/ask-any.ts';
+import { queryServer } from '../status/ask-server.ts';
 import {
   type BoardStatus,
   type EnsembleStatus,
@@ -35,44 +35,44 @@ export type SpareOutcome =
   | { readonly kind: 'silent' };
 
 /** `name` is the board's name as the user typed it. */
-export async function askSpare(name: string, hosts: readonly HostPort[]): Promise<SpareOutcome> {
-  const { server, answer } = await askAny(hosts);
+export async function querySpare(name: string, hosts: readonly HostPort[]): Promise<SpareOutcome> {
+  const { server, answer } = await queryAny(hosts);
   if (answer.kind === 'silent') return { kind: 'silent' };
   if (answer.kind === 'plain') return { kind: 'notKnown' };
   const named = boardNamed(name, answer.boards.boards);
   if (typeof named === 'string') return { kind: 'noSuchBoard', problem: named };
-  const { told, status } = await freshest(server, answer.boards);
+  const { response, status } = await freshest(server, answer.boards);
   const board = status.boards.find(({ sid }) => sid === named.sid);
   if (board === undefined) return { kind: 'notKnown' };
-  return { kind: 'answered', answer: judge(board, told, status) };
+  return { kind: 'answered', answer: decide(board, response, status) };
 }
 
-interface Knowledge {
-  readonly told: BoardsAnswer;
+interface EnsembleSnapshot {
+  readonly response: BrdsResponse;
   readonly status: EnsembleStatus;
 }
 
 /** A follower's copy may be slightly stale, so query the leader. */
-async function freshest(server: HostPort, first: BoardsAnswer): Promise<Knowledge> {
+async function freshest(server: HostPort, first: BrdsResponse): Promise<EnsembleSnapshot> {
   const status = await ensembleStatus(first, server.port);
   const leader = status.boards.find(({ sid }) => sid === status.leaderSid);
-  if (leader === undefined || leader.sid === first.askedSid) return { told: first, status };
-  const own = await askServer({ host: leader.host, port: leader.clientPort ?? server.port });
+  if (leader === undefined || leader.sid === first.askedSid) return { response: first, status };
+  const own = await queryServer({ host: leader.host, port: leader.clientPort ?? server.port });
   if (own.kind === 'boards' && own.boards.askedSid === leader.sid) {
-    return { told: own.boards, status: await ensembleStatus(own.boards, server.port) };
+    return { response: own.boards, status: await ensembleStatus(own.boards, server.port) };
   }
-  if (own.kind === 'plain') return { told: first, status };
+  if (own.kind === 'plain') return { response: first, status };
   // The leader may have died since. If so, the other servers have noticed by now.
-  const again = await askServer(server);
-  if (again.kind !== 'boards') return { told: first, status: { ...status, leaderSid: null } };
-  return { told: again.boards, status: await ensembleStatus(again.boards, server.port) };
+  const again = await queryServer(server);
+  if (again.kind !== 'boards') return { response: first, status: { ...status, leaderSid: null } };
+  return { response: again.boards, status: await ensembleStatus(again.boards, server.port) };
 }
 
-function judge(board: BoardStatus, told: BoardsAnswer, status: EnsembleStatus): SpareAnswer {
+function decide(board: BoardStatus, response: BrdsResponse, status: EnsembleStatus): SpareAnswer {
   const { sid, host, role } = board;
   const { leaderSid } = status;
   const outlook = outlookWithout(sid, status);
-  const said = told.boards.find((each) => each.sid === sid)?.isSpare ?? null;
-  const isSpare = leaderSid !== null && (said ?? outlook.isMajority === true);
+  const reported = response.boards.find((each) => each.sid === sid)?.isSpare ?? null;
+  const isSpare = leaderSid !== null && (reported ?? outlook.isMajority === true);
   return { sid, host, isSpare, role, leaderSid, ...outlook };
 }

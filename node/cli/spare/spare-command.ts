@@ -7,8 +7,8 @@ import { formatHostPort, type HostPort, parseConnectString } from '../../client/
 import { printableLines } from '../../core/printable.ts';
 import { errorMessage } from '../../core/system-error.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
-import { silenceText } from '../status/ask-any.ts';
-import { askSpare } from './spare-answer.ts';
+import { noResponseText } from '../status/ask-any.ts';
+import { querySpare } from './spare-answer.ts';
 import { adviceText, spareText } from './spare-text.ts';
 
 export interface SpareOptions {
@@ -29,10 +29,10 @@ export async function runSpare(board: string, { server, json }: SpareOptions): P
   } catch (error) {
     return fail(errorMessage(error), ExitCode.invalidInvocation);
   }
-  const outcome = await askSpare(board, hosts);
+  const outcome = await querySpare(board, hosts);
   switch (outcome.kind) {
     case 'silent':
-      return fail(silenceText(hosts), ExitCode.notAsked);
+      return fail(noResponseText(hosts), ExitCode.notAsked);
     case 'notKnown': {
       const names = hosts.map(formatHostPort).join(', ');
       const message = `${names} cannot list the other servers; query a current Picket server`;

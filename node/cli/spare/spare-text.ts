@@ -17,9 +17,9 @@ export function spareText(answer: SpareAnswer): string {
 function yes(answer: SpareAnswer, name: string): string {
   const { isObserver, left, role } = answer;
   const who = serversText(left);
-  if (isObserver) return `${capital(name)} is an observer: ${who} ${go(left)} without it.`;
-  const isAway = role === 'offline' ? `${capital(name)} is already offline: ` : '';
-  const others = `${isAway}${who} ${go(left)} without ${isAway === '' ? name : 'it'}.`;
+  if (isObserver) return `${capital(name)} is an observer: ${who} ${continueVerb(left)} without it.`;
+  const offlinePrefix = role === 'offline' ? `${capital(name)} is already offline: ` : '';
+  const others = `${offlinePrefix}${who} ${continueVerb(left)} without ${offlinePrefix === '' ? name : 'it'}.`;
   return `${capital(others)} ${nextFailure(answer)}`;
 }
 
@@ -37,17 +37,17 @@ function nextFailure({ mayFail, fatal }: SpareAnswer): string {
 
 function no(answer: SpareAnswer, name: string): string {
   const { leaderSid, left, missing, needed, isMajority } = answer;
-  const away =
+  const offline =
     missing.length === 0 ? '' : ` ${capital(serversText(missing))} ${isAre(missing)} offline.`;
   if (leaderSid === null) {
-    return `The ensemble has no leader, so it needs every board.${away}`;
+    return `The ensemble has no leader, so it needs every board.${offline}`;
   }
   if (isMajority === true) {
     return `Some of the other servers are not in sync yet, and ${name} is needed until they are.`;
   }
   const rest = left.length === 0 ? 'no server' : `only ${serversText(left)}`;
   const count = needed === null ? 'that is not a quorum' : `${needed} are needed`;
-  return `Without ${name}, ${rest} would be left, and ${count}.${away}`;
+  return `Without ${name}, ${rest} would be left, and ${count}.${offline}`;
 }
 
 /** `server 1`, `server 1 or 3`. */
@@ -59,7 +59,7 @@ function isAre(sids: readonly number[]): string {
   return sids.length === 1 ? 'is' : 'are';
 }
 
-function go(sids: readonly number[]): string {
+function continueVerb(sids: readonly number[]): string {
   return sids.length === 1 ? 'continues' : 'continue';
 }
 

@@ -2,10 +2,10 @@
  * Decodes the response to `brds`. The input is untrusted and may come from a later version or
  * another program: unknown values become null, and control characters are replaced.
  */
-import type { BoardsAnswer, VotersView } from '../../admin/words/boards.ts';
+import type { BrdsResponse, VotersView } from '../../admin/words/boards.ts';
 import { type BoardFacts, boardFactsOf } from '../../core/boards/board-facts.ts';
 import { BOARD_ROLES, type BoardView, HEALTHS } from '../../core/boards/board-report.ts';
-import type { LethalDomain } from '../../core/boards/domains.ts';
+import type { CriticalDomain } from '../../core/boards/domains.ts';
 import { BRIDGE_STATES } from '../../core/bridge-report.ts';
 import { MEMBER_SID_MAX } from '../../core/tree/sessions/session-id-generator.ts';
 import { isIdText } from '../../core/zab/identity.ts';
@@ -18,7 +18,7 @@ const REASON_MAX = 1000;
 const PORT_MAX = 65_535;
 
 /** Returns null if the text is not a `brds` response. */
-export function decodeBoards(text: string): BoardsAnswer | null {
+export function decodeBoards(text: string): BrdsResponse | null {
   const { version, timeMs, hasGroups, hasVote, domains, voters, ...view } = parseObject(text);
   const { askedSid, leaderSid, boards, mayFail, waitsFor, otherKeySids, idConflicts } = view;
   const { ensembleId, foreignServers } = view;
@@ -60,7 +60,7 @@ function foreignOf(value: unknown): { sid: number; ensembleId: string } | null {
 }
 
 /** Replaces control characters, including those that change the text direction. */
-export function harmless(text: string): string {
+export function withoutControls(text: string): string {
   return text.replace(/[\p{C}\p{Zl}\p{Zp}]/gu, '?');
 }
 
@@ -89,7 +89,7 @@ function boardOf(value: unknown): BoardView | null {
   };
 }
 
-function bridgeOf({ mqtt }: Fields): Pick<BoardsAnswer, 'mqtt'> {
+function bridgeOf({ mqtt }: Fields): Pick<BrdsResponse, 'mqtt'> {
   const { state: name, reason, lag, resyncs } = objectOf(mqtt);
   const state = BRIDGE_STATES.find((known) => known === name);
   if (state === undefined) return {};
@@ -118,10 +118,10 @@ function voterListFrom(value: unknown): VoterList | null {
 
 function factsOf(value: unknown): BoardFacts {
   const facts = Object.entries(boardFactsOf(value));
-  return Object.fromEntries(facts.map(([name, text]) => [name, harmless(text)]));
+  return Object.fromEntries(facts.map(([name, text]) => [name, withoutControls(text)]));
 }
 
-function lethalOf(value: unknown): LethalDomain | null {
+function lethalOf(value: unknown): CriticalDomain | null {
   const { domain, sids, remedy } = objectOf(value);
   const servers = listOf(sids, (sid) => countOf(sid, 0, MEMBER_SID_MAX));
   if (typeof domain !== 'string' || servers.length === 0) return null;
@@ -160,5 +160,5 @@ function countOf(value: unknown, min = 0, max = Number.MAX_SAFE_INTEGER): number
 }
 
 function textOf(value: unknown, lengthMax = TEXT_MAX): string {
-  return typeof value === 'string' ? harmless(value.slice(0, lengthMax)) : '';
+  return typeof value === 'string' ? withoutControls(value.slice(0, lengthMax)) : '';
 }

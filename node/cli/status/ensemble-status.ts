@@ -4,7 +4,7 @@
  * is no leader.
  */
 
-import type { BoardsAnswer, VotersView } from '../../admin/words/boards.ts';
+import type { BrdsResponse, VotersView } from '../../admin/words/boards.ts';
 import { formatHostPort, type HostPort } from '../../client/connect-string.ts';
 import { parseMode } from '../../client/four-letter-word.ts';
 import type { BoardRole, BoardView } from '../../core/boards/board-report.ts';
@@ -12,7 +12,7 @@ import type { DomainFindings } from '../../core/boards/domains.ts';
 import { mayFail } from '../../core/boards/spare.ts';
 import { MajorityVerifier } from '../../core/zab/quorum-verifier.ts';
 import { type BridgeStatus, bridgesOf } from '../mqtt/bridge-status.ts';
-import { type Answer, askServer } from './ask-server.ts';
+import { type StatusResponse, queryServer } from './ask-server.ts';
 
 export interface BoardStatus extends Omit<BoardView, 'sinceMs' | 'rejoinsAtMs'> {
   /** Time since its health last changed. */
@@ -23,7 +23,7 @@ export interface BoardStatus extends Omit<BoardView, 'sinceMs' | 'rejoinsAtMs'> 
 
 export interface EnsembleStatus
   extends Pick<
-    BoardsAnswer,
+    BrdsResponse,
     'waitsFor' | 'otherKeySids' | 'idConflicts' | 'ensembleId' | 'foreignServers'
   > {
   /** `impaired`: the ensemble is serving, but a board is missing, degraded or unknown. */
@@ -43,9 +43,9 @@ export interface EnsembleStatus
   readonly mqtt?: readonly BridgeStatus[];
 }
 
-type Answers = ReadonlyMap<number, Answer>;
+type Responses = ReadonlyMap<number, StatusResponse>;
 
-export const WORKING: ReadonlySet<BoardRole | null> = new Set([
+export const SERVING_ROLES: ReadonlySet<BoardRole | null> = new Set([
   'leading',
   'following',
   'observing',
@@ -61,8 +61,8 @@ const MODES: ReadonlyMap<string, BoardRole> = new Map<string, BoardRole>([
 ]);
 
 /** `first` came from `port`, which is assumed to be the client port of servers that report none. */
-export async function ensembleStatus(first: BoardsAnswer, port: number): Promise<EnsembleStatus> {
-  const answers = await askSingly(first, port);
+export async function ensembleStatus(first: BrdsResponse, port: number): Promise<EnsembleStatus> {
+  const answers = await queryIndividually(first, port);
   const views = [...answers.values()].flatMap((it) => (it.kind === 'boards' ? [it.boards] : []));
   const view = views.find(({ leaderSid }) => leaderSid !== null) ?? first;
   const { askedSid, waitsFor, otherKeySids, idConflicts } = first;
@@ -77,13 +77,13 @@ export async function ensembleStatus(first: BoardsAnswer, port: number): Promise
   const leading = boards.find(({ role }) => role === 'leading')?.sid;
   const leaderSid = view.leaderSid ?? leading ?? null;
   return {
-    state: leaderSid === null ? 'noQuorum' : boards.every(isWell) ? 'well' : 'impaired',
+    state: leaderSid === null ? 'noQuorum' : boards.every(isHealthy) ? 'well' : 'impaired',
     toldBySid: view.askedSid,
     leaderSid,
     mayFail:
       leaderSid === null
         ? null
-        : (view.mayFail ?? countSpares(boards.slice(0, view.boards.length), view.hasGroups)),
+        : (view.mayFail ?? faultTolerance(boards.slice(0, view.boards.length), view.hasGroups)),
     boards,
     hasGroups: view.hasGroups,
     domains: view.domains,
@@ -98,9 +98,9 @@ export async function ensembleStatus(first: BoardsAnswer, port: number): Promise
 }
 
 function foreignAmong(
-  views: readonly BoardsAnswer[],
+  views: readonly BrdsResponse[],
   own: string | undefined,
-): NonNullable<BoardsAnswer['foreignServers']> {
+): NonNullable<BrdsResponse['foreignServers']> {
   return views.flatMap(({ askedSid: sid, ensembleId }) => {
     const isForeign = own !== undefined && ensembleId !== undefined && ensembleId !== own;
     return isForeign ? [{ sid, ensembleId }] : [];
@@ -108,7 +108,7 @@ function foreignAmong(
 }
 
 /** A server's own report of its voter list overrides the queried server's view of it. */
-function votersOf(asked: VotersView, views: readonly BoardsAnswer[]): VotersView {
+function votersOf(asked: VotersView, views: readonly BrdsResponse[]): VotersView {
   if (asked.own === '') return asked;
   const lists = new Map(asked.others.map(({ sid, voters }) => [sid, voters]));
   for (const { askedSid, voters } of views) if (voters.own !== '') lists.set(askedSid, voters.own);
@@ -117,9 +117,9 @@ function votersOf(asked: VotersView, views: readonly BoardsAnswer[]): VotersView
 }
 
 /** Returns responses by sid: `first`, and one from each server that it does not fully describe. */
-async function askSingly(first: BoardsAnswer, port: number): Promise<Answers> {
+async function queryIndividually(first: BrdsResponse, port: number): Promise<Responses> {
   const { askedSid, leaderSid, boards } = first;
-  const answers = new Map<number, Answer>([[askedSid, { kind: 'boards', boards: first }]]);
+  const answers = new Map<number, StatusResponse>([[askedSid, { kind: 'boards', boards: first }]]);
   const isUnknown = ({ sid, role, health }: BoardView): boolean => {
     if (sid === askedSid) return false;
     // The leader has only the reason why a waiting server stopped, not its current health.
@@ -128,21 +128,21 @@ async function askSingly(first: BoardsAnswer, port: number): Promise<Answers> {
     if (first.mqtt !== undefined && role !== 'offline') return true;
     return leaderSid === null || role === null || (health === null && role !== 'offline');
   };
-  const placeOf = ({ host, clientPort }: BoardView): HostPort => {
+  const addressOf = ({ host, clientPort }: BoardView): HostPort => {
     return { host, port: clientPort ?? port };
   };
-  const places = boards.map((board) => formatHostPort(placeOf(board)));
+  const addresses = boards.map((board) => formatHostPort(addressOf(board)));
   const asked = boards.filter(isUnknown).map(async (board) => {
-    const place = placeOf(board);
+    const address = addressOf(board);
     // Skip servers on one host whose client ports are unknown: any of them could respond.
-    if (places.filter((other) => other === formatHostPort(place)).length > 1) return;
-    answers.set(board.sid, await askServer(place));
+    if (addresses.filter((other) => other === formatHostPort(address)).length > 1) return;
+    answers.set(board.sid, await queryServer(address));
   });
   await Promise.all(asked);
   return answers;
 }
 
-function statusOf(board: BoardView, view: BoardsAnswer, answer: Answer | undefined): BoardStatus {
+function statusOf(board: BoardView, view: BrdsResponse, answer: StatusResponse | undefined): BoardStatus {
   if (answer?.kind === 'boards') {
     const { boards, timeMs } = answer.boards;
     const own = boards.find(({ sid }) => sid === board.sid) ?? board;
@@ -152,8 +152,8 @@ function statusOf(board: BoardView, view: BoardsAnswer, answer: Answer | undefin
   if (answer === undefined) return known;
   if (answer.kind === 'plain') return { ...known, role: roleIn(answer.lines) ?? known.role };
   // Trust the leader's view if only the server's client port is unreachable.
-  const isAtWork = view.leaderSid !== null && WORKING.has(known.role);
-  return isAtWork || (view.leaderSid !== null && known.role === 'waiting')
+  const isServing = view.leaderSid !== null && SERVING_ROLES.has(known.role);
+  return isServing || (view.leaderSid !== null && known.role === 'waiting')
     ? known
     : { ...known, role: 'offline' };
 }
@@ -174,12 +174,12 @@ function roleIn(lines: readonly string[]): BoardRole | null {
   return lines.some((line) => line.includes('not currently serving')) ? 'looking' : null;
 }
 
-function isWell({ role, health }: BoardStatus): boolean {
-  return WORKING.has(role) && (health === 'sound' || health === null);
+function isHealthy({ role, health }: BoardStatus): boolean {
+  return SERVING_ROLES.has(role) && (health === 'sound' || health === null);
 }
 
 /** For leaders that do not report it (ZooKeeper, older Picket). Null for a hierarchical quorum. */
-function countSpares(boards: readonly BoardStatus[], hasGroups: boolean): number | null {
+function faultTolerance(boards: readonly BoardStatus[], hasGroups: boolean): number | null {
   const voters = boards.filter(({ isObserver }) => !isObserver);
   if (hasGroups || voters.length === 0) return null;
   const verifier = new MajorityVerifier({
@@ -187,7 +187,7 @@ function countSpares(boards: readonly BoardStatus[], hasGroups: boolean): number
     participants: voters.map(({ sid }) => sid),
     observers: [],
   });
-  const present = voters.filter(({ role }) => WORKING.has(role)).map(({ sid }) => sid);
+  const present = voters.filter(({ role }) => SERVING_ROLES.has(role)).map(({ sid }) => sid);
   const count = mayFail(verifier, new Set(present));
   return count < 0 ? null : count;
 }

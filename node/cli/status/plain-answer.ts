@@ -5,13 +5,13 @@ const REFUSAL = 'srvr is not executed because it is not in the whitelist';
 const NOT_SERVING = 'not currently serving requests';
 
 /** Whether the lines are a `srvr` response. Any program could be listening on the port. */
-export function isPlainAnswer(lines: readonly string[]): boolean {
+export function isSrvrResponse(lines: readonly string[]): boolean {
   const [first = ''] = lines;
   return VERSION.test(first) || first.includes(REFUSAL) || first.includes(NOT_SERVING);
 }
 
 /** `server` is the address that sent the lines. */
-export function plainLines(server: string, lines: readonly string[]): string[] {
+export function srvrStatusLines(server: string, lines: readonly string[]): string[] {
   const [first = ''] = lines;
   if (first.includes(REFUSAL)) {
     return [`${server} rejects srvr: add srvr to its 4lw.commands.whitelist.`];

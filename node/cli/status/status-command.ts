@@ -6,9 +6,9 @@
 import { formatHostPort, type HostPort, parseConnectString } from '../../client/connect-string.ts';
 import { errorMessage } from '../../core/system-error.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
-import { askAny, silenceText } from './ask-any.ts';
+import { queryAny, noResponseText } from './ask-any.ts';
 import { type EnsembleStatus, ensembleStatus } from './ensemble-status.ts';
-import { plainLines } from './plain-answer.ts';
+import { srvrStatusLines } from './plain-answer.ts';
 import { statusLines } from './status-text.ts';
 
 export interface StatusOptions {
@@ -34,17 +34,17 @@ export async function runStatus({ server, json, facts }: StatusOptions): Promise
     process.stderr.write(`picket status: ${errorMessage(error)}\n`);
     return ExitCode.invalidInvocation;
   }
-  const { server: asked, answer } = await askAny(hosts);
+  const { server: asked, answer } = await queryAny(hosts);
   const name = formatHostPort(asked);
   const print = (report: object, lines: readonly string[]): void => {
     process.stdout.write(`${json ? JSON.stringify(report, null, 2) : lines.join('\n')}\n`);
   };
   switch (answer.kind) {
     case 'silent':
-      process.stderr.write(`picket status: ${silenceText(hosts)}\n`);
+      process.stderr.write(`picket status: ${noResponseText(hosts)}\n`);
       return ExitCode.notAsked;
     case 'plain':
-      print({ server: name, srvr: answer.lines }, plainLines(name, answer.lines));
+      print({ server: name, srvr: answer.lines }, srvrStatusLines(name, answer.lines));
       return ExitCode.notAsked;
     case 'boards': {
       const { boards } = answer;

@@ -2,16 +2,16 @@
 
 import type { BoardRole } from '../../core/boards/board-report.ts';
 import { durationText } from '../../core/boards/board-words.ts';
-import { lethalText, serversText, sharedText } from '../../core/boards/domains.ts';
-import { AWAITS_ALL } from '../../core/zab/amnesia.ts';
-import { listed } from '../../core/zab/voter-list.ts';
+import { criticalDomainText, serversText, sharedText } from '../../core/boards/domains.ts';
+import { AWAITING_ALL_SERVERS } from '../../core/zab/amnesia.ts';
+import { formatVoters } from '../../core/zab/voter-list.ts';
 import { idConflictText } from '../../net/peer/election-identity.ts';
 import { bridgeNotes, hasBridgeProblem } from '../mqtt/bridge-status.ts';
-import { type BoardStatus, type EnsembleStatus, WORKING } from './ensemble-status.ts';
+import { type BoardStatus, type EnsembleStatus, SERVING_ROLES } from './ensemble-status.ts';
 
 const COLUMNS_MAX = 80;
 const GAP = '  ';
-const NOTHING = '–';
+const NO_VALUE = '–';
 const UNKNOWN = 'unknown';
 const HEADER = ['server', 'host', 'role', 'health', 'temp', 'behind', 'card'] as const;
 const HOST = 1;
@@ -24,14 +24,14 @@ const ABSENT: ReadonlySet<BoardRole | null> = new Set(['offline', 'waiting', nul
 export function statusLines(status: EnsembleStatus, askedSid: number, hasFacts = false): string[] {
   const notes = [...notesOn(status, askedSid)].flatMap((note) => wrapped(note, ''));
   return [
-    ...wrapped(summaryOf(status), ''),
+    ...wrapped(headline(status), ''),
     '',
     ...tableOf(status.boards, hasFacts),
     ...(notes.length === 0 ? [] : ['', ...notes]),
   ];
 }
 
-function summaryOf(status: EnsembleStatus): string {
+function headline(status: EnsembleStatus): string {
   const { state, leaderSid, mayFail } = status;
   const { own, others, remembered } = status.voters;
   if (leaderSid === null && remembered.some((list) => list !== own)) {
@@ -50,7 +50,7 @@ function summaryOf(status: EnsembleStatus): string {
     return 'Unhealthy. No leader: the servers hold the data of different ensembles.';
   }
   if (leaderSid === null)
-    return `Unhealthy. No leader, so writes are unavailable. ${outlookOf(status)}`;
+    return `Unhealthy. No leader, so writes are unavailable. ${quorumOutlook(status)}`;
   const tolerance = mayFail === null ? '' : ` ${toleranceText(mayFail)}`;
   const summary = `Leader: server ${leaderSid}.${tolerance}`;
   if (state !== 'well') return `Degraded. ${summary}`;
@@ -64,15 +64,15 @@ function toleranceText(failures: number): string {
 }
 
 /** Describes what is missing for an election. */
-function outlookOf({ boards, hasGroups, waitsFor }: EnsembleStatus): string {
+function quorumOutlook({ boards, hasGroups, waitsFor }: EnsembleStatus): string {
   const voters = boards.filter(({ isObserver }) => !isObserver);
   const present = voters.filter(({ role }) => !ABSENT.has(role)).length;
   const verb = present === 1 ? 'is' : 'are';
-  const there = `${present} of ${voters.length} voters ${verb} online`;
+  const online = `${present} of ${voters.length} voters ${verb} online`;
   const missing = Math.floor(voters.length / 2) + 1 - present;
-  if (hasGroups || waitsFor?.includes(AWAITS_ALL)) return `${there}.`;
-  if (missing > 0) return `${there}; a quorum needs ${missing} more.`;
-  return `${there} and electing a leader.`;
+  if (hasGroups || waitsFor?.includes(AWAITING_ALL_SERVERS)) return `${online}.`;
+  if (missing > 0) return `${online}; a quorum needs ${missing} more.`;
+  return `${online} and electing a leader.`;
 }
 
 function tableOf(boards: readonly BoardStatus[], hasFacts: boolean): string[] {
@@ -89,7 +89,7 @@ function tableOf(boards: readonly BoardStatus[], hasFacts: boolean): string[] {
     const line = cut(padded.join(GAP).trimEnd(), COLUMNS_MAX).trimEnd();
     const board = boards[row - 1];
     if (board === undefined) return [line];
-    return [line, ...storyOf(board), ...(hasFacts ? factLines(board) : [])];
+    return [line, ...reasonLines(board), ...(hasFacts ? factLines(board) : [])];
   });
 }
 
@@ -99,15 +99,15 @@ function cellsOf(board: BoardStatus): readonly string[] {
     String(sid),
     host,
     role ?? UNKNOWN,
-    health === 'sound' ? 'healthy' : (health ?? (role === 'offline' ? NOTHING : UNKNOWN)),
-    celsius === null ? NOTHING : `${Math.round(celsius)} °C`,
-    behind === null ? NOTHING : String(behind),
-    card ?? NOTHING,
+    health === 'sound' ? 'healthy' : (health ?? (role === 'offline' ? NO_VALUE : UNKNOWN)),
+    celsius === null ? NO_VALUE : `${Math.round(celsius)} °C`,
+    behind === null ? NO_VALUE : String(behind),
+    card ?? NO_VALUE,
   ];
 }
 
 /** Why a board is unhealthy, and for how long. */
-function storyOf({ reason, forMs, health, rejoinsInMs }: BoardStatus): string[] {
+function reasonLines({ reason, forMs, health, rejoinsInMs }: BoardStatus): string[] {
   if (health === 'sound' || (reason === '' && forMs === null)) return [];
   const duration = forMs === null ? '' : `for ${durationText(forMs)}`;
   if (reason === '') return wrapped(`unreachable ${duration}`, INDENT);
@@ -116,15 +116,15 @@ function storyOf({ reason, forMs, health, rejoinsInMs }: BoardStatus): string[] 
   if (health === 'failed' && rejoinsInMs === undefined && forMs !== null) {
     return wrapped(`stopped ${durationText(forMs)} ago: ${reason}`, INDENT);
   }
-  const story = wrapped(`${reason} (${duration})`, INDENT);
-  if (typeof rejoinsInMs !== 'number') return story;
-  return [...story, `${INDENT}rejoins in ${durationText(rejoinsInMs)}`];
+  const reasonText = wrapped(`${reason} (${duration})`, INDENT);
+  if (typeof rejoinsInMs !== 'number') return reasonText;
+  return [...reasonText, `${INDENT}rejoins in ${durationText(rejoinsInMs)}`];
 }
 
 function factLines({ facts, role }: BoardStatus): string[] {
   const lines = Object.values(facts).flatMap((fact) => wrapped(fact, INDENT));
-  const hasHost = Object.keys(facts).some((name) => name !== 'supply');
-  if (hasHost || role === 'offline') return lines;
+  const hasHostAgent = Object.keys(facts).some((name) => name !== 'supply');
+  if (hasHostAgent || role === 'offline') return lines;
   return [
     ...lines,
     ...wrapped('no hardware details: no host agent is running on this board', INDENT),
@@ -137,9 +137,9 @@ function* notesOn(status: EnsembleStatus, askedSid: number): Generator<string> {
     yield `The queried server ${askedSid} has no leader; this view is from server ${toldBySid}.`;
   }
   if (waitsFor !== undefined) yield `Server ${askedSid} is not serving: ${waitsFor}.`;
-  const mute = boards.filter(({ role, health }) => health === null && role !== 'offline');
+  const unreported = boards.filter(({ role, health }) => health === null && role !== 'offline');
   for (const isWorking of [true, false]) {
-    const sids = mute.filter(({ role }) => WORKING.has(role) === isWorking).map(({ sid }) => sid);
+    const sids = unreported.filter(({ role }) => SERVING_ROLES.has(role) === isWorking).map(({ sid }) => sid);
     const why = isWorking
       ? 'Apache ZooKeeper and earlier versions of Picket do not report it'
       : `no leader has reported it to server ${toldBySid}; use --server to query it directly`;
@@ -160,22 +160,22 @@ function* notesOn(status: EnsembleStatus, askedSid: number): Generator<string> {
   for (const conflict of status.idConflicts ?? []) yield `Warning: ${idConflictText(conflict)}.`;
   yield* notesOnVoters(status, askedSid);
   yield* bridgeNotes(status.mqtt, status.leaderSid);
-  for (const domain of domains.lethal) yield `Warning: ${lethalText(domain)}.`;
+  for (const domain of domains.lethal) yield `Warning: ${criticalDomainText(domain)}.`;
   for (const domain of domains.shared) yield `Note: ${sharedText(domain)}.`;
 }
 
 function* notesOnVoters({ voters, boards }: EnsembleStatus, askedSid: number): Generator<string> {
   const { own, others, remembered } = voters;
   for (const { sid, voters: list } of others) {
-    const here = `${listed(own)} at server ${askedSid}`;
-    const lists = `${listed(list)}, not ${here}`;
+    const here = `${formatVoters(own)} at server ${askedSid}`;
+    const lists = `${formatVoters(list)}, not ${here}`;
     yield `Warning: server ${sid} has different voters in its zoo.cfg: ${lists}.`;
   }
   const former = remembered.filter((list) => list !== own);
   const isLooking = boards.some(({ sid, role }) => sid === askedSid && role === 'looking');
   if (former.length === 0 || !isLooking) return;
-  const last = former.map(listed).join(' and ');
-  const both = `it needs a majority of both those and the voters in its zoo.cfg (${listed(own)})`;
+  const last = former.map(formatVoters).join(' and ');
+  const both = `it needs a majority of both those and the voters in its zoo.cfg (${formatVoters(own)})`;
   yield `Server ${askedSid} last served with the voters ${last}, and ${both}: see picket members.`;
 }
 

@@ -6,7 +6,7 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { ApacheDataMissingError } from '../../apache/errors.ts';
 import {
-  homeOf,
+  stripVersionDirectory,
   isApacheLog,
   isApacheSnapshot,
   listOrEmpty,
@@ -22,10 +22,10 @@ export interface ApacheSource {
   readonly dataLogDir: string | undefined;
 }
 
-/** `place` is a zoo.cfg or a dataDir. Throws ConfigError. */
-export function apacheSourceOf(place: string, logDir: string | undefined): ApacheSource {
-  if (!isFile(place)) return { dataDir: homeOf(place), dataLogDir: logDir };
-  const file = path.resolve(place);
+/** `source` is a zoo.cfg or a dataDir. Throws ConfigError. */
+export function apacheSourceOf(source: string, logDir: string | undefined): ApacheSource {
+  if (!isFile(source)) return { dataDir: stripVersionDirectory(source), dataLogDir: logDir };
+  const file = path.resolve(source);
   const named = directoriesIn(file);
   const [found, ...others] = resolvedFrom(file, named);
   if (found !== undefined && others.length === 0) {
@@ -72,7 +72,7 @@ function resolvedFrom(
 }
 
 /** Default zoo.cfg paths of Debian, the ZooKeeper tarball, its container image and the BSDs. */
-const USUAL_CONFIGS = [
+const DEFAULT_CONFIGS = [
   '/etc/zookeeper/conf/zoo.cfg',
   '/etc/zookeeper/zoo.cfg',
   '/opt/zookeeper/conf/zoo.cfg',
@@ -83,22 +83,22 @@ const USUAL_CONFIGS = [
 const HINTS_MAX = 3;
 
 /** Adds possible locations of the missing files to the error. The files there are not read. */
-export function withWhereabouts(
+export function withLocationHints(
   error: ApacheDataMissingError,
   { dataDir }: ApacheSource,
 ): ApacheDataMissingError {
   const configs = configsOf(dataDir);
   const hints = configs.map((it) => `${it.file} sets dataLogDir to ${it.dataLogDir}`);
   const isWanted = error.missing === 'log' ? isApacheLog : isApacheSnapshot;
-  for (const directory of neighboursOf(dataDir)) {
-    const isSaid = configs.some((it) => it.dataLogDir === directory);
-    if (isSaid || !filesOf(directory).some(isWanted)) continue;
+  for (const directory of nearbyDirectories(dataDir)) {
+    const isHinted = configs.some((it) => it.dataLogDir === directory);
+    if (isHinted || !filesOf(directory).some(isWanted)) continue;
     hints.push(`${directory} contains a ${error.missing}`);
   }
   if (hints.length === 0) return error;
   const { missing, problem, remedy } = error;
-  const said = hints.slice(0, HINTS_MAX).join('; ');
-  return new ApacheDataMissingError(missing, `${problem}. ${said}`, remedy);
+  const hintText = hints.slice(0, HINTS_MAX).join('; ');
+  return new ApacheDataMissingError(missing, `${problem}. ${hintText}`, remedy);
 }
 
 /**
@@ -133,7 +133,7 @@ function configsOf(dataDir: string): Config[] {
     ['zoo.cfg', 'conf/zoo.cfg'].map((name) => path.join(directory, name)),
   );
   const found: Config[] = [];
-  for (const file of new Set([...near, ...USUAL_CONFIGS])) {
+  for (const file of new Set([...near, ...DEFAULT_CONFIGS])) {
     try {
       if (!isFile(file)) continue;
       for (const named of resolvedFrom(file, directoriesIn(file))) {
@@ -156,7 +156,7 @@ function realPath(name: string): string {
 }
 
 /** The subdirectories and siblings of `dataDir`. */
-function neighboursOf(dataDir: string): string[] {
+function nearbyDirectories(dataDir: string): string[] {
   const home = realPath(dataDir);
   return [home, path.dirname(home)]
     .flatMap((parent) => listOrEmpty(parent).map((name) => path.join(parent, name)))

@@ -6,7 +6,7 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { ConfigError } from '../../config/config-error.ts';
 import { parseProperties } from '../../config/properties.ts';
-import { decodeWritten } from '../../config/written-text.ts';
+import { decodeText } from '../../config/written-text.ts';
 import { explainDirectoryError } from '../../log/errors.ts';
 import type { PicketDirectories } from './picket-data.ts';
 
@@ -33,37 +33,37 @@ export function directoriesIn(file: string): NamedDirectories {
   const dataDir = values.get('dataDir') ?? '';
   if (dataDir !== '') return { dataDir, dataLogDir: values.get('dataLogDir') || undefined };
   const message = "is not set; specify the server's zoo.cfg or its data directory";
-  throw new ConfigError([{ ...NOWHERE, file, key: 'dataDir', message }]);
+  throw new ConfigError([{ ...WHOLE_FILE, file, key: 'dataDir', message }]);
 }
 
-/** Whether `place` is an ensemble's zoo.cfg, as opposed to a standalone one or a directory. */
-export function listsServers(place: string): boolean {
-  const keys = isFile(place) ? [...valuesIn(place).keys()] : [];
+/** Whether `location` is an ensemble's zoo.cfg, as opposed to a standalone one or a directory. */
+export function listsServers(location: string): boolean {
+  const keys = isFile(location) ? [...valuesIn(location).keys()] : [];
   const servers = keys.filter((key) => key.startsWith('server.'));
   return servers.length > 1 || keys.includes('dynamicConfigFile');
 }
 
 function valuesIn(file: string): Map<string, string> {
   if (fs.statSync(file).size > CONFIG_BYTES_MAX) return new Map();
-  const { entries } = parseProperties(decodeWritten(fs.readFileSync(file)).text);
+  const { entries } = parseProperties(decodeText(fs.readFileSync(file)).text);
   return new Map(entries.map(({ key, value }) => [key, value]));
 }
 
 /** Location of a problem that concerns the whole file. */
-const NOWHERE = { line: undefined, key: 'file', value: undefined };
+const WHOLE_FILE = { line: undefined, key: 'file', value: undefined };
 
 /**
- * The directories of a Picket server, or of the target of an export. `place` is a zoo.cfg or a
+ * The directories of a Picket server, or of the target of an export. `location` is a zoo.cfg or a
  * dataDir.
  */
-export function picketDirectoriesOf(place: string, logDir: string | undefined): PicketDirectories {
-  const isConfig = isFile(place);
+export function picketDirectoriesOf(location: string, logDir: string | undefined): PicketDirectories {
+  const isConfig = isFile(location);
   // Otherwise the data would be written to a new directory with that name.
-  if (!isConfig && place.endsWith('.cfg') && !fs.existsSync(place)) {
+  if (!isConfig && location.endsWith('.cfg') && !fs.existsSync(location)) {
     const message = 'does not exist; specify an existing zoo.cfg or a directory';
-    throw new ConfigError([{ ...NOWHERE, file: place, message }]);
+    throw new ConfigError([{ ...WHOLE_FILE, file: location, message }]);
   }
-  const named = isConfig ? directoriesIn(place) : { dataDir: place, dataLogDir: undefined };
+  const named = isConfig ? directoriesIn(location) : { dataDir: location, dataLogDir: undefined };
   const dataDir = path.resolve(named.dataDir);
   return { dataDir, dataLogDir: path.resolve(logDir ?? named.dataLogDir ?? dataDir) };
 }

@@ -15,7 +15,7 @@ import { ExitCode } from '../../runtime/exit-codes.ts';
 import { picketDirectoriesOf } from './config-directories.ts';
 import { readPicketData } from './picket-data.ts';
 import { Progress } from './progress.ts';
-import { publishWhole, TargetExistsError, unfinishedIn } from './staging.ts';
+import { stageAndPublish, TargetExistsError, stagingDirectoryOf } from './staging.ts';
 import { runTool } from './tool-errors.ts';
 import { TreeCheck } from './tree-check.ts';
 import type { Epochs } from './write-picket-data.ts';
@@ -25,11 +25,11 @@ export interface ExportOptions {
   readonly logDir?: string;
 }
 
-/** `place` is the server's zoo.cfg or dataDir. Resolves to the exit code. */
-export function runExport(place: string, options: ExportOptions): Promise<number> {
+/** `source` is the server's zoo.cfg or dataDir. Resolves to the exit code. */
+export function runExport(source: string, options: ExportOptions): Promise<number> {
   const progress = new Progress();
   return runTool(progress, async () => {
-    const { tree, history } = readPicketData(picketDirectoriesOf(place, options.logDir));
+    const { tree, history } = readPicketData(picketDirectoriesOf(source, options.logDir));
     for (const damage of history.damagedSnapshots) process.stderr.write(`warning: ${damage}\n`);
     const { dataDir: target, dataLogDir } = picketDirectoriesOf(options.to, undefined);
     refuseOldLog(dataLogDir);
@@ -41,8 +41,8 @@ export function runExport(place: string, options: ExportOptions): Promise<number
     const idFile = path.join(target, 'myid');
     const paths = [path.join(target, VERSION_DIRECTORY)];
     if (!fs.existsSync(idFile)) paths.unshift(idFile);
-    await publishWhole(paths, async () => {
-      const directory = unfinishedIn(target);
+    await stageAndPublish(paths, async () => {
+      const directory = stagingDirectoryOf(target);
       await write(path.join(directory, VERSION_DIRECTORY), tree, epochs, progress);
       fs.writeFileSync(path.join(directory, 'myid'), `${history.sid}\n`, { flush: true });
     });

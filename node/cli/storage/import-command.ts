@@ -10,7 +10,7 @@ import { ApacheDataMissingError, ServerRunsError } from '../../apache/errors.ts'
 import { type RestoredTree, type RestoreOptions, restoreApacheTree } from '../../apache/restore.ts';
 import { readMyId } from '../../config/my-id.ts';
 import { SID_RANGE } from '../../config/sid.ts';
-import { readTextIfThere } from '../../config/written-text.ts';
+import { readTextIfExists } from '../../config/written-text.ts';
 import { printable } from '../../core/printable.ts';
 import { SID_MAX } from '../../core/tree/sessions/session-id-generator.ts';
 import { formatZxid } from '../../core/zxid.ts';
@@ -19,7 +19,7 @@ import {
   type ApacheSource,
   apacheSourceOf,
   expectNoLogElsewhere,
-  withWhereabouts,
+  withLocationHints,
 } from './apache-source.ts';
 import { isFile, listsServers, picketDirectoriesOf } from './config-directories.ts';
 import type { PicketDirectories } from './picket-data.ts';
@@ -37,26 +37,26 @@ export interface ImportOptions {
   readonly ignoreDigests?: boolean;
 }
 
-/** `place` is a zoo.cfg, a dataDir or a backup. Resolves to the exit code. */
-export function runImport(place: string, options: ImportOptions): Promise<number> {
+/** `location` is a zoo.cfg, a dataDir or a backup. Resolves to the exit code. */
+export function runImport(location: string, options: ImportOptions): Promise<number> {
   const progress = new Progress();
   return runTool(progress, async () => {
-    const isBackup = isFile(place) && isBackupFile(place);
-    if (options.to === undefined && (isBackup || !isFile(place))) {
+    const isBackup = isFile(location) && isBackupFile(location);
+    if (options.to === undefined && (isBackup || !isFile(location))) {
       process.stderr.write('--to is required unless the source is a zoo.cfg\n');
       return ExitCode.invalidInvocation;
     }
-    const reading: Reading = {
+    const readOptions: ReadOptions = {
       mustMatchDigests: options.ignoreDigests !== true,
       onProgress: (file, part) => progress.show(`reading ${path.basename(file)}`, part),
     };
     const restored = isBackup
-      ? await restoreBackup(place, reading)
-      : await restore(apacheSourceOf(place, options.logDir), options, reading);
-    const directories = targetOf(place, options);
+      ? await restoreBackup(location, readOptions)
+      : await restore(apacheSourceOf(location, options.logDir), options, readOptions);
+    const directories = targetOf(location, options);
     // A backup has no server id, and a default would make every board of an ensemble server 1.
-    const usual = isBackup && listsServers(options.to ?? '') ? null : (restored.sid ?? 1);
-    const sid = sidOf(directories.dataDir, options.sid, usual);
+    const defaultSid = isBackup && listsServers(options.to ?? '') ? null : (restored.sid ?? 1);
+    const sid = sidOf(directories.dataDir, options.sid, defaultSid);
     progress.clear();
     if (typeof sid === 'string') {
       process.stderr.write(`${printable(sid)}\n`);
@@ -69,43 +69,43 @@ export function runImport(place: string, options: ImportOptions): Promise<number
   });
 }
 
-type Reading = Pick<RestoreOptions, 'mustMatchDigests' | 'onProgress'>;
+type ReadOptions = Pick<RestoreOptions, 'mustMatchDigests' | 'onProgress'>;
 
 async function restore(
   source: ApacheSource,
   options: ImportOptions,
-  reading: Reading,
+  readOptions: ReadOptions,
 ): Promise<RestoredTree> {
   const isLogComplete = options.logIsComplete === true;
   const server = serverOn(source.dataDir);
   if (server !== null) throw new ServerRunsError(source.dataDir, server);
   try {
-    const restored = await restoreApacheTree({ ...source, ...reading, isLogComplete });
+    const restored = await restoreApacheTree({ ...source, ...readOptions, isLogComplete });
     if (source.dataLogDir === undefined && !isLogComplete) {
       expectNoLogElsewhere(source.dataDir, restored.tree.lastZxid);
     }
     return restored;
   } catch (error) {
-    throw error instanceof ApacheDataMissingError ? withWhereabouts(error, source) : error;
+    throw error instanceof ApacheDataMissingError ? withLocationHints(error, source) : error;
   }
 }
 
 /** Without --to, Picket will start with ZooKeeper's zoo.cfg, so use that file's directories. */
-function targetOf(place: string, { to, toLogDir, logDir }: ImportOptions): PicketDirectories {
+function targetOf(location: string, { to, toLogDir, logDir }: ImportOptions): PicketDirectories {
   if (to !== undefined) return picketDirectoriesOf(to, toLogDir);
-  const source = apacheSourceOf(place, logDir);
+  const source = apacheSourceOf(location, logDir);
   return picketDirectoriesOf(source.dataDir, toLogDir ?? source.dataLogDir);
 }
 
 /** Returns the sid, or an error message. The target's `myid` takes precedence. */
-function sidOf(dataDir: string, asked: number | undefined, usual: number | null): number | string {
+function sidOf(dataDir: string, requested: number | undefined, defaultSid: number | null): number | string {
   const file = path.join(dataDir, 'myid');
-  const sid = readMyId(file, readTextIfThere) ?? asked ?? usual;
+  const sid = readMyId(file, readTextIfExists) ?? requested ?? defaultSid;
   if (sid === null)
     return `${file} is missing: pass --sid N, where server.N is this board's line in zoo.cfg`;
   if (typeof sid === 'string') return sid;
   if (sid > SID_MAX) return `the ZooKeeper server has id ${sid}: pass a --sid ${SID_RANGE}`;
-  if (asked === undefined || asked === sid) return sid;
+  if (requested === undefined || requested === sid) return sid;
   return `${file} contains ${sid}: correct it, or omit --sid`;
 }
 

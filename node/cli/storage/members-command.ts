@@ -9,7 +9,7 @@ import process from 'node:process';
 import { quorumVerifierOf } from '../../config/config-text.ts';
 import { loadConfigFile } from '../../config/load-config.ts';
 import type { PeerConfig } from '../../config/peer-config.ts';
-import { listed, type VoterList, voterListOf } from '../../core/zab/voter-list.ts';
+import { formatVoters, type VoterList, voterListOf } from '../../core/zab/voter-list.ts';
 import { VotersFileError } from '../../log/errors.ts';
 import { lockDirectory } from '../../log/lock/lock-file.ts';
 import { OsDisk } from '../../log/os-disk.ts';
@@ -22,7 +22,7 @@ export interface MembersOptions {
   readonly forget: boolean;
 }
 
-const COST = [
+const DATA_LOSS_WARNING = [
   'Forgetting voters loses any writes that only the missing servers had acknowledged.',
   'Those servers must never start again with their old data: empty their dataDir, except for myid.',
 ];
@@ -31,21 +31,21 @@ const COST = [
 export function runMembers(file: string, { forget }: MembersOptions): Promise<number> {
   return runTool(new Progress(), async () => {
     const { config } = loadConfigFile(file);
-    const lines = forget ? forgetVoters(config) : describe(config, remembered(config));
+    const lines = forget ? forgetVoters(config) : describe(config, storedVoters(config));
     process.stdout.write(`${lines.join('\n')}\n`);
     return ExitCode.ok;
   });
 }
 
-function remembered({ dataDir }: PeerConfig): readonly VoterList[] {
+function storedVoters({ dataDir }: PeerConfig): readonly VoterList[] {
   return fs.existsSync(dataDir) ? readVoters(new OsDisk(), dataDir) : [];
 }
 
 function describe(config: PeerConfig, lists: readonly VoterList[]): string[] {
   const own = voterListOf(quorumVerifierOf(config));
-  const servers = config.servers.length === 0 ? 'no server lines: standalone' : listed(own);
+  const servers = config.servers.length === 0 ? 'no server lines: standalone' : formatVoters(own);
   const last =
-    lists.length === 0 ? 'no voters yet' : lists.map(listed).join(', and before that with ');
+    lists.length === 0 ? 'no voters yet' : lists.map(formatVoters).join(', and before that with ');
   const head = [`zoo.cfg has    ${servers}`, `last served    with ${last}`];
   if (lists.every((list) => list === own))
     return [...head, '', 'The server needs a majority of these voters.'];
@@ -56,7 +56,7 @@ function describe(config: PeerConfig, lists: readonly VoterList[]): string[] {
     '',
     'The server waits for a majority of each list. If zoo.cfg is out of date, correct it.',
     'If too many of the other servers are permanently lost: picket members --forget',
-    ...COST,
+    ...DATA_LOSS_WARNING,
   ];
 }
 
@@ -65,16 +65,16 @@ function forgetVoters(config: PeerConfig): string[] {
   if (!fs.existsSync(dataDir)) return ['Nothing to forget: this server has no stored voters.'];
   const lock = lockDirectory(dataDir);
   try {
-    const lists = readable(config);
+    const lists = storedVotersOrNull(config);
     if (lists?.length === 0) return ['Nothing to forget: this server has no stored voters.'];
     const disk = new OsDisk();
     disk.removeSync(path.join(dataDir, VOTERS_NAME));
     disk.syncDirectorySync(dataDir);
-    const whom = lists === null ? '' : `: ${lists.map(listed).join(', and before that ')}`;
+    const details = lists === null ? '' : `: ${lists.map(formatVoters).join(', and before that ')}`;
     return [
-      `Forgot the last known voters${whom}.`,
+      `Forgot the last known voters${details}.`,
       'The server now needs only a majority of the servers in its zoo.cfg.',
-      ...COST,
+      ...DATA_LOSS_WARNING,
     ];
   } finally {
     lock.release();
@@ -82,9 +82,9 @@ function forgetVoters(config: PeerConfig): string[] {
 }
 
 /** Returns null if the file is invalid. It is deleted anyway. */
-function readable(config: PeerConfig): readonly VoterList[] | null {
+function storedVotersOrNull(config: PeerConfig): readonly VoterList[] | null {
   try {
-    return remembered(config);
+    return storedVoters(config);
   } catch (error) {
     if (error instanceof VotersFileError) return null;
     throw error;

@@ -50,7 +50,7 @@ export function readHistory(
 /** Takes no lock and writes nothing. Throws StorageError. */
 export function readPicketData(directories: PicketDirectories): PicketData {
   const disk = new OsDisk();
-  refuseUnfit(directories, disk);
+  refuseUnusable(directories, disk);
   // Build the tree while reading the journal, because the transactions may need as much memory as
   // the tree.
   const rebuilt = new RecoveredTree(disk, snapshotDirectoryOf(directories));
@@ -88,7 +88,7 @@ class UnfitPeerError extends StorageError {
   }
 }
 
-function refuseUnfit(directories: PicketDirectories, disk: OsDisk): void {
+function refuseUnusable(directories: PicketDirectories, disk: OsDisk): void {
   for (const directory of new Set([directories.dataDir, directories.dataLogDir])) {
     const pid = lockOwner(directory);
     if (pid !== undefined) throw new DataDirLockedError(path.join(directory, LOCK_NAME), pid);

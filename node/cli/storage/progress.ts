@@ -10,12 +10,12 @@ export class Progress {
     this.stream = stream;
   }
 
-  /** `part` is a fraction from 0 to 1. */
-  show(what: string, part: number): void {
+  /** `fraction` is a fraction from 0 to 1. */
+  show(what: string, fraction: number): void {
     if (!this.stream.isTTY || performance.now() - this.shownAtMs < INTERVAL_MS) return;
     this.shownAtMs = performance.now();
     this.isShown = true;
-    const percent = Math.floor(Math.min(1, part) * 100);
+    const percent = Math.floor(Math.min(1, fraction) * 100);
     this.stream.write(`\r\x1b[K${what} ${percent} %`);
   }
 

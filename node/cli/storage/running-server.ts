@@ -26,13 +26,13 @@ export function serverOn(dataDir: string): number | null {
  */
 function dataDirOf(proc: string): string {
   try {
-    const words = fs.readFileSync(path.join(proc, 'cmdline'), 'utf8').split('\0');
-    const main = words.findIndex((word) => MAIN_CLASS.test(word));
+    const args = fs.readFileSync(path.join(proc, 'cmdline'), 'utf8').split('\0');
+    const main = args.findIndex((arg) => MAIN_CLASS.test(arg));
     if (main === -1) return '';
     const cwd = fs.readlinkSync(path.join(proc, 'cwd'));
     const inside = (name: string): string => path.join(proc, 'root', path.resolve(cwd, name));
     // The arguments are either a configuration file, or a port followed by a directory.
-    const [first = '', second = ''] = words.slice(main + 1);
+    const [first = '', second = ''] = args.slice(main + 1);
     return inside(/^\d+$/.test(first) ? second : directoriesIn(inside(first)).dataDir);
   } catch {
     // The process has exited or belongs to another user.

@@ -7,7 +7,7 @@ import path from 'node:path';
 import process from 'node:process';
 import { loadConfigFile } from '../../config/load-config.ts';
 import type { PeerConfig } from '../../config/peer-config.ts';
-import { quoted } from '../../config/shell-word.ts';
+import { shellQuote } from '../../config/shell-word.ts';
 import { printableLines } from '../../core/printable.ts';
 import { errorMessage } from '../../core/system-error.ts';
 import { JournalElsewhereError, StorageError } from '../../log/errors.ts';
@@ -17,7 +17,7 @@ import { ENSEMBLE_NAME } from '../../replica/ensemble-file.ts';
 import { VOTERS_NAME } from '../../replica/voters-file.ts';
 import { BOOTSTRAP_MARKER } from '../../replica/vouching.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
-import { asTyped } from '../invocation.ts';
+import { withOwnCommand } from '../invocation.ts';
 import { Progress } from './progress.ts';
 import { runTool } from './tool-errors.ts';
 
@@ -65,10 +65,10 @@ function setAside({ dataDir, dataLogDir, mode }: PeerConfig): string[] {
     for (const entry of entries) moveInto(path.join(path.dirname(entry), name), entry);
   }
   const targets = [...new Set(parents)].map((parent) => path.join(parent, name));
-  const isWhole = targets.length === 1 && sources.includes(journal);
+  const isSelfContained = targets.length === 1 && sources.includes(journal);
   return [
     `Moved the data to ${targets.join(' and ')}. Nothing was deleted.`,
-    ...(isWhole ? [asTyped(`To read it: picket log dump ${quoted(targets[0] ?? '')}`)] : []),
+    ...(isSelfContained ? [withOwnCommand(`To read it: picket log dump ${shellQuote(targets[0] ?? '')}`)] : []),
     mode === 'standalone'
       ? 'This server is standalone, so it starts with an empty tree.'
       : 'Start the server. It copies the tree from the leader of its ensemble.',

@@ -7,7 +7,7 @@
  */
 import fs from 'node:fs';
 import path from 'node:path';
-import { UNFINISHED_NAME } from '../../log/data-dir.ts';
+import { STAGING_NAME } from '../../log/data-dir.ts';
 import { explainDirectoryError, StorageError } from '../../log/errors.ts';
 import { lockDirectories } from '../../log/lock/lock-file.ts';
 import { OsDisk } from '../../log/os-disk.ts';
@@ -20,8 +20,8 @@ const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 const MARK_NAME = 'publishing';
 
 /** The staging directory for `directory`. */
-export function unfinishedIn(directory: string): string {
-  return path.join(directory, UNFINISHED_NAME);
+export function stagingDirectoryOf(directory: string): string {
+  return path.join(directory, STAGING_NAME);
 }
 
 /**
@@ -29,7 +29,7 @@ export function unfinishedIn(directory: string): string {
  * valid. They are durable when this resolves. Throws if one already exists, or if another process
  * has locked a target directory.
  */
-export async function publishWhole(
+export async function stageAndPublish(
   paths: readonly string[],
   write: () => Promise<void>,
 ): Promise<void> {
@@ -37,15 +37,15 @@ export async function publishWhole(
   const directories = [...new Set(paths.map((it) => path.dirname(it)))];
   for (const directory of directories) makeDirectory(directory);
   const lock = lockDirectories(directories);
-  const removeUnfinished = (): void => {
+  const removeStaged = (): void => {
     for (const to of paths.filter(isLeftover)) fs.rmSync(to, { recursive: true, force: true });
     for (const directory of directories) {
       // Retry in case a write in progress has just created a file.
-      fs.rmSync(unfinishedIn(directory), { recursive: true, force: true, maxRetries: 3 });
+      fs.rmSync(stagingDirectoryOf(directory), { recursive: true, force: true, maxRetries: 3 });
     }
   };
   const onSignal = (signal: NodeJS.Signals): void => {
-    removeUnfinished();
+    removeStaged();
     lock.release();
     // The handlers are removed, so the signal now has its default effect.
     process.kill(process.pid, signal);
@@ -53,16 +53,16 @@ export async function publishWhole(
   for (const signal of SIGNALS) process.once(signal, onSignal);
   try {
     // A killed command leaves its staged files behind.
-    removeUnfinished();
-    for (const directory of directories) makeDirectory(unfinishedIn(directory));
+    removeStaged();
+    for (const directory of directories) makeDirectory(stagingDirectoryOf(directory));
     await write();
-    await signalsToArrive();
+    await handlePendingSignals();
     refuseExisting(paths);
     for (const directory of directories) mark(directory, paths.at(-1) ?? '');
     for (const to of paths) publish(to);
   } finally {
     for (const signal of SIGNALS) process.off(signal, onSignal);
-    removeUnfinished();
+    removeStaged();
     lock.release();
   }
 }
@@ -87,7 +87,7 @@ function refuseExisting(paths: readonly string[]): void {
  * removed the marker: see openDataDirs.
  */
 function isLeftover(file: string): boolean {
-  const markFile = path.join(unfinishedIn(path.dirname(file)), MARK_NAME);
+  const markFile = path.join(stagingDirectoryOf(path.dirname(file)), MARK_NAME);
   if (!fs.existsSync(markFile)) return false;
   const last = fs.readFileSync(markFile, 'utf8');
   // If power loss tore the marker, nothing had been published yet.
@@ -95,7 +95,7 @@ function isLeftover(file: string): boolean {
 }
 
 function mark(directory: string, last: string): void {
-  fs.writeFileSync(path.join(unfinishedIn(directory), MARK_NAME), last, { flush: true });
+  fs.writeFileSync(path.join(stagingDirectoryOf(directory), MARK_NAME), last, { flush: true });
 }
 
 function makeDirectory(directory: string): void {
@@ -110,14 +110,14 @@ function makeDirectory(directory: string): void {
  * Some steps block for seconds. A signal received meanwhile is handled two event-loop iterations
  * later.
  */
-async function signalsToArrive(): Promise<void> {
-  for (let turn = 0; turn < 2; turn += 1) await new Promise((resolve) => setImmediate(resolve));
+async function handlePendingSignals(): Promise<void> {
+  for (let tick = 0; tick < 2; tick += 1) await new Promise((resolve) => setImmediate(resolve));
 }
 
 function publish(to: string): void {
   const disk = new OsDisk();
   const directory = path.dirname(to);
-  const from = unfinishedIn(directory);
+  const from = stagingDirectoryOf(directory);
   disk.syncDirectorySync(from);
   fs.renameSync(path.join(from, path.basename(to)), to);
   disk.syncDirectorySync(directory);

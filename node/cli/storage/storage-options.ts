@@ -8,7 +8,7 @@ import type { ImportOptions } from './import-command.ts';
 
 const TARGET = 'a Picket dataDir, or a single Picket or ZooKeeper data file';
 
-export function addStorageCommands(program: Command, end: (exitCode: number) => void): void {
+export function addStorageCommands(program: Command, setExitCode: (exitCode: number) => void): void {
   const example = (args: string): string => `\nExample:\n  ${program.name()} ${args}`;
 
   program
@@ -27,7 +27,7 @@ export function addStorageCommands(program: Command, end: (exitCode: number) => 
     .addHelpText('after', example('import /etc/zookeeper/conf/zoo.cfg --to /var/lib/picket'))
     .action(async (source: string, options: ImportOptions) => {
       const { runImport } = await import('./import-command.ts');
-      end(await runImport(source, options));
+      setExitCode(await runImport(source, options));
     });
 
   program
@@ -39,7 +39,7 @@ export function addStorageCommands(program: Command, end: (exitCode: number) => 
     .addHelpText('after', example('export /var/lib/picket --to /var/lib/zookeeper'))
     .action(async (source: string, options: ExportOptions) => {
       const { runExport } = await import('./export-command.ts');
-      end(await runExport(source, options));
+      setExitCode(await runExport(source, options));
     });
 
   const log = program
@@ -56,7 +56,7 @@ export function addStorageCommands(program: Command, end: (exitCode: number) => 
     .addHelpText('after', example('log dump /var/lib/picket --after 0x200000003'))
     .action(async (target: string, options: LogOptions) => {
       const { runDump } = await import('../log/log-command.ts');
-      end(await runDump(target, options));
+      setExitCode(await runDump(target, options));
     });
   log
     .command('verify')
@@ -67,7 +67,7 @@ export function addStorageCommands(program: Command, end: (exitCode: number) => 
     .addHelpText('after', example('log verify /var/lib/picket --json'))
     .action(async (target: string, options: LogOptions) => {
       const { runVerify } = await import('../log/log-command.ts');
-      end(await runVerify(target, options));
+      setExitCode(await runVerify(target, options));
     });
   log
     .command('wear')
@@ -78,7 +78,7 @@ export function addStorageCommands(program: Command, end: (exitCode: number) => 
     .addHelpText('after', example('log wear /etc/picket/zoo.cfg'))
     .action(async (target: string, options: LogOptions) => {
       const { runWear } = await import('../log/log-command.ts');
-      end(await runWear(target, options));
+      setExitCode(await runWear(target, options));
     });
 }
 

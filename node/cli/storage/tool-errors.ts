@@ -11,7 +11,7 @@ import { errorCode } from '../../core/system-error.ts';
 import { explainDiskError, StorageError } from '../../log/errors.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { exitCodeOf } from '../../runtime/halt.ts';
-import { asTyped } from '../invocation.ts';
+import { withOwnCommand } from '../invocation.ts';
 import { NotPicketDataError } from './picket-data.ts';
 import type { Progress } from './progress.ts';
 import { TargetExistsError } from './staging.ts';
@@ -25,7 +25,7 @@ export async function runTool(progress: Progress, body: () => Promise<ExitCode>)
     const isKnown = explained instanceof StorageError || explained instanceof ConfigError;
     if (!isKnown && errorCode(error) === '') throw error;
     progress.clear();
-    process.stderr.write(`${printableLines(asTyped(explained.message))}\n`);
+    process.stderr.write(`${printableLines(withOwnCommand(explained.message))}\n`);
     return toolExitCode(explained);
   } finally {
     progress.clear();
@@ -35,11 +35,11 @@ export async function runTool(progress: Progress, body: () => Promise<ExitCode>)
 function toolExitCode(error: Error): ExitCode {
   if (error instanceof ApacheDataDamagedError) return ExitCode.journalDamaged;
   if (error instanceof ServerRunsError) return ExitCode.dataDirInUse;
-  const isWrongPlace =
+  const isWrongPath =
     error instanceof NotApacheDataError ||
     error instanceof NotPicketDataError ||
     error instanceof TargetExistsError;
-  if (isWrongPlace) return ExitCode.invalidInvocation;
+  if (isWrongPath) return ExitCode.invalidInvocation;
   const code = exitCodeOf(error);
   return code === ExitCode.unexpected ? ExitCode.dataDir : code;
 }

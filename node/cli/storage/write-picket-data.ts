@@ -19,7 +19,7 @@ import {
   readHistory,
   snapshotDirectoryOf,
 } from './picket-data.ts';
-import { publishWhole, unfinishedIn } from './staging.ts';
+import { stageAndPublish, stagingDirectoryOf } from './staging.ts';
 import { TreeCheck } from './tree-check.ts';
 
 export interface Epochs {
@@ -39,11 +39,11 @@ export async function writePicketData(
   // Publish the journal last: a server does not start from the other files without it.
   const paths = [snapshotDirectoryOf(directories), journalDirectoryOf(directories)];
   if (!fs.existsSync(idFile)) paths.unshift(idFile);
-  await publishWhole(paths, async () => {
-    const unfinished = { dataDir: unfinishedIn(dataDir), dataLogDir: unfinishedIn(dataLogDir) };
-    await write(unfinished, sid, tree, epochs);
-    check(unfinished, tree);
-    fs.writeFileSync(path.join(unfinished.dataDir, 'myid'), `${sid}\n`, { flush: true });
+  await stageAndPublish(paths, async () => {
+    const staged = { dataDir: stagingDirectoryOf(dataDir), dataLogDir: stagingDirectoryOf(dataLogDir) };
+    await write(staged, sid, tree, epochs);
+    check(staged, tree);
+    fs.writeFileSync(path.join(staged.dataDir, 'myid'), `${sid}\n`, { flush: true });
   });
 }
 

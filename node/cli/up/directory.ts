@@ -10,11 +10,11 @@ import { SecretFileError } from '../../config/secret-file.ts';
 import { errorCode, errorMessage } from '../../core/system-error.ts';
 import { lockOwner } from '../../log/lock/lock-file.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
-import { shown } from '../invocation.ts';
+import { displayPath } from '../invocation.ts';
 import { type Login, loginOf } from './login.ts';
 import { count, killCommand, upCommand } from './messages.ts';
 import { majorityOf, type PeerPlan, type UpPlan, zooCfg } from './plan.ts';
-import { besideCommand, keepPorts } from './ports.ts';
+import { alternativeCommand, savePorts } from './ports.ts';
 import { UpError } from './up-error.ts';
 
 /** A larger log is rotated at the next start. */
@@ -50,11 +50,11 @@ export async function checkDirectory(plan: UpPlan): Promise<number> {
   if (found < wanted && found >= majorityOf(wanted)) return found;
   const { basePort } = plan.options;
   throw UpError.usage(
-    `${shown(plan.dir)} holds the data of ${count(found, 'server')}; resizing to ${wanted} ` +
+    `${displayPath(plan.dir)} holds the data of ${count(found, 'server')}; resizing to ${wanted} ` +
       'could lose acknowledged writes\n' +
       `Continue with ${found}:     ${upCommand({ dir: plan.dir, basePort })}\n` +
       `Start fresh with ${wanted}:  ` +
-      upCommand({ peers: wanted, dir: unusedNeighbour(plan), basePort }),
+      upCommand({ peers: wanted, dir: unusedSibling(plan), basePort }),
   );
 }
 
@@ -81,7 +81,7 @@ async function refuseRunning(plan: UpPlan): Promise<void> {
   const [verb, them] = running.size === 1 ? ['is', 'it'] : ['are', 'them'];
   throw UpError.usage(
     `${named} from an earlier run ${verb} still running on ${plan.dir}\nTo start another ` +
-      `ensemble: ${await besideCommand(plan, unusedNeighbour(plan))}\nTo stop ${them}: ` +
+      `ensemble: ${await alternativeCommand(plan, unusedSibling(plan))}\nTo stop ${them}: ` +
       `${killCommand([...running.keys()])}`,
   );
 }
@@ -91,7 +91,7 @@ export function writeFiles(plan: UpPlan): Login {
   try {
     fs.mkdirSync(plan.dir, { recursive: true });
     const login = loginOf(plan.dir);
-    keepPorts(plan);
+    savePorts(plan);
     for (const peer of plan.peers) writePeer(plan, peer, login);
     return login;
   } catch (error) {
@@ -142,7 +142,7 @@ function writePeer(plan: UpPlan, peer: PeerPlan, login: Login): void {
 }
 
 /** An unused directory name for another ensemble, based on its size. */
-function unusedNeighbour({ dir, peers }: UpPlan): string {
+function unusedSibling({ dir, peers }: UpPlan): string {
   const name = `${dir}-${peers.length}`;
   for (let n = 2, other = name; ; n += 1, other = `${name}-${n}`) {
     if (!fs.existsSync(other)) return other;

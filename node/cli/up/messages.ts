@@ -1,10 +1,10 @@
 /** The messages of `picket up`. */
 import path from 'node:path';
-import { quoted } from '../../config/shell-word.ts';
+import { shellQuote } from '../../config/shell-word.ts';
 import { exitCodeTable } from '../../runtime/exit-codes.ts';
-import { asTyped, ownCommand, shown } from '../invocation.ts';
+import { withOwnCommand, ownCommand, displayPath } from '../invocation.ts';
 import type { Login } from './login.ts';
-import type { PeerProcess, ProcessEnd } from './peer-process.ts';
+import type { PeerProcess, ExitStatus } from './peer-process.ts';
 import { DIR_DEFAULT, majorityOf, type PeerPlan, type UpOptions, type UpPlan } from './plan.ts';
 
 export function banner(
@@ -31,38 +31,38 @@ export function banner(
     `Web UI login        ${login.user}, password ${login.password}`,
     `Service registry    ${registries.join('  ')}`,
     `Watch all changes   ${watchHint(plan)}`,
-    `Data and logs       ${shown(plan.dir)}`,
+    `Data and logs       ${displayPath(plan.dir)}`,
     ...failHint(plan, processes, leader),
     'Stop all            Ctrl-C',
     '',
   ].join('\n');
 }
 
-export function diedMessage(
+export function exitMessage(
   plan: UpPlan,
   died: PeerProcess,
-  end: ProcessEnd,
+  end: ExitStatus,
   rest: number[],
 ): string {
   const { peer, pid } = died;
-  const lines = [`server ${peer.sid} (pid ${pid}) ${howItEnded(end)}; ${goOn(plan, rest)}`];
-  if (end.signal === null) lines.push(`  its log:  ${shown(peer.logFile)}`);
+  const lines = [`server ${peer.sid} (pid ${pid}) ${describeExit(end)}; ${survivorsText(plan, rest)}`];
+  if (end.signal === null) lines.push(`  its log:  ${displayPath(peer.logFile)}`);
   lines.push(`  restart it in another terminal:  ${restartCommand(peer)}`);
   return lines.join('\n');
 }
 
-export function howItEnded({ code, signal }: ProcessEnd): string {
+export function describeExit({ code, signal }: ExitStatus): string {
   if (signal === 'SIGKILL') return 'was killed by SIGKILL';
   if (signal !== null) return `was terminated by ${signal}`;
   if (code === null) return 'could not be started';
   const entry = exitCodeTable.find((row) => row.code === code);
   return entry === undefined
     ? `exited with code ${code}`
-    : `exited with code ${code} (${entry.meaning}; ${asTyped(entry.remedy)})`;
+    : `exited with code ${code} (${entry.meaning}; ${withOwnCommand(entry.remedy)})`;
 }
 
 export function restartCommand(peer: PeerPlan): string {
-  return `${ownCommand()} server ${quoted(shown(peer.configFile))}`;
+  return `${ownCommand()} server ${shellQuote(displayPath(peer.configFile))}`;
 }
 
 /** The `picket up` command for these options. Without `peers`, it uses the size found in `dir`. */
@@ -70,7 +70,7 @@ export function upCommand({ peers, dir, basePort }: Partial<UpOptions>): string 
   const words = [ownCommand(), 'up'];
   if (peers !== undefined) words.push('--peers', String(peers));
   if (dir !== undefined && path.resolve(dir) !== path.resolve(DIR_DEFAULT)) {
-    words.push('--dir', quoted(shown(dir)));
+    words.push('--dir', shellQuote(displayPath(dir)));
   }
   if (basePort !== undefined) {
     words.push('--base-port', String(basePort));
@@ -86,14 +86,14 @@ export function killCommand(pids: readonly number[], ...flags: string[]): string
 function watchHint({ mqtt, mqttPort }: UpPlan): string {
   const { protocol, hostname, port } = new URL(mqtt.url);
   // An external broker also carries other messages, so filter by the base topic.
-  const filter = quoted(mqttPort === undefined ? `${mqtt.topic}/#` : '#');
+  const filter = shellQuote(mqttPort === undefined ? `${mqtt.topic}/#` : '#');
   if (protocol !== 'mqtt:') return `subscribe to ${filter} at ${mqtt.url}`;
-  const host = quoted(hostname.replace(/[[\]]/g, ''));
-  const login = mqtt.username === undefined ? '' : ` -u ${quoted(mqtt.username)} -P PASSWORD`;
+  const host = shellQuote(hostname.replace(/[[\]]/g, ''));
+  const login = mqtt.username === undefined ? '' : ` -u ${shellQuote(mqtt.username)} -P PASSWORD`;
   return `mosquitto_sub -v -h ${host} -p ${port || 1883} -t ${filter}${login}`;
 }
 
-function goOn(plan: UpPlan, rest: readonly number[]): string {
+function survivorsText(plan: UpPlan, rest: readonly number[]): string {
   if (rest.length === 0) return 'no server is left';
   const named = rest.length === 1 ? `server ${rest[0]}` : `servers ${rest.join(', ')}`;
   if (rest.length >= majorityOf(plan.peers.length))
@@ -107,8 +107,8 @@ function failHint(
   leader: number,
 ): readonly string[] {
   if (plan.peers.length < 3) return [];
-  const led = processes.find(({ peer }) => peer.sid === leader);
-  return led === undefined ? [] : [`Kill the leader     ${killCommand([led.pid], '-9')}`];
+  const leaderProcess = processes.find(({ peer }) => peer.sid === leader);
+  return leaderProcess === undefined ? [] : [`Kill the leader     ${killCommand([leaderProcess.pid], '-9')}`];
 }
 
 export function count(n: number, noun: string): string {

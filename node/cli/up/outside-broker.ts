@@ -4,7 +4,7 @@ import { BASE_RULE, isUsableBase } from '../../config/keys/mqtt-base.ts';
 import { SecretFileError } from '../../config/secret-file.ts';
 import { isBrokerUrl } from '../../mqtt/broker-link.ts';
 import { BrokerError } from '../../mqtt/cursor-client.ts';
-import { askEnsembleId, openCursor, takeOverCommand } from '../mqtt/topic-questions.ts';
+import { fetchEnsembleId, openCursor, takeOverCommand } from '../mqtt/topic-questions.ts';
 import type { UpOptions, UpPlan } from './plan.ts';
 import { UpError } from './up-error.ts';
 
@@ -29,7 +29,7 @@ export function checkMqttOptions(options: UpOptions): void {
 }
 
 /** The ensemble that owns the topic at the broker, if any. Throws UpError. */
-export async function askTopicOwner(
+export async function queryTopicOwner(
   plan: UpPlan,
   print: (text: string) => void,
 ): Promise<string | undefined> {
@@ -46,14 +46,14 @@ export async function askTopicOwner(
 }
 
 /** Call once the servers are serving. */
-export async function warnOfForeignTopic(
+export async function warnAboutForeignTopic(
   { peers: [peer], mqtt }: UpPlan,
   owner: string | undefined,
   print: (text: string) => void,
 ): Promise<void> {
   if (owner === undefined || peer === undefined) return;
   try {
-    if (owner === (await askEnsembleId({ host: '127.0.0.1', port: peer.clientPort }))) return;
+    if (owner === (await fetchEnsembleId({ host: '127.0.0.1', port: peer.clientPort }))) return;
   } catch (error) {
     // An ACL protects the ensemble id. The server logs still report any conflict.
     if (error instanceof ZooKeeperError) return;

@@ -10,7 +10,7 @@ import type { PeerPlan } from './plan.ts';
 /** On Windows, how long a server may take to react to Ctrl-C before it is killed. */
 const CONSOLE_STOP_MS = 3000;
 
-export interface ProcessEnd {
+export interface ExitStatus {
   readonly code: number | null;
   readonly signal: NodeJS.Signals | null;
 }
@@ -18,9 +18,9 @@ export interface ProcessEnd {
 export class PeerProcess {
   readonly peer: PeerPlan;
   /** Resolves when the process has exited or failed to start. */
-  readonly ended: Promise<ProcessEnd>;
+  readonly ended: Promise<ExitStatus>;
   private readonly child: ChildProcess;
-  private hasEnded = false;
+  private hasExited = false;
 
   /** Starts `command` and appends its output to the server's log. */
   constructor(peer: PeerPlan, command: readonly string[]) {
@@ -34,7 +34,7 @@ export class PeerProcess {
     fs.closeSync(log);
     this.ended = new Promise((resolve) => {
       const end = (code: number | null, signal: NodeJS.Signals | null): void => {
-        this.hasEnded = true;
+        this.hasExited = true;
         resolve({ code, signal });
       };
       this.child.once('exit', end);
@@ -47,15 +47,15 @@ export class PeerProcess {
   }
 
   get isRunning(): boolean {
-    return !this.hasEnded;
+    return !this.hasExited;
   }
 
-  askToStop(): void {
+  requestStop(): void {
     if (process.platform !== 'win32') this.signal('SIGTERM');
     else setTimeout(() => this.signal('SIGKILL'), CONSOLE_STOP_MS).unref();
   }
 
   signal(signal: NodeJS.Signals): void {
-    if (!this.hasEnded) this.child.kill(signal);
+    if (!this.hasExited) this.child.kill(signal);
   }
 }

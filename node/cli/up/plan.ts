@@ -18,7 +18,7 @@ export const PEERS_MAX = 7;
 const QUORUM_OFFSET = 707;
 const ELECTION_OFFSET = 1707;
 const MQTT_OFFSET = -298;
-const PAGE_OFFSET = 8080 - BASE_PORT_DEFAULT;
+const WEB_UI_OFFSET = 8080 - BASE_PORT_DEFAULT;
 const REGISTRY_OFFSET = 2058 - BASE_PORT_DEFAULT;
 export const PORT_MIN = 1024;
 export const PORT_MAX = 65_535;
@@ -71,7 +71,7 @@ export interface PlannedPort {
   readonly name: string;
   readonly purpose: string;
   readonly port: number;
-  readonly usualPort: number;
+  readonly defaultPort: number;
   /** The user requested this port, so it must not be moved. */
   readonly isFixed: boolean;
 }
@@ -96,10 +96,10 @@ export function makePlan(options: UpOptions, chosen: ChosenPorts = {}): UpPlan {
   const root = path.resolve(dir);
   const ports: PlannedPort[] = [];
   const add: AddPort = (name, purpose, offset, mayAlwaysMove = false) => {
-    const usualPort = withinPorts(basePort + offset);
-    const port = chosen[name] ?? usualPort;
+    const defaultPort = wrapPort(basePort + offset);
+    const port = chosen[name] ?? defaultPort;
     const isFixed = options.basePort !== undefined && !mayAlwaysMove;
-    ports.push({ name, purpose, port, usualPort, isFixed });
+    ports.push({ name, purpose, port, defaultPort, isFixed });
     return port;
   };
   const mqttPort = options.mqtt === undefined ? add('mqtt', 'MQTT broker', MQTT_OFFSET) : undefined;
@@ -121,7 +121,7 @@ export function makePlan(options: UpOptions, chosen: ChosenPorts = {}): UpPlan {
 }
 
 /** Wraps around from the highest port to the lowest. */
-export function withinPorts(port: number): number {
+export function wrapPort(port: number): number {
   return port > PORT_MAX ? port - PORT_MAX + PORT_MIN : port;
 }
 
@@ -157,7 +157,7 @@ export function zooCfg(plan: UpPlan, peer: PeerPlan, superDigest: string): strin
   return `${lines.join('\n')}\n`;
 }
 
-function planPeer(root: string, sid: number, isAlone: boolean, add: AddPort): PeerPlan {
+function planPeer(root: string, sid: number, isStandalone: boolean, add: AddPort): PeerPlan {
   const port = (kind: string, offset: number): number =>
     add(`${kind}.${sid}`, `${kind} port of server ${sid}`, offset + sid - 1);
   const httpPort = (kind: string, offset: number): number =>
@@ -171,9 +171,9 @@ function planPeer(root: string, sid: number, isAlone: boolean, add: AddPort): Pe
   return {
     sid,
     clientPort: port('client', 0),
-    quorumPort: isAlone ? 0 : port('quorum', QUORUM_OFFSET),
-    electionPort: isAlone ? 0 : port('election', ELECTION_OFFSET),
-    pagePort: httpPort('page', PAGE_OFFSET + sid - 1),
+    quorumPort: isStandalone ? 0 : port('quorum', QUORUM_OFFSET),
+    electionPort: isStandalone ? 0 : port('election', ELECTION_OFFSET),
+    pagePort: httpPort('page', WEB_UI_OFFSET + sid - 1),
     // Counts downward, because the service registry examples use the ports above it.
     registryPort: httpPort('registry', REGISTRY_OFFSET - sid + 1),
     dataDir: path.join(dir, 'data'),

@@ -15,9 +15,9 @@ import {
   PORT_MAX,
   PORT_MIN,
   type UpPlan,
-  withinPorts,
+  wrapPort,
 } from './plan.ts';
-import { askProduct } from './srvr.ts';
+import { identifyProduct } from './srvr.ts';
 import { UpError } from './up-error.ts';
 
 /** Alternative base ports to suggest when the requested ports are in use. */
@@ -31,35 +31,35 @@ const IN_USE = 'is in use';
 const TIMEOUT_MS = 1000;
 
 /** Returns the plan with free ports, and prints each non-default port. Throws UpError. */
-export async function choosePorts(usual: UpPlan, print: (text: string) => void): Promise<UpPlan> {
-  await checkPorts(usual);
-  const kept = usual.options.basePort === undefined ? readKept(usual) : {};
-  const { ports } = makePlan(usual.options, kept);
+export async function choosePorts(defaults: UpPlan, print: (text: string) => void): Promise<UpPlan> {
+  await checkPorts(defaults);
+  const saved = defaults.options.basePort === undefined ? readSavedPorts(defaults) : {};
+  const { ports } = makePlan(defaults.options, saved);
   const reserved = new Set([...EXAMPLE_PORTS, ...ports.map(({ port }) => port)]);
   const chosen: Record<string, number> = {};
-  for (const { name, port, usualPort, purpose, isFixed } of ports) {
-    const isDouble = Object.values(chosen).includes(port);
-    const why = isFixed ? undefined : isDouble ? IN_USE : await whyTaken(port);
+  for (const { name, port, defaultPort: usualPort, purpose, isFixed } of ports) {
+    const isDuplicate = Object.values(chosen).includes(port);
+    const why = isFixed ? undefined : isDuplicate ? IN_USE : await whyTaken(port);
     const free = why === undefined ? port : await freePortAfter(port, reserved);
     chosen[name] = free;
     reserved.add(free);
     if (why !== undefined) print(`Note: port ${port} ${why}, so the ${purpose} is on ${free}.`);
     else if (port !== usualPort) print(`Note: the ${purpose} is on ${port}, as last time.`);
     if (free === usualPort) continue;
-    if (usualPort === BASE_PORT_DEFAULT) print(await usualClientPortNote());
+    if (usualPort === BASE_PORT_DEFAULT) print(await defaultClientPortNote());
     if (name === 'mqtt' && why !== undefined) {
       print(`      To publish to a broker on ${port} instead, add --mqtt mqtt://127.0.0.1:${port}`);
     }
   }
-  return makePlan(usual.options, chosen);
+  return makePlan(defaults.options, chosen);
 }
 
 /** The directory must exist. */
-export function keepPorts(plan: UpPlan): void {
+export function savePorts(plan: UpPlan): void {
   if (plan.options.basePort !== undefined) return;
   const chosen = Object.fromEntries(plan.ports.map(({ name, port }) => [name, port]));
-  const text = JSON.stringify({ ...readKept(plan), ...chosen }, null, 2);
-  fs.writeFileSync(keptFile(plan), `${text}\n`);
+  const text = JSON.stringify({ ...readSavedPorts(plan), ...chosen }, null, 2);
+  fs.writeFileSync(savedPortsFile(plan), `${text}\n`);
 }
 
 /** Throws an UpError that lists every requested port that cannot be opened, with a remedy. */
@@ -70,12 +70,12 @@ export async function checkPorts(plan: UpPlan): Promise<void> {
   const lines = taken.map(({ port, purpose, why }) => `port ${port} (${purpose}) ${why}`);
   throw UpError.usage(
     `${lines.join('\n')}\nFind the process: ${listenerCommand(first.port)}\nStop it, or use ` +
-      `other ports: ${await besideCommand(plan, plan.dir)}`,
+      `other ports: ${await alternativeCommand(plan, plan.dir)}`,
   );
 }
 
 /** The command that starts an ensemble of the same size in `dir`, on free ports. */
-export async function besideCommand({ peers }: UpPlan, dir: string): Promise<string> {
+export async function alternativeCommand({ peers }: UpPlan, dir: string): Promise<string> {
   const options = { peers: peers.length, dir };
   for (const basePort of BASE_PORTS) {
     const taken = await takenPorts(makePlan({ ...options, basePort }));
@@ -85,12 +85,12 @@ export async function besideCommand({ peers }: UpPlan, dir: string): Promise<str
 }
 
 /** Clients connect to 2181 by default, so the user needs to know what is listening there. */
-async function usualClientPortNote(): Promise<string> {
+async function defaultClientPortNote(): Promise<string> {
   const port = BASE_PORT_DEFAULT;
   const what =
     (await whyTaken(port)) === undefined
       ? 'nothing'
-      : ((await askProduct(port, TIMEOUT_MS)) ?? `another program (${listenerCommand(port)})`);
+      : ((await identifyProduct(port, TIMEOUT_MS)) ?? `another program (${listenerCommand(port)})`);
   return `      Clients connect to ${port} by default, and will find ${what} there.`;
 }
 
@@ -99,14 +99,14 @@ function listenerCommand(port: number): string {
   return process.platform === 'linux' ? `ss -ltnp 'sport = :${port}'` : `lsof -i :${port}`;
 }
 
-function keptFile({ dir }: UpPlan): string {
+function savedPortsFile({ dir }: UpPlan): string {
   return path.join(dir, 'ports.json');
 }
 
 /** Ignores unreadable or invalid entries, so those ports are chosen again. */
-function readKept(plan: UpPlan): ChosenPorts {
+function readSavedPorts(plan: UpPlan): ChosenPorts {
   try {
-    const entries = Object.entries<number>(JSON.parse(fs.readFileSync(keptFile(plan), 'utf8')));
+    const entries = Object.entries<number>(JSON.parse(fs.readFileSync(savedPortsFile(plan), 'utf8')));
     return Object.fromEntries(
       entries.filter(([, port]) => Number.isInteger(port) && port >= PORT_MIN && port <= PORT_MAX),
     );
@@ -117,7 +117,7 @@ function readKept(plan: UpPlan): ChosenPorts {
 
 async function freePortAfter(taken: number, reserved: ReadonlySet<number>): Promise<number> {
   for (let step = 1; step <= STEPS_MAX; step += 1) {
-    const port = withinPorts(taken + step * STEP);
+    const port = wrapPort(taken + step * STEP);
     if (!reserved.has(port) && (await whyTaken(port)) === undefined) return port;
   }
   throw UpError.usage(
@@ -141,7 +141,7 @@ async function whyTaken(port: number): Promise<string | undefined> {
   if (why !== undefined) return why;
   if ((await whyNotOpened(port, '::1')) === IN_USE) return IN_USE;
   // Windows and macOS allow binding 127.0.0.1 even if a program listens on all addresses.
-  return process.platform !== 'linux' && (await isAnswered(port)) ? IN_USE : undefined;
+  return process.platform !== 'linux' && (await acceptsConnections(port)) ? IN_USE : undefined;
 }
 
 function whyNotOpened(port: number, host: string): Promise<string | undefined> {
@@ -154,7 +154,7 @@ function whyNotOpened(port: number, host: string): Promise<string | undefined> {
   });
 }
 
-function isAnswered(port: number): Promise<boolean> {
+function acceptsConnections(port: number): Promise<boolean> {
   return new Promise((resolve) => {
     const socket = net.connect({ port, host: '127.0.0.1', timeout: TIMEOUT_MS });
     for (const event of ['connect', 'error', 'timeout']) {

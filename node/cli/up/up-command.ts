@@ -17,13 +17,13 @@ import {
   writeFiles,
   writeRecord,
 } from './directory.ts';
-import { banner, count, howItEnded, killCommand } from './messages.ts';
-import { askTopicOwner, checkMqttOptions, warnOfForeignTopic } from './outside-broker.ts';
+import { banner, count, describeExit, killCommand } from './messages.ts';
+import { queryTopicOwner, checkMqttOptions, warnAboutForeignTopic } from './outside-broker.ts';
 import { PeerProcess } from './peer-process.ts';
 import { makePlan, PEERS_DEFAULT, type PeerPlan, type UpOptions, type UpPlan } from './plan.ts';
 import { choosePorts } from './ports.ts';
 import { UpError } from './up-error.ts';
-import { askAll, Watch } from './watch.ts';
+import { pollServers, EnsembleMonitor } from './watch.ts';
 
 const START_TIMEOUT_MS = 30_000;
 const START_POLL_MS = 50;
@@ -37,7 +37,7 @@ export interface UpArguments extends Omit<UpOptions, 'peers'> {
 }
 
 /** Overrides for tests. */
-export interface UpSeams {
+export interface UpOverrides {
   /** The command that starts one server. Defaults to `picket server`. */
   readonly command?: (peer: PeerPlan) => readonly string[];
   readonly print?: (text: string) => void;
@@ -47,28 +47,28 @@ export interface UpSeams {
 }
 
 /** Runs until stopped. Resolves to the exit code. */
-export async function runUp(options: UpArguments, seams: UpSeams = {}): Promise<number> {
-  const print = seams.print ?? ((text) => process.stdout.write(`${text}\n`));
-  const stopping = new Stopping(seams);
+export async function runUp(options: UpArguments, overrides: UpOverrides = {}): Promise<number> {
+  const print = overrides.print ?? ((text) => process.stdout.write(`${text}\n`));
+  const stopping = new StopSignals(overrides);
   surviveClosedTerminal();
   try {
     const peers = options.peers ?? (peersIn(options.dir) || PEERS_DEFAULT);
-    const usual = makePlan({ ...options, peers });
-    checkMqttOptions(usual.options);
-    const found = await checkDirectory(usual);
-    const plan = await choosePorts(usual, print);
+    const defaults = makePlan({ ...options, peers });
+    checkMqttOptions(defaults.options);
+    const found = await checkDirectory(defaults);
+    const plan = await choosePorts(defaults, print);
     const { mqttPort } = plan;
-    const owner = mqttPort === undefined ? await askTopicOwner(plan, print) : undefined;
-    warnOfEvenNumber(plan, print);
+    const owner = mqttPort === undefined ? await queryTopicOwner(plan, print) : undefined;
+    warnAboutEvenSize(plan, print);
     if (found > 0 && found < peers) print(`The ensemble grows from ${found} to ${peers} servers.`);
     const login = writeFiles(plan);
-    const greet: Greet = async (processes, leader) => {
-      await warnOfForeignTopic(plan, owner, print);
+    const onServing: OnServing = async (processes, leader) => {
+      await warnAboutForeignTopic(plan, owner, print);
       print(banner(plan, processes, leader, login));
     };
     const broker = mqttPort === undefined ? undefined : await EmbeddedBroker.start(mqttPort);
     try {
-      await runPeers(plan, seams.command ?? serverCommand, greet, stopping, print);
+      await runPeers(plan, overrides.command ?? serverCommand, onServing, stopping, print);
     } finally {
       await broker?.stop();
     }
@@ -83,31 +83,31 @@ export async function runUp(options: UpArguments, seams: UpSeams = {}): Promise<
 }
 
 /** Prints the banner once all servers are serving. */
-type Greet = (processes: readonly PeerProcess[], leader: number) => Promise<void>;
+type OnServing = (processes: readonly PeerProcess[], leader: number) => Promise<void>;
 
 async function runPeers(
   plan: UpPlan,
   command: (peer: PeerPlan) => readonly string[],
-  greet: Greet,
-  stopping: Stopping,
+  onServing: OnServing,
+  stopping: StopSignals,
   print: (text: string) => void,
 ): Promise<void> {
   print(`Starting ${count(plan.peers.length, 'server')} ...`);
   const processes = plan.peers.map((peer) => new PeerProcess(peer, command(peer)));
   // If this process crashes, its servers must exit too.
-  const endAll = (): void => {
+  const terminateAll = (): void => {
     for (const child of processes) child.signal('SIGTERM');
   };
-  process.on('exit', endAll);
+  process.on('exit', terminateAll);
   try {
     writeRecord(plan, new Map(processes.map((child) => [child.peer, child.pid])));
     const leader = await untilServing(plan, processes, stopping.stop);
     if (leader !== undefined) {
-      await greet(processes, leader);
-      const say = (line: string) => print(`${new Date().toTimeString().slice(0, 8)}  ${line}`);
-      const watch = new Watch(plan, processes, leader, say);
+      await onServing(processes, leader);
+      const report = (line: string) => print(`${new Date().toTimeString().slice(0, 8)}  ${line}`);
+      const watch = new EnsembleMonitor(plan, processes, leader, report);
       await watch.run(stopping.stop);
-      for (const sid of watch.restartedByHand()) {
+      for (const sid of watch.restartedManually()) {
         const { dataDir = '' } = plan.peers.find((peer) => peer.sid === sid) ?? {};
         const pid = lockOwner(dataDir);
         const howToStop = typeof pid === 'number' ? `: ${killCommand([pid])}` : '';
@@ -117,7 +117,7 @@ async function runPeers(
   } finally {
     await stopAll(processes, stopping, print);
     removeRecord(plan);
-    process.removeListener('exit', endAll);
+    process.removeListener('exit', terminateAll);
   }
 }
 
@@ -130,25 +130,25 @@ async function untilServing(
   const deadlineMs = performance.now() + START_TIMEOUT_MS;
   while (!stop.aborted) {
     for (const child of processes) {
-      if (!child.isRunning) throw new UpError(await whyItEnded(child));
+      if (!child.isRunning) throw new UpError(await exitReport(child));
     }
-    const { modes, leader } = await askAll(plan);
-    const silent = plan.peers.filter(({ sid }) => modes.get(sid) === undefined);
-    if (silent.length === 0 && leader !== undefined) return leader;
-    if (performance.now() > deadlineMs) throw new UpError(whyItIsSilent(silent));
+    const { modes, leader } = await pollServers(plan);
+    const notServing = plan.peers.filter(({ sid }) => modes.get(sid) === undefined);
+    if (notServing.length === 0 && leader !== undefined) return leader;
+    if (performance.now() > deadlineMs) throw new UpError(startTimeoutReport(notServing));
     await pause(START_POLL_MS, undefined, { signal: stop }).catch(() => undefined);
   }
   return undefined;
 }
 
-async function whyItEnded({ peer, ended }: PeerProcess): Promise<string> {
-  const how = howItEnded(await ended);
+async function exitReport({ peer, ended }: PeerProcess): Promise<string> {
+  const how = describeExit(await ended);
   return `server ${peer.sid} ${how}; last lines of ${peer.logFile}:\n${logTail(peer, LOG_LINES)}`;
 }
 
-function whyItIsSilent(silent: readonly PeerPlan[]): string {
-  const named = silent.map(({ sid }) => sid).join(', ') || 'none, but there is no leader';
-  const [first] = silent;
+function startTimeoutReport(notServing: readonly PeerPlan[]): string {
+  const named = notServing.map(({ sid }) => sid).join(', ') || 'none, but there is no leader';
+  const [first] = notServing;
   const tail =
     first === undefined ? '' : `; last lines of ${first.logFile}:\n${logTail(first, LOG_LINES)}`;
   return `servers not serving after ${START_TIMEOUT_MS / 1000} s: ${named}${tail}`;
@@ -156,26 +156,26 @@ function whyItIsSilent(silent: readonly PeerPlan[]): string {
 
 async function stopAll(
   processes: readonly PeerProcess[],
-  stopping: Stopping,
+  stopping: StopSignals,
   print: (text: string) => void,
 ): Promise<void> {
   const running = processes.filter((child) => child.isRunning);
   if (running.length === 0) return;
   print(`Stopping ${running.map(({ peer }) => `server ${peer.sid}`).join(', ')} ...`);
-  for (const child of running) child.askToStop();
-  const allEnded = Promise.all(running.map((child) => child.ended));
-  const patience = new AbortController();
-  const timeUp = pause(STOP_TIMEOUT_MS, undefined, { signal: patience.signal }).catch(() => {});
-  await Promise.race([allEnded, timeUp, stopping.killed]);
-  patience.abort();
+  for (const child of running) child.requestStop();
+  const allExited = Promise.all(running.map((child) => child.ended));
+  const cancelTimeout = new AbortController();
+  const timeUp = pause(STOP_TIMEOUT_MS, undefined, { signal: cancelTimeout.signal }).catch(() => {});
+  await Promise.race([allExited, timeUp, stopping.killed]);
+  cancelTimeout.abort();
   for (const child of running) {
     if (child.isRunning) print(`server ${child.peer.sid} did not stop: sending SIGKILL`);
     child.signal('SIGKILL');
   }
-  await allEnded;
+  await allExited;
 }
 
-function warnOfEvenNumber(plan: UpPlan, print: (text: string) => void): void {
+function warnAboutEvenSize(plan: UpPlan, print: (text: string) => void): void {
   const n = plan.peers.length;
   if (n % 2 === 1) return;
   print(`Note: ${n} servers tolerate no more failures than ${n - 1}; use an odd number.`);
@@ -186,13 +186,13 @@ function serverCommand(peer: PeerPlan): readonly string[] {
 }
 
 /** The first signal requests a graceful stop; the second kills the servers. */
-class Stopping {
+class StopSignals {
   readonly killed: Promise<void>;
   private readonly stopController = new AbortController();
   private kill: () => void = () => {};
   private readonly signals: readonly NodeJS.Signals[] = ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGQUIT'];
 
-  constructor({ stop, kill, print }: UpSeams) {
+  constructor({ stop, kill, print }: UpOverrides) {
     this.killed = new Promise((resolve) => {
       this.kill = resolve;
     });

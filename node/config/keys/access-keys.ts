@@ -11,7 +11,7 @@ type Access = Pick<PeerConfig, 'skipAcl' | 'digestAlgorithm' | 'superDigest'>;
 
 export function readAccess(settings: Settings, isReplicated: boolean): Access {
   expectNoMissingProtection(settings, isReplicated);
-  nameProviders(settings);
+  warnAboutProviders(settings);
   const algorithm = readAlgorithm(settings);
   return {
     skipAcl: readSkipAcl(settings),
@@ -151,7 +151,7 @@ const PROVIDERS: Readonly<Record<string, string | null>> = {
   EnsembleAuthenticationProvider: 'clients that specify an ensemble name are rejected',
 };
 
-function nameProviders(settings: Settings): void {
+function warnAboutProviders(settings: Settings): void {
   for (const [key, name] of providersIn(settings)) {
     const effect = PROVIDERS[name];
     if (effect === null) continue;

@@ -23,7 +23,7 @@ export function readDomains(settings: Settings, membership: ReadMembership): Dom
     if (typeof parsed === 'string') settings.problem(key, parsed);
     else domains.set(sid, parsed);
   }
-  nameGaps(settings, membership.servers, domains);
+  warnAboutGaps(settings, membership.servers, domains);
   return domains;
 }
 
@@ -46,7 +46,7 @@ function parseDomains(text: string): ReadonlyMap<string, string> | string {
 }
 
 /** Warns about names that a voter's line omits, which could hide a shared domain. */
-function nameGaps(settings: Settings, servers: readonly ServerSpec[], domains: Domains): void {
+function warnAboutGaps(settings: Settings, servers: readonly ServerSpec[], domains: Domains): void {
   const voters = servers.filter(({ role }) => role === 'participant');
   const names = new Set(voters.flatMap(({ sid }) => [...(domains.get(sid)?.keys() ?? [])]));
   for (const { sid } of voters) {

@@ -4,7 +4,7 @@
  * maximum in `fault-table.ts`.
  */
 import { ACTIONS, type FaultRules } from '../../../firmware-host/signals/fault-rules.ts';
-import { gravestOf, LIMITS } from '../../../firmware-host/signals/fault-table.ts';
+import { maxActionOf, LIMITS } from '../../../firmware-host/signals/fault-table.ts';
 import {
   type FaultAction,
   SIGNALS,
@@ -16,7 +16,7 @@ export function readFaults(settings: Settings): FaultRules {
   const most = new Map<SignalName, FaultAction | 'off'>();
   const limits = new Map<SignalName, number>();
   for (const signal of SIGNALS) {
-    const action = readMost(settings, signal);
+    const action = readMaxAction(settings, signal);
     if (action !== undefined) most.set(signal, action);
     const limit = readLimit(settings, signal);
     if (limit !== undefined) limits.set(signal, limit);
@@ -26,19 +26,19 @@ export function readFaults(settings: Settings): FaultRules {
   return { isTrial, most, limits };
 }
 
-function readMost(settings: Settings, signal: SignalName): FaultAction | 'off' | undefined {
+function readMaxAction(settings: Settings, signal: SignalName): FaultAction | 'off' | undefined {
   const key = `picket.fault.${signal}`;
   const text = settings.text(key)?.toLowerCase();
   if (text === undefined) return undefined;
-  const allowed = ACTIONS.slice(0, ACTIONS.indexOf(gravestOf(signal)) + 1);
+  const allowed = ACTIONS.slice(0, ACTIONS.indexOf(maxActionOf(signal)) + 1);
   const action = text === 'off' ? text : allowed.find((it) => it === text);
   if (action !== undefined) return action;
-  const isTooMuch = ACTIONS.some((it) => it === text);
+  const isTooStrong = ACTIONS.some((it) => it === text);
   const words = ['off', ...allowed];
   const choice = `must be ${words.slice(0, -1).join(', ')} or ${words.at(-1)}`;
   settings.problem(
     key,
-    isTooMuch ? `${choice}: this signal cannot trigger a stronger action` : choice,
+    isTooStrong ? `${choice}: this signal cannot trigger a stronger action` : choice,
   );
   return undefined;
 }

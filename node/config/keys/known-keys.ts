@@ -6,7 +6,7 @@
 
 import { LIMITS } from '../../../firmware-host/signals/fault-table.ts';
 import { SIGNALS } from '../../../firmware-host/signals/signal.ts';
-import { likelyMeant } from '../spelling.ts';
+import { suggestSpelling } from '../spelling.ts';
 
 /** `notYet`: Picket may support it later. `notApplicable`: Picket has no such mechanism. */
 export type KeyStatus = 'supported' | 'notYet' | 'notApplicable';
@@ -77,7 +77,7 @@ const ADMIN = "Picket's AdminServer has no such setting";
 const METRICS = 'Picket serves metrics over plain HTTP and needs no threads for them';
 const LATER = 'not supported in this version';
 const ENSEMBLE = 'clients that specify an ensemble name are rejected';
-const NOBODY =
+const UNREAD =
   'ZooKeeper does not read it either; the key that requires SASL is sessionRequireClientSASLAuth';
 const LEARNERS = 'Picket does not limit learner synchronization yet';
 const KEEPALIVE = 'Picket always enables TCP keepalive';
@@ -112,7 +112,7 @@ const NOT_YET: ReadonlyArray<readonly [note: string, keys: string]> = [
      pathStats. digest.enabled observer. emulate353TTLNodes=false`,
   ],
   [ENSEMBLE, 'ensembleAuthName'],
-  [NOBODY, 'requireClientAuthScheme'],
+  [UNREAD, 'requireClientAuthScheme'],
   [LEARNERS, 'leader.maxConcurrentSnapSyncs leader.maxConcurrentDiffSyncs'],
   [
     LEARNERS,
@@ -182,11 +182,11 @@ export function canonicalKey(key: string): string {
 export function nearestKnownKey(key: string): string | undefined {
   if (key.length > KEY_LENGTH_MAX) return undefined;
   const [, stem = '', number] = /^(\D+?)[._-]?(\d+)$/.exec(key.toLowerCase()) ?? [];
-  const family = likelyMeant(
+  const family = suggestSpelling(
     stem,
     FAMILIES.map(({ name }) => name),
   );
-  return family === undefined ? likelyMeant(key, [...EXACT.keys()]) : `${family}${number}`;
+  return family === undefined ? suggestSpelling(key, [...EXACT.keys()]) : `${family}${number}`;
 }
 
 function isFamily(name: string): boolean {

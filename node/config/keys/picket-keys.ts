@@ -17,7 +17,7 @@ const BLOCK_BYTES = 4096;
 
 const PROTOCOLS = new Set(['mqtt:', 'mqtts:', 'ws:', 'wss:']);
 
-export function readJournalShape(settings: Settings): JournalConfig {
+export function readJournalConfig(settings: Settings): JournalConfig {
   const segmentBytes = readSegmentBytes(settings);
   const isPacked = settings.boolean('picket.journal.packing', false);
   const interval = { fallback: 0, min: 0, max: 1000 };
@@ -80,7 +80,7 @@ export function readHeartbeats(settings: Settings): HeartbeatConfig {
 }
 
 /** How long client connections stay open without a leader. */
-export function readElectionPatience(settings: Settings): number {
+export function readElectionGrace(settings: Settings): number {
   const key = 'picket.clients.electionPatienceMs';
   const range = { fallback: 3000, min: 0, max: 60_000 };
   return settings.integer(key, range, 'milliseconds, or 0 to close connections immediately,');
@@ -101,7 +101,7 @@ export function readMqtt(settings: Settings): MqttConfig | undefined {
   const passwordFile = settings.text('picket.mqtt.passwordFile');
   const username = settings.text('picket.mqtt.username');
   if (passwordFile !== undefined && username === undefined) {
-    settings.problemBehind('picket.mqtt.passwordFile', 'requires picket.mqtt.username');
+    settings.problemWithTarget('picket.mqtt.passwordFile', 'requires picket.mqtt.username');
   }
   return { url, topic: readTopic(settings), username, passwordFile, ...readPublish(settings) };
 }

@@ -7,7 +7,7 @@ import { type ReadMembership, serverOfKey } from '../membership.ts';
 import type { MqttConfig } from '../peer-config.ts';
 import type { Settings } from '../settings.ts';
 import type { Contact, NetworkAccess, PowerLine } from './power-line.ts';
-import { PowerOptions } from './power-options.ts';
+import { PowerLineOptions } from './power-options.ts';
 
 const PREFIX = 'picket.power.';
 const PORT_KEY = 'picket.supervisor.port';
@@ -24,7 +24,7 @@ const OPTIONS: Readonly<Record<PowerLine['driver'], readonly string[]>> = {
   shelly: [...NETWORKED, 'generation'],
 };
 
-export interface PowerSurroundings {
+export interface PowerContext {
   readonly membership: ReadMembership;
   /** The default broker for devices that specify none. */
   readonly mqtt: MqttConfig | undefined;
@@ -41,7 +41,7 @@ export function readSupervisorPort(settings: Settings): string | undefined {
 /** Each server's power switch, by sid. */
 export function readPower(
   settings: Settings,
-  surroundings: PowerSurroundings,
+  context: PowerContext,
 ): ReadonlyMap<number, PowerLine> {
   const power = new Map<number, PowerLine>();
   for (const [key, { value }] of settings.entries()) {
@@ -52,15 +52,15 @@ export function readPower(
       settings.problemWithoutValue(key, `must not contain a password; ${remedy}`);
       continue;
     }
-    const sid = serverOfKey(settings, key, PREFIX, surroundings.membership);
+    const sid = serverOfKey(settings, key, PREFIX, context.membership);
     if (sid === undefined) continue;
-    const line = readLine(settings, value, surroundings);
-    const other = typeof line === 'string' ? undefined : sharing(power, line);
+    const line = readLine(settings, value, context);
+    const other = typeof line === 'string' ? undefined : findSharedSwitch(power, line);
     if (typeof line === 'string') settings.problem(key, line);
     else if (other !== undefined) {
       settings.problem(key, `is the same switch as ${PREFIX}${other}; each board needs its own`);
     } else {
-      nameUnsteadyPort(settings, key, line);
+      warnAboutUnstablePort(settings, key, line);
       power.set(sid, line);
     }
   }
@@ -71,77 +71,77 @@ export function readPower(
 function readLine(
   settings: Settings,
   text: string,
-  surroundings: PowerSurroundings,
+  context: PowerContext,
 ): PowerLine | string {
   const [name = '', ...parts] = text.split(',');
   const driver = DRIVERS.find((it) => it === name.trim().toLowerCase());
   if (driver === undefined) {
     return `must start with a supported device: ${DRIVERS.join(', ')}`;
   }
-  const options = new PowerOptions(parts);
+  const options = new PowerLineOptions(parts);
   const [unknown] = options.unknown(OPTIONS[driver]);
   if (unknown !== undefined) {
-    options.wrong(
+    options.fail(
       `${driver} has no option ${unknown}; its options are ${OPTIONS[driver].join(', ')}`,
     );
   }
-  const line = readOptions(driver, options, surroundings);
+  const line = readOptions(driver, options, context);
   if (driver === 'supervisor' && settings.get(PORT_KEY) === undefined) {
-    options.wrong(`needs ${PORT_KEY}, like ${PORT_KEY}=/dev/serial0`);
+    options.fail(`needs ${PORT_KEY}, like ${PORT_KEY}=/dev/serial0`);
   }
   return options.problem ?? line;
 }
 
 function readOptions(
   driver: PowerLine['driver'],
-  options: PowerOptions,
-  surroundings: PowerSurroundings,
+  options: PowerLineOptions,
+  context: PowerContext,
 ): PowerLine {
   switch (driver) {
     case 'supervisor':
-      return { driver, board: options.whole('board', [1, 6]) };
+      return { driver, board: options.integer('board', [1, 6]) };
     case 'lcus':
     case 'devantech': {
-      const relay = options.whole('relay', [1, 8]);
+      const relay = options.integer('relay', [1, 8]);
       return { driver, port: readPort(options), relay, contact: readContact(options) };
     }
     case 'numato': {
-      const relay = options.needed('relay', '0');
+      const relay = options.required('relay', '0');
       if (!/^(?:[0-9A-V]|[0-5]\d|6[0-3])$/.test(relay)) {
-        options.wrong(
+        options.fail(
           "relay must be the device's own relay name, like 0, A or (with 64 relays) 07 to 63",
         );
       }
       return { driver, port: readPort(options), relay, contact: readContact(options) };
     }
     case 'tasmota': {
-      const relay = options.whole('relay', [1, 32], 1);
-      const access = readAccess(options, surroundings);
+      const relay = options.integer('relay', [1, 32], 1);
+      const access = readAccess(options, context);
       return { driver, access, relay, contact: readContact(options, 'no') };
     }
     case 'shelly': {
-      const generation = options.whole('generation', [1, 4], 2);
-      const relay = options.whole('relay', [0, 15], 0);
-      const access = readAccess(options, surroundings);
+      const generation = options.integer('generation', [1, 4], 2);
+      const relay = options.integer('relay', [0, 15], 0);
+      const access = readAccess(options, context);
       if (generation === 1 && access.topic !== undefined) {
-        options.wrong('needs url=…: over MQTT a Shelly of generation 1 has no timer');
+        options.fail('needs url=…: over MQTT a Shelly of generation 1 has no timer');
       }
       return { driver, access, relay, contact: readContact(options, 'no'), generation };
     }
   }
 }
 
-function readPort(options: PowerOptions): string {
+function readPort(options: PowerLineOptions): string {
   const example = '/dev/serial/by-id/NAME';
-  const port = options.needed('port', example);
-  if (!port.startsWith('/')) options.wrong(`port must be a path like ${example}`);
+  const port = options.required('port', example);
+  if (!port.startsWith('/')) options.fail(`port must be a path like ${example}`);
   return port;
 }
 
-function readContact(options: PowerOptions, fallback?: Contact): Contact {
+function readContact(options: PowerLineOptions, fallback?: Contact): Contact {
   const text = options.text('contact') ?? fallback;
   if (text === 'nc' || text === 'no') return text;
-  options.wrong(
+  options.fail(
     'must set contact=nc if the board is wired to the normally closed contact, or contact=no ' +
       'for the normally open one; the wrong value swaps on and off',
   );
@@ -149,16 +149,16 @@ function readContact(options: PowerOptions, fallback?: Contact): Contact {
 }
 
 /** A device is reached either through an MQTT topic or directly through its URL. */
-function readAccess(options: PowerOptions, { mqtt }: PowerSurroundings): NetworkAccess {
+function readAccess(options: PowerLineOptions, { mqtt }: PowerContext): NetworkAccess {
   const topic = options.text('topic');
   const address = options.text('url');
   if ((topic === undefined) === (address === undefined)) {
-    options.wrong('must set either topic=… (over MQTT) or url=http://…');
+    options.fail('must set either topic=… (over MQTT) or url=http://…');
   }
   const username = options.text('username');
   const passwordFile = options.text('passwordFile');
   if (topic === undefined) {
-    if (options.has('broker')) options.wrong('broker applies only to topic=…, not to url=…');
+    if (options.has('broker')) options.fail('broker applies only to topic=…, not to url=…');
     const url = readUrl(options, 'url', address ?? 'http://device', ['http:', 'https:']);
     return { url, topic, username, passwordFile };
   }
@@ -168,9 +168,9 @@ function readAccess(options: PowerOptions, { mqtt }: PowerSurroundings): Network
     const url = readUrl(options, 'broker', broker, ['mqtt:', 'mqtts:', 'ws:', 'wss:']);
     return { url, topic, username, passwordFile };
   }
-  if (mqtt === undefined) options.wrong('needs picket.mqtt.url, or broker=mqtt://…');
+  if (mqtt === undefined) options.fail('needs picket.mqtt.url, or broker=mqtt://…');
   if (username !== undefined || passwordFile !== undefined) {
-    options.wrong(
+    options.fail(
       'uses the credentials of picket.mqtt; to use other credentials, also set broker=…',
     );
   }
@@ -179,28 +179,28 @@ function readAccess(options: PowerOptions, { mqtt }: PowerSurroundings): Network
 }
 
 function readUrl(
-  options: PowerOptions,
+  options: PowerLineOptions,
   name: string,
   text: string,
   protocols: readonly string[],
 ): string {
   const url = URL.canParse(text) ? new URL(text) : undefined;
   const isUsable = url !== undefined && url.hostname !== '' && protocols.includes(url.protocol);
-  if (!isUsable) options.wrong(`${name} must be like ${protocols[0]}//10.0.0.15`);
+  if (!isUsable) options.fail(`${name} must be like ${protocols[0]}//10.0.0.15`);
   return text.replace(/\/+$/, '');
 }
 
-function checkTopic(options: PowerOptions, topic: string): void {
+function checkTopic(options: PowerLineOptions, topic: string): void {
   if (/[+#\p{C}]|^[/$]|\/$/u.test(topic)) {
-    options.wrong('topic must not contain + or #, start with / or $, or end in /');
+    options.fail('topic must not contain + or #, start with / or $, or end in /');
   }
   if (topic === 'tasmotas') {
-    options.wrong('topic tasmotas switches all devices; use the topic of this device');
+    options.fail('topic tasmotas switches all devices; use the topic of this device');
   }
 }
 
 /** The server that already uses the same switch, if any. */
-function sharing(power: ReadonlyMap<number, PowerLine>, line: PowerLine): number | undefined {
+function findSharedSwitch(power: ReadonlyMap<number, PowerLine>, line: PowerLine): number | undefined {
   return [...power].find(([, other]) => switchOf(other) === switchOf(line))?.[0];
 }
 
@@ -210,7 +210,7 @@ function switchOf(line: PowerLine): string {
   return `${line.access.url} ${line.access.topic ?? ''} ${line.relay}`;
 }
 
-function nameUnsteadyPort(settings: Settings, key: string, line: PowerLine): void {
+function warnAboutUnstablePort(settings: Settings, key: string, line: PowerLine): void {
   if (!('port' in line) || !/^\/dev\/tty(?:USB|ACM)\d+$/.test(line.port)) return;
   const remedy = `use its name in /dev/serial/${line.driver === 'lcus' ? 'by-path' : 'by-id'}`;
   settings.warn(key, `${line.port} may refer to a different device after a reboot; ${remedy}`);

@@ -3,7 +3,7 @@
  * a usable placeholder, so that parsing can continue.
  */
 
-export class PowerOptions {
+export class PowerLineOptions {
   private readonly values = new Map<string, string>();
   private first: string | undefined;
 
@@ -11,8 +11,8 @@ export class PowerOptions {
     for (const part of parts) {
       const at = part.indexOf('=');
       const [name, value] = [part.slice(0, at).trim(), part.slice(at + 1).trim()];
-      if (at < 1 || value === '') this.wrong(`"${part.trim()}" is not name=value`);
-      else if (this.values.has(name)) this.wrong(`sets ${name} twice; keep only one`);
+      if (at < 1 || value === '') this.fail(`"${part.trim()}" is not name=value`);
+      else if (this.values.has(name)) this.fail(`sets ${name} twice; keep only one`);
       else this.values.set(name, value);
     }
   }
@@ -22,7 +22,7 @@ export class PowerOptions {
     return this.first;
   }
 
-  wrong(message: string): void {
+  fail(message: string): void {
     this.first ??= message;
   }
 
@@ -39,18 +39,18 @@ export class PowerOptions {
     return this.values.get(name);
   }
 
-  needed(name: string, example: string): string {
+  required(name: string, example: string): string {
     const value = this.values.get(name);
-    if (value === undefined) this.wrong(`must set ${name}=…, like ${name}=${example}`);
+    if (value === undefined) this.fail(`must set ${name}=…, like ${name}=${example}`);
     return value ?? example;
   }
 
   /** An integer option. It is required unless `fallback` is given. */
-  whole(name: string, [min, max]: readonly [number, number], fallback?: number): number {
+  integer(name: string, [min, max]: readonly [number, number], fallback?: number): number {
     const text = this.values.get(name) ?? fallback?.toString();
     const value = text !== undefined && /^\d{1,4}$/.test(text) ? Number(text) : -1;
     if (value >= min && value <= max) return value;
-    this.wrong(`must set ${name}=… to a number from ${min} to ${max}`);
+    this.fail(`must set ${name}=… to a number from ${min} to ${max}`);
     return min;
   }
 }

@@ -39,9 +39,9 @@ function readConnectionThrottle(settings: Settings): PeerConfig['connectionThrot
     renew: integer('renew_session_weight', 2, 1),
   };
   const isWeighted = settings.flag(name('weight_enabled'), false);
-  const dearest = Math.max(weights.global, weights.local, weights.renew);
-  if (isWeighted && tokens > 0 && tokens < dearest) {
-    settings.problem(name('tokens'), `must not be less than the largest weight, ${dearest}`);
+  const maxWeight = Math.max(weights.global, weights.local, weights.renew);
+  if (isWeighted && tokens > 0 && tokens < maxWeight) {
+    settings.problem(name('tokens'), `must not be less than the largest weight, ${maxWeight}`);
   }
   return {
     tokens,
@@ -78,8 +78,8 @@ function readLargeRequests(settings: Settings): PeerConfig['largeRequests'] {
     settings.problem('largeRequestThreshold', 'must be positive, or -1 for no limit');
   }
   if (thresholdBytes > bytesMax) {
-    const most = `largeRequestMaxBytes, ${bytesMax}`;
-    settings.problem('largeRequestThreshold', `must not be larger than ${most}`);
+    const limit = `largeRequestMaxBytes, ${bytesMax}`;
+    settings.problem('largeRequestThreshold', `must not be larger than ${limit}`);
   }
   return { thresholdBytes, bytesMax };
 }

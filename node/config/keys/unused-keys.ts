@@ -8,8 +8,8 @@ import { findKnownKey, nearestKnownKey } from './known-keys.ts';
 const UNKNOWN_KEYS_MAX = 50;
 
 /** Warns about keys that may need attention. Returns one line that lists any harmless ones. */
-export function nameUnusedKeys(settings: Settings): string | undefined {
-  const needless: string[] = [];
+export function reportUnusedKeys(settings: Settings): string | undefined {
+  const unneeded: string[] = [];
   let unknown = 0;
   for (const [key, { value }] of settings.entries()) {
     // The second byte of a UTF-16 newline. The preceding line gets the warning.
@@ -17,19 +17,19 @@ export function nameUnusedKeys(settings: Settings): string | undefined {
     const known = findKnownKey(key);
     if (known === undefined) {
       unknown += 1;
-      if (unknown <= UNKNOWN_KEYS_MAX) settings.warn(key, aboutUnknown(key, value));
-    } else if (known.status === 'supported') settings.warnOfNearMiss(key);
-    else if (known.status === 'notApplicable' && known.sameAs.length === 0) needless.push(key);
+      if (unknown <= UNKNOWN_KEYS_MAX) settings.warn(key, unknownKeyWarning(key, value));
+    } else if (known.status === 'supported') settings.warnAboutNearMiss(key);
+    else if (known.status === 'notApplicable' && known.sameAs.length === 0) unneeded.push(key);
     else if (!known.sameAs.includes(value)) settings.warn(key, `has no effect: ${known.note}`);
   }
   if (unknown > UNKNOWN_KEYS_MAX) {
     settings.warn('file', `has ${unknown} unknown keys in total; is it a zoo.cfg?`);
   }
-  if (needless.length === 0) return undefined;
-  return `Picket does not need these keys, but they are harmless: ${needless.join(', ')}`;
+  if (unneeded.length === 0) return undefined;
+  return `Picket does not need these keys, but they are harmless: ${unneeded.join(', ')}`;
 }
 
-function aboutUnknown(key: string, value: string): string {
+function unknownKeyWarning(key: string, value: string): string {
   if (/\w\0\w\0/.test(key)) {
     const cause = "is encoded in UTF-16 (as PowerShell's >> does), unlike the rest of the file";
     return `has no effect: ${key.replaceAll('\0', '')} ${cause}; retype the line in an editor`;

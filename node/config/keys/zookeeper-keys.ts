@@ -99,13 +99,13 @@ type ClientListener = Pick<
 export function readClientListener(
   settings: Settings,
   self: ServerSpec | undefined,
-  isOwnLineInDoubt: boolean,
+  isOwnLineUnknown: boolean,
 ): ClientListener {
   const port = settings.integer('clientPort', PORT, 'a port (0 for none)');
   const address = readListenHost(settings, 'clientPortAddress');
   const backlog = { fallback: -1, min: -1, max: INT_MAX };
   const clientPortListenBacklog = settings.lenientInteger('clientPortListenBacklog', backlog);
-  const isPortInDoubt = isOwnLineInDoubt || settings.isRefused('clientPort');
+  const isPortUnknown = isOwnLineUnknown || settings.isInvalid('clientPort');
   const inLine = self?.clientPort;
   if (inLine !== undefined) {
     const line = `server.${self?.sid} specifies ${self?.clientHost}:${inLine}`;
@@ -117,11 +117,11 @@ export function readClientListener(
       if (mayAgree) settings.warn('clientPortAddress', `${line}, which takes precedence`);
       else settings.problem('clientPortAddress', `${line}; they must match`);
     }
-  } else if (port === 0 && address !== undefined && !isPortInDoubt) {
+  } else if (port === 0 && address !== undefined && !isPortUnknown) {
     settings.problem('clientPortAddress', 'is set but clientPort is not');
   }
   const clientPort = inLine ?? port;
-  if (clientPort === 0 && settings.get('clientPort')?.value !== '0' && !isPortInDoubt) {
+  if (clientPort === 0 && settings.get('clientPort')?.value !== '0' && !isPortUnknown) {
     const isSecureOnly = settings.get('secureClientPort') !== undefined;
     const why = isSecureOnly ? ': secureClientPort needs TLS, which Picket does not support' : '';
     settings.warn('clientPort', `is not set; no client can connect to this server${why}`);

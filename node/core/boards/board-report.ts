@@ -11,7 +11,7 @@ export const HEALTHS = ['sound', 'degraded', 'failed'] as const;
 export type Health = (typeof HEALTHS)[number];
 
 /** The reason that a board gave when it halted. */
-export interface BoardEnd {
+export interface BoardHalt {
   readonly sid: number;
   readonly reason: string;
   readonly agoMs: number;
@@ -36,7 +36,7 @@ export interface BoardReport {
   /** The board requests permission to halt. */
   readonly asksToGo: boolean;
   /** Dying gasps that this server has received, which a new leader may have missed. */
-  readonly ends: readonly BoardEnd[];
+  readonly ends: readonly BoardHalt[];
 }
 
 export const BOARD_ROLES = [
@@ -52,7 +52,7 @@ export const BOARD_ROLES = [
 export type BoardRole = (typeof BOARD_ROLES)[number];
 
 /** The leader's report to its learners on one board. Null means unknown. */
-export interface BoardNews {
+export interface BoardSummary {
   readonly sid: number;
   readonly role: BoardRole;
   readonly health: Health | null;

@@ -8,7 +8,7 @@ import { findMoves, type Move, survivesLossOf } from './placement.ts';
 /** Maps each sid to its failure domains by kind, such as `power` → `ups1`. */
 export type Domains = ReadonlyMap<number, ReadonlyMap<string, string>>;
 
-export interface LethalDomain {
+export interface CriticalDomain {
   /** As in zoo.cfg: `power=ups1`. */
   readonly domain: string;
   /** The voters in that domain. */
@@ -19,24 +19,24 @@ export interface LethalDomain {
 
 export interface DomainFindings {
   /** The loss of any one of these leaves no quorum. */
-  readonly lethal: readonly LethalDomain[];
+  readonly lethal: readonly CriticalDomain[];
   /** Domains that contain every voter, such as the only site. Reported, but not as an error. */
   readonly shared: readonly string[];
 }
 
-export function judgeDomains(verifier: QuorumVerifier, domains: Domains): DomainFindings {
-  const lethal: LethalDomain[] = [];
+export function analyzeDomains(verifier: QuorumVerifier, domains: Domains): DomainFindings {
+  const lethal: CriticalDomain[] = [];
   const shared: string[] = [];
-  for (const [kind, placeOf] of byKind(verifier, domains)) {
-    const found: Omit<LethalDomain, 'remedy'>[] = [];
-    for (const name of new Set(placeOf.values())) {
-      const sids = [...placeOf].filter(([, place]) => place === name).map(([sid]) => sid);
+  for (const [kind, domainOf] of byKind(verifier, domains)) {
+    const found: Omit<CriticalDomain, 'remedy'>[] = [];
+    for (const name of new Set(domainOf.values())) {
+      const sids = [...domainOf].filter(([, domainName]) => domainName === name).map(([sid]) => sid);
       const domain = `${kind}=${name}`;
       if (sids.length === verifier.participants.size) shared.push(domain);
       else if (!survivesLossOf(verifier, new Set(sids))) found.push({ domain, sids });
     }
     if (found.length === 0) continue;
-    const remedy = remedyFor(verifier, kind, placeOf);
+    const remedy = remedyFor(verifier, kind, domainOf);
     lethal.push(...found.map((each) => ({ ...each, remedy })));
   }
   return { lethal, shared };
@@ -50,7 +50,7 @@ export function serversText(sids: readonly number[]): string {
 }
 
 /** Returns a sentence without a final period. */
-export function lethalText({ domain, sids, remedy }: LethalDomain): string {
+export function criticalDomainText({ domain, sids, remedy }: CriticalDomain): string {
   return `if ${domain} fails, the quorum is lost (${serversText(sids)}): ${remedy}`;
 }
 
@@ -64,8 +64,8 @@ function byKind(verifier: QuorumVerifier, domains: Domains): Map<string, Map<num
   const kinds = new Map<string, Map<number, string>>();
   for (const sid of [...verifier.participants].sort((a, b) => a - b)) {
     for (const [kind, name] of domains.get(sid) ?? []) {
-      const placeOf = kinds.get(kind) ?? new Map<number, string>();
-      kinds.set(kind, placeOf.set(sid, name));
+      const domainOf = kinds.get(kind) ?? new Map<number, string>();
+      kinds.set(kind, domainOf.set(sid, name));
     }
   }
   return kinds;
@@ -74,7 +74,7 @@ function byKind(verifier: QuorumVerifier, domains: Domains): Map<string, Map<num
 function remedyFor(
   verifier: QuorumVerifier,
   kind: string,
-  placeOf: ReadonlyMap<number, string>,
+  domainOf: ReadonlyMap<number, string>,
 ): string {
   const vital = [...verifier.participants].filter((sid) => {
     return !survivesLossOf(verifier, new Set([sid]));
@@ -82,7 +82,7 @@ function remedyFor(
   if (vital.length > 0) {
     return `there is no quorum without ${serversText(vital)}, so add more voters`;
   }
-  const moves = findMoves(verifier, placeOf);
+  const moves = findMoves(verifier, domainOf);
   return moves === null ? `spread them over more ${kind}=… domains` : movesText(kind, moves);
 }
 
@@ -91,8 +91,8 @@ function movesText(kind: string, moves: readonly Move[]): string {
   const clauses = Array.from(targets, (target) => {
     const sids = moves.filter(({ to }) => to === target).map(({ sid }) => sid);
     const servers = serversText(sids.sort((a, b) => a - b));
-    const isThere = typeof target === 'string';
-    return isThere
+    const exists = typeof target === 'string';
+    return exists
       ? `move ${servers} to ${kind}=${target}`
       : `add another ${kind}=… for ${servers}`;
   });
@@ -100,7 +100,7 @@ function movesText(kind: string, moves: readonly Move[]): string {
 }
 
 /** Counts the failure domains that two boards share, except those that contain every board. */
-export function nearness(domains: Domains, sids: readonly number[], a: number, b: number): number {
+export function sharedDomainCount(domains: Domains, sids: readonly number[], a: number, b: number): number {
   let shared = 0;
   for (const [kind, name] of domains.get(a) ?? []) {
     const isIn = (sid: number): boolean => domains.get(sid)?.get(kind) === name;

@@ -14,7 +14,7 @@ export interface Move {
 /** Far more than an ensemble with equal weights needs. */
 const STEPS_MAX = 5000;
 /** With fewer domains, the loss of one of them is always fatal. */
-const PLACES_MIN = 3;
+const DOMAINS_MIN = 3;
 
 /** Whether the remaining voters form a quorum. */
 export function survivesLossOf(verifier: QuorumVerifier, lost: ReadonlySet<number>): boolean {
@@ -24,20 +24,20 @@ export function survivesLossOf(verifier: QuorumVerifier, lost: ReadonlySet<numbe
 
 /**
  * Returns the fewest moves between the existing domains or, failing that, with as few new domains
- * as possible. A voter missing from `placeOf` shares no domain. Returns null if the search budget
+ * as possible. A voter missing from `domainOf` shares no domain. Returns null if the search budget
  * runs out.
  */
 export function findMoves(
   verifier: QuorumVerifier,
-  placeOf: ReadonlyMap<number, string>,
+  domainOf: ReadonlyMap<number, string>,
 ): readonly Move[] | null {
-  const names = [...new Set(placeOf.values())];
-  const everywhere = placeOf.size === verifier.participants.size;
-  const missing = everywhere ? Math.max(0, PLACES_MIN - names.length) : 0;
+  const names = [...new Set(domainOf.values())];
+  const everywhere = domainOf.size === verifier.participants.size;
+  const missing = everywhere ? Math.max(0, DOMAINS_MIN - names.length) : 0;
   const budget = { steps: STEPS_MAX };
   for (let added = missing; budget.steps > 0; added++) {
-    const places = [...names, ...Array.from({ length: added }, (_, index) => index + 1)];
-    const moves = new Search(verifier, placeOf, places, budget).run();
+    const domains = [...names, ...Array.from({ length: added }, (_, index) => index + 1)];
+    const moves = new Search(verifier, domainOf, domains, budget).run();
     if (moves !== null) return moves;
   }
   return null;
@@ -46,24 +46,24 @@ export function findMoves(
 /** Iterative deepening over the number of moves, each out of a domain whose loss is fatal. */
 class Search {
   private readonly verifier: QuorumVerifier;
-  private readonly places: readonly Move['to'][];
+  private readonly domains: readonly Move['to'][];
   private readonly budget: { steps: number };
-  /** The voters in each domain, in the order of `places`. */
+  /** The voters in each domain, in the order of `domains`. */
   private readonly members: readonly Set<number>[];
   /** No voter moves twice, because it could have moved directly to its final domain. */
   private readonly moved = new Set<number>();
 
   constructor(
     verifier: QuorumVerifier,
-    placeOf: ReadonlyMap<number, string>,
-    places: readonly Move['to'][],
+    domainOf: ReadonlyMap<number, string>,
+    domains: readonly Move['to'][],
     budget: { steps: number },
   ) {
     this.verifier = verifier;
-    this.places = places;
+    this.domains = domains;
     this.budget = budget;
-    this.members = places.map((place) => {
-      return new Set([...placeOf].filter(([, name]) => name === place).map(([sid]) => sid));
+    this.members = domains.map((domain) => {
+      return new Set([...domainOf].filter(([, name]) => name === domain).map(([sid]) => sid));
     });
   }
 
@@ -77,7 +77,7 @@ class Search {
 
   private movesWithin(count: number): readonly Move[] | null {
     this.budget.steps -= 1;
-    const from = this.members.find((there) => !survivesLossOf(this.verifier, there));
+    const from = this.members.find((voters) => !survivesLossOf(this.verifier, voters));
     if (from === undefined) return [];
     if (count === 0) return null;
     for (const sid of this.candidates(from)) {
@@ -86,7 +86,7 @@ class Search {
         this.move(sid, from, target);
         const further = this.movesWithin(count - 1);
         this.move(sid, target, from);
-        if (further !== null) return [{ sid, to: this.places[index] ?? '' }, ...further];
+        if (further !== null) return [{ sid, to: this.domains[index] ?? '' }, ...further];
       }
     }
     return null;

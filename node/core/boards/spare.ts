@@ -21,7 +21,7 @@ export function mayFail(verifier: QuorumVerifier, present: ReadonlySet<number>):
 }
 
 /** Whether the others tolerate one more failure without `sid`. Always true for a non-voter. */
-export function canSpare(
+export function canHaltSafely(
   verifier: QuorumVerifier,
   present: ReadonlySet<number>,
   sid: number,

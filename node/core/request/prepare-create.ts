@@ -24,7 +24,7 @@ export function prepareCreate(scope: PrepareScope, request: CreateRequest): Sing
   const parentPath = parentOf(request.path);
   const parent = overlay.get(parentPath);
   if (parent === null) return errorTxn(ErrorCode.noNode);
-  if (!scope.may(parent.acl, Perms.create)) return errorTxn(ErrorCode.noAuth);
+  if (!scope.isAllowed(parent.acl, Perms.create)) return errorTxn(ErrorCode.noAuth);
   const path = isSequential(request) ? request.path + sequence(parent.cversion) : request.path;
   if (validatePath(path, false) !== null || path.length > PATH_LENGTH_MAX) {
     return errorTxn(ErrorCode.badArguments);

@@ -50,7 +50,7 @@ export class PrepareScope {
   readonly overlay: Overlay;
   readonly options: PrepareOptions;
   private readonly tree: DataTree;
-  private present: PrepareContext | null = null;
+  private current: PrepareContext | null = null;
   /** Bytes left for this request's ACLs. Each operation of a multi can expand to a large one. */
   private aclBytesLeft = 0;
 
@@ -62,13 +62,13 @@ export class PrepareScope {
 
   /** Call before preparing each request. */
   begin(context: PrepareContext): void {
-    this.present = context;
+    this.current = context;
     this.aclBytesLeft = this.sizes.txnBytesMax;
   }
 
   get context(): PrepareContext {
-    invariant(this.present !== null, 'begin() was called before preparing a request');
-    return this.present;
+    invariant(this.current !== null, 'begin() was called before preparing a request');
+    return this.current;
   }
 
   /** Maximum size of the path list in a closeSession. A longer list is omitted. */
@@ -77,7 +77,7 @@ export class PrepareScope {
   }
 
   /** Whether `acl` grants the caller any of the permission bits in `perm`. */
-  may(acl: AclList, perm: number): boolean {
+  isAllowed(acl: AclList, perm: number): boolean {
     return this.options.skipAcl || checkAcl(acl, perm, this.context.ids);
   }
 
@@ -94,8 +94,8 @@ export class PrepareScope {
    * as QuotaExceeded, kazoo 2.8 closes its connection permanently and the application hangs.
    */
   growthError(path: string, bytesDiff: number, countDiff: number): ErrorCode {
-    const isMore = bytesDiff > 0 || countDiff > 0;
-    if (isMore && this.options.isTreeFull?.(this.tree) === true) return ErrorCode.systemError;
+    const isGrowing = bytesDiff > 0 || countDiff > 0;
+    if (isGrowing && this.options.isTreeFull?.(this.tree) === true) return ErrorCode.systemError;
     const { hasQuotas = true, onQuotaExcess } = this.options;
     const verdict = this.tree.quotas.check(path, bytesDiff, countDiff, onQuotaExcess);
     return hasQuotas && verdict === 'hardExceeded' ? ErrorCode.quotaExceeded : ErrorCode.ok;

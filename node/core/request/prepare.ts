@@ -124,7 +124,7 @@ function prepareDelete(scope: PrepareScope, request: DeleteRequest): SingleTxn {
   const parentPath = parentOf(path);
   const parent = overlay.get(parentPath);
   if (parent === null) return errorTxn(ErrorCode.noNode);
-  if (!scope.may(parent.acl, Perms.delete)) return errorTxn(ErrorCode.noAuth);
+  if (!scope.isAllowed(parent.acl, Perms.delete)) return errorTxn(ErrorCode.noAuth);
   const node = overlay.get(path);
   if (node === null) return errorTxn(ErrorCode.noNode);
   if (!isExpected(node.version, request.version)) return errorTxn(ErrorCode.badVersion);
@@ -160,7 +160,7 @@ function prepareSetData(scope: PrepareScope, request: SetDataRequest): SingleTxn
   if (context.sessionError !== ErrorCode.ok) return errorTxn(context.sessionError);
   const node = overlay.get(path);
   if (node === null) return missing(path);
-  if (!scope.may(node.acl, Perms.write)) return errorTxn(ErrorCode.noAuth);
+  if (!scope.isAllowed(node.acl, Perms.write)) return errorTxn(ErrorCode.noAuth);
   const growthError = scope.growthError(path, (data?.length ?? 0) - node.dataLength, 0);
   if (growthError !== ErrorCode.ok) return errorTxn(growthError);
   if (!isExpected(node.version, request.version)) return errorTxn(ErrorCode.badVersion);
@@ -178,7 +178,7 @@ function prepareSetAcl(scope: PrepareScope, request: SetAclRequest): SingleTxn {
   if (typeof acl === 'number') return errorTxn(acl);
   const node = overlay.get(path);
   if (node === null) return errorTxn(ErrorCode.noNode);
-  if (!scope.may(node.acl, Perms.admin)) return errorTxn(ErrorCode.noAuth);
+  if (!scope.isAllowed(node.acl, Perms.admin)) return errorTxn(ErrorCode.noAuth);
   if (!isExpected(node.aversion, request.version)) return errorTxn(ErrorCode.badVersion);
   const aversion = nextVersion(node.aversion);
   // The new ACL applies to requests prepared from now on, even before the commit.
@@ -192,7 +192,7 @@ function prepareCheck(scope: PrepareScope, request: CheckRequest): SingleTxn {
   if (context.sessionError !== ErrorCode.ok) return errorTxn(context.sessionError);
   const node = overlay.get(path);
   if (node === null) return missing(path);
-  if (!scope.may(node.acl, Perms.read)) return errorTxn(ErrorCode.noAuth);
+  if (!scope.isAllowed(node.acl, Perms.read)) return errorTxn(ErrorCode.noAuth);
   if (!isExpected(node.version, request.version)) return errorTxn(ErrorCode.badVersion);
   return { type: OpCode.check, path, version: nextVersion(node.version) };
 }

@@ -58,12 +58,12 @@ export class DataTree {
   private isApplying = false;
 
   /**
-   * Creates ZooKeeper's initial tree, or with `isBare` an empty one for `TreeImage` to fill. The
+   * Creates ZooKeeper's initial tree, or with `isEmpty` an empty one for `TreeImage` to fill. The
    * hash key must be secret if clients choose the paths.
    */
-  constructor(key: HashKey = PUBLIC_KEY, isBare = false) {
+  constructor(key: HashKey = PUBLIC_KEY, isEmpty = false) {
     this.table = new ZnodeTable(key);
-    if (isBare) return;
+    if (isEmpty) return;
     for (const path of SPECIAL_PATHS) {
       this.insert(freshRecord(path), this.get(parentOf(path)) ?? null);
     }
@@ -199,8 +199,8 @@ export class DataTree {
   }
 
   /** Whether any znode's ACL contains this `user:hash`. */
-  namesDigest(id: string): boolean {
-    return this.table.acls.namesDigest(id);
+  containsDigest(id: string): boolean {
+    return this.table.acls.containsDigest(id);
   }
 
   /** Counts the znodes whose ACL contains this `user:hash`. Scans every ACL in use. */

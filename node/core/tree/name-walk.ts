@@ -26,7 +26,7 @@ export class NameWalk {
   private readonly onClose: (walk: NameWalk) => void;
   private left: number;
   /** Names of znodes that were removed before the walk reached them. */
-  private early: string[] = [];
+  private savedNames: string[] = [];
   private isOpen = true;
 
   /** `count` is the number of rows in `source`; `endRow` is the current end of the table. */
@@ -44,10 +44,10 @@ export class NameWalk {
 
   /** Writes up to `limit` names. */
   write(limit: number, sink: NameSink): void {
-    const { source, early } = this;
+    const { source, savedNames } = this;
     for (let i = 0; i < limit && this.left > 0; i += 1) {
       this.left -= 1;
-      const name = early.pop();
+      const name = savedNames.pop();
       if (name !== undefined) {
         sink.string(name);
         continue;
@@ -66,7 +66,7 @@ export class NameWalk {
     if (!this.isOpen) return;
     this.isOpen = false;
     this.left = 0;
-    this.early = [];
+    this.savedNames = [];
     this.onClose(this);
   }
 
@@ -81,7 +81,7 @@ export class NameWalk {
     this.source.removing(row);
     if (this.covered.has(row)) return;
     this.covered.add(row);
-    this.early.push(this.source.textOf(row));
+    this.savedNames.push(this.source.textOf(row));
   }
 }
 

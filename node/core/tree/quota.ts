@@ -146,7 +146,7 @@ function limitedPath(path: string, suffix: string): string | null {
   return limited.startsWith('/') ? limited : null;
 }
 
-const NOTHING = new Uint8Array(0);
+const EMPTY_BYTES = new Uint8Array(0);
 /**
  * Cache of parsed quotas. Every change below a quota needs its limits, and a client may have
  * written a megabyte there. Keying by array is safe: znode data is replaced, never mutated.
@@ -155,7 +155,7 @@ const parsed = new WeakMap<Uint8Array, QuotaNumbers>();
 
 /** An unparsable number means no limit, as in ZooKeeper's StatsTrack. */
 export function parseQuota(data: Uint8Array | null): QuotaNumbers {
-  const key = data ?? NOTHING;
+  const key = data ?? EMPTY_BYTES;
   const known = parsed.get(key);
   if (known !== undefined) return known;
   const numbers = new Map<string, number>();

@@ -27,23 +27,23 @@ export class TransientScan {
     this.rules = rules;
   }
 
-  /** Examines up to `looksMax` znodes and returns the paths of up to `dueMax` expired ones. */
-  next(ageOf: AgeOf, dueMax: number, looksMax: number): readonly string[] {
-    const due: string[] = [];
+  /** Examines up to `scanMax` znodes and returns the paths of up to `expiredMax` expired ones. */
+  next(ageOf: AgeOf, expiredMax: number, scanMax: number): readonly string[] {
+    const expired: string[] = [];
     this.rest ??= this.tree.transientNodes();
-    for (let looks = 0; looks < looksMax && due.length < dueMax; looks += 1) {
+    for (let scanned = 0; scanned < scanMax && expired.length < expiredMax; scanned += 1) {
       const { value: node, done } = this.rest.next();
       if (done === true) {
         this.rest = null;
         break;
       }
-      if (node.numChildren === 0 && isDue(node, ageOf, this.rules)) due.push(node.path);
+      if (node.numChildren === 0 && isExpired(node, ageOf, this.rules)) expired.push(node.path);
     }
-    return due;
+    return expired;
   }
 }
 
-function isDue(node: Znode, ageOf: AgeOf, rules: TransientRules): boolean {
+function isExpired(node: Znode, ageOf: AgeOf, rules: TransientRules): boolean {
   const owner = node.ephemeralOwner;
   if (ownerKind(owner) === 'ttl') return ageOf(node.mzxid) > ttlOf(owner);
   // The stored cversion counts creates, so 0 means that the container was never used.

@@ -32,8 +32,8 @@ export class TreeWalk {
   private isOpen = true;
   /** Rows that were yielded, are queued, or were created after the start. */
   private readonly covered: CoveredRows;
-  private line: ZnodeRecord[] = [];
-  private lineBytes = 0;
+  private queue: ZnodeRecord[] = [];
+  private queueBytes = 0;
 
   constructor(
     table: ZnodeTable,
@@ -50,12 +50,12 @@ export class TreeWalk {
 
   /** Number of znodes queued because they were about to change. */
   get backlog(): number {
-    return this.line.length;
+    return this.queue.length;
   }
 
   /** Approximate memory used by the queued znodes. */
   get backlogBytes(): number {
-    return this.lineBytes;
+    return this.queueBytes;
   }
 
   /** Returns up to `limit` znodes, parents before their children; empty at the end. */
@@ -64,8 +64,8 @@ export class TreeWalk {
     if (!this.isOpen) return [];
     const { rows } = this.table;
     while (
-      this.line.length < limit &&
-      this.lineBytes < SLICE_BYTES &&
+      this.queue.length < limit &&
+      this.queueBytes < SLICE_BYTES &&
       this.cursor < this.covered.end
     ) {
       const row = this.cursor;
@@ -74,13 +74,13 @@ export class TreeWalk {
     }
     let count = 0;
     let bytes = 0;
-    for (const record of this.line) {
+    for (const record of this.queue) {
       if (count === limit || bytes >= SLICE_BYTES) break;
       count += 1;
       bytes += bytesOf(record);
     }
-    this.lineBytes -= bytes;
-    const out = this.line.splice(0, count);
+    this.queueBytes -= bytes;
+    const out = this.queue.splice(0, count);
     if (out.length === 0) this.close();
     return out;
   }
@@ -89,8 +89,8 @@ export class TreeWalk {
   close(): void {
     if (!this.isOpen) return;
     this.isOpen = false;
-    this.line = [];
-    this.lineBytes = 0;
+    this.queue = [];
+    this.queueBytes = 0;
     this.onClose(this);
   }
 
@@ -113,8 +113,8 @@ export class TreeWalk {
     for (const image of images.reverse()) {
       this.covered.add(image);
       const record = recordOf(new Znode(this.table, image, null));
-      this.line.push(record);
-      this.lineBytes += bytesOf(record);
+      this.queue.push(record);
+      this.queueBytes += bytesOf(record);
     }
   }
 }

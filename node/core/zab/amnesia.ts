@@ -33,14 +33,14 @@ import type { Notification } from './election/vote.ts';
 import type { JournalRecord } from './journal-record.ts';
 import type { VoterList } from './voter-list.ts';
 
-export const WITHOUT_VOTE =
+export const NO_VOTE_WARNING =
   'this server has no vote: its disk is new or has lost acknowledged data. It regains the vote ' +
   'when the others commit a write. If they cannot, see docs/failures.md, "Replacing a disk"';
 
-export const AWAITS_ALL = 'a new ensemble waits for all its servers';
+export const AWAITING_ALL_SERVERS = 'a new ensemble waits for all its servers';
 
 /** Tracks the peers that take part in establishing an epoch, and whether they are a quorum. */
-export class Attendance {
+export class EpochQuorum {
   private readonly ctx: ZabContext;
   private readonly present = new Set<number>();
   private readonly remembering = new Set<number>();
@@ -58,7 +58,7 @@ export class Attendance {
     if (hasVote) this.remembering.add(sid);
   }
 
-  get isEnough(): boolean {
+  get isReached(): boolean {
     const { history, members } = this.ctx;
     if (members.isQuorum(this.remembering, this.lists)) return true;
     // First start: a peer with any transaction would not follow this one.
@@ -71,15 +71,15 @@ export class Attendance {
 }
 
 /** Whether the sender or its candidate has transactions, which rules out a first start. */
-export function showsMemory(notification: Notification): boolean {
+export function reportsTransactions(notification: Notification): boolean {
   return notification.zxid > 0;
 }
 
 /** On a first start, returns the record that gives an empty peer its vote as it joins an epoch. */
 export function recordsOfFirstStart(ctx: ZabContext): readonly JournalRecord[] {
   const { history } = ctx;
-  const isFirst = ctx.believesNew && history.last === 0;
-  ctx.believesNew = false;
+  const isFirst = ctx.assumesFirstStart && history.last === 0;
+  ctx.assumesFirstStart = false;
   if (!isFirst) return [];
   history.hasVote = true;
   return [{ type: 'vote', hasVote: true }];
@@ -99,7 +99,7 @@ export function noteAcknowledged(
  * Whether this voter lacks something that it acknowledged to its leader, because its disk lost
  * flushed data or was restored from an older copy.
  */
-export function hasLost(ctx: ZabContext, acknowledged: Zxid): boolean {
+export function hasLostData(ctx: ZabContext, acknowledged: Zxid): boolean {
   const { history } = ctx;
   if (!history.hasVote) return false;
   const hasJoined = history.currentEpoch >= epochOf(acknowledged);
@@ -114,7 +114,7 @@ export function hasLost(ctx: ZabContext, acknowledged: Zxid): boolean {
  * Without its vote the ensemble could never make progress, so it waits for the leader to restart,
  * which clears the leader's record of its acknowledgments.
  */
-export function answerLoss(
+export function handleDataLoss(
   ctx: ZabContext,
   leader: number,
   acknowledged: Zxid,

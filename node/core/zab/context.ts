@@ -7,9 +7,9 @@ import type { Zxid } from '../zxid.ts';
 import { Affiliations } from './election/affiliations.ts';
 import { type HeartbeatConfig, Heartbeats } from './heartbeats.ts';
 import type { History, WindowLimits } from './history.ts';
-import { type EnsembleId, Identity } from './identity.ts';
+import { type EnsembleId, EnsembleIdentity } from './identity.ts';
 import type { JournalRecord } from './journal-record.ts';
-import type { LinkAhead } from './link-ahead.ts';
+import type { SuccessorLink } from './link-ahead.ts';
 import { AheadOfLeader } from './lost-writes.ts';
 import { MembershipMemory } from './membership-memory.ts';
 import type {
@@ -66,10 +66,10 @@ export const DIGESTS_VERSION = 1;
 /** The fields that a Picket peer adds to FOLLOWERINFO and LEADERINFO. */
 export function trailerOf({ heartbeatMs, boot }: ZabConfig): Trailer {
   const heartbeat = heartbeatMs === 0 ? {} : { heartbeatMs, earlyHeartbeats: true };
-  const run = boot === '' ? {} : { boot };
+  const incarnation = boot === '' ? {} : { boot };
   return {
     ...heartbeat,
-    ...run,
+    ...incarnation,
     digests: DIGESTS_VERSION,
     isCumulative: true,
     followsSuccessor: true,
@@ -89,12 +89,12 @@ export function leaderInfoOf(
 }
 
 /** Whether this peer is the only participant, so no other peer can lead. */
-export function isAlone({ config }: ZabContext): boolean {
+export function isOnlyVoter({ config }: ZabContext): boolean {
   return config.verifier.participants.size === 1;
 }
 
 /** Small compared with the journal's stall limit. */
-const TOGETHER_MS = 5;
+const COALESCE_MS = 5;
 
 export class ZabContext {
   readonly config: ZabConfig;
@@ -108,12 +108,12 @@ export class ZabContext {
   /** The last successor that a leader named and to which this peer promised an epoch. */
   successor: Successor | null = null;
   /** The link to the successor during a leadership transfer. */
-  ahead: LinkAhead | null = null;
+  successorLink: SuccessorLink | null = null;
   /** The tree may be corrupt. A snapshot must replace it before this peer serves or leads. */
   mustResync: boolean;
   /** The voter lists whose majorities this peer needs before it follows or leads. */
   readonly members: MembershipMemory;
-  readonly identity: Identity;
+  readonly identity: EnsembleIdentity;
   readonly affiliations = new Affiliations(this);
   readonly aheadOfLeader = new AheadOfLeader(this);
   /** See StoredState; false once this peer has served. */
@@ -121,7 +121,7 @@ export class ZabContext {
   /** Why the last leader rejected this peer, if an operator must act; otherwise null. */
   refusal: string | null = null;
   /** This peer has no transactions and has not seen a peer that has any: see amnesia.ts. */
-  believesNew: boolean;
+  assumesFirstStart: boolean;
   /** For each voter, the last committed zxid that it acknowledged while this peer was leader. */
   readonly acknowledged = new Map<number, Zxid>();
   /** Appends that are not durable yet, oldest first. */
@@ -132,19 +132,19 @@ export class ZabContext {
   constructor(config: ZabConfig, history: History, stored: StoredState) {
     const { mustResync = false, remembered = [], ensemble = null } = stored;
     this.mustResync = mustResync;
-    this.identity = new Identity(ensemble, (id) => this.storeId(id));
+    this.identity = new EnsembleIdentity(ensemble, (id) => this.storeId(id));
     this.isBootstrapping = stored.isBootstrapping ?? false;
     this.config = config;
     this.heartbeats = new Heartbeats(config);
-    const keep = config.isStandalone ? null : (lists: readonly VoterList[]) => this.keep(lists);
+    const keep = config.isStandalone ? null : (lists: readonly VoterList[]) => this.storeLists(lists);
     this.members = new MembershipMemory(config.sid, config.verifier, remembered, keep);
     this.history = history;
-    this.believesNew = config.mayStartEmpty && !history.hasVote && history.last === 0;
+    this.assumesFirstStart = config.mayStartEmpty && !history.hasVote && history.last === 0;
   }
 
   /** Whether this peer takes part in elections, and its promises may count. */
   get mayVote(): boolean {
-    return this.history.hasVote || this.believesNew;
+    return this.history.hasVote || this.assumesFirstStart;
   }
 
   get initLimitMs(): number {
@@ -196,7 +196,7 @@ export class ZabContext {
     const token = this.lastToken;
     // Appends issued at about the same time share an entry.
     const newest = this.appends[this.appends.length - 1];
-    if (newest !== undefined && this.nowMs - newest.sinceMs < TOGETHER_MS) newest.token = token;
+    if (newest !== undefined && this.nowMs - newest.sinceMs < COALESCE_MS) newest.token = token;
     else this.appends.push({ token, sinceMs: this.nowMs });
     this.outputs.push({ type: 'append', records, committed: this.history.confirmed, token });
     if (onDurable !== undefined) this.awaited.push({ token, onDurable });
@@ -216,7 +216,7 @@ export class ZabContext {
   }
 
   /** Resets the state that only applies until a peer first serves. */
-  hasServed(): void {
+  markServed(): void {
     this.isBootstrapping = false;
     this.refusal = null;
     this.affiliations.served();
@@ -230,7 +230,7 @@ export class ZabContext {
   }
 
   /** When the oldest pending append was issued, or null if there is none. */
-  get waitsSinceMs(): number | null {
+  get oldestAppendMs(): number | null {
     return this.appends[0]?.sinceMs ?? null;
   }
 
@@ -238,7 +238,7 @@ export class ZabContext {
   get stalledAtMs(): number {
     const { stallLimitMs } = this.config;
     const oldest = this.appends[0];
-    if (oldest === undefined || stallLimitMs === 0 || isAlone(this))
+    if (oldest === undefined || stallLimitMs === 0 || isOnlyVoter(this))
       return Number.POSITIVE_INFINITY;
     return oldest.sinceMs + stallLimitMs;
   }
@@ -250,9 +250,9 @@ export class ZabContext {
   }
 
   /** Closes the link to the successor. */
-  dropAhead(reason: string): void {
-    this.ahead?.close(reason);
-    this.ahead = null;
+  closeSuccessorLink(reason: string): void {
+    this.successorLink?.close(reason);
+    this.successorLink = null;
   }
 
   nextToken(): number {
@@ -272,7 +272,7 @@ export class ZabContext {
     this.append([{ type: 'vote', hasVote: false }]);
   }
 
-  private keep(lists: readonly VoterList[]): number {
+  private storeLists(lists: readonly VoterList[]): number {
     const token = this.nextToken();
     this.put({ type: 'keepLists', lists, token });
     return token;

@@ -9,7 +9,7 @@
 import type { Zxid } from '../zxid.ts';
 import type { QuorumVerifier } from './quorum-verifier.ts';
 
-export type Ruling =
+export type DigestVerdict =
   | {
       readonly type: 'diverged';
       readonly zxid: Zxid;
@@ -24,83 +24,83 @@ export type Ruling =
       readonly digests: ReadonlyMap<number, string>;
     };
 
-interface Case {
+interface Comparison {
   readonly digests: Map<number, string>;
   /** The quorum's digest, or null if there is none yet. */
-  verdict: string | null;
-  isSaidUndecided: boolean;
+  quorumDigest: string | null;
+  isReportedUndecided: boolean;
 }
 
 /** Reports for one zxid arrive within a round trip, so old comparisons can be evicted. */
-const CASES_MAX = 64;
+const COMPARISONS_MAX = 64;
 
-export class DigestJury {
+export class DigestQuorum {
   private readonly verifier: QuorumVerifier;
   /** Oldest first. */
-  private readonly cases = new Map<Zxid, Case>();
+  private readonly comparisons = new Map<Zxid, Comparison>();
 
   constructor(verifier: QuorumVerifier) {
     this.verifier = verifier;
   }
 
   /** Records a report and returns the resulting verdicts. */
-  report(sid: number, zxid: Zxid, digest: string): readonly Ruling[] {
-    const rulings: Ruling[] = [];
-    const { open, dropped } = this.caseOf(zxid);
-    if (dropped !== null) rulings.push(dropped);
+  report(sid: number, zxid: Zxid, digest: string): readonly DigestVerdict[] {
+    const verdicts: DigestVerdict[] = [];
+    const { open, dropped } = this.comparisonFor(zxid);
+    if (dropped !== null) verdicts.push(dropped);
     open.digests.set(sid, digest);
-    if (open.verdict !== null) {
-      if (digest !== open.verdict) rulings.push(divergedOf(zxid, open.verdict, [sid]));
-      return rulings;
+    if (open.quorumDigest !== null) {
+      if (digest !== open.quorumDigest) verdicts.push(divergedOf(zxid, open.quorumDigest, [sid]));
+      return verdicts;
     }
     const counted = this.supportersOf(open, digest);
     if (this.verifier.containsQuorum(counted)) {
-      open.verdict = digest;
+      open.quorumDigest = digest;
       const others = [...open.digests].filter(([, other]) => other !== digest).map(([one]) => one);
-      if (others.length > 0) rulings.push(divergedOf(zxid, digest, others));
-    } else if (isDisputed(open) && !open.isSaidUndecided && !this.canBeDecided(open)) {
-      open.isSaidUndecided = true;
-      rulings.push({ type: 'undecided', zxid, digests: open.digests });
+      if (others.length > 0) verdicts.push(divergedOf(zxid, digest, others));
+    } else if (isDisputed(open) && !open.isReportedUndecided && !this.canBeDecided(open)) {
+      open.isReportedUndecided = true;
+      verdicts.push({ type: 'undecided', zxid, digests: open.digests });
     }
-    return rulings;
+    return verdicts;
   }
 
-  private caseOf(zxid: Zxid): { readonly open: Case; readonly dropped: Ruling | null } {
-    const known = this.cases.get(zxid);
+  private comparisonFor(zxid: Zxid): { readonly open: Comparison; readonly dropped: DigestVerdict | null } {
+    const known = this.comparisons.get(zxid);
     if (known !== undefined) return { open: known, dropped: null };
-    const open: Case = { digests: new Map(), verdict: null, isSaidUndecided: false };
-    this.cases.set(zxid, open);
-    if (this.cases.size <= CASES_MAX) return { open, dropped: null };
+    const open: Comparison = { digests: new Map(), quorumDigest: null, isReportedUndecided: false };
+    this.comparisons.set(zxid, open);
+    if (this.comparisons.size <= COMPARISONS_MAX) return { open, dropped: null };
     return { open, dropped: this.dropOldest() };
   }
 
-  private dropOldest(): Ruling | null {
-    for (const [zxid, { verdict, isSaidUndecided, digests }] of this.cases) {
-      this.cases.delete(zxid);
-      const isNews = verdict === null && !isSaidUndecided && isDisputed({ digests });
-      return isNews ? { type: 'undecided', zxid, digests } : null;
+  private dropOldest(): DigestVerdict | null {
+    for (const [zxid, { quorumDigest, isReportedUndecided, digests }] of this.comparisons) {
+      this.comparisons.delete(zxid);
+      const isUnreported = quorumDigest === null && !isReportedUndecided && isDisputed({ digests });
+      return isUnreported ? { type: 'undecided', zxid, digests } : null;
     }
     return null;
   }
 
-  private supportersOf({ digests }: Case, digest: string): Set<number> {
+  private supportersOf({ digests }: Comparison, digest: string): Set<number> {
     const sids = [...digests].filter(([, other]) => other === digest).map(([sid]) => sid);
     return new Set(sids.filter((sid) => this.verifier.isParticipant(sid)));
   }
 
   /** Whether a reported digest can still reach a quorum with the remaining voters. */
-  private canBeDecided(open: Case): boolean {
-    const silent = [...this.verifier.participants].filter((sid) => !open.digests.has(sid));
+  private canBeDecided(open: Comparison): boolean {
+    const outstanding = [...this.verifier.participants].filter((sid) => !open.digests.has(sid));
     return [...new Set(open.digests.values())].some((digest) =>
-      this.verifier.containsQuorum(new Set([...this.supportersOf(open, digest), ...silent])),
+      this.verifier.containsQuorum(new Set([...this.supportersOf(open, digest), ...outstanding])),
     );
   }
 }
 
-function divergedOf(zxid: Zxid, digest: string, sids: readonly number[]): Ruling {
+function divergedOf(zxid: Zxid, digest: string, sids: readonly number[]): DigestVerdict {
   return { type: 'diverged', zxid, digest, sids };
 }
 
-function isDisputed({ digests }: Pick<Case, 'digests'>): boolean {
+function isDisputed({ digests }: Pick<Comparison, 'digests'>): boolean {
   return new Set(digests.values()).size > 1;
 }

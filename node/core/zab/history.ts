@@ -146,10 +146,10 @@ export class History {
     return this.pending[0];
   }
 
-  /** Whether a COMMIT names the next transaction or, if `isWithOthers`, a later pending one. */
-  canCommit(zxid: Zxid, isWithOthers: boolean): boolean {
+  /** Whether a COMMIT names the next transaction or, if `isCumulative`, a later pending one. */
+  canCommit(zxid: Zxid, isCumulative: boolean): boolean {
     if (this.nextUncommitted?.zxid === zxid) return true;
-    return isWithOthers && this.pending[this.indexAfter(zxid) - 1]?.zxid === zxid;
+    return isCumulative && this.pending[this.indexAfter(zxid) - 1]?.zxid === zxid;
   }
 
   /** Marks everything up to `zxid` as committed; returns the newly committed entries, in order. */

@@ -30,7 +30,7 @@ export function areForeign(
 }
 
 /** This server's ensemble id, and the write that makes it durable. */
-export class Identity {
+export class EnsembleIdentity {
   private readonly store: (ensemble: EnsembleId) => number;
   private value: EnsembleId | null;
   /** The last write that is not durable yet. */

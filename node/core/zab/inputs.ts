@@ -36,14 +36,14 @@ export type Input =
   /** The snapshot of `installSnapshot` is durable. */
   | { readonly type: 'snapshotInstalled'; readonly token: number }
   /**
-   * Leader only: the next encoded transaction. `zxid` must be `nextZxid()`. For a batch, `run`
+   * Leader only: the next encoded transaction. `zxid` must be `nextZxid()`. For a batch, `batch`
    * holds all of its transactions, starting with this one.
    */
   | {
       readonly type: 'propose';
       readonly zxid: Zxid;
       readonly txn: Uint8Array;
-      readonly run?: readonly TxnRecord[];
+      readonly batch?: readonly TxnRecord[];
     }
   /** Leader only: requests a `syncDone` once everything proposed so far is applied. */
   | { readonly type: 'sync'; readonly token: number }

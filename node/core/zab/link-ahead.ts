@@ -17,7 +17,7 @@ interface LinkContext {
 const BYTES_MAX = 1024 * 1024;
 const MESSAGE_BYTES = 100;
 
-export class LinkAhead {
+export class SuccessorLink {
   readonly leader: number;
   private readonly ctx: LinkContext;
   private readonly attempt: number;
@@ -71,5 +71,5 @@ export class LinkAhead {
 
 function bytesOf(message: ZabMessage): number {
   if (message.type !== 'proposal') return MESSAGE_BYTES;
-  return (message.run ?? [message]).reduce((sum, { txn }) => sum + MESSAGE_BYTES + txn.length, 0);
+  return (message.batch ?? [message]).reduce((sum, { txn }) => sum + MESSAGE_BYTES + txn.length, 0);
 }

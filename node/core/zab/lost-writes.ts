@@ -45,7 +45,7 @@ export function lostWritesText(after: Zxid, last: Zxid): string {
 }
 
 /** Learner: halts and returns true if the leader would truncate confirmed transactions. */
-export function haltsAtCut(ctx: HaltContext, zxid: Zxid): boolean {
+export function haltsOnTruncation(ctx: HaltContext, zxid: Zxid): boolean {
   const { confirmed } = ctx.history;
   if (zxid >= confirmed) return false;
   halt(ctx, zxid);

@@ -24,7 +24,7 @@ import { type VoterList, verifierOf, versionIn, voterListIn, voterListOf } from 
 /** The lists that each peer remembers, by sid. */
 export type ListsBySid = ReadonlyMap<number, readonly VoterList[]>;
 
-const NOBODY: ListsBySid = new Map();
+const NO_LISTS: ListsBySid = new Map();
 
 export class MembershipMemory {
   /** The list of this peer's own configuration. */
@@ -36,10 +36,10 @@ export class MembershipMemory {
   /** The token of the write for a list that `joins` added; null once that write is durable. */
   private addingToken: number | null = null;
   private onKept: (() => void) | null = null;
-  private obstacle: VoterList | null = null;
+  private blockingList: VoterList | null = null;
   private readonly verifiers = new Map<VoterList, QuorumVerifier | null>();
   /** The list that each other peer last reported. */
-  private readonly heard = new Map<number, VoterList>();
+  private readonly reported = new Map<number, VoterList>();
   /** The configuration version that each other peer last reported. */
   private readonly versions = new Map<number, number>();
 
@@ -104,14 +104,14 @@ export class MembershipMemory {
   /** This peer is a voter in its zoo.cfg, but not in the list with which it last served. */
   get isNewVoter(): boolean {
     const [served = this.own] = this.lists;
-    return this.configured.isParticipant(this.sid) && this.leavesThisPeerOut(served);
+    return this.configured.isParticipant(this.sid) && this.excludesSelf(served);
   }
 
   /** Whether a quorum, excluding the `lost` servers, is known to list this peer as a voter. */
   isElectable(lost: ReadonlySet<number>): boolean {
     const willing = new Set([this.sid]);
-    for (const [sid, list] of this.heard) {
-      if (!lost.has(sid) && !this.leavesThisPeerOut(list)) willing.add(sid);
+    for (const [sid, list] of this.reported) {
+      if (!lost.has(sid) && !this.excludesSelf(list)) willing.add(sid);
     }
     return this.areSatisfied(willing);
   }
@@ -121,7 +121,7 @@ export class MembershipMemory {
   }
 
   /** Whether `sids` are a majority of this peer's lists, and of those that `others` remember. */
-  isQuorum(sids: ReadonlySet<number>, others: ListsBySid = NOBODY): boolean {
+  isQuorum(sids: ReadonlySet<number>, others: ListsBySid = NO_LISTS): boolean {
     if (!this.configured.containsQuorum(sids)) return false;
     const counted = new Set(sids);
     // A peer without a majority of its lists is not counted, which may cost others their majority.
@@ -138,7 +138,7 @@ export class MembershipMemory {
   private areSatisfied(counted: ReadonlySet<number>): boolean {
     if (!this.configured.containsQuorum(counted)) return false;
     const missed = this.lists.find((list) => !this.hasMajority(list, counted));
-    if (missed !== undefined) this.obstacle = missed;
+    if (missed !== undefined) this.blockingList = missed;
     return missed === undefined;
   }
 
@@ -146,10 +146,10 @@ export class MembershipMemory {
    * Returns and clears the remembered list that last blocked a majority of this peer's own list
    * from forming a quorum, or null if there was none.
    */
-  takeObstacle(): VoterList | null {
-    const { obstacle } = this;
-    this.obstacle = null;
-    return obstacle;
+  takeBlockingList(): VoterList | null {
+    const { blockingList } = this;
+    this.blockingList = null;
+    return blockingList;
   }
 
   /** Stores the list of a leader that is establishing an epoch, then calls `onKept`. */
@@ -184,18 +184,18 @@ export class MembershipMemory {
   }
 
   /** Records the list that `from` sent. Returns it if it is new and differs from this peer's. */
-  hears(from: number, configText: string): VoterList | null {
+  noteConfig(from: number, configText: string): VoterList | null {
     const list = voterListIn(configText);
     if (list === null) return null;
     this.versions.set(from, versionIn(configText));
-    if (this.heard.get(from) === list) return null;
-    this.heard.set(from, list);
+    if (this.reported.get(from) === list) return null;
+    this.reported.set(from, list);
     return list === this.own ? null : list;
   }
 
   /** Whether the server's last vote named the same voters as this peer's configuration. */
   hasOwnList(sid: number): boolean {
-    return this.heard.get(sid) === this.own;
+    return this.reported.get(sid) === this.own;
   }
 
   /**
@@ -209,10 +209,10 @@ export class MembershipMemory {
 
   /** The lists that differ from this peer's, by sid. */
   get differing(): ReadonlyMap<number, VoterList> {
-    return new Map([...this.heard].filter(([, list]) => list !== this.own));
+    return new Map([...this.reported].filter(([, list]) => list !== this.own));
   }
 
-  private leavesThisPeerOut(list: VoterList): boolean {
+  private excludesSelf(list: VoterList): boolean {
     return this.ruleOf(list)?.isParticipant(this.sid) === false;
   }
 

@@ -3,7 +3,7 @@
  * FIFO connection. The codec in `jute/` converts them to and from QuorumPackets. The packet numbers
  * are ZooKeeper's (Leader.java).
  */
-import type { BoardNews, BoardReport } from '../boards/board-report.ts';
+import type { BoardSummary, BoardReport } from '../boards/board-report.ts';
 import type { SessionId } from '../session-id.ts';
 import type { Id } from '../tree/acl/acl.ts';
 import type { Zxid } from '../zxid.ts';
@@ -130,7 +130,7 @@ export interface Proposal {
   /** The bytes that every log stores: TxnHeader, txn record and, from some peers, a TxnDigest. */
   readonly txn: Uint8Array;
   /** A batch of consecutive proposals, starting with this one. Each is a separate packet. */
-  readonly run?: readonly TxnRecord[];
+  readonly batch?: readonly TxnRecord[];
 }
 export interface ProposalMessage extends Proposal {
   readonly type: 'proposal';
@@ -236,7 +236,7 @@ export interface BoardMessage {
 /** The leader's view of all boards. */
 export interface BoardsMessage {
   readonly type: 'boards';
-  readonly news: readonly BoardNews[];
+  readonly news: readonly BoardSummary[];
   /** How many more board failures the ensemble tolerates in the worst case. */
   readonly mayFail: number;
   /** The boards whose request to halt is granted. */

@@ -9,8 +9,8 @@
  */
 import { assertNever } from '../invariant.ts';
 import type { Zxid } from '../zxid.ts';
-import { showsMemory, WITHOUT_VOTE } from './amnesia.ts';
-import { isAlone, type StoredState, type ZabConfig, ZabContext } from './context.ts';
+import { reportsTransactions, NO_VOTE_WARNING } from './amnesia.ts';
+import { isOnlyVoter, type StoredState, type ZabConfig, ZabContext } from './context.ts';
 import { EarlyLinks } from './early-links.ts';
 import type { ForeignServer } from './election/affiliations.ts';
 import { Candidacy } from './election/candidacy.ts';
@@ -21,10 +21,10 @@ import {
   type ElectionConfig,
   NOTIFICATION_VERSION,
 } from './election/election.ts';
-import { Onlooker } from './election/onlooker.ts';
+import { LeaderProbe } from './election/onlooker.ts';
 import { Supporters } from './election/supporters.ts';
 import {
-  FORGETFUL_ZXID,
+  AMNESIAC_ZXID,
   NO_VOTE,
   type Notification,
   PeerState,
@@ -34,22 +34,22 @@ import { History, type HistoryState } from './history.ts';
 import type { EnsembleId } from './identity.ts';
 import type { Input } from './inputs.ts';
 import { Leader } from './leader/leader.ts';
-import { DialPause } from './learner/leader-dial.ts';
+import { DialBackoff } from './learner/leader-dial.ts';
 import { Learner } from './learner/learner.ts';
 import { foundSuccessor } from './learner/succession.ts';
 import type { MembershipMemory } from './membership-memory.ts';
 import type { Successor, ZabMessage } from './messages.ts';
 import type { Output } from './outputs.ts';
 import type { QuorumVerifier } from './quorum-verifier.ts';
-import { Runs } from './runs.ts';
-import { listed, type VoterList } from './voter-list.ts';
+import { PeerIncarnations } from './runs.ts';
+import { formatVoters, type VoterList } from './voter-list.ts';
 
 /** Delay before warning that a remembered list blocks the election. Most finish sooner. */
-const OBSTACLE_AFTER_MS = 3000;
+const BLOCKED_WARNING_MS = 3000;
 
 export class ZabPeer {
   private readonly ctx: ZabContext;
-  private onlooker: Onlooker | null = null;
+  private probe: LeaderProbe | null = null;
   private election: Election | null = null;
   private leader: Leader | null = null;
   private learner: Learner | null = null;
@@ -58,17 +58,17 @@ export class ZabPeer {
   private vote: Vote;
   private voteRound = 0;
   private wantsSnapshot = false;
-  private readonly dialPause: DialPause;
+  private readonly dialBackoff: DialBackoff;
   private readonly earlyVotes: EarlyVotes;
   private readonly earlyLinks = new EarlyLinks();
   /** Peers whose election connection was lost and that have sent nothing since. */
   private readonly lost = new Set<number>();
   private readonly candidacy: Candidacy;
-  private readonly runs: Runs;
+  private readonly incarnations: PeerIncarnations;
   /** Peers that reported in this election that they have no vote. */
-  private readonly forgetful = new Set<number>();
+  private readonly amnesiacs = new Set<number>();
   /** Remembered lists that have already been logged as blocking an election. */
-  private readonly obstacles = new Set<VoterList>();
+  private readonly blockingLists = new Set<VoterList>();
   /** The start time, if this peer has not served yet. */
   private lastServedMs = 0;
   private isStopped = false;
@@ -78,9 +78,9 @@ export class ZabPeer {
     this.ctx = new ZabContext(config, history, stored);
     this.vote = this.ownVote();
     this.candidacy = new Candidacy(this.ctx, this.lost);
-    this.runs = new Runs(config);
+    this.incarnations = new PeerIncarnations(config);
     this.earlyVotes = new EarlyVotes(config);
-    this.dialPause = new DialPause(config.tickTimeMs);
+    this.dialBackoff = new DialBackoff(config.tickTimeMs);
   }
 
   /** Elections take all remembered voter lists into account. */
@@ -121,8 +121,8 @@ export class ZabPeer {
   }
 
   /** This peer is empty and has not seen a peer with data: see amnesia.ts. */
-  get believesNew(): boolean {
-    return this.ctx.believesNew;
+  get assumesFirstStart(): boolean {
+    return this.ctx.assumesFirstStart;
   }
 
   get mayVote(): boolean {
@@ -145,18 +145,18 @@ export class ZabPeer {
   }
 
   /** This peer is the leader, and there is another participant to transfer leadership to. */
-  get canHandOver(): boolean {
-    return this.leader?.isServing === true && !isAlone(this.ctx);
+  get canTransferLeadership(): boolean {
+    return this.leader?.isServing === true && !isOnlyVoter(this.ctx);
   }
 
   /** When the oldest pending journal write was issued, or null if there is none. */
-  get journalWaitsSinceMs(): number | null {
-    return this.ctx.waitsSinceMs;
+  get oldestAppendMs(): number | null {
+    return this.ctx.oldestAppendMs;
   }
 
   /** The leader probe's result: whether the others have a leader, or null if not known yet. */
-  get othersLead(): boolean | null {
-    return this.onlooker?.othersLead(this.ctx.nowMs) ?? null;
+  get othersHaveLeader(): boolean | null {
+    return this.probe?.othersHaveLeader(this.ctx.nowMs) ?? null;
   }
 
   /** The leader's sid, possibly this peer's own; -1 while looking. */
@@ -171,7 +171,7 @@ export class ZabPeer {
    * still read from it.
    */
   get isOldLinkClosed(): boolean {
-    return this.learner?.watch.hasPromised ?? false;
+    return this.learner?.monitor.hasHeartbeats ?? false;
   }
 
   get epoch(): number {
@@ -181,7 +181,7 @@ export class ZabPeer {
   /** When `tick` is next due, on the clock of `nowMs`; Infinity if no timer is pending. */
   get deadlineMs(): number {
     if (this.isStopped) return Number.POSITIVE_INFINITY;
-    const role = this.leader ?? this.learner ?? this.election ?? this.onlooker;
+    const role = this.leader ?? this.learner ?? this.election ?? this.probe;
     const roleMs = role?.deadlineMs ?? Number.POSITIVE_INFINITY;
     const candidatesMs = this.election === null ? roleMs : this.ctx.affiliations.dueMs;
     return Math.min(roleMs, candidatesMs, this.candidacy.dueMs);
@@ -203,7 +203,7 @@ export class ZabPeer {
     this.route(input);
     const role = this.leader ?? this.learner;
     if (role !== null && role.abandoned !== null) {
-      if (role.successor === null) this.look(role.abandoned);
+      if (role.successor === null) this.startElection(role.abandoned);
       else this.succeed(role.successor, role.abandoned);
     }
     const outputs = this.ctx.takeOutputs();
@@ -215,12 +215,12 @@ export class ZabPeer {
   private route(input: Input): void {
     switch (input.type) {
       case 'start':
-        this.onlooker = null;
+        this.probe = null;
         this.lastServedMs = this.ctx.nowMs;
         this.ctx.affiliations.started();
-        return this.look('started');
+        return this.startElection('started');
       case 'lookOn':
-        return this.lookOn();
+        return this.startProbe();
       case 'tick':
         return this.tick();
       case 'notification':
@@ -230,16 +230,16 @@ export class ZabPeer {
       case 'linkAccepted':
         return this.linkAccepted(input.link);
       case 'linkUp':
-        if (this.ctx.ahead?.linkUp(input.attempt, input.link) === true) return;
+        if (this.ctx.successorLink?.linkUp(input.attempt, input.link) === true) return;
         if (this.learner !== null) this.learner.linkUp(input.attempt, input.link);
         else this.ctx.close(input.link, 'the connection attempt was abandoned');
         return;
       case 'dialFailed':
-        this.ctx.ahead?.dialFailed(input.attempt);
+        this.ctx.successorLink?.dialFailed(input.attempt);
         return this.learner?.dialFailed(input.attempt, input.reason);
       case 'linkDown':
         this.earlyLinks.down(input.link);
-        this.ctx.ahead?.linkDown(input.link);
+        this.ctx.successorLink?.linkDown(input.link);
         this.leader?.linkDown(input.link);
         this.learner?.linkDown(input.link, input.reason);
         return;
@@ -268,12 +268,12 @@ export class ZabPeer {
       case 'toLeader':
         return this.learner?.toLeader(input.message);
       case 'resign':
-        if (this.election === null) this.look(input.reason);
+        if (this.election === null) this.startElection(input.reason);
         return;
       case 'handOver':
         if (this.leader === null) return;
-        this.candidacy.refuse(input.untilMs);
-        return this.leader.handOver(input.reason, input.ranks ?? new Map());
+        this.candidacy.decline(input.untilMs);
+        return this.leader.transferLeadership(input.reason, input.ranks ?? new Map());
       case 'boardDegraded':
         this.candidacy.boardDegraded = input.isDegraded;
         return this.mayLeadAgain();
@@ -287,13 +287,13 @@ export class ZabPeer {
   }
 
   private tick(): void {
-    this.onlooker?.tick(this.ctx.nowMs);
+    this.probe?.tick(this.ctx.nowMs);
     this.leader?.tick();
     this.learner?.tick();
     this.mayLeadAgain();
     this.reviewCandidates();
     if (this.election === null) return;
-    this.noteObstacle();
+    this.warnOfBlockingList();
     this.settle(this.election.tick(this.ctx.nowMs));
   }
 
@@ -314,7 +314,7 @@ export class ZabPeer {
     const { election, ctx } = this;
     if (election === null) return;
     if (ctx.affiliations.mayElect(election.candidate)) this.settle(election.reconsider(ctx.nowMs));
-    else this.look(`server ${election.candidate} does not have this ensemble's id`);
+    else this.startElection(`server ${election.candidate} does not have this ensemble's id`);
   }
 
   /**
@@ -323,12 +323,12 @@ export class ZabPeer {
    * could be a replay.
    */
   private failStop(sid: number, boot: string, reason: string): void {
-    if (!this.runs.end(sid, boot)) {
+    if (!this.incarnations.end(sid, boot)) {
       this.ctx.log('debug', `ignoring a dying gasp from an unknown incarnation of server ${sid}`);
       return;
     }
     this.lose(sid);
-    if (this.learner?.leader === sid) return this.look(`leader ${sid} is stopping: ${reason}`);
+    if (this.learner?.leader === sid) return this.startElection(`leader ${sid} is stopping: ${reason}`);
     this.ctx.log('info', `server ${sid} is stopping: ${reason}`);
     this.leader?.failStop(sid, `it is stopping: ${reason}`);
     this.reviewCandidates();
@@ -336,11 +336,11 @@ export class ZabPeer {
 
   private notification(from: number, notification: Notification): void {
     if (this.ctx.affiliations.receive(from, notification)) return this.foreign(from, notification);
-    if (this.onlooker !== null) return this.onlooker.receive(from, notification, this.ctx.nowMs);
+    if (this.probe !== null) return this.probe.receive(from, notification, this.ctx.nowMs);
     this.lost.delete(from);
     this.ctx.heartbeats.noteVote(from, notification);
     this.reviewCandidates();
-    this.noteMemory(from, notification);
+    this.noteAmnesia(from, notification);
     this.noteList(from, notification);
     // Ignore a stale vote for this peer if it has since lost its vote or its tree may be corrupt:
     // it must not lead.
@@ -349,7 +349,7 @@ export class ZabPeer {
     if (this.election !== null) {
       const successor = foundSuccessor(this.ctx, from, notification);
       this.settle(successor ?? this.election.receive(from, notification, this.ctx.nowMs));
-      if (!this.candidacy.isRefusedByQuorum(from, notification)) return;
+      if (!this.candidacy.isDeclinedByQuorum(from, notification)) return;
       if (this.election?.hasNoVote === true) this.candidacy.needed();
       return this.mayLeadAgain();
     }
@@ -357,17 +357,17 @@ export class ZabPeer {
     // not: its response is never counted, and the exchange would never stop (see election.ts).
     const { config } = this.ctx;
     if (notification.state !== PeerState.looking) return;
-    this.earlyVotes.heard(from, notification, this.ctx.nowMs);
+    this.earlyVotes.add(from, notification, this.ctx.nowMs);
     const { leader, learner, vote, voteRound } = this;
     const isElected = notification.zxid === vote.zxid && notification.electionEpoch === voteRound;
     if (learner?.leader === from && !learner.isServing && !isElected) {
-      return this.look(`the elected leader, server ${from}, is looking for a leader`);
+      return this.startElection(`the elected leader, server ${from}, is looking for a leader`);
     }
     const mayServe = leader === null || leader.isServing;
     if (!mayServe && this.supporters?.mayBeQuorum(from, notification, leader.learners) === false) {
-      return this.look(`server ${from} is looking for another leader`);
+      return this.startElection(`server ${from} is looking for another leader`);
     }
-    if (!mayServe) leader.pulse.noteLooking(from, notification);
+    if (!mayServe) leader.heartbeat.noteLooking(from, notification);
     if (!config.verifier.isParticipant(config.sid)) return;
     this.notify(from, this.settledNotification());
   }
@@ -387,36 +387,36 @@ export class ZabPeer {
     this.ctx.put({ type: 'notify', to, notification });
   };
 
-  private noteMemory(from: number, notification: Notification): void {
-    const { ctx, forgetful } = this;
+  private noteAmnesia(from: number, notification: Notification): void {
+    const { ctx, amnesiacs } = this;
     if (!ctx.config.verifier.isParticipant(from)) return;
-    if (ctx.believesNew && showsMemory(notification)) {
-      ctx.believesNew = false;
-      if (!this.isServing) this.look(`server ${from} has transactions, and this server has none`);
+    if (ctx.assumesFirstStart && reportsTransactions(notification)) {
+      ctx.assumesFirstStart = false;
+      if (!this.isServing) this.startElection(`server ${from} has transactions, and this server has none`);
     }
-    if (this.election === null || notification.zxid !== FORGETFUL_ZXID || forgetful.has(from))
+    if (this.election === null || notification.zxid !== AMNESIAC_ZXID || amnesiacs.has(from))
       return;
-    forgetful.add(from);
+    amnesiacs.add(from);
     ctx.log('warn', `server ${from} has no vote: it may have lost data that it acknowledged`);
   }
 
   private noteList(from: number, { config }: Notification): void {
     const { ctx } = this;
-    const list = ctx.members.hears(from, config);
+    const list = ctx.members.noteConfig(from, config);
     if (list === null) return;
-    const text = `server ${from} has different voters in its zoo.cfg: ${listed(list)}`;
-    ctx.log('warn', `${text}; this server has ${listed(ctx.members.own)}`);
+    const text = `server ${from} has different voters in its zoo.cfg: ${formatVoters(list)}`;
+    ctx.log('warn', `${text}; this server has ${formatVoters(ctx.members.own)}`);
   }
 
   /** Warns once for each remembered list that blocks an election that would otherwise finish. */
-  private noteObstacle(): void {
+  private warnOfBlockingList(): void {
     const { members } = this.ctx;
-    const list = members.takeObstacle();
-    const isEarly = this.ctx.nowMs - this.lastServedMs < OBSTACLE_AFTER_MS;
-    if (list === null || isEarly || this.obstacles.has(list)) return;
-    this.obstacles.add(list);
-    const last = `this server last served in an ensemble with voters ${listed(list)}`;
-    const now = `its zoo.cfg lists ${listed(members.own)}`;
+    const list = members.takeBlockingList();
+    const isEarly = this.ctx.nowMs - this.lastServedMs < BLOCKED_WARNING_MS;
+    if (list === null || isEarly || this.blockingLists.has(list)) return;
+    this.blockingLists.add(list);
+    const last = `this server last served in an ensemble with voters ${formatVoters(list)}`;
+    const now = `its zoo.cfg lists ${formatVoters(members.own)}`;
     const remedy = 'update zoo.cfg if it is outdated, or start more of the other servers';
     const page = 'docs/failures.md, "Permanent loss of quorum"';
     this.ctx.log('warn', `${last}, but ${now}: waiting for a majority of both`);
@@ -437,15 +437,15 @@ export class ZabPeer {
 
   private linkAccepted(link: number): void {
     if (this.leader !== null) return this.leader.accept(link);
-    const isCandidate = this.learner === null && this.onlooker === null;
+    const isCandidate = this.learner === null && this.probe === null;
     const mayLead = isCandidate || this.learner?.succession.isOwn === true;
     if (mayLead && this.earlyLinks.add(link)) return;
     this.ctx.close(link, 'not the leader');
   }
 
   private message(link: number, message: ZabMessage): void {
-    const { ahead } = this.ctx;
-    this.runs.note(message, ahead?.link === link ? ahead.leader : this.learner?.leader);
+    const { successorLink: ahead } = this.ctx;
+    this.incarnations.note(message, ahead?.link === link ? ahead.leader : this.learner?.leader);
     if (this.earlyLinks.message(link, message) || ahead?.message(link, message) === true) return;
     this.leader?.message(link, message);
     this.learner?.message(link, message);
@@ -486,7 +486,7 @@ export class ZabPeer {
     for (const { link, messages } of this.earlyLinks.take()) {
       this.leader.accept(link);
       for (const message of messages) this.leader.message(link, message);
-      if (epoch !== null) this.leader.takeAlong(link);
+      if (epoch !== null) this.leader.admitFromTransfer(link);
     }
     if (epoch === null) this.leader.tryEpoch();
   }
@@ -495,31 +495,31 @@ export class ZabPeer {
     for (const { link } of this.earlyLinks.take()) this.ctx.close(link, 'not the leader');
     const wantsSnapshot = this.wantsSnapshot || this.ctx.mustResync;
     this.learner = new Learner(this.ctx, leader, wantsSnapshot, isNeeded);
-    const { ahead } = this.ctx;
-    this.ctx.ahead = null;
-    if (ahead !== null && ahead.link !== -1) this.learner.beginOver(ahead);
-    else this.learner.begin(this.dialPause.beforeMs(leader));
+    const { successorLink: ahead } = this.ctx;
+    this.ctx.successorLink = null;
+    if (ahead !== null && ahead.link !== -1) this.learner.resumeOn(ahead);
+    else this.learner.begin(this.dialBackoff.beforeMs(leader));
   }
 
-  private lookOn(): void {
-    this.onlooker = new Onlooker(this.electionConfig, this.ownVote(), this.notify);
-    this.onlooker.tick(this.ctx.nowMs);
+  private startProbe(): void {
+    this.probe = new LeaderProbe(this.electionConfig, this.ownVote(), this.notify);
+    this.probe.tick(this.ctx.nowMs);
   }
 
   /** Leaves the current role and starts an election. */
-  private look(reason: string): void {
+  private startElection(reason: string): void {
     this.ctx.log('info', `looking for a leader: ${reason}`);
     this.leaveRole(reason);
-    this.ctx.dropAhead(reason);
+    this.ctx.closeSuccessorLink(reason);
     const { config } = this.ctx;
     this.round += 1;
     this.vote = this.ownVote();
     this.candidacy.begin();
     this.ctx.put({ type: 'role', role: 'looking', leader: -1, epoch: 0 });
-    this.forgetful.clear();
-    if (!config.isObserver && !this.ctx.mayVote) this.ctx.log('warn', WITHOUT_VOTE);
-    const isRefusing = this.candidacy.isRefusing && this.ctx.mayVote;
-    const own = config.isObserver || isRefusing ? NO_VOTE : this.vote;
+    this.amnesiacs.clear();
+    if (!config.isObserver && !this.ctx.mayVote) this.ctx.log('warn', NO_VOTE_WARNING);
+    const isDeclining = this.candidacy.isDeclining && this.ctx.mayVote;
+    const own = config.isObserver || isDeclining ? NO_VOTE : this.vote;
     const { nowMs } = this.ctx;
     const { electionConfig, round, lost, notify } = this;
     this.election = new Election(electionConfig, round, own, nowMs, lost, notify);
@@ -531,12 +531,12 @@ export class ZabPeer {
       this.candidacy.settled();
       this.ctx.heartbeats.served();
       this.lastServedMs = this.ctx.nowMs;
-      this.ctx.hasServed();
+      this.ctx.markServed();
     }
     this.leader?.close(reason);
     if (this.learner !== null) {
       // A leader that timed out will not vote, so do not wait for it until it responds again.
-      if (this.learner.watch.foundSilent) this.lose(this.learner.leader);
+      if (this.learner.monitor.hasTimedOut) this.lose(this.learner.leader);
       this.learner.close(reason);
       this.wantsSnapshot = this.learner.wantsSnapshot;
       const { leader, isServing, hasTried } = this.learner;
@@ -545,7 +545,7 @@ export class ZabPeer {
       if (!isServing) this.candidacy.needed();
       // If the leader gave up during the backoff, a longer backoff would make it give up every
       // time.
-      this.dialPause.left(leader, !isServing && hasTried);
+      this.dialBackoff.left(leader, !isServing && hasTried);
     }
     this.ctx.leaveRole();
     this.leader = null;
@@ -554,19 +554,19 @@ export class ZabPeer {
   }
 
   private mayLeadAgain(): void {
-    if (this.election !== null && this.candidacy.isWanted) this.look('eligible to lead again');
+    if (this.election !== null && this.candidacy.hasBecomeEligible) this.startElection('eligible to lead again');
   }
 
   private stop(): void {
     this.leaveRole('this server is stopping');
-    this.ctx.dropAhead('this server is stopping');
+    this.ctx.closeSuccessorLink('this server is stopping');
     for (const { link } of this.earlyLinks.take()) this.ctx.close(link, 'this server is stopping');
     this.isStopped = true;
   }
 
   private ownVote(): Vote {
     const { history, config } = this.ctx;
-    const zxid = this.ctx.mayVote ? history.last : FORGETFUL_ZXID;
+    const zxid = this.ctx.mayVote ? history.last : AMNESIAC_ZXID;
     return { leader: config.sid, zxid, peerEpoch: history.currentEpoch };
   }
 }

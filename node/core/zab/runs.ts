@@ -5,7 +5,7 @@
 import type { ZabConfig } from './context.ts';
 import type { ZabMessage } from './messages.ts';
 
-export class Runs {
+export class PeerIncarnations {
   private readonly config: ZabConfig;
   private readonly bySid = new Map<number, string>();
 

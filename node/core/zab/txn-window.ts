@@ -30,7 +30,7 @@ export class TxnWindow {
   push(zxid: Zxid, txn: Uint8Array): void {
     let block = this.blocks.at(-1);
     let start = block === undefined ? 0 : endOf(block);
-    if (block === undefined || !hasRoom(block, start, txn.length)) {
+    if (block === undefined || !hasSpace(block, start, txn.length)) {
       block = this.newBlock(txn.length);
       this.blocks.push(block);
       start = 0;
@@ -109,7 +109,7 @@ export class TxnWindow {
   }
 }
 
-function hasRoom(block: Block, start: number, length: number): boolean {
+function hasSpace(block: Block, start: number, length: number): boolean {
   return block.count < BLOCK_TXNS && start + length <= block.bytes.length;
 }
 

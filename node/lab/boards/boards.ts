@@ -6,7 +6,7 @@ import { errorCode } from '../../core/system-error.ts';
 import type { Notification } from '../../core/zab/election/vote.ts';
 import type { HistoryEntry } from '../../core/zab/history.ts';
 import type { Zxid } from '../../core/zxid.ts';
-import type { HostPort } from '../../net/sockets.ts';
+import type { NetAddress } from '../../net/sockets.ts';
 import type { Fault, Program } from './faults.ts';
 
 export interface Boards {
@@ -15,15 +15,15 @@ export interface Boards {
   readonly all: readonly Board[];
   /** Starts the servers without waiting for them to serve. Faults may be injected before this. */
   start(): Promise<void>;
-  ability(fault: Fault): Ability;
+  support(fault: Fault): FaultSupport;
   /** Faults may overlap, even on the same board. Rejects if the fault is unsupported. */
   inject(fault: Fault): Promise<Injected>;
   /** The last lines of a server's log, across restarts. */
-  log(sid: number, lines: number): Readable<readonly string[]>;
+  log(sid: number, lines: number): ValueOrReason<readonly string[]>;
   /** A server's data directory as seen from this process. Modify it only while it is stopped. */
-  dataDir(sid: number): Readable<string>;
+  dataDir(sid: number): ValueOrReason<string>;
   /** Kills all servers that the lab started, simultaneously, and reads their journals. */
-  journals(): Promise<ReadonlyMap<number, Readable<Journal>>>;
+  journals(): Promise<ReadonlyMap<number, ValueOrReason<Journal>>>;
   /** Restores power to all boards and removes the run's resources. Safe to call at any time. */
   close(): Promise<void>;
 }
@@ -36,9 +36,9 @@ export interface Board {
   readonly name: string;
   readonly isObserver: boolean;
   /** Plain TCP address for clients and four-letter words. Unreachable when the board is. */
-  readonly client: HostPort;
+  readonly client: NetAddress;
   /** The address for each key in `Layout.portKeys`. */
-  readonly ports: ReadonlyMap<string, HostPort>;
+  readonly ports: ReadonlyMap<string, NetAddress>;
   readonly domains: Domains;
 }
 
@@ -67,7 +67,7 @@ export interface BoardPlan {
 }
 
 /** `why` appears in the report. It explains what is missing or how the emulation differs. */
-export type Ability =
+export type FaultSupport =
   | { readonly can: 'fully' }
   | { readonly can: 'partly' | 'not'; readonly why: string };
 
@@ -87,7 +87,7 @@ export interface Effect {
 
 export type SwitchTimes = ReadonlyMap<number, number>;
 
-export type Readable<T> = { readonly value: T } | { readonly whyNot: string };
+export type ValueOrReason<T> = { readonly value: T } | { readonly whyNot: string };
 
 export interface Journal {
   /** Transactions up to this zxid are only in a snapshot; 0 if the journal is complete. */
@@ -104,7 +104,7 @@ export type BoardEvent = { readonly atMs: number; readonly sid: number } & (
 );
 
 /** An election message as received by `to`. `atMs` orders messages across receivers. */
-export interface OverheardVote {
+export interface CapturedVote {
   readonly atMs: number;
   readonly from: number;
   readonly to: number;
@@ -120,20 +120,20 @@ export interface BoardsOptions {
   readonly real?: RealOptions | undefined;
   readonly onEvent?: ((event: BoardEvent) => void) | undefined;
   /** Not called for votes received by real boards or Apache ZooKeeper servers. */
-  readonly onVote?: ((vote: OverheardVote) => void) | undefined;
+  readonly onVote?: ((vote: CapturedVote) => void) | undefined;
 }
 
 export interface RealOptions {
   /** A file with the output of `ansible-inventory --list`, or `host[:port],…`. */
   readonly from: { readonly inventory: string } | { readonly addresses: string };
   /** Who switches the boards: `picket power` with this `zoo.cfg`, or the operator. */
-  readonly switching: { readonly powerConfig: string } | { readonly ask: Ask };
+  readonly switching: { readonly powerConfig: string } | { readonly ask: OperatorPrompt };
   /** The root znode of the lab's clients. The lab refuses a tree that contains anything else. */
-  readonly ownZnode: string;
+  readonly labZnode: string;
 }
 
 /** Prompts the operator. Resolves when Enter is pressed or `signal` is aborted. */
-export type Ask = (request: string, signal: AbortSignal) => Promise<void>;
+export type OperatorPrompt = (request: string, signal: AbortSignal) => Promise<void>;
 
 /** The message is shown to the user and states the problem and the remedy. */
 export class BoardsError extends Error {}
@@ -144,8 +144,8 @@ export class LayoutError extends BoardsError {}
 export const DISK_REMEDY = 'free some space, or set TMPDIR to another directory';
 
 /** Adds a remedy to local disk errors. Returns other errors unchanged. */
-export function explained(error: unknown): unknown {
-  const isOfDisk = ['ENOSPC', 'EDQUOT', 'EROFS', 'EACCES'].includes(errorCode(error));
-  if (!isOfDisk || !(error instanceof Error)) return error;
+export function withDiskRemedy(error: unknown): unknown {
+  const isDiskError = ['ENOSPC', 'EDQUOT', 'EROFS', 'EACCES'].includes(errorCode(error));
+  if (!isDiskError || !(error instanceof Error)) return error;
   return new BoardsError(`the lab cannot write its files (${error.message}): ${DISK_REMEDY}`);
 }

@@ -1,13 +1,13 @@
 /** A queue that runs operations on the boards one at a time. */
-import { BoardsError, explained } from './boards.ts';
+import { BoardsError, withDiskRemedy } from './boards.ts';
 
-export class Turns {
+export class OperationQueue {
   isClosed = false;
   private last: Promise<unknown> = Promise.resolve();
 
-  take<T>(step: () => Promise<T>): Promise<T> {
+  run<T>(step: () => Promise<T>): Promise<T> {
     if (this.isClosed) return Promise.reject(new BoardsError('the run is over'));
-    const result = this.last.then(step).catch((error) => Promise.reject(explained(error)));
+    const result = this.last.then(step).catch((error) => Promise.reject(withDiskRemedy(error)));
     this.last = result.catch(() => undefined);
     return result;
   }

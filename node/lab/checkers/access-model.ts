@@ -3,21 +3,21 @@
  * covers permission bits, the ACL that is stored for a request, and what getAcl reveals.
  */
 import type { Acl, AclList } from '../../core/tree/acl/acl.ts';
-import type { Who } from '../clients/who.ts';
+import type { ClientIdentity } from '../clients/who.ts';
 
-export const May = { read: 1, write: 2, create: 4, delete: 8, admin: 16 } as const;
+export const AclBit = { read: 1, write: 2, create: 4, delete: 8, admin: 16 } as const;
 
-export function isAllowed(acl: AclList, permission: number, who: Who): boolean {
-  return acl.some((entry) => (entry.perms & permission) !== 0 && isMeant(entry, who));
+export function isAllowed(acl: AclList, permission: number, identity: ClientIdentity): boolean {
+  return acl.some((entry) => (entry.perms & permission) !== 0 && matchesIdentity(entry, identity));
 }
 
-function isMeant({ id: { scheme, id } }: Acl, { address, user }: Who): boolean {
+function matchesIdentity({ id: { scheme, id } }: Acl, { address, user }: ClientIdentity): boolean {
   if (scheme === 'world') return id === 'anyone';
   return id === (scheme === 'ip' ? address : user);
 }
 
 /** Expands `auth` entries to the sender's user. Null if the ACL is invalid. */
-export function storedFor(acl: AclList | null, { user }: Who): AclList | null {
+export function storedAclFor(acl: AclList | null, { user }: ClientIdentity): AclList | null {
   const stored: Acl[] = [];
   for (const entry of acl ?? []) {
     if (entry.id.scheme !== 'auth') stored.push(entry);
@@ -32,8 +32,8 @@ export function textOfAcl(acl: AclList | null): string {
 }
 
 /** Password hashes are visible only with the admin permission. */
-export function shownTo(acl: AclList, who: Who): AclList {
-  if (isAllowed(acl, May.admin, who)) return acl;
+export function visibleAclFor(acl: AclList, identity: ClientIdentity): AclList {
+  if (isAllowed(acl, AclBit.admin, identity)) return acl;
   return acl.map(({ perms, id: { scheme, id } }) => {
     const [name = ''] = id.split(':');
     return { perms, id: { scheme, id: scheme === 'digest' ? `${name}:x` : id } };

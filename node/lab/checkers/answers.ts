@@ -13,8 +13,8 @@ import type { HistoryEntry } from '../../core/zab/history.ts';
 import { formatZxid, type Zxid } from '../../core/zxid.ts';
 import type { ReplyBody } from '../clients/decode-reply.ts';
 import type { ClientHistory, Operation } from '../clients/history.ts';
-import { NOBODY } from '../clients/who.ts';
-import { isAllowed, May, shownTo, textOfAcl } from './access-model.ts';
+import { ANONYMOUS } from '../clients/who.ts';
+import { isAllowed, AclBit, visibleAclFor, textOfAcl } from './access-model.ts';
 import { attributionOf, isWrite } from './attribution.ts';
 import { decodedOf } from './decoded.ts';
 import { nameOf } from './operation-text.ts';
@@ -24,7 +24,7 @@ import { type Change, type ModelResult, ZnodeModel } from './znode-model.ts';
 
 export const RULE = 'results';
 
-export interface AnswersOptions {
+export interface ResponseCheckerOptions {
   readonly history: ClientHistory;
   /** Every committed transaction since the tree was created. */
   readonly committed: readonly HistoryEntry[];
@@ -38,7 +38,7 @@ export interface AnswersOptions {
   readonly isForeign?: (header: TxnHeader) => boolean;
 }
 
-export class Answers {
+export class ResponseChecker {
   /** The changes made by the committed transactions, in order. Complete after `finished`. */
   changes: readonly Change[] = [];
   /** The expected result of each setWatches request. Complete after `finished`. */
@@ -46,10 +46,10 @@ export class Answers {
   /** The zxid of each committed write. Complete after `finished`. */
   readonly zxids = new Map<Operation, Zxid>();
   protected readonly model: ZnodeModel;
-  private readonly options: AnswersOptions;
+  private readonly options: ResponseCheckerOptions;
   private readonly reads = new Map<Zxid, Operation[]>();
 
-  constructor(options: AnswersOptions) {
+  constructor(options: ResponseCheckerOptions) {
     this.options = options;
     this.model = options.model ?? new ZnodeModel();
   }
@@ -125,9 +125,9 @@ export class Answers {
       const problem = this.options.quotas?.problemOf(request.path, err, header.zxid) ?? null;
       if (problem !== null) this.fail(operation, `${problem} at ${at()}`);
     }
-    const who = operation.session.who ?? NOBODY;
+    const identity = operation.session.identity ?? ANONYMOUS;
     const expected =
-      err === ErrorCode.quotaExceeded ? { err } : this.model.write(request, { ...header, who });
+      err === ErrorCode.quotaExceeded ? { err } : this.model.write(request, { ...header, identity });
     if (err !== expected.err)
       this.fail(operation, `is ${errorName(err)} at ${at()}, not ${errorName(expected.err)}`);
     const { outcome } = operation;
@@ -156,9 +156,9 @@ export class Answers {
         return;
     }
     const node = this.model.nodes.get(request.path);
-    const who = read.session.who ?? NOBODY;
-    const needed = request.type === OpCode.getAcl ? May.read | May.admin : May.read;
-    if (node !== undefined && !isAllowed(node.acl, needed, who)) {
+    const identity = read.session.identity ?? ANONYMOUS;
+    const needed = request.type === OpCode.getAcl ? AclBit.read | AclBit.admin : AclBit.read;
+    if (node !== undefined && !isAllowed(node.acl, needed, identity)) {
       if (outcome.type === 'error' && outcome.err === ErrorCode.noAuth) return;
       this.fail(read, 'succeeded without read permission');
     }
@@ -173,7 +173,7 @@ export class Answers {
     if (request.type === OpCode.getData && !isSame(data, node.data)) {
       this.fail(read, `has data ${textOf(data)}, not ${textOf(node.data)}`);
     }
-    if (request.type === OpCode.getAcl && textOfAcl(acl) !== textOfAcl(shownTo(node.acl, who))) {
+    if (request.type === OpCode.getAcl && textOfAcl(acl) !== textOfAcl(visibleAclFor(node.acl, identity))) {
       this.fail(read, `has ACL ${JSON.stringify(acl)}, not ${JSON.stringify(node.acl)}`);
     }
     if (request.type !== OpCode.getChildren2) return;

@@ -10,8 +10,8 @@ import type { Data, Txn } from '../../core/tree/txn.ts';
 import type { HistoryEntry } from '../../core/zab/history.ts';
 import type { Zxid } from '../../core/zxid.ts';
 import type { Operation } from '../clients/history.ts';
-import { NOBODY } from '../clients/who.ts';
-import { storedFor, textOfAcl } from './access-model.ts';
+import { ANONYMOUS } from '../clients/who.ts';
+import { storedAclFor, textOfAcl } from './access-model.ts';
 import { decodedOf } from './decoded.ts';
 
 interface Uses {
@@ -131,7 +131,7 @@ function fits({ request, session }: Operation, txn: Txn): boolean {
     return hasFailed(txn) || request.ops.every((op, index) => isOf(op, txn.txns[index]));
   }
   if (request.type === OpCode.setAcl && txn.type === OpCode.setAcl) {
-    const acl = storedFor(request.acl, session.who ?? NOBODY);
+    const acl = storedAclFor(request.acl, session.identity ?? ANONYMOUS);
     return txn.path === request.path && textOfAcl(txn.acl) === textOfAcl(acl);
   }
   return txn.type === request.type && isOf(request, txn);

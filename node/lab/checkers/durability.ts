@@ -11,7 +11,7 @@ import { Violation } from './violation.ts';
 
 const RULE = 'durability';
 
-export function checkDoneOnce(
+export function checkAppliedOnce(
   operations: readonly Operation[],
   committed: readonly HistoryEntry[],
 ): void {

@@ -15,7 +15,7 @@ export interface Due {
 }
 
 export interface Restored {
-  readonly told: readonly Due[];
+  readonly events: readonly Due[];
   readonly data: readonly string[];
   readonly child: readonly string[];
 }
@@ -25,27 +25,27 @@ const NO_ZXID: Zxid = -1;
 
 export function restoredBy(request: SetWatchesRequest, { nodes }: ZnodeModel): Restored {
   const { relativeZxid } = request;
-  const told: Due[] = [];
+  const events: Due[] = [];
   const data: string[] = [];
   const child: string[] = [];
-  const tell = (type: number, path: string): void => {
-    told.push({ type, path, zxid: NO_ZXID });
+  const addEvent = (type: number, path: string): void => {
+    events.push({ type, path, zxid: NO_ZXID });
   };
   for (const path of request.dataWatches) {
     const node = nodes.get(path);
-    if (node === undefined) tell(EventType.deleted, path);
-    else if (node.mzxid > relativeZxid) tell(EventType.changed, path);
+    if (node === undefined) addEvent(EventType.deleted, path);
+    else if (node.mzxid > relativeZxid) addEvent(EventType.changed, path);
     else data.push(path);
   }
   for (const path of request.existWatches) {
-    if (nodes.has(path)) tell(EventType.created, path);
+    if (nodes.has(path)) addEvent(EventType.created, path);
     else data.push(path);
   }
   for (const path of request.childWatches) {
     const node = nodes.get(path);
-    if (node === undefined) tell(EventType.deleted, path);
-    else if (node.pzxid > relativeZxid) tell(EventType.children, path);
+    if (node === undefined) addEvent(EventType.deleted, path);
+    else if (node.pzxid > relativeZxid) addEvent(EventType.children, path);
     else child.push(path);
   }
-  return { told, data, child };
+  return { events, data, child };
 }

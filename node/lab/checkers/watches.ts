@@ -1,6 +1,6 @@
 /**
  * Checks watch delivery. A read registers a one-shot watch on its connection at the zxid of its
- * response. The committed changes (`Answers`) determine which events are due. The client must
+ * response. The committed changes (`ResponseChecker`) determine which events are due. The client must
  * receive exactly those events, in zxid order, each before any response that reflects the change.
  * Events may be lost only when the connection closes; the client may then restore its watches on
  * the next connection (`restored.ts`). A client without read permission receives no event.
@@ -9,54 +9,54 @@ import { OpCode } from '../../core/request/op-code.ts';
 import type { AclList } from '../../core/tree/acl/acl.ts';
 import { formatZxid, type Zxid } from '../../core/zxid.ts';
 import type { ClientHistory, Operation, SeenEvent } from '../clients/history.ts';
-import { NOBODY, type Who } from '../clients/who.ts';
-import { isAllowed, May } from './access-model.ts';
-import type { Answers } from './answers.ts';
+import { ANONYMOUS, type ClientIdentity } from '../clients/who.ts';
+import { isAllowed, AclBit } from './access-model.ts';
+import type { ResponseChecker } from './answers.ts';
 import { type Due, EventType, type Restored } from './restored.ts';
 import { Violation } from './violation.ts';
 import { type Change, parentOf } from './znode-model.ts';
 
 const RULE = 'watches';
 
-type Outcomes = Pick<Answers, 'changes' | 'restored'>;
+type Outcomes = Pick<ResponseChecker, 'changes' | 'restored'>;
 
 /** The responses and events on one connection. */
-interface Story {
+interface ConnectionLog {
   readonly client: string;
   readonly replies: Operation[];
   readonly events: SeenEvent[];
 }
 
 export class Watches {
-  private readonly scene: { readonly history: ClientHistory };
+  private readonly source: { readonly history: ClientHistory };
   private readonly results: Outcomes;
 
-  constructor(scene: { readonly history: ClientHistory }, results: Outcomes) {
-    this.scene = scene;
+  constructor(source: { readonly history: ClientHistory }, results: Outcomes) {
+    this.source = source;
     this.results = results;
   }
 
   finished(): void {
-    const { history } = this.scene;
-    const stories = new Map<string, Story>();
-    const storyOf = (client: string, connection: number): Story => {
+    const { history } = this.source;
+    const logs = new Map<string, ConnectionLog>();
+    const logOf = (client: string, connection: number): ConnectionLog => {
       const key = `${client} ${connection}`;
-      const story = stories.get(key) ?? { client, replies: [], events: [] };
-      stories.set(key, story);
-      return story;
+      const log = logs.get(key) ?? { client, replies: [], events: [] };
+      logs.set(key, log);
+      return log;
     };
     for (const operation of history.operations) {
       if (operation.order === undefined) continue;
-      storyOf(operation.client, operation.connection).replies.push(operation);
+      logOf(operation.client, operation.connection).replies.push(operation);
     }
     for (const event of history.events) {
-      storyOf(event.session.client, event.connection).events.push(event);
+      logOf(event.session.client, event.connection).events.push(event);
     }
-    for (const story of stories.values()) checkStory(story, this.results);
+    for (const log of logs.values()) checkConnection(log, this.results);
   }
 }
 
-function checkStory({ client, replies, events: all }: Story, results: Outcomes): void {
+function checkConnection({ client, replies, events: all }: ConnectionLog, results: Outcomes): void {
   const due = dueOf(replies, results);
   // setWatches is sent first. Without its response, the zxid at which it applied is unknown.
   const isAnswered = replies.some(({ request }) => request.type === OpCode.setWatches);
@@ -74,11 +74,11 @@ function checkStory({ client, replies, events: all }: Story, results: Outcomes):
     due.splice(index, 0, { type, path, zxid });
   }
   // Each event must arrive before any response that reflects its change.
-  let told = 0;
+  let delivered = 0;
   for (const { outcome, order = 0 } of replies) {
     if (!('zxid' in outcome)) continue;
-    while ((events[told]?.order ?? Infinity) < order) told += 1;
-    const next = due[told];
+    while ((events[delivered]?.order ?? Infinity) < order) delivered += 1;
+    const next = due[delivered];
     if (next !== undefined && next.zxid <= outcome.zxid) {
       fail(client, next, `was not delivered before a response at ${formatZxid(outcome.zxid)}`);
     }
@@ -91,7 +91,7 @@ function isSame(due: Due | undefined, { type, path, zxid }: SeenEvent): boolean 
 
 /** The events expected on a connection, in order. */
 function dueOf(replies: readonly Operation[], { changes, restored }: Outcomes): Due[] {
-  const who = replies[0]?.session.who ?? NOBODY;
+  const identity = replies[0]?.session.identity ?? ANONYMOUS;
   const data = new Set<string>();
   const child = new Set<string>();
   const due: Due[] = [];
@@ -99,7 +99,7 @@ function dueOf(replies: readonly Operation[], { changes, restored }: Outcomes): 
   const runTo = (zxid: Zxid): void => {
     for (; (changes[next]?.zxid ?? Infinity) <= zxid; next += 1) {
       const change = changes[next];
-      if (change !== undefined && data.size + child.size > 0) fire(change, data, child, who, due);
+      if (change !== undefined && data.size + child.size > 0) fire(change, data, child, identity, due);
     }
   };
   for (const reply of replies) {
@@ -131,31 +131,31 @@ function firstAfter(changes: readonly Change[], zxid: Zxid): number {
 }
 
 function setAgain(again: Restored, data: Set<string>, child: Set<string>, due: Due[]): void {
-  due.push(...again.told);
+  due.push(...again.events);
   for (const path of again.data) data.add(path);
   for (const path of again.child) child.add(path);
 }
 
-function fire(change: Change, data: Set<string>, child: Set<string>, who: Who, due: Due[]): void {
+function fire(change: Change, data: Set<string>, child: Set<string>, identity: ClientIdentity, due: Due[]): void {
   const { type, path, zxid, acl, aclAbove } = change;
-  const tell = (event: number, about: string, guard: AclList | undefined): void => {
-    if (guard === undefined || isAllowed(guard, May.read, who)) {
+  const expectEvent = (event: number, about: string, guard: AclList | undefined): void => {
+    if (guard === undefined || isAllowed(guard, AclBit.read, identity)) {
       due.push({ type: event, path: about, zxid });
     }
   };
   if (type === 'changed') {
-    if (data.delete(path)) tell(EventType.changed, path, acl);
+    if (data.delete(path)) expectEvent(EventType.changed, path, acl);
     return;
   }
   if (type === 'created') {
-    if (data.delete(path)) tell(EventType.created, path, acl);
+    if (data.delete(path)) expectEvent(EventType.created, path, acl);
   } else {
     const hadData = data.delete(path);
     // A client with both a data watch and a child watch gets one deletion event.
-    if (child.delete(path) || hadData) tell(EventType.deleted, path, acl);
+    if (child.delete(path) || hadData) expectEvent(EventType.deleted, path, acl);
   }
   const above = parentOf(path);
-  if (child.delete(above)) tell(EventType.children, above, aclAbove);
+  if (child.delete(above)) expectEvent(EventType.children, above, aclAbove);
 }
 
 /** The set in which this read registered a watch; null if it registered none. */

@@ -12,8 +12,8 @@ import type { AclList } from '../../core/tree/acl/acl.ts';
 import type { Stat } from '../../core/tree/stat.ts';
 import type { Data } from '../../core/tree/txn.ts';
 import type { Zxid } from '../../core/zxid.ts';
-import { NOBODY, type Who } from '../clients/who.ts';
-import { isAllowed, May, storedFor } from './access-model.ts';
+import { ANONYMOUS, type ClientIdentity } from '../clients/who.ts';
+import { isAllowed, AclBit, storedAclFor } from './access-model.ts';
 
 export interface ModelZnode extends Omit<Stat, 'dataLength' | 'numChildren'> {
   readonly data: Data;
@@ -45,7 +45,7 @@ export interface Moment {
   readonly zxid: Zxid;
   readonly timeMs: number;
   /** The identity of the client. Default: anonymous. */
-  readonly who?: Who;
+  readonly identity?: ClientIdentity;
 }
 
 /** Special ephemeralOwner values that mark containers and TTL znodes. */
@@ -129,13 +129,13 @@ export class ZnodeModel {
 
   private setAcl(
     { path, acl, version }: Extract<Request, { type: typeof OpCode.setAcl }>,
-    { who = NOBODY }: Moment,
+    { identity = ANONYMOUS }: Moment,
   ): ModelResult {
-    const stored = storedFor(acl, who);
+    const stored = storedAclFor(acl, identity);
     if (stored === null) return { err: ErrorCode.invalidAcl };
     const node = this.nodes.get(path);
     if (node === undefined) return { err: ErrorCode.noNode };
-    if (!isAllowed(node.acl, May.admin, who)) return { err: ErrorCode.noAuth };
+    if (!isAllowed(node.acl, AclBit.admin, identity)) return { err: ErrorCode.noAuth };
     if (version !== -1 && version !== node.aversion) return { err: ErrorCode.badVersion };
     this.put(path, { ...node, acl: stored, aversion: node.aversion + 1 });
     return this.done(path);
@@ -161,7 +161,7 @@ export class ZnodeModel {
   }
 
   private one(op: MultiOp, moment: Moment): ModelResult {
-    const { who = NOBODY } = moment;
+    const { identity = ANONYMOUS } = moment;
     switch (op.type) {
       case OpCode.delete:
       case OpCode.setData:
@@ -169,7 +169,7 @@ export class ZnodeModel {
         const node = this.nodes.get(op.path);
         const guard = op.type === OpCode.delete ? this.nodes.get(parentOf(op.path)) : node;
         if (guard === undefined) return { err: ErrorCode.noNode };
-        if (!isAllowed(guard.acl, PERMISSIONS[op.type], who)) return { err: ErrorCode.noAuth };
+        if (!isAllowed(guard.acl, PERMISSIONS[op.type], identity)) return { err: ErrorCode.noAuth };
         if (node === undefined) return { err: ErrorCode.noNode };
         if (op.version !== -1 && op.version !== node.version) return { err: ErrorCode.badVersion };
         if (op.type === OpCode.check) return { err: ErrorCode.ok };
@@ -187,13 +187,13 @@ export class ZnodeModel {
   }
 
   private create(op: CreateRequest, moment: Moment): ModelResult {
-    const { who = NOBODY } = moment;
-    const acl = storedFor(op.acl, who);
+    const { identity = ANONYMOUS } = moment;
+    const acl = storedAclFor(op.acl, identity);
     if (acl === null) return { err: ErrorCode.invalidAcl };
     const above = parentOf(op.path);
     const parent = this.nodes.get(above);
     if (parent === undefined) return { err: ErrorCode.noNode };
-    if (!isAllowed(parent.acl, May.create, who)) return { err: ErrorCode.noAuth };
+    if (!isAllowed(parent.acl, AclBit.create, identity)) return { err: ErrorCode.noAuth };
     const { flags } = op;
     const isSequential =
       flags === CreateMode.persistentSequential || flags === CreateMode.ephemeralSequential;
@@ -257,9 +257,9 @@ export class ZnodeModel {
 }
 
 const PERMISSIONS = {
-  [OpCode.delete]: May.delete,
-  [OpCode.setData]: May.write,
-  [OpCode.check]: May.read,
+  [OpCode.delete]: AclBit.delete,
+  [OpCode.setData]: AclBit.write,
+  [OpCode.check]: AclBit.read,
 } as const;
 
 function isSession(owner: SessionId): boolean {

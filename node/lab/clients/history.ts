@@ -3,7 +3,7 @@ import type { Request } from '../../core/request/requests.ts';
 import type { SessionId } from '../../core/session-id.ts';
 import type { Zxid } from '../../core/zxid.ts';
 import type { ReplyBody } from './decode-reply.ts';
-import type { Who } from './who.ts';
+import type { ClientIdentity } from './who.ts';
 
 export interface SessionRecord {
   readonly client: string;
@@ -11,7 +11,7 @@ export interface SessionRecord {
   readonly timeoutMs: number;
   readonly sinceMs: number;
   /** The identity used on every connection of the session. */
-  readonly who?: Who;
+  readonly identity?: ClientIdentity;
   end: { readonly how: 'closed' | 'expired'; readonly atMs: number } | null;
 }
 

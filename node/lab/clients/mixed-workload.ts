@@ -10,9 +10,9 @@ import { OpCode } from '../../core/request/op-code.ts';
 import { CreateMode, type Request } from '../../core/request/requests.ts';
 import { BoardsError } from '../boards/boards.ts';
 import { isWrite } from '../checkers/attribution.ts';
-import { judgeClients, LEDGER, ToClients } from '../promises/to-clients.ts';
-import { OWN_ZNODE } from '../run/own-tree.ts';
-import type { RunningWorkload, Stage, Workload, WorkloadResult } from '../workload.ts';
+import { checkClientGuarantees, LEDGER, ClientGuarantee } from '../promises/to-clients.ts';
+import { LAB_ZNODE } from '../run/own-tree.ts';
+import type { RunningWorkload, WorkloadContext, Workload, WorkloadResult } from '../workload.ts';
 import { ClientHistory, type Operation } from './history.ts';
 import { RandomRequests, type RandomRequestsOptions } from './random-requests.ts';
 import { RecordingClient } from './recording-client.ts';
@@ -23,44 +23,44 @@ const CONNECT_TIMEOUT_MS = 3000;
 const LEDGER_EVERY_MS = 50;
 const PENDING_MAX = 32;
 
-type Pace = Pick<RandomRequestsOptions, 'thinkMaxMs' | 'window'>;
+type LoadOptions = Pick<RandomRequestsOptions, 'thinkMaxMs' | 'window'>;
 
 export const MIXED = workloadOf('mixed', { thinkMaxMs: 100, window: 4 });
 /** Keeps a write in flight almost all the time. */
 export const BUSY = workloadOf('busy', { thinkMaxMs: 20, window: 8 });
 
-function workloadOf(name: string, pace: Pace): Workload {
+function workloadOf(name: string, load: LoadOptions): Workload {
   return {
     name,
-    promises: Object.values(ToClients),
-    start: (stage) => new MixedClients(stage, pace).start(),
+    guarantees: Object.values(ClientGuarantee),
+    start: (context) => new MixedClients(context, load).start(),
   };
 }
 
 class MixedClients implements RunningWorkload {
-  private readonly stage: Stage;
+  private readonly context: WorkloadContext;
   private readonly history = new ClientHistory();
   private readonly requests: RandomRequests;
   private readonly clients: readonly RecordingClient[];
   private isWriting = true;
 
-  constructor(stage: Stage, pace: Pace) {
-    this.stage = stage;
+  constructor(context: WorkloadContext, load: LoadOptions) {
+    this.context = context;
     this.requests = new RandomRequests({
-      ...pace,
+      ...load,
       dataBytesMax: 16,
-      root: OWN_ZNODE,
+      root: LAB_ZNODE,
       keepsSessions: true,
     });
-    this.clients = Array.from({ length: stage.clientCount }, (_, index) => this.newClient(index));
-    stage.signal.addEventListener('abort', () => this.stop());
+    this.clients = Array.from({ length: context.clientCount }, (_, index) => this.newClient(index));
+    context.signal.addEventListener('abort', () => this.stop());
   }
 
   async start(): Promise<this> {
-    this.stage.signal.throwIfAborted();
+    this.context.signal.throwIfAborted();
     for (const client of this.clients) client.start();
-    for (const path of [OWN_ZNODE, LEDGER]) {
-      if (await this.askAll(createRequest(OpCode.create2, path, '', {}))) continue;
+    for (const path of [LAB_ZNODE, LEDGER]) {
+      if (await this.requestFromAll(createRequest(OpCode.create2, path, '', {}))) continue;
       throw new BoardsError('the clients could not write before the first step');
     }
     for (const client of this.clients) this.requests.begin(client);
@@ -69,19 +69,19 @@ class MixedClients implements RunningWorkload {
   }
 
   async finish(): Promise<WorkloadResult> {
-    const { stage, clients, history } = this;
+    const { context, clients, history } = this;
     // Keep writing until every client has reconnected, so that each has something to catch up on.
-    const areBack = await this.askAll({ type: OpCode.sync, path: OWN_ZNODE });
+    const areBack = await this.requestFromAll({ type: OpCode.sync, path: LAB_ZNODE });
     this.requests.end();
     this.isWriting = false;
     for (const client of clients) {
-      this.requests.lookAround(client);
+      this.requests.readFinalState(client);
       client.request({ type: OpCode.closeSession });
     }
     if (areBack)
-      await stage.until(stage.patienceMs, () => clients.every(({ pending }) => pending === 0));
+      await context.until(context.waitTimeoutMs, () => clients.every(({ pending }) => pending === 0));
     this.stop();
-    return { findings: {}, judgeRemains: (remains) => judgeClients(history, remains) };
+    return { findings: {}, checkFinalState: (finalState) => checkClientGuarantees(history, finalState) };
   }
 
   private stop(): void {
@@ -91,9 +91,9 @@ class MixedClients implements RunningWorkload {
   }
 
   /** Each client retries the request until it gets a response. Null on timeout. */
-  private askAll(request: Request): Promise<boolean | null> {
+  private requestFromAll(request: Request): Promise<boolean | null> {
     let sent: (Operation | null)[] = [];
-    return this.stage.until(this.stage.patienceMs, () => {
+    return this.context.until(this.context.waitTimeoutMs, () => {
       sent = this.clients.map((client, index) => {
         const last = sent[index];
         return last && last.outcome.type !== 'unknown' ? last : client.request(request);
@@ -110,26 +110,26 @@ class MixedClients implements RunningWorkload {
         client.request(createRequest(OpCode.create2, `${LEDGER}/n`, `${entry}`, { flags }));
       // The client itself checks only when a ping is due, which may be too late for its session.
       if (client?.isServerSilent) client.move();
-      await this.stage.pause(LEDGER_EVERY_MS);
+      await this.context.pause(LEDGER_EVERY_MS);
     }
   }
 
   private newClient(index: number): RecordingClient {
-    const { stage } = this;
+    const { context } = this;
     const name = `client ${index + 1}`;
-    const addresses = new Map(stage.boards.map(({ sid, client }) => [`${sid}`, client]));
+    const addresses = new Map(context.boards.map(({ sid, client }) => [`${sid}`, client]));
     return new RecordingClient({
       name,
       address: name,
-      prng: new Prng(stage.prng.next()),
+      prng: new Prng(context.prng.next()),
       history: this.history,
       servers: [...addresses.keys()],
       firstServer: index,
       timeoutMs: SESSION_TIMEOUT_MS,
       connectTimeoutMs: CONNECT_TIMEOUT_MS,
       restoresWatches: true,
-      surroundings: {
-        nowMs: () => stage.nowMs(),
+      environment: {
+        nowMs: () => context.nowMs(),
         later: (delayMs, action) => setTimeout(action, delayMs).unref(),
         connect: (server) => {
           const address = addresses.get(server);
@@ -138,11 +138,11 @@ class MixedClients implements RunningWorkload {
         },
       },
       onConnection: (state, server) => {
-        if (this.isWriting) stage.recorder.connection(name, state, Number(server));
-        else if (state === 'disconnected') stage.recorder.connection(name, 'closed');
+        if (this.isWriting) context.recorder.connection(name, state, Number(server));
+        else if (state === 'disconnected') context.recorder.connection(name, 'closed');
       },
       onRequest: (operation) => {
-        const end = stage.recorder.request(name, isWrite(operation) ? 'write' : 'read');
+        const end = context.recorder.request(name, isWrite(operation) ? 'write' : 'read');
         return ({ type }) => end(type === 'ok' ? type : type === 'error' ? 'refused' : 'unknown');
       },
     });

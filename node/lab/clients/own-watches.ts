@@ -6,24 +6,24 @@ import type { Operation } from './history.ts';
 
 const CHILDREN = 4;
 
-export class OwnWatches {
+export class ClientWatches {
   private readonly data = new Set<string>();
   private readonly exist = new Set<string>();
   private readonly child = new Set<string>();
 
   answered({ request, outcome }: Operation): void {
     if (!('watch' in request) || !request.watch) return;
-    const isThere = outcome.type === 'ok';
+    const exists = outcome.type === 'ok';
     if (request.type === OpCode.getChildren || request.type === OpCode.getChildren2) {
-      if (isThere) this.child.add(request.path);
-    } else if (isThere) this.data.add(request.path);
+      if (exists) this.child.add(request.path);
+    } else if (exists) this.data.add(request.path);
     // Only NoNode sets an exists watch; NoAuth does not.
     else if (request.type === OpCode.exists && outcome.type === 'error' && outcome.err === -101) {
       this.exist.add(request.path);
     }
   }
 
-  told(type: number, path: string): void {
+  onEvent(type: number, path: string): void {
     if (type === CHILDREN) this.child.delete(path);
     else {
       this.data.delete(path);

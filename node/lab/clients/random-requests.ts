@@ -62,11 +62,11 @@ export class RandomRequests {
   }
 
   begin(client: RecordingClient): void {
-    client.surroundings.later(client.prng.below(this.thinkMaxMs), () => this.act(client));
+    client.environment.later(client.prng.below(this.thinkMaxMs), () => this.act(client));
   }
 
   /** Reads the final state of every znode. */
-  lookAround(client: RecordingClient): void {
+  readFinalState(client: RecordingClient): void {
     for (const path of this.paths()) {
       client.request({ type: OpCode.exists, path, watch: false });
       client.request({ type: OpCode.getData, path, watch: false });
@@ -85,11 +85,11 @@ export class RandomRequests {
       const burst = 1 + prng.below(this.window);
       for (let i = 0; i < burst && client.pending < this.window; i += 1) {
         for (const request of this.requests(prng)) {
-          client.request(client.countsAnew ? unconditional(request) : request);
+          client.request(client.restartsXids ? unconditional(request) : request);
         }
       }
     }
-    client.surroundings.later(1 + prng.below(this.thinkMaxMs), () => this.act(client));
+    client.environment.later(1 + prng.below(this.thinkMaxMs), () => this.act(client));
   }
 
   /** The returned requests are sent together, even if that exceeds the window. */

@@ -17,8 +17,8 @@ import { JuteWriter } from '../../jute/writer.ts';
 import type { Socket } from '../../net/network.ts';
 import { decodeReplyOf } from './decode-reply.ts';
 import type { ClientHistory, Operation, Outcome, SessionRecord } from './history.ts';
-import { OwnWatches } from './own-watches.ts';
-import { userOf, type Who } from './who.ts';
+import { ClientWatches } from './own-watches.ts';
+import { userOf, type ClientIdentity } from './who.ts';
 
 const FRAME_BYTES_MAX = 4 * 1024 * 1024;
 const CONNECT_TIMEOUT_MS = 1000;
@@ -29,7 +29,7 @@ const AUTH_XID = -4;
 const SET_WATCHES_XID = -8;
 
 /** A client's clock and network: real in the lab, simulated in the simulator. */
-export interface Surroundings {
+export interface ClientEnvironment {
   nowMs(): number;
   later(delayMs: number, action: () => void): void;
   connect(server: string): Socket;
@@ -38,7 +38,7 @@ export interface Surroundings {
 export interface RecordingClientOptions {
   readonly name: string;
   readonly address: string;
-  readonly surroundings: Surroundings;
+  readonly environment: ClientEnvironment;
   readonly prng: Prng;
   /** Addresses in the format of `Surroundings.connect`. */
   readonly servers: readonly string[];
@@ -49,7 +49,7 @@ export interface RecordingClientOptions {
   /** Restore watches on each new connection, as ZooKeeper's clients do. */
   readonly restoresWatches?: boolean;
   /** Restart xids at 1 on each connection, even within a session. */
-  readonly countsAnew?: boolean;
+  readonly restartsXids?: boolean;
   /** Called when the client may send another request. */
   readonly onIdle?: () => void;
   readonly onConnection?: (state: 'connected' | 'disconnected' | 'expired', server: string) => void;
@@ -63,7 +63,7 @@ export interface RecordingClientOptions {
 
 export class RecordingClient {
   readonly name: string;
-  readonly surroundings: Surroundings;
+  readonly environment: ClientEnvironment;
   readonly prng: Prng;
   readonly history: ClientHistory;
   private readonly options: RecordingClientOptions;
@@ -75,8 +75,8 @@ export class RecordingClient {
   private lastZxid: Zxid = 0;
   /** Counts responses only: after one event, others of the same zxid may still be undelivered. */
   private answeredZxid: Zxid = 0;
-  private readonly watches = new OwnWatches();
-  private readonly who: Who;
+  private readonly watches = new ClientWatches();
+  private readonly identity: ClientIdentity;
   private nextXid = 1;
   private connection = 0;
   private server = '';
@@ -84,7 +84,7 @@ export class RecordingClient {
     operation: Operation;
     onEnd: ((outcome: Outcome) => void) | undefined;
   }[] = [];
-  private lastHeardMs = 0;
+  private lastReceivedMs = 0;
   private establishedMs = 0;
   private isStopped = false;
   private isClosing = false;
@@ -92,11 +92,11 @@ export class RecordingClient {
   constructor(options: RecordingClientOptions) {
     this.options = options;
     const { address, credentials } = options;
-    this.who = { address, user: credentials === undefined ? null : userOf(credentials) };
+    this.identity = { address, user: credentials === undefined ? null : userOf(credentials) };
     this.name = options.name;
     this.prng = options.prng;
     this.history = options.history;
-    this.surroundings = options.surroundings;
+    this.environment = options.environment;
   }
 
   get isConnected(): boolean {
@@ -106,7 +106,7 @@ export class RecordingClient {
   /** ZooKeeper's clients abandon a server after two thirds of the session timeout. */
   get isServerSilent(): boolean {
     if (!this.isEstablished || this.session === null) return false;
-    return this.surroundings.nowMs() - this.lastHeardMs > (this.session.timeoutMs * 2) / 3;
+    return this.environment.nowMs() - this.lastReceivedMs > (this.session.timeoutMs * 2) / 3;
   }
 
   /** True after `stop`. */
@@ -118,8 +118,8 @@ export class RecordingClient {
     return this.inFlight.length;
   }
 
-  get countsAnew(): boolean {
-    return this.options.countsAnew === true;
+  get restartsXids(): boolean {
+    return this.options.restartsXids === true;
   }
 
   /** The current session; null before the first one and after an expiry. */
@@ -164,7 +164,7 @@ export class RecordingClient {
       connection: this.connection,
       xid,
       request,
-      invokedMs: this.surroundings.nowMs(),
+      invokedMs: this.environment.nowMs(),
       seenZxid: this.lastZxid,
       doneMs: Number.POSITIVE_INFINITY,
       outcome: { type: 'pending' },
@@ -185,17 +185,17 @@ export class RecordingClient {
   private connect(): void {
     if (this.isStopped) return;
     const { prng, servers, firstServer } = this.options;
-    const inTurn =
+    const roundRobin =
       firstServer === undefined
         ? undefined
         : servers[(firstServer + this.connection) % servers.length];
-    const host = inTurn ?? prng.pick(servers);
+    const host = roundRobin ?? prng.pick(servers);
     this.server = host;
-    const socket = this.surroundings.connect(host);
+    const socket = this.environment.connect(host);
     this.socket = socket;
     this.connection += 1;
     this.parser = new FrameParser(FRAME_BYTES_MAX);
-    this.lastHeardMs = this.surroundings.nowMs();
+    this.lastReceivedMs = this.environment.nowMs();
     socket.on('error', () => undefined);
     socket.on('data', (chunk) => {
       if (this.socket === socket) this.read(chunk);
@@ -203,22 +203,22 @@ export class RecordingClient {
     socket.on('close', () => {
       if (this.socket !== socket) return;
       if (this.isEstablished) {
-        const atMs = this.surroundings.nowMs();
+        const atMs = this.environment.nowMs();
         const sinceMs = this.establishedMs;
         this.history.losses.push({ client: this.name, server: host, sinceMs, atMs });
       }
       this.lost();
     });
     socket.once('connect', () => {
-      if (this.socket === socket) this.hello();
+      if (this.socket === socket) this.sendConnectRequest();
     });
     const { connection } = this;
-    this.surroundings.later(this.options.connectTimeoutMs ?? CONNECT_TIMEOUT_MS, () => {
+    this.environment.later(this.options.connectTimeoutMs ?? CONNECT_TIMEOUT_MS, () => {
       if (this.connection === connection && !this.isEstablished) this.lost();
     });
   }
 
-  private hello(): void {
+  private sendConnectRequest(): void {
     this.socket?.write(
       encodeConnectRequest({
         protocolVersion: 0,
@@ -246,7 +246,7 @@ export class RecordingClient {
     // The outcome of the requests in flight will never be known.
     for (const { operation, onEnd } of this.inFlight.splice(0)) {
       operation.outcome = { type: 'unknown' };
-      operation.doneMs = this.surroundings.nowMs();
+      operation.doneMs = this.environment.nowMs();
       onEnd?.(operation.outcome);
     }
     if (this.isClosing) this.endSession('closed');
@@ -254,14 +254,14 @@ export class RecordingClient {
 
   private reconnectSoon(): void {
     if (this.isStopped) return;
-    this.surroundings.later(RECONNECT_PAUSE_MS + this.prng.below(RECONNECT_PAUSE_MS), () => {
+    this.environment.later(RECONNECT_PAUSE_MS + this.prng.below(RECONNECT_PAUSE_MS), () => {
       if (this.socket === null) this.connect();
     });
   }
 
   private endSession(how: 'closed' | 'expired'): void {
     if (this.session !== null) {
-      this.session.end = { how, atMs: this.surroundings.nowMs() };
+      this.session.end = { how, atMs: this.environment.nowMs() };
     }
     this.session = null;
     this.password = new Uint8Array(PASSWORD_BYTES);
@@ -275,18 +275,18 @@ export class RecordingClient {
 
   private read(chunk: Buffer): void {
     this.parser.push(chunk);
-    this.lastHeardMs = this.surroundings.nowMs();
+    this.lastReceivedMs = this.environment.nowMs();
     for (let frame = this.parser.next(); frame !== null; frame = this.parser.next()) {
       if (this.isEstablished) this.reply(new JuteReader(Buffer.from(frame)));
-      else this.welcome(Buffer.from(frame));
+      else this.onConnectResponse(Buffer.from(frame));
       if (this.socket === null) return;
     }
     if (this.isEstablished) this.options.onIdle?.();
   }
 
-  private welcome(frame: Buffer): void {
+  private onConnectResponse(frame: Buffer): void {
     const { timeoutMs, session, password } = decodeConnectResponse(frame);
-    const nowMs = this.surroundings.nowMs();
+    const nowMs = this.environment.nowMs();
     if (timeoutMs === 0) {
       this.options.onConnection?.('expired', this.server);
       this.endSession('expired');
@@ -294,8 +294,8 @@ export class RecordingClient {
       return;
     }
     if (this.session === null) {
-      const { name: client, who } = this;
-      this.session = { client, id: session, timeoutMs, sinceMs: nowMs, who, end: null };
+      const { name: client, identity } = this;
+      this.session = { client, id: session, timeoutMs, sinceMs: nowMs, identity, end: null };
       this.history.sessions.push(this.session);
     }
     this.password = Uint8Array.from(password ?? new Uint8Array(PASSWORD_BYTES));
@@ -304,14 +304,14 @@ export class RecordingClient {
     const { session: record, connection, server } = this;
     this.history.connections.push({ session: record, connection, server, atMs: nowMs });
     this.options.onConnection?.('connected', server);
-    this.introduce(record);
+    this.sendAuthAndWatches(record);
     this.pingLater(connection, timeoutMs);
   }
 
   /** Sends the requests that must come first on each connection: auth and setWatches. */
-  private introduce(session: SessionRecord): void {
-    const { credentials, restoresWatches, countsAnew } = this.options;
-    if (countsAnew === true) this.nextXid = 1;
+  private sendAuthAndWatches(session: SessionRecord): void {
+    const { credentials, restoresWatches, restartsXids } = this.options;
+    if (restartsXids === true) this.nextXid = 1;
     if (credentials !== undefined) {
       const auth = Buffer.from(credentials);
       this.send(AUTH_XID, { type: OpCode.auth, scheme: 'digest', auth });
@@ -322,7 +322,7 @@ export class RecordingClient {
   }
 
   private pingLater(connection: number, timeoutMs: number): void {
-    this.surroundings.later(timeoutMs / 3, () => {
+    this.environment.later(timeoutMs / 3, () => {
       if (this.connection !== connection || !this.isEstablished) return;
       if (this.isServerSilent) {
         this.lost();
@@ -335,7 +335,7 @@ export class RecordingClient {
 
   private reply(reader: JuteReader): void {
     const { xid, zxid, err } = decodeReplyHeader(reader);
-    const nowMs = this.surroundings.nowMs();
+    const nowMs = this.environment.nowMs();
     if (zxid > 0) this.lastZxid = Math.max(this.lastZxid, zxid);
     if (xid === PING_XID) return;
     if (xid === AUTH_XID) {
@@ -346,7 +346,7 @@ export class RecordingClient {
       const { type, path } = decodeWatcherEvent(reader);
       if (this.session === null) return;
       const { session, connection } = this;
-      this.watches.told(type, path);
+      this.watches.onEvent(type, path);
       const order = this.history.nextOrder();
       this.history.events.push({ session, connection, type, path, zxid, atMs: nowMs, order });
       return;

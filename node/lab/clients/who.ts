@@ -1,13 +1,13 @@
 /** The identity of a recording client for ACL checks: its address and optional digest user. */
 import { createHash } from 'node:crypto';
 
-export interface Who {
+export interface ClientIdentity {
   readonly address: string;
   /** In ACL format: `name:hash`. */
   readonly user: string | null;
 }
 
-export const NOBODY: Who = { address: '', user: null };
+export const ANONYMOUS: ClientIdentity = { address: '', user: null };
 
 /** `credentials` are `name:password`. */
 export function userOf(credentials: string): string {

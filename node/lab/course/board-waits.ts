@@ -4,34 +4,34 @@ import type { BoardState } from '../record.ts';
 import { eventsOf } from '../report/spans.ts';
 import { boardsText } from '../run/fault-text.ts';
 import type { Maybe } from '../run/run-clock.ts';
-import type { Stage } from '../workload.ts';
+import type { WorkloadContext } from '../workload.ts';
 
-export function stateOf({ events }: Stage, board: number | undefined): BoardState | undefined {
+export function stateOf({ events }: WorkloadContext, board: number | undefined): BoardState | undefined {
   return eventsOf(events, 'board').findLast((it) => it.board === board)?.state;
 }
 
 /** The last zxid that the board has applied; 0 if it is not serving. */
-export async function zxidOf(stage: Stage, board: number): Promise<number> {
-  return Number(/^Zxid: (\w+)$/m.exec(await stage.askWord(board, 'srvr'))?.[1] ?? 0);
+export async function zxidOf(context: WorkloadContext, board: number): Promise<number> {
+  return Number(/^Zxid: (\w+)$/m.exec(await context.askWord(board, 'srvr'))?.[1] ?? 0);
 }
 
 export async function awaitState(
-  stage: Stage,
+  context: WorkloadContext,
   boards: readonly number[],
   state: BoardState,
 ): Promise<void> {
-  await waitFor(stage, `${boardsText(boards)} to be ${state}`, () =>
-    boards.every((board) => stateOf(stage, board) === state),
+  await waitFor(context, `${boardsText(boards)} to be ${state}`, () =>
+    boards.every((board) => stateOf(context, board) === state),
   );
 }
 
 /** Aborts the run if `what` does not happen within the timeout. */
 export async function waitFor<T>(
-  stage: Stage,
+  context: WorkloadContext,
   what: string,
-  look: () => Maybe<T> | Promise<Maybe<T>>,
+  poll: () => Maybe<T> | Promise<Maybe<T>>,
 ): Promise<T> {
-  const found = await stage.until(stage.patienceMs, look);
+  const found = await context.until(context.waitTimeoutMs, poll);
   if (found === null) throw new BoardsError(`timed out waiting for ${what}`);
   return found;
 }

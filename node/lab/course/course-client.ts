@@ -4,19 +4,19 @@ import type { ZooKeeperClient } from '../../client/zookeeper-client.ts';
 import { ErrorCode } from '../../core/request/error-code.ts';
 import { BoardsError } from '../boards/boards.ts';
 import type { TimedRequest } from '../record.ts';
-import type { Stage } from '../workload.ts';
+import type { WorkloadContext } from '../workload.ts';
 
 type Call<T> = (session: ZooKeeperClient) => Promise<T>;
 
 export class CourseClient {
   readonly name: string;
-  private readonly stage: Stage;
+  private readonly context: WorkloadContext;
   private readonly boards: readonly number[] | undefined;
   private session: ZooKeeperClient | undefined;
 
   /** Without `boards`, the client connects to any board. */
-  constructor(stage: Stage, name: string, boards?: readonly number[]) {
-    this.stage = stage;
+  constructor(context: WorkloadContext, name: string, boards?: readonly number[]) {
+    this.context = context;
     this.name = name;
     this.boards = boards;
   }
@@ -25,23 +25,23 @@ export class CourseClient {
   async attempt<T>(type: TimedRequest['type'], call: Call<T>): Promise<T | null> {
     try {
       if (this.session === undefined || this.session.state === 'CLOSED') {
-        this.session = await this.stage.connect(this.name, this.boards);
+        this.session = await this.context.connect(this.name, this.boards);
       }
-      return await this.stage.timed(this.name, type, call(this.session));
+      return await this.context.timed(this.name, type, call(this.session));
     } catch (error) {
       const { connectionLoss, sessionExpired, sessionMoved } = ErrorCode;
       const isLost = [connectionLoss, sessionExpired, sessionMoved].some((it) =>
         hasCode(error, it),
       );
-      if (isLost || error instanceof BoardsError || this.stage.signal.aborted) return null;
+      if (isLost || error instanceof BoardsError || this.context.signal.aborted) return null;
       throw error;
     }
   }
 
   /** Retries until there is a response, so the request must be idempotent. */
-  async insist<T>(type: TimedRequest['type'], call: Call<T>): Promise<T> {
+  async retry<T>(type: TimedRequest['type'], call: Call<T>): Promise<T> {
     const boxed: Call<{ value: T }> = async (session) => ({ value: await call(session) });
-    const answer = await this.stage.until(this.stage.patienceMs, () => this.attempt(type, boxed));
+    const answer = await this.context.until(this.context.waitTimeoutMs, () => this.attempt(type, boxed));
     if (answer === null) throw new BoardsError(`${this.name} got no response from the boards`);
     return answer.value;
   }
@@ -49,7 +49,7 @@ export class CourseClient {
   async create(path: string, data = ''): Promise<void> {
     await unless(
       ErrorCode.nodeExists,
-      this.insist('write', (zk) => zk.create(path, data)),
+      this.retry('write', (zk) => zk.create(path, data)),
     );
   }
 
@@ -59,7 +59,7 @@ export class CourseClient {
       await zk.sync('/');
       return String((await zk.getData(path)).data);
     };
-    return unless(ErrorCode.noNode, this.insist('read', read));
+    return unless(ErrorCode.noNode, this.retry('read', read));
   }
 
   async close(): Promise<void> {

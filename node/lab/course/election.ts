@@ -5,10 +5,10 @@
 import { counterOf } from '../../core/zxid.ts';
 import { findingOf, notTried } from '../promises/findings.ts';
 import type { Finding } from '../record.ts';
-import type { Stage, Workload } from '../workload.ts';
+import type { WorkloadContext, Workload } from '../workload.ts';
 import { awaitState, stateOf, waitFor, zxidOf } from './board-waits.ts';
 import { CourseClient } from './course-client.ts';
-import { type Ballot, diagramOf, judgeChanges, judgeWinner } from './votes.ts';
+import { type Ballot, diagramOf, checkVoteChanges, checkWinner } from './votes.ts';
 
 const BEST_WINS = 'the newest history among the voters wins';
 const ONLY_BETTER = 'a board changes its vote only for a better one';
@@ -22,18 +22,18 @@ const COMMON_COUNTER = 5;
 
 export const ELECTION: Workload = {
   name: 'election',
-  hearsVotes: true,
+  capturesVotes: true,
   localOnly: 'captures election messages',
-  promises: [BEST_WINS, ONLY_BETTER, NONE_LOST],
+  guarantees: [BEST_WINS, ONLY_BETTER, NONE_LOST],
   steps: [MAKE_LEADER, ELECT],
-  writesSeldom: true,
+  writesRarely: true,
   // `makeLeader` needs a minority that is exactly one board short of a majority.
   needs: (boards) =>
     boards.length > 1 && boards.length % 2 === 1 && !boards.some(({ isObserver }) => isObserver)
       ? null
       : '3, 5, 7 or 9 boards, and no observers',
-  async start(stage) {
-    const script = new Script(stage);
+  async start(context) {
+    const script = new Script(context);
     await script.client.create(ZNODE, '0');
     let ballot: Ballot | null = null;
     return {
@@ -43,11 +43,11 @@ export const ELECTION: Workload = {
       },
       async finish() {
         const found = Number(await script.client.latest(ZNODE));
-        const unheard = notTried(`Only the election in the step "${ELECT}" is checked.`);
+        const notChecked = notTried(`Only the election in the step "${ELECT}" is checked.`);
         const findings = {
-          [BEST_WINS]: ballot === null ? unheard : judgeWinner(ballot),
-          [ONLY_BETTER]: ballot === null ? unheard : judgeChanges(ballot),
-          [NONE_LOST]: judgeCounter(script.acknowledged, found),
+          [BEST_WINS]: ballot === null ? notChecked : checkWinner(ballot),
+          [ONLY_BETTER]: ballot === null ? notChecked : checkVoteChanges(ballot),
+          [NONE_LOST]: checkCounter(script.acknowledged, found),
         };
         return { findings, exhibits: ballot === null ? [] : [diagramOf(ballot)] };
       },
@@ -56,7 +56,7 @@ export const ELECTION: Workload = {
 };
 
 /** The counter may be ahead, because the unacknowledged last write may have been committed. */
-export function judgeCounter(acknowledged: number, found: number): Finding {
+export function checkCounter(acknowledged: number, found: number): Finding {
   const fact = `${ZNODE} was acknowledged up to ${acknowledged}, and its final value is ${found}.`;
   return {
     ...findingOf(acknowledged, found >= acknowledged ? [] : [fact], fact),
@@ -67,44 +67,44 @@ export function judgeCounter(acknowledged: number, found: number): Finding {
 class Script {
   client: CourseClient;
   acknowledged = 0;
-  private readonly stage: Stage;
+  private readonly context: WorkloadContext;
 
-  constructor(stage: Stage) {
-    this.stage = stage;
-    this.client = new CourseClient(stage, 'client', [1]);
+  constructor(context: WorkloadContext) {
+    this.context = context;
+    this.client = new CourseClient(context, 'client', [1]);
   }
 
   /** Makes a minority miss a write, then leaves it alone with `board`, which has that write. */
   async makeLeader(board: number): Promise<void> {
-    const { stage } = this;
+    const { context } = this;
     if ((await this.settledLeader()) === board) return;
-    stage.note(`To prepare the election, two restarts make board ${board} the leader`);
-    const others = stage.boardIds.filter((sid) => sid !== board);
+    context.note(`To prepare the election, two restarts make board ${board} the leader`);
+    const others = context.boardIds.filter((sid) => sid !== board);
     const behind = others.splice(0, Math.floor(others.length / 2));
-    const startBehind = await stage.inject({ kind: 'stop', sids: behind });
+    const startBehind = await context.inject({ kind: 'stop', sids: behind });
     await this.count();
-    const startOthers = await stage.inject({ kind: 'kill', sids: others });
+    const startOthers = await context.inject({ kind: 'kill', sids: others });
     await startBehind?.();
-    await awaitState(stage, [board], 'leading');
+    await awaitState(context, [board], 'leading');
     await startOthers?.();
   }
 
   async elect(): Promise<Ballot | null> {
-    const { stage } = this;
-    const boards = stage.boardIds;
+    const { context } = this;
+    const boards = context.boardIds;
     const ahead = await this.settledLeader();
     await this.client.close();
-    this.client = new CourseClient(stage, 'client', [ahead]);
+    this.client = new CourseClient(context, 'client', [ahead]);
     let zxid = await this.count();
     while (counterOf(zxid) < COMMON_COUNTER) zxid = await this.count();
     for (const board of boards) {
-      await waitFor(stage, `board ${board} to catch up`, async () => {
-        return (await zxidOf(stage, board)) >= zxid;
+      await waitFor(context, `board ${board} to catch up`, async () => {
+        return (await zxidOf(context, board)) >= zxid;
       });
     }
-    const heal = await stage.inject({ kind: 'partition', groups: boards.map((sid) => [sid]) });
+    const heal = await context.inject({ kind: 'partition', groups: boards.map((sid) => [sid]) });
     if (heal === null) return null;
-    stage.note(`Board ${ahead} logs one more write, which does not reach the other boards`);
+    context.note(`Board ${ahead} logs one more write, which does not reach the other boards`);
     const next = String(this.acknowledged + 1);
     const lone = this.client.attempt('write', (zk) => zk.setData(ZNODE, next));
     const [ballot] = await Promise.all([this.meet(heal), lone]);
@@ -112,31 +112,31 @@ class Script {
   }
 
   private async meet(heal: () => Promise<void>): Promise<Ballot> {
-    const { stage } = this;
-    const boards = stage.boardIds;
-    await awaitState(stage, boards, 'looking');
-    const beganMs = stage.nowMs();
+    const { context } = this;
+    const boards = context.boardIds;
+    await awaitState(context, boards, 'looking');
+    const beganMs = context.nowMs();
     await heal();
     const leader = await this.settledLeader();
-    const heard = stage.votes.filter(({ atMs }) => atMs >= beganMs);
-    return { boards, leader, heard: heard.sort((a, b) => a.atMs - b.atMs) };
+    const received = context.votes.filter(({ atMs }) => atMs >= beganMs);
+    return { boards, leader, heard: received.sort((a, b) => a.atMs - b.atMs) };
   }
 
   /** Writes the next number, and resolves to the zxid of that write. */
   private async count(): Promise<number> {
     const next = String(this.acknowledged + 1);
-    const { mzxid } = await this.client.insist('write', (zk) => zk.setData(ZNODE, next));
+    const { mzxid } = await this.client.retry('write', (zk) => zk.setData(ZNODE, next));
     this.acknowledged += 1;
     return mzxid;
   }
 
   private settledLeader(): Promise<number> {
-    const { stage } = this;
-    return waitFor(stage, 'all boards to follow one leader', () => {
-      const [first, ...more] = stage.boardIds.filter((board) => {
-        return !['following', 'observing'].includes(stateOf(stage, board) ?? '');
+    const { context } = this;
+    return waitFor(context, 'all boards to follow one leader', () => {
+      const [first, ...more] = context.boardIds.filter((board) => {
+        return !['following', 'observing'].includes(stateOf(context, board) ?? '');
       });
-      return more.length === 0 && stateOf(stage, first) === 'leading' && first;
+      return more.length === 0 && stateOf(context, first) === 'leading' && first;
     });
   }
 }

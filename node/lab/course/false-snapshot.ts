@@ -5,7 +5,7 @@ import { systemTimers } from '../../net/system-clock.ts';
 import { Store } from '../../replica/store.ts';
 import { BoardsError } from '../boards/boards.ts';
 
-export async function falsify(
+export async function corruptSnapshot(
   dataDir: string,
   sid: number,
   znode: string,

@@ -1,7 +1,7 @@
 /** The `generals` workload: runs the Byzantine generals model with four army sizes. */
 import type { Finding } from '../record.ts';
 import type { Exhibit, MessageStep } from '../report/exhibit.ts';
-import { counted, figure } from '../report/words.ts';
+import { counted, formatCount } from '../report/words.ts';
 import type { Workload } from '../workload.ts';
 import { type Battle, battleOf, type Campaign, COMMANDER, campaignOf } from './oral-messages.ts';
 
@@ -17,12 +17,12 @@ const SIZES: readonly Size[] = [
 export const GENERALS: Workload = {
   name: 'generals',
   isModel: true,
-  promises: SIZES.map(promiseOf),
-  meantToBreak: SIZES.filter(({ generals, traitors }) => generals <= 3 * traitors).map(promiseOf),
-  async start(stage) {
-    stage.note('This is a model: the generals are function calls, and no server runs');
-    const campaigns = SIZES.map((size) => campaignOf(size.generals, size.traitors, stage.prng));
-    const findings = Object.fromEntries(campaigns.map((it) => [promiseOf(it), judge(it)]));
+  guarantees: SIZES.map(guaranteeOf),
+  expectedToBreak: SIZES.filter(({ generals, traitors }) => generals <= 3 * traitors).map(guaranteeOf),
+  async start(context) {
+    context.note('This is a model: the generals are function calls, and no server runs');
+    const campaigns = SIZES.map((size) => campaignOf(size.generals, size.traitors, context.prng));
+    const findings = Object.fromEntries(campaigns.map((it) => [guaranteeOf(it), checkCampaign(it)]));
     const order = 'attack';
     const drawn = [
       battleOf({ generals: 3, traitors: [2], order }, () => true),
@@ -33,11 +33,11 @@ export const GENERALS: Workload = {
   },
 };
 
-function promiseOf({ generals, traitors }: Size): string {
+function guaranteeOf({ generals, traitors }: Size): string {
   return `${generals} generals with ${counted(traitors, 'traitor')} agree`;
 }
 
-function judge({ battles, isExhaustive }: Campaign): Finding {
+function checkCampaign({ battles, isExhaustive }: Campaign): Finding {
   const failed = battles.filter(({ isAgreed }) => !isAgreed);
   const lies = isExhaustive ? 'all possible lies' : 'random lies';
   const tried = `${counted(battles.length, 'case')}: any traitors, both orders, ${lies}.`;
@@ -45,7 +45,7 @@ function judge({ battles, isExhaustive }: Campaign): Finding {
   if (example === undefined) {
     return { verdict: 'held', evidence: [`In the model, loyal generals agreed in all ${tried}`] };
   }
-  const count = `In the model, loyal generals disagreed in ${figure(failed.length)} of ${tried}`;
+  const count = `In the model, loyal generals disagreed in ${formatCount(failed.length)} of ${tried}`;
   return { verdict: 'broken', evidence: [count, `For example: ${outcomeText(example)}`] };
 }
 
@@ -53,8 +53,8 @@ function outcomeText({ traitors, order, decisions }: Battle): string {
   const start = traitors.includes(COMMANDER)
     ? 'The commander is a traitor'
     : `The loyal commander orders "${order}"`;
-  const deeds = [...decisions].map(([general, done]) => `${nameOf(general)} ${done}s`);
-  return `${start}; ${deeds.join(', ')}.`;
+  const outcomes = [...decisions].map(([general, done]) => `${nameOf(general)} ${done}s`);
+  return `${start}; ${outcomes.join(', ')}.`;
 }
 
 /** Only for one traitor, where each lieutenant decides directly from the messages received. */
@@ -71,10 +71,10 @@ function diagramOf(battle: Battle): Exhibit {
     };
   });
   const decided = [...decisions].map(([general, order]): MessageStep => {
-    const heard = messages.filter(({ to }) => to === general).map((message) => message.order);
-    const hasMajority = heard.filter((it) => it === order).length * 2 > heard.length;
+    const received = messages.filter(({ to }) => to === general).map((message) => message.order);
+    const hasMajority = received.filter((it) => it === order).length * 2 > received.length;
     const why = hasMajority ? 'the majority decides' : 'without a majority, he retreats';
-    const remark = `He received ${heard.join(', ')}: ${why}.`;
+    const remark = `He received ${received.join(', ')}: ${why}.`;
     return { from: general, to: general, label: `${order}s`, remark, isStressed: true };
   });
   const liar = traitors.includes(COMMANDER) ? 'the commander' : 'a lieutenant';

@@ -1,20 +1,20 @@
 /** Runs the client loops of a course workload while the scenario injects faults. */
-import type { Stage } from '../workload.ts';
+import type { WorkloadContext } from '../workload.ts';
 
 export class Loops {
-  private readonly stage: Stage;
+  private readonly context: WorkloadContext;
   private readonly running: Promise<void>[] = [];
   private isStopped = false;
 
-  constructor(stage: Stage) {
-    this.stage = stage;
+  constructor(context: WorkloadContext) {
+    this.context = context;
   }
 
-  repeat(pauseMs: number, turn: () => Promise<unknown>): void {
+  repeat(pauseMs: number, iteration: () => Promise<unknown>): void {
     const loop = (async (): Promise<void> => {
-      while (!this.isStopped && !this.stage.signal.aborted) {
-        await turn();
-        await this.stage.pause(pauseMs);
+      while (!this.isStopped && !this.context.signal.aborted) {
+        await iteration();
+        await this.context.pause(pauseMs);
       }
     })();
     // `stop` rethrows failures. Until then, an unhandled rejection would crash the process.

@@ -39,9 +39,9 @@ export function battleOf(army: Army, lies: (n: number) => boolean): Battle {
   const send: Send = (from, to, truth) => {
     const isLie = traitors.includes(from) && lies(treacherous++);
     const opposite = truth === 'attack' ? 'retreat' : 'attack';
-    const said = isLie ? opposite : truth;
-    messages.push({ from, to, order: said, isLie });
-    return said;
+    const sent = isLie ? opposite : truth;
+    messages.push({ from, to, order: sent, isLie });
+    return sent;
   };
   const all = oralMessages(traitors.length, COMMANDER, order, range(generals).slice(1), send);
   const decisions = new Map([...all].filter(([general]) => !traitors.includes(general)));
@@ -60,15 +60,15 @@ function oralMessages(
   lieutenants: readonly number[],
   send: Send,
 ): Map<number, Order> {
-  const heard = new Map(lieutenants.map((to) => [to, send(sender, to, order)]));
-  if (m === 0) return heard;
-  const passedOn = [...heard].map(([from, said]) => {
+  const received = new Map(lieutenants.map((to) => [to, send(sender, to, order)]));
+  if (m === 0) return received;
+  const passedOn = [...received].map(([from, sent]) => {
     const others = lieutenants.filter((other) => other !== from);
-    return oralMessages(m - 1, from, said, others, send).set(from, said);
+    return oralMessages(m - 1, from, sent, others, send).set(from, sent);
   });
   return new Map(
     lieutenants.map((general) => {
-      const attacks = passedOn.filter((word) => word.get(general) === 'attack').length;
+      const attacks = passedOn.filter((round) => round.get(general) === 'attack').length;
       return [general, attacks * 2 > passedOn.length ? 'attack' : 'retreat'];
     }),
   );

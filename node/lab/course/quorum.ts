@@ -12,8 +12,8 @@ import type { Fault } from '../boards/faults.ts';
 import { findingOf, notTried } from '../promises/findings.ts';
 import type { Finding } from '../record.ts';
 import type { Exhibit } from '../report/exhibit.ts';
-import { moment } from '../report/words.ts';
-import type { Stage, Workload } from '../workload.ts';
+import { formatRunTime } from '../report/words.ts';
+import type { WorkloadContext, Workload } from '../workload.ts';
 import { stateOf, waitFor } from './board-waits.ts';
 import { CourseClient, unless } from './course-client.ts';
 
@@ -44,29 +44,29 @@ interface Traced extends Write {
 
 export const QUORUM: Workload = {
   name: 'quorum',
-  promises: [NONE_LOST, ONE_SIDE],
+  guarantees: [NONE_LOST, ONE_SIDE],
   steps: [STORE_OSGI, STORE_OTHER, MEET],
-  writesSeldom: true,
+  writesRarely: true,
   needs: (boards) =>
     [1, 2].every((sid) => boards.some((it) => it.sid === sid))
       ? null
       : 'at least 2 boards, numbered 1 and 2',
-  async start(stage) {
-    const first = new CourseClient(stage, 'client 1', [1]);
-    const second = new CourseClient(stage, 'client 2', [2]);
+  async start(context) {
+    const first = new CourseClient(context, 'client 1', [1]);
+    const second = new CourseClient(context, 'client 2', [2]);
     await Promise.all([first.latest('/'), second.latest('/')]);
     const writes: Write[] = [];
     const noteWrite = (path: string, board: number, isStored: boolean): void => {
-      writes.push({ path, board, storedMs: isStored ? stage.nowMs() : null, cuts: cutsOf(stage) });
-      const told = isStored ? `gets an acknowledgment for ${path}` : `gets no response for ${path}`;
-      stage.note(`The client of board ${board} ${told}`);
+      writes.push({ path, board, storedMs: isStored ? context.nowMs() : null, cuts: cutsOf(context) });
+      const outcome = isStored ? `gets an acknowledgment for ${path}` : `gets no response for ${path}`;
+      context.note(`The client of board ${board} ${outcome}`);
     };
     return {
       async step(sentence) {
-        if (sentence === MEET) return await meet(stage);
+        if (sentence === MEET) return await meet(context);
         if (sentence === STORE_OSGI) {
           const create = first.attempt('write', (zk) => zk.create('/osgi', ''));
-          const givenUp = stage.pause(GIVE_UP_MS).then(() => null);
+          const givenUp = context.pause(GIVE_UP_MS).then(() => null);
           const answer = await Promise.race([unless(ErrorCode.nodeExists, create), givenUp]);
           noteWrite('/osgi', 1, answer !== null);
           return await first.close();
@@ -74,14 +74,14 @@ export const QUORUM: Workload = {
         await second.create('/other');
         noteWrite('/other', 2, true);
         for (let count = 0; count < FURTHER_WRITES; count += 1) {
-          await second.insist('write', (zk) => zk.setData('/', String(count)));
+          await second.retry('write', (zk) => zk.setData('/', String(count)));
         }
         await second.close();
       },
       async finish() {
-        const traced = await trace(stage, writes);
-        const findings = { [NONE_LOST]: judgeLoss(traced), [ONE_SIDE]: judgeSides(writes) };
-        return { findings, exhibits: [tableOf(traced, stage.boardIds)] };
+        const traced = await trace(context, writes);
+        const findings = { [NONE_LOST]: checkLoss(traced), [ONE_SIDE]: checkSides(writes) };
+        return { findings, exhibits: [tableOf(traced, context.boardIds)] };
       },
     };
   },
@@ -91,74 +91,74 @@ export const QUORUM: Workload = {
  * Two sides that have never served together are separate ensembles and reject each other. The lab
  * therefore moves the data of board 1's side aside, as an operator would have to.
  */
-async function meet(stage: Stage): Promise<void> {
-  const servers = stage.boardIds;
+async function meet(context: WorkloadContext): Promise<void> {
+  const servers = context.boardIds;
   const idOf = async (sid: number): Promise<string | undefined> =>
-    /"ensembleId":"(\w+)"/.exec(await stage.askWord(sid, 'brds'))?.[1];
+    /"ensembleId":"(\w+)"/.exec(await context.askWord(sid, 'brds'))?.[1];
   const [kept, ...ids] = await Promise.all([2, ...servers].map(idOf));
   const foreign = servers.filter((_, index) => kept !== undefined && (ids[index] ?? kept) !== kept);
-  const start = await stage.inject({ kind: 'stop', sids: servers, change: { servers } });
+  const start = await context.inject({ kind: 'stop', sids: servers, change: { servers } });
   if (start === null) return;
-  for (const sid of foreign) setAside(stage, sid);
+  for (const sid of foreign) setAside(context, sid);
   await start();
-  await waitFor(stage, 'all boards to serve', () =>
-    servers.every((sid) => ['leading', 'following'].includes(stateOf(stage, sid) ?? '')),
+  await waitFor(context, 'all boards to serve', () =>
+    servers.every((sid) => ['leading', 'following'].includes(stateOf(context, sid) ?? '')),
   );
 }
 
-function setAside(stage: Stage, sid: number): void {
-  const dataDir = stage.dataDir(sid);
+function setAside(context: WorkloadContext, sid: number): void {
+  const dataDir = context.dataDir(sid);
   if ('whyNot' in dataDir) throw new BoardsError(dataDir.whyNot);
   const target = fs.mkdtempSync(path.join(dataDir.value, 'set-aside.'));
   for (const name of ['journal', 'snapshots', ENSEMBLE_NAME, VOTERS_NAME]) {
     const source = path.join(dataDir.value, name);
     if (fs.existsSync(source)) fs.renameSync(source, path.join(target, name));
   }
-  stage.note(`Board ${sid} has data from another ensemble, which is moved aside`);
+  context.note(`Board ${sid} has data from another ensemble, which is moved aside`);
 }
 
 /** Waits until the boards agree: a diverged board keeps serving until its digest is compared. */
-async function trace(stage: Stage, writes: readonly Write[]): Promise<Traced[]> {
+async function trace(context: WorkloadContext, writes: readonly Write[]): Promise<Traced[]> {
   let traced: (Write & { lacking: number[] })[] = [];
-  await stage.until(stage.patienceMs, async () => {
+  await context.until(context.waitTimeoutMs, async () => {
     traced = writes.map((write) => ({ ...write, lacking: [] }));
-    for (const board of stage.boardIds) {
-      const reader = new CourseClient(stage, 'reader', [board]);
+    for (const board of context.boardIds) {
+      const reader = new CourseClient(context, 'reader', [board]);
       for (const { path, lacking } of traced) {
         if ((await reader.latest(path)) === undefined) lacking.push(board);
       }
       await reader.close();
     }
-    return traced.every(({ lacking }) => [0, stage.boardIds.length].includes(lacking.length));
+    return traced.every(({ lacking }) => [0, context.boardIds.length].includes(lacking.length));
   });
   return traced;
 }
 
-function judgeLoss(writes: readonly Traced[]): Finding {
+function checkLoss(writes: readonly Traced[]): Finding {
   const stored = writes.filter(({ storedMs }) => storedMs !== null);
-  const objections = stored
+  const violations = stored
     .filter(({ lacking }) => lacking.length > 0)
-    .map((it) => `${toldText(it)} At the end it is missing on boards ${it.lacking.join(', ')}.`);
-  const proof = `${writes.map(toldText).join(' ')} Every board has all acknowledged writes.`;
-  return { ...findingOf(stored.length, objections, proof), isAboutLoss: true };
+    .map((it) => `${acknowledgmentText(it)} At the end it is missing on boards ${it.lacking.join(', ')}.`);
+  const proof = `${writes.map(acknowledgmentText).join(' ')} Every board has all acknowledged writes.`;
+  return { ...findingOf(stored.length, violations, proof), isAboutLoss: true };
 }
 
 /** Ignores partitions that omit a board, because that board still reaches both sides. */
-function cutsOf(stage: Stage): Fault[] {
-  return stage
-    .lastingFaults()
+function cutsOf(context: WorkloadContext): Fault[] {
+  return context
+    .activeFaults()
     .filter(
       (fault) =>
         fault.kind === 'partition' &&
-        fault.groups.flat().length === stage.boardIds.length &&
+        fault.groups.flat().length === context.boardIds.length &&
         !fault.groups.some((side) => side.includes(1) && side.includes(2)),
     );
 }
 
-function judgeSides(writes: readonly Write[]): Finding {
+function checkSides(writes: readonly Write[]): Finding {
   const isTwoSided = (some: readonly Write[]): boolean =>
     new Set(some.map((it) => it.board)).size > 1;
-  const textOf = (some: readonly Write[]): string => some.map(toldText).join(' ');
+  const textOf = (some: readonly Write[]): string => some.map(acknowledgmentText).join(' ');
   const trials = [...new Set(writes.flatMap(({ cuts }) => cuts))]
     .map((cut) => writes.filter(({ cuts }) => cuts.includes(cut)))
     .filter(isTwoSided);
@@ -168,9 +168,9 @@ function judgeSides(writes: readonly Write[]): Finding {
   return findingOf(trials.length, failed.map(textOf), textOf(trials.flat()));
 }
 
-function toldText({ path, board, storedMs }: Write): string {
+function acknowledgmentText({ path, board, storedMs }: Write): string {
   if (storedMs === null) return `Board ${board} did not acknowledge ${path}.`;
-  return `Board ${board} acknowledged ${path} at ${moment(storedMs)}.`;
+  return `Board ${board} acknowledged ${path} at ${formatRunTime(storedMs)}.`;
 }
 
 function tableOf(writes: readonly Traced[], boards: readonly number[]): Exhibit {

@@ -1,6 +1,6 @@
 /** An HTTP client for the service registry. As in the manual, it fails over after a timeout. */
 import type { Board } from '../boards/boards.ts';
-import type { Stage } from '../workload.ts';
+import type { WorkloadContext } from '../workload.ts';
 
 export const REGISTRY_PORT_KEY = 'picket.isos.port';
 
@@ -10,20 +10,20 @@ const SERVICE = `${CES}/SerVector`;
 const TIMEOUT_MS = 1500;
 
 /** The response fields that the workload reads. */
-interface Answer {
+interface RegistryResponse {
   readonly ttl?: number;
   readonly instances?: readonly { readonly id: string }[];
 }
 
 export class RegistryCaller {
   readonly name: string;
-  private readonly stage: Stage;
+  private readonly context: WorkloadContext;
   private readonly boards: readonly Board[];
-  private turn = 0;
+  private boardIndex = 0;
   private isConnected = false;
 
-  constructor(stage: Stage, name: string, boards: readonly Board[]) {
-    this.stage = stage;
+  constructor(context: WorkloadContext, name: string, boards: readonly Board[]) {
+    this.context = context;
     this.name = name;
     this.boards = boards;
   }
@@ -31,17 +31,17 @@ export class RegistryCaller {
   /** Registers or renews this instance. Resolves to the granted TTL, or null on failure. */
   async register(ttlMs: number): Promise<number | null> {
     const body = JSON.stringify({ endpoint: `http://${this.name}.local:2060/Vector` });
-    const answer = await this.call(`${SERVICE}/${this.name}?ttl=${ttlMs / 1000}`, {
+    const result = await this.call(`${SERVICE}/${this.name}?ttl=${ttlMs / 1000}`, {
       method: 'PUT',
       body,
     });
-    return answer?.ttl === undefined ? null : answer.ttl * 1000;
+    return result?.ttl === undefined ? null : result.ttl * 1000;
   }
 
   /** The ids of the instances; null if the board did not respond. */
   async lookUp(): Promise<string[] | null> {
-    const answer = await this.call(SERVICE, { method: 'GET' });
-    return answer && (answer.instances ?? []).map(({ id }) => id);
+    const result = await this.call(SERVICE, { method: 'GET' });
+    return result && (result.instances ?? []).map(({ id }) => id);
   }
 
   /** Removes these instances and their parents, which would outlast the run on real boards. */
@@ -51,27 +51,27 @@ export class RegistryCaller {
     }
   }
 
-  private async call(path: string, request: RequestInit): Promise<Answer | null> {
-    const { recorder } = this.stage;
-    const board = this.boards[this.turn % this.boards.length];
+  private async call(path: string, request: RequestInit): Promise<RegistryResponse | null> {
+    const { recorder } = this.context;
+    const board = this.boards[this.boardIndex % this.boards.length];
     const address = board?.ports.get(REGISTRY_PORT_KEY);
     const end = recorder.request(this.name, request.method === 'GET' ? 'read' : 'write');
     const url = `http://${address?.host}:${address?.port}${path}`;
-    const answer = await fetch(url, { ...request, signal: AbortSignal.timeout(TIMEOUT_MS) })
+    const result = await fetch(url, { ...request, signal: AbortSignal.timeout(TIMEOUT_MS) })
       .then(decode)
       .catch(() => null);
-    end(answer === null ? 'unknown' : 'ok');
-    if (answer === null) this.turn += 1;
-    if (this.isConnected !== (answer !== null)) {
-      this.isConnected = answer !== null;
+    end(result === null ? 'unknown' : 'ok');
+    if (result === null) this.boardIndex += 1;
+    if (this.isConnected !== (result !== null)) {
+      this.isConnected = result !== null;
       recorder.connection(this.name, this.isConnected ? 'connected' : 'disconnected', board?.sid);
     }
-    return answer;
+    return result;
   }
 }
 
 /** 404 is a valid response: the service does not exist. */
-async function decode(response: Response): Promise<Answer | null> {
-  const answer: Answer = JSON.parse((await response.text()) || '{}');
-  return response.ok || response.status === 404 ? answer : null;
+async function decode(response: Response): Promise<RegistryResponse | null> {
+  const result: RegistryResponse = JSON.parse((await response.text()) || '{}');
+  return response.ok || response.status === 404 ? result : null;
 }

@@ -3,21 +3,21 @@
 import { notTried } from '../promises/findings.ts';
 import type { Exhibit } from '../report/exhibit.ts';
 import { eventsOf } from '../report/spans.ts';
-import type { RunningWorkload, Stage, Workload, WorkloadResult } from '../workload.ts';
+import type { RunningWorkload, WorkloadContext, Workload, WorkloadResult } from '../workload.ts';
 import { waitFor, zxidOf } from './board-waits.ts';
 import { Loops } from './loops.ts';
 import { REGISTRY_PORT_KEY, RegistryCaller } from './registry-caller.ts';
 import {
-  judgeLiving,
-  judgeRenewals,
-  judgeSilent,
-  type LookUp,
+  checkLiveServices,
+  checkRenewals,
+  checkExpiry,
+  type Lookup,
   type Round,
   type Service,
 } from './registry-promises.ts';
 
 const NONE_MISSING = 'no living service is missing from a look-up';
-const SILENT_GOES = 'a silent service goes within its ttl and two ticks';
+const ENTRY_EXPIRES = 'a silent service goes within its ttl and two ticks';
 const NO_WRITES = 'renewals write nothing';
 
 const COUNT = 'count what renewals write';
@@ -27,16 +27,16 @@ const AWAIT_EXPIRY = 'wait until its entry has gone';
 const TTL_MS = 6000;
 const RENEW_MS = 1000;
 const RETRY_MS = 200;
-const LOOK_MS = 100;
+const POLL_MS = 100;
 const ROUNDS_MAX = 5;
 
 export const REGISTRY: Workload = {
   name: 'registry',
-  promises: [NONE_MISSING, SILENT_GOES, NO_WRITES],
+  guarantees: [NONE_MISSING, ENTRY_EXPIRES, NO_WRITES],
   steps: [COUNT, SILENCE, AWAIT_EXPIRY],
-  writesSeldom: true,
+  writesRarely: true,
   portKeys: [REGISTRY_PORT_KEY],
-  start: (stage) => new RegistryRun(stage).start(),
+  start: (context) => new RegistryRun(context).start(),
 };
 
 interface RunningService extends Service {
@@ -45,86 +45,86 @@ interface RunningService extends Service {
 }
 
 class RegistryRun implements RunningWorkload {
-  private readonly stage: Stage;
+  private readonly context: WorkloadContext;
   private readonly services: RunningService[] = [];
-  private readonly looking: Loops;
-  private readonly lookUps: LookUp[] = [];
+  private readonly lookupLoops: Loops;
+  private readonly lookups: Lookup[] = [];
   private readonly rounds: Round[] = [];
   /** Null if the boards reject the four-letter word `conf`, as real boards do by default. */
   private tickMs: number | null = null;
 
-  constructor(stage: Stage) {
-    this.stage = stage;
-    this.looking = new Loops(stage);
+  constructor(context: WorkloadContext) {
+    this.context = context;
+    this.lookupLoops = new Loops(context);
   }
 
   async start(): Promise<this> {
-    const { stage, services } = this;
-    const [first = 1] = stage.boardIds;
-    const conf = await waitFor(stage, `board ${first} to report its tickTime`, async () => {
-      const answer = await stage.askWord(first, 'conf');
+    const { context, services } = this;
+    const [first = 1] = context.boardIds;
+    const conf = await waitFor(context, `board ${first} to report its tickTime`, async () => {
+      const answer = await context.askWord(first, 'conf');
       return /^tickTime=|not in the whitelist/m.test(answer) && answer;
     });
     this.tickMs = Number(/^tickTime=(\d+)$/m.exec(conf)?.[1]) || null;
-    for (let number = 1; number <= stage.clientCount; number += 1) this.addService(`pi${number}`);
-    await waitFor(stage, 'the services to register', () => services.every((it) => it.renewals > 1));
-    for (const board of stage.boards) {
-      const caller = new RegistryCaller(stage, `lookup ${board.sid}`, [board]);
-      this.looking.repeat(LOOK_MS, async () => {
-        const askedMs = stage.nowMs();
+    for (let number = 1; number <= context.clientCount; number += 1) this.addService(`pi${number}`);
+    await waitFor(context, 'the services to register', () => services.every((it) => it.renewals > 1));
+    for (const board of context.boards) {
+      const caller = new RegistryCaller(context, `lookup ${board.sid}`, [board]);
+      this.lookupLoops.repeat(POLL_MS, async () => {
+        const askedMs = context.nowMs();
         const names = await caller.lookUp();
         if (names === null) return;
-        this.lookUps.push({ board: board.sid, askedMs, answeredMs: stage.nowMs(), names });
+        this.lookups.push({ board: board.sid, askedMs, answeredMs: context.nowMs(), names });
       });
     }
     return this;
   }
 
   async step(sentence: string): Promise<void> {
-    const { stage } = this;
+    const { context } = this;
     const last = this.services.at(-1);
     if (last === undefined) return;
     if (sentence === COUNT) return await this.countWrites();
     if (sentence === SILENCE) {
       await last.loops.stop();
-      last.silentMs = Math.min(last.silentMs, stage.nowMs());
-      stage.recorder.connection(last.name, 'closed');
-      return stage.note(`The service ${last.name} stops renewing its entry`);
+      last.silentMs = Math.min(last.silentMs, context.nowMs());
+      context.recorder.connection(last.name, 'closed');
+      return context.note(`The service ${last.name} stops renewing its entry`);
     }
-    const isGone = (): boolean => this.lookUps.at(-1)?.names.includes(last.name) === false;
-    if (await stage.until(stage.patienceMs, isGone))
-      stage.note(`The entry of ${last.name} has expired`);
+    const isGone = (): boolean => this.lookups.at(-1)?.names.includes(last.name) === false;
+    if (await context.until(context.waitTimeoutMs, isGone))
+      context.note(`The entry of ${last.name} has expired`);
   }
 
   async finish(): Promise<WorkloadResult> {
-    const { stage, services, lookUps } = this;
-    await this.looking.stop();
+    const { context, services, lookups } = this;
+    await this.lookupLoops.stop();
     await Promise.all(services.map(({ loops }) => loops.stop()));
-    await new RegistryCaller(stage, 'cleanup', stage.boards).remove(services.map((it) => it.name));
+    await new RegistryCaller(context, 'cleanup', context.boards).remove(services.map((it) => it.name));
     const last = services.at(-1);
-    const electionsMs = eventsOf(stage.events, 'board')
+    const electionsMs = eventsOf(context.events, 'board')
       .filter(({ state }) => state === 'leading')
       .map(({ atMs }) => atMs);
     const findings = {
-      [NONE_MISSING]: judgeLiving(services, lookUps),
-      [SILENT_GOES]: last
-        ? judgeSilent(last, lookUps, this.tickMs, electionsMs)
+      [NONE_MISSING]: checkLiveServices(services, lookups),
+      [ENTRY_EXPIRES]: last
+        ? checkExpiry(last, lookups, this.tickMs, electionsMs)
         : notTried('No service ran.'),
-      [NO_WRITES]: judgeRenewals(this.rounds),
+      [NO_WRITES]: checkRenewals(this.rounds),
     };
-    return { findings, exhibits: [curveOf(lookUps)] };
+    return { findings, exhibits: [curveOf(lookups)] };
   }
 
   private addService(name: string): void {
-    const { stage } = this;
-    const caller = new RegistryCaller(stage, name, stage.boards);
+    const { context } = this;
+    const caller = new RegistryCaller(context, name, context.boards);
     const silentMs = Number.POSITIVE_INFINITY;
-    const service = { name, ttlMs: TTL_MS, silentMs, renewals: 0, loops: new Loops(stage) };
+    const service = { name, ttlMs: TTL_MS, silentMs, renewals: 0, loops: new Loops(context) };
     this.services.push(service);
     let pauseMs = 0;
     // Pause first, so that a stopped loop ends with a renewal and `silentMs` is exact.
     service.loops.repeat(0, async () => {
-      await stage.pause(pauseMs);
+      await context.pause(pauseMs);
       const grantedMs = await caller.register(TTL_MS);
       pauseMs = grantedMs === null ? RETRY_MS : RENEW_MS;
       if (grantedMs === null) return;
@@ -134,22 +134,22 @@ class RegistryRun implements RunningWorkload {
   }
 
   private async countWrites(): Promise<void> {
-    const { stage, rounds } = this;
-    const living = this.services.filter(({ silentMs }) => silentMs > stage.nowMs());
+    const { context, rounds } = this;
+    const living = this.services.filter(({ silentMs }) => silentMs > context.nowMs());
     const lastZxid = async (): Promise<number> =>
-      Math.max(...(await Promise.all(stage.boardIds.map((board) => zxidOf(stage, board)))));
+      Math.max(...(await Promise.all(context.boardIds.map((board) => zxidOf(context, board)))));
     while (living.length > 0 && rounds.length < ROUNDS_MAX && rounds.at(-1)?.transactions !== 0) {
       const before = await lastZxid();
       for (const service of living) service.renewals = 0;
-      await waitFor(stage, 'the services to renew', () => living.every((it) => it.renewals > 1));
+      await waitFor(context, 'the services to renew', () => living.every((it) => it.renewals > 1));
       const renewals = living.reduce((sum, service) => sum + service.renewals, 0);
       rounds.push({ renewals, transactions: (await lastZxid()) - before });
     }
   }
 }
 
-function curveOf(lookUps: readonly LookUp[]): Exhibit {
-  const points = lookUps.map(({ answeredMs, names }) => [answeredMs, names.length] as const);
+function curveOf(lookups: readonly Lookup[]): Exhibit {
+  const points = lookups.map(({ answeredMs, names }) => [answeredMs, names.length] as const);
   return {
     type: 'curves',
     title: 'Registered services over time',

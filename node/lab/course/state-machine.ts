@@ -6,8 +6,8 @@
 import { findingOf, notTried } from '../promises/findings.ts';
 import type { Finding } from '../record.ts';
 import type { Exhibit } from '../report/exhibit.ts';
-import { counted, figure } from '../report/words.ts';
-import type { Stage, Workload } from '../workload.ts';
+import { counted, formatCount } from '../report/words.ts';
+import type { WorkloadContext, Workload } from '../workload.ts';
 import { CourseClient } from './course-client.ts';
 import { addClock, append, type ClockEvent, readOn } from './event-log.ts';
 import { Loops } from './loops.ts';
@@ -37,17 +37,17 @@ function nextState({ isOpen, passed }: Turnstile, { input }: ClockEvent): Turnst
 
 export const STATE_MACHINE: Workload = {
   name: 'state-machine',
-  promises: [SAME_ORDER, NONE_LOST, NONE_TWICE],
-  async start(stage) {
-    const loops = new Loops(stage);
+  guarantees: [SAME_ORDER, NONE_LOST, NONE_TWICE],
+  async start(context) {
+    const loops = new Loops(context);
     const sent: Sent = { acknowledged: [], repetitions: 0 };
-    for (let clock = 1; clock <= stage.clientCount; clock += 1) {
-      await startClock(stage, loops, clock, sent);
+    for (let clock = 1; clock <= context.clientCount; clock += 1) {
+      await startClock(context, loops, clock, sent);
     }
     const replicaOf = (name: string, boards?: number[]): Replica & { client: CourseClient } => {
-      return { name, steps: [], client: new CourseClient(stage, name, boards) };
+      return { name, steps: [], client: new CourseClient(context, name, boards) };
     };
-    const replicas = stage.boardIds.map((board) => replicaOf(`replica ${board}`, [board]));
+    const replicas = context.boardIds.map((board) => replicaOf(`replica ${board}`, [board]));
     for (const { client, steps } of replicas) loops.repeat(TICK_MS, () => readOn(client, steps));
     return {
       async finish() {
@@ -56,14 +56,14 @@ export const STATE_MACHINE: Workload = {
         replicas.push(replicaOf('new replica'));
         const behind: string[] = [];
         const catchingUp = replicas.map(async ({ name, client, steps }) => {
-          const isDone = await stage.until(stage.patienceMs, async () => {
+          const isDone = await context.until(context.waitTimeoutMs, async () => {
             const synced = await client.attempt('read', (zk) => zk.sync('/'));
             return synced !== null && readOn(client, steps);
           });
           if (!isDone) behind.push(name);
         });
         await Promise.all(catchingUp);
-        const findings = judgeReplicas(replicas, sent);
+        const findings = checkReplicas(replicas, sent);
         if (behind.length > 0) {
           const why = `${behind.join(', ')} could not read the whole log.`;
           findings[NONE_LOST] = { ...notTried(why), isAboutLoss: true };
@@ -80,11 +80,11 @@ interface Sent {
   repetitions: number;
 }
 
-async function startClock(stage: Stage, loops: Loops, clock: number, sent: Sent): Promise<void> {
-  const client = new CourseClient(stage, `clock ${clock}`);
+async function startClock(context: WorkloadContext, loops: Loops, clock: number, sent: Sent): Promise<void> {
+  const client = new CourseClient(context, `clock ${clock}`);
   await addClock(client, clock);
   const eventAt = (tick: number): ClockEvent => {
-    return { clock, tick, input: stage.prng.pick(['coin', 'push']) };
+    return { clock, tick, input: context.prng.pick(['coin', 'push']) };
   };
   let event = eventAt(1);
   loops.repeat(TICK_MS, async () => {
@@ -97,7 +97,7 @@ async function startClock(stage: Stage, loops: Loops, clock: number, sent: Sent)
   });
 }
 
-export function judgeReplicas(replicas: readonly Replica[], sent: Sent): Record<string, Finding> {
+export function checkReplicas(replicas: readonly Replica[], sent: Sent): Record<string, Finding> {
   const [longest] = replicas.toSorted((a, b) => b.steps.length - a.steps.length);
   const order = longest?.steps.map(eventText) ?? [];
   const acknowledged = sent.acknowledged.map(eventText);
@@ -137,7 +137,7 @@ function exhibitsOf(replicas: readonly Replica[]): Exhibit[] {
     const states = replicas.map(({ steps }) =>
       index < steps.length ? stateText(steps.slice(0, index + 1)) : '–',
     );
-    return [figure(index + 1), eventText(event), ...states];
+    return [formatCount(index + 1), eventText(event), ...states];
   });
   const caption =
     'The state of each replica after each step. A coin opens the turnstile; a push lets one ' +

@@ -3,8 +3,8 @@ import type { Prng } from '../../core/prng.ts';
 import { findingOf, notTried } from '../promises/findings.ts';
 import type { Finding } from '../record.ts';
 import type { Exhibit } from '../report/exhibit.ts';
-import { counted, figure, moment } from '../report/words.ts';
-import type { Stage, Workload } from '../workload.ts';
+import { counted, formatCount, formatRunTime } from '../report/words.ts';
+import type { WorkloadContext, Workload } from '../workload.ts';
 import { CourseClient } from './course-client.ts';
 import { Loops } from './loops.ts';
 import {
@@ -37,22 +37,22 @@ interface Trial {
 
 export const VECTOR: Workload = {
   name: 'vector',
-  promises: [SUM_STAYS, NONE_LOST, NAIVE_SUM_STAYS],
-  meantToBreak: [NAIVE_SUM_STAYS],
-  async start(stage) {
-    const loops = new Loops(stage);
+  guarantees: [SUM_STAYS, NONE_LOST, NAIVE_SUM_STAYS],
+  expectedToBreak: [NAIVE_SUM_STAYS],
+  async start(context) {
+    const loops = new Loops(context);
     const [careful, naive] = await Promise.all([
-      startTrial(stage, loops, COORDINATED),
-      startTrial(stage, loops, NAIVE),
+      startTrial(context, loops, COORDINATED),
+      startTrial(context, loops, NAIVE),
     ]);
     return {
       async finish() {
         await loops.stop();
         const [last] = await Promise.all([careful.readLast(), naive.readLast()]);
         const findings = {
-          [SUM_STAYS]: judgeSum(careful),
-          [NONE_LOST]: { ...judgeMoves(careful.moves, last), isAboutLoss: true },
-          [NAIVE_SUM_STAYS]: judgeSum(naive),
+          [SUM_STAYS]: checkSum(careful),
+          [NONE_LOST]: { ...checkMoves(careful.moves, last), isAboutLoss: true },
+          [NAIVE_SUM_STAYS]: checkSum(naive),
         };
         return { findings, exhibits: exhibitsOf([careful, naive]) };
       },
@@ -60,31 +60,31 @@ export const VECTOR: Workload = {
   },
 };
 
-async function startTrial(stage: Stage, loops: Loops, service: VectorService): Promise<Trial> {
+async function startTrial(context: WorkloadContext, loops: Loops, service: VectorService): Promise<Trial> {
   const prefix = service === NAIVE ? 'naive ' : '';
-  const reader = new CourseClient(stage, `${prefix}reader`);
+  const reader = new CourseClient(context, `${prefix}reader`);
   const readings: Trial['readings'] = [];
   const moves: Trial['moves'] = [];
   const read = async (client: CourseClient): Promise<Cell[] | null> => {
     const cells = await service.read(client);
-    if (cells !== null) readings.push({ atMs: stage.nowMs(), cells });
+    if (cells !== null) readings.push({ atMs: context.nowMs(), cells });
     return cells;
   };
   await createVector(service, reader);
   loops.repeat(PAUSE_MS, () => read(reader));
-  for (let number = 1; number <= stage.clientCount; number += 1) {
-    const writer = new CourseClient(stage, `${prefix}writer ${number}`);
+  for (let number = 1; number <= context.clientCount; number += 1) {
+    const writer = new CourseClient(context, `${prefix}writer ${number}`);
     await writer.latest(service.root);
     loops.repeat(PAUSE_MS, async () => {
       const cells = await read(writer);
       if (cells?.length !== FIRST_VALUES.length) return;
-      const move = randomMove(cells, stage.prng);
-      await stage.pause(THINK_MS);
+      const move = randomMove(cells, context.prng);
+      await context.pause(THINK_MS);
       if (await service.write(writer, move)) moves.push(move);
     });
   }
   const readLast = (): Promise<Cell[] | null> =>
-    stage.until(stage.patienceMs, async () => {
+    context.until(context.waitTimeoutMs, async () => {
       return (await reader.attempt('read', (zk) => zk.sync('/'))) !== null && read(reader);
     });
   const name = service === NAIVE ? 'without coordination' : 'with coordination';
@@ -101,7 +101,7 @@ function randomMove(cells: readonly Cell[], prng: Prng): Cell[] {
   ];
 }
 
-function judgeSum({ readings, moves }: Trial): Finding {
+function checkSum({ readings, moves }: Trial): Finding {
   const wrong = readings.filter(({ cells }) => sumOf(cells) !== SUM);
   const [first] = wrong;
   const all = counted(readings.length, 'read');
@@ -111,17 +111,17 @@ function judgeSum({ readings, moves }: Trial): Finding {
   }
   const { atMs, cells } = first;
   const evidence = [
-    `At ${moment(atMs)} a client read ${textOf(cells)}, which adds up to ${sumOf(cells)}.`,
-    `${figure(wrong.length)} of ${all} had a wrong sum.`,
+    `At ${formatRunTime(atMs)} a client read ${textOf(cells)}, which adds up to ${sumOf(cells)}.`,
+    `${formatCount(wrong.length)} of ${all} had a wrong sum.`,
   ];
   return { verdict: 'broken', evidence, atMs };
 }
 
 /** A move creates a new version of two cells. If it is lost, that version is missing or reused. */
-export function judgeMoves(moves: Trial['moves'], last: readonly Cell[] | null): Finding {
+export function checkMoves(moves: Trial['moves'], last: readonly Cell[] | null): Finding {
   if (last === null) return notTried('The vector could not be read at the end.');
   const made = new Set<string>();
-  const objections = moves.flat().flatMap(({ path, version }) => {
+  const violations = moves.flat().flatMap(({ path, version }) => {
     const name = `Version ${version + 1} of ${path}`;
     if (made.has(name)) return `${name} was acknowledged for two moves, so the first was lost.`;
     made.add(name);
@@ -129,7 +129,7 @@ export function judgeMoves(moves: Trial['moves'], last: readonly Cell[] | null):
     return isKept ? [] : `${name} was acknowledged but is missing at the end.`;
   });
   const proof = `The coordinated vector holds all ${counted(moves.length, 'acknowledged move')}.`;
-  return findingOf(moves.length, objections, proof);
+  return findingOf(moves.length, violations, proof);
 }
 
 function exhibitsOf(trials: readonly Trial[]): Exhibit[] {
@@ -149,7 +149,7 @@ function exhibitsOf(trials: readonly Trial[]): Exhibit[] {
       columns: ['Service', 'Moves', 'Vector', 'Sum'],
       rows: trials.map(({ name, moves, readings }) => {
         const cells = readings.at(-1)?.cells ?? [];
-        return [name, figure(moves.length), textOf(cells), String(sumOf(cells))];
+        return [name, formatCount(moves.length), textOf(cells), String(sumOf(cells))];
       }),
     },
   ];

@@ -1,7 +1,7 @@
 /** Checks and diagrams an election, based on the notifications that the servers received. */
 import { isGreaterVote, PeerState, type Vote } from '../../core/zab/election/vote.ts';
 import { counterOf, epochOf, formatZxid } from '../../core/zxid.ts';
-import type { OverheardVote } from '../boards/boards.ts';
+import type { CapturedVote } from '../boards/boards.ts';
 import { findingOf } from '../promises/findings.ts';
 import type { Finding } from '../record.ts';
 import type { MessageStep, MessagesExhibit } from '../report/exhibit.ts';
@@ -10,50 +10,50 @@ import { counted } from '../report/words.ts';
 export interface Ballot {
   readonly boards: readonly number[];
   /** In order of arrival. */
-  readonly heard: readonly OverheardVote[];
+  readonly heard: readonly CapturedVote[];
   /** The board that won. */
   readonly leader: number;
 }
 
 /** A newer history is not a violation if the winner's voters never received a vote for it. */
-export function judgeWinner(ballot: Ballot): Finding {
+export function checkWinner(ballot: Ballot): Finding {
   const { leader } = ballot;
   const votes = votesOf(ballot);
   const text = notationOf(votes);
   const support = votes.filter(({ notification }) => notification.leader === leader);
   const winning = support[0]?.notification;
   if (winning === undefined) {
-    const objections = votes.length > 0 ? [`Board ${leader} won without a vote.`] : [];
-    return findingOf(0, objections, '');
+    const violations = votes.length > 0 ? [`Board ${leader} won without a vote.`] : [];
+    return findingOf(0, violations, '');
   }
   const voters = new Set([leader, ...support.map(({ from }) => from)]);
-  const objections = votes
+  const violations = votes
     .filter(({ from, notification }) => voters.has(from) && isGreaterVote(notification, winning))
     .map(({ from, notification }) => {
       return `Board ${from} voted ${text(notification)}, but ${text(winning)} won.`;
     });
   if (voters.size * 2 <= ballot.boards.length) {
-    objections.push(`Board ${leader} is the leader with only ${counted(voters.size, 'vote')}.`);
+    violations.push(`Board ${leader} is the leader with only ${counted(voters.size, 'vote')}.`);
   }
   const names = [...voters].sort().join(', ');
   const proof = `Boards ${names} voted ${text(winning)}, and none of them sent a better vote.`;
-  return findingOf(votes.length, [...new Set(objections)], proof);
+  return findingOf(votes.length, [...new Set(violations)], proof);
 }
 
 /** Compares votes per link, because only within a link do they arrive in send order. */
-export function judgeChanges(ballot: Ballot): Finding {
+export function checkVoteChanges(ballot: Ballot): Finding {
   const votes = votesOf(ballot);
   const text = notationOf(votes);
   const changes = new Set<string>();
-  const objections = new Set<string>();
+  const violations = new Set<string>();
   for (const [index, { from, to, notification }] of votes.entries()) {
     const before = lastOnLink(votes.slice(0, index), from, to);
     if (before === undefined) continue;
     const change = `Board ${from} changed its vote from ${text(before)} to ${text(notification)}.`;
-    (isGreaterVote(notification, before) ? changes : objections).add(change);
+    (isGreaterVote(notification, before) ? changes : violations).add(change);
   }
   const proof = [`${counted(votes.length, 'vote')} arrived.`, ...changes].join(' ');
-  return findingOf(votes.length, [...objections], proof);
+  return findingOf(votes.length, [...violations], proof);
 }
 
 export function diagramOf(ballot: Ballot): MessagesExhibit {
@@ -112,12 +112,12 @@ function comparison(vote: Vote, current: Vote, board: number, text: Notation): s
 }
 
 /** The votes of the last round, without consecutive duplicates on a link. */
-function votesOf({ heard, boards }: Ballot): OverheardVote[] {
-  const cast = heard.filter(({ notification: { state, leader } }) => {
+function votesOf({ heard: received, boards }: Ballot): CapturedVote[] {
+  const cast = received.filter(({ notification: { state, leader } }) => {
     return state === PeerState.looking && boards.includes(leader);
   });
   const round = Math.max(...cast.map(({ notification }) => notification.electionEpoch));
-  const votes: OverheardVote[] = [];
+  const votes: CapturedVote[] = [];
   for (const vote of cast.filter(({ notification }) => notification.electionEpoch === round)) {
     const before = lastOnLink(votes, vote.from, vote.to);
     if (before === undefined || !isSame(before, vote.notification)) votes.push(vote);
@@ -125,7 +125,7 @@ function votesOf({ heard, boards }: Ballot): OverheardVote[] {
   return votes;
 }
 
-function lastOnLink(votes: readonly OverheardVote[], from: number, to: number): Vote | undefined {
+function lastOnLink(votes: readonly CapturedVote[], from: number, to: number): Vote | undefined {
   return votes.findLast((vote) => vote.from === from && vote.to === to)?.notification;
 }
 
@@ -134,7 +134,7 @@ function isSame(a: Vote, b: Vote): boolean {
 }
 
 /** Uses the textbook notation `(1, 6)` if all zxids have the same epoch. */
-function notationOf(votes: readonly OverheardVote[]): Notation {
+function notationOf(votes: readonly CapturedVote[]): Notation {
   const epochs = new Set(votes.map(({ notification }) => epochOf(notification.zxid)));
   return ({ leader, zxid }) =>
     `(${leader}, ${epochs.size > 1 ? formatZxid(zxid) : counterOf(zxid)})`;

@@ -6,20 +6,20 @@ import type { Journal } from '../boards/boards.ts';
 import type { FaultKind } from '../boards/faults.ts';
 import { checkJournalsAgree, committedIn } from '../checkers/journals.ts';
 import type { Finding } from '../record.ts';
-import { counted, duration, moment, STATE_WORDS } from '../report/words.ts';
-import { endingText } from '../run/board-states.ts';
+import { counted, formatLabDuration, formatRunTime, BOARD_STATE_LABELS } from '../report/words.ts';
+import { exitText } from '../run/board-states.ts';
 import { boardsText } from '../run/fault-text.ts';
-import { OWN_ZNODE, readTree, takesSession, type Znodes } from '../run/own-tree.ts';
-import { awaitAllBoards, type Scene } from '../run/scene.ts';
-import type { Remains, WorkloadResult } from '../workload.ts';
-import { Promised } from './catalogue.ts';
-import { judgeFaults } from './during-faults.ts';
-import { broken, held, logLines, notTried, objection } from './findings.ts';
+import { LAB_ZNODE, readTree, opensSession, type Znodes } from '../run/own-tree.ts';
+import { awaitAllBoards, type RunState } from '../run/scene.ts';
+import type { FinalState, WorkloadResult } from '../workload.ts';
+import { Guarantee } from './catalogue.ts';
+import { checkFaultGuarantees } from './during-faults.ts';
+import { broken, held, logLines, notTried, violationOf } from './findings.ts';
 
 const READINGS_MAX = 3;
 
 /** The exit codes that are expected for each fault. */
-const RIGHT_ENDINGS: Partial<Record<FaultKind, readonly (number | string)[]>> = {
+const EXPECTED_EXITS: Partial<Record<FaultKind, readonly (number | string)[]>> = {
   heat: [ExitCode.failStop],
   readOnlyCard: [
     ExitCode.journalIo,
@@ -31,14 +31,14 @@ const RIGHT_ENDINGS: Partial<Record<FaultKind, readonly (number | string)[]>> = 
 };
 
 /** Waits until all boards serve again. */
-export async function recovery(scene: Scene): Promise<Finding> {
-  const { clock, states, boards, faults, patienceMs } = scene;
-  const missing = await awaitAllBoards(scene);
+export async function recovery(run: RunState): Promise<Finding> {
+  const { clock, states, boards, faults, waitTimeoutMs } = run;
+  const missing = await awaitAllBoards(run);
   if (missing.length > 0) {
-    const late = missing.map((sid) => `board ${sid} ${STATE_WORDS[states.stateOf(sid)]}`);
+    const late = missing.map((sid) => `board ${sid} ${BOARD_STATE_LABELS[states.stateOf(sid)]}`);
     return broken(
       [
-        `${duration(patienceMs)} after the last repair, ${late.join(', ')}`,
+        `${formatLabDuration(waitTimeoutMs)} after the last repair, ${late.join(', ')}`,
         ...missing.flatMap((sid) => logLines(boards, sid)),
       ],
       clock.nowMs(),
@@ -46,29 +46,29 @@ export async function recovery(scene: Scene): Promise<Finding> {
   }
   // A leader that has not noticed the loss of its followers still reports itself as leader.
   for (const board of boards.all) {
-    if (await clock.until(patienceMs, () => takesSession(board, clock.signal))) continue;
-    const claim = `board ${board.sid} reports that it ${STATE_WORDS[states.stateOf(board.sid)]}`;
-    const text = `${claim}, but did not open a client session within ${duration(patienceMs)}`;
+    if (await clock.until(waitTimeoutMs, () => opensSession(board, clock.signal))) continue;
+    const claim = `board ${board.sid} reports that it ${BOARD_STATE_LABELS[states.stateOf(board.sid)]}`;
+    const text = `${claim}, but did not open a client session within ${formatLabDuration(waitTimeoutMs)}`;
     return broken([text, ...logLines(boards, board.sid)], clock.nowMs());
   }
   return faults.length === 0
     ? notTried('no fault was injected')
-    : held(`all boards were serving again at ${moment(clock.nowMs())}`);
+    : held(`all boards were serving again at ${formatRunTime(clock.nowMs())}`);
 }
 
 /** Call after the clients have stopped. Kills the servers that the lab started. */
-export async function judgeBoards(
-  scene: Scene,
+export async function checkBoardGuarantees(
+  run: RunState,
   result: WorkloadResult,
 ): Promise<Record<string, Finding>> {
-  const { boards, states, scenario } = scene;
-  const trees = await treesOf(scene);
-  const sinceMs = scene.clock.nowMs();
-  const leader = await scene.clock.until(trees.size > 0 ? scene.patienceMs : 0, () =>
+  const { boards, states, scenario } = run;
+  const trees = await treesOf(run);
+  const sinceMs = run.clock.nowMs();
+  const leader = await run.clock.until(trees.size > 0 ? run.waitTimeoutMs : 0, () =>
     states.leader(sinceMs),
   );
   const last = states.lastZxid();
-  scene.clock.signal.throwIfAborted();
+  run.clock.signal.throwIfAborted();
   states.freeze();
 
   const journals = new Map<number, Journal>();
@@ -90,29 +90,29 @@ export async function judgeBoards(
           leaderFirst.map(([, journal]) => journal),
           last,
         );
-  const remains: Remains = {
+  const finalState: FinalState = {
     trees,
     committed: value === null ? { whyNot } : { value },
     isPicketOnly:
       boards.kind !== 'real' && !scenario.layout.boards.some(({ program }) => program === 'apache'),
   };
-  const own = { ...result.findings, ...result.judgeRemains?.(remains) };
+  const own = { ...result.findings, ...result.checkFinalState?.(finalState) };
   return {
-    ...judgeFaults(scene),
-    [Promised.sameData]:
-      objection(() => checkJournalsAgree(journals, last)) ?? sameData(scene, trees, journals.size),
-    [Promised.noCrash]: noCrash(scene, result.falsified),
-    [Promised.powerCut]: powerCut(
-      scene,
+    ...checkFaultGuarantees(run),
+    [Guarantee.sameData]:
+      violationOf(() => checkJournalsAgree(journals, last)) ?? sameData(run, trees, journals.size),
+    [Guarantee.noCrash]: noCrash(run, result.corrupted),
+    [Guarantee.powerCut]: powerCut(
+      run,
       Object.values(own).find(({ isAboutLoss }) => isAboutLoss),
     ),
-    ...withCaveats(scene, own),
+    ...withCaveats(run, own),
   };
 }
 
 /** Rereads trees that differ, because an abandoned write may commit between two reads. */
-async function treesOf({ boards, states, clock }: Scene): Promise<Remains['trees']> {
-  const root = boards.kind === 'real' ? OWN_ZNODE : '/';
+async function treesOf({ boards, states, clock }: RunState): Promise<FinalState['trees']> {
+  const root = boards.kind === 'real' ? LAB_ZNODE : '/';
   for (let reading = 1; ; reading += 1) {
     clock.signal.throwIfAborted();
     const serving = boards.all.filter(({ sid }) => states.serves(sid));
@@ -131,7 +131,7 @@ async function treesOf({ boards, states, clock }: Scene): Promise<Remains['trees
   }
 }
 
-function sameData({ boards }: Scene, trees: Remains['trees'], journals: number): Finding {
+function sameData({ boards }: RunState, trees: FinalState['trees'], journals: number): Finding {
   const differences = differencesOf(trees);
   if (differences.length > 0) return broken(differences);
   const unread = boards.all.map(({ sid }) => sid).filter((sid) => !trees.has(sid));
@@ -145,7 +145,7 @@ function sameData({ boards }: Scene, trees: Remains['trees'], journals: number):
 }
 
 /** Ignores ephemeral znodes, because their sessions may expire while the boards are read. */
-export function differencesOf(trees: Remains['trees']): string[] {
+export function differencesOf(trees: FinalState['trees']): string[] {
   const lasting = [...trees.values()].flatMap((tree) =>
     [...tree].filter(([, { stat }]) => stat.ephemeralOwner.isNone),
   );
@@ -168,35 +168,35 @@ function znodeText(znode: DataAndStat | undefined): string {
 }
 
 export function noCrash(
-  { boards, endings, faults }: Scene,
-  falsified: readonly number[] = [],
+  { boards, exits, faults }: RunState,
+  corrupted: readonly number[] = [],
 ): Finding {
   if (boards.kind === 'real') return notTried('the lab cannot see processes on real boards');
-  const crash = endings.find(
+  const crash = exits.find(
     ({ sid, how, atMs }) =>
-      !(how === ExitCode.diverged && falsified.includes(sid)) &&
+      !(how === ExitCode.diverged && corrupted.includes(sid)) &&
       !faults.some(
         ({ fault, sids, askedMs }) =>
-          sids.includes(sid) && askedMs <= atMs && RIGHT_ENDINGS[fault.kind]?.includes(how),
+          sids.includes(sid) && askedMs <= atMs && EXPECTED_EXITS[fault.kind]?.includes(how),
       ),
   );
   if (crash !== undefined)
     return broken(
       [
-        `the server on board ${crash.sid} exited unexpectedly with ${endingText(crash.how)}`,
+        `the server on board ${crash.sid} exited unexpectedly with ${exitText(crash.how)}`,
         ...crash.log,
       ],
       crash.atMs,
     );
   const stops = new Set(
-    endings.map(
-      ({ sid, how }) => `board ${sid} halted as expected for its fault (${endingText(how)})`,
+    exits.map(
+      ({ sid, how }) => `board ${sid} halted as expected for its fault (${exitText(how)})`,
     ),
   );
   return stops.size === 0 ? held('no server exited unless the lab stopped it') : held(...stops);
 }
 
-function powerCut({ faults }: Scene, loss: Finding | undefined): Finding {
+function powerCut({ faults }: RunState, loss: Finding | undefined): Finding {
   const cuts = faults.filter(({ fault }) => fault.kind === 'power');
   if (cuts.length === 0) return notTried('no board was unplugged');
   if (loss === undefined) return notTried('this workload does not check for lost writes');
@@ -209,7 +209,7 @@ function powerCut({ faults }: Scene, loss: Finding | undefined): Finding {
 
 /** Adds the limits of emulated power cuts to every finding that reports no data loss. */
 function withCaveats(
-  { faults }: Scene,
+  { faults }: RunState,
   findings: Record<string, Finding>,
 ): Record<string, Finding> {
   const caveats = new Set(

@@ -1,14 +1,14 @@
 /** The guarantees that any scenario with boards can list, regardless of its workload. */
-import { Mistake, quote, suggestion } from '../scenario/mistake.ts';
+import { ScenarioValueError, quote, suggestion } from '../scenario/mistake.ts';
 import { parseTime } from '../scenario/times.ts';
 import type { Workload } from '../workload.ts';
 
-export const Promised = {
+export const Guarantee = {
   recovery: 'the boards recover',
   sameData: 'all boards hold the same data',
   oneLeader: 'each epoch has one leader',
   noCrash: 'no peer crashes',
-  writesGoOn: 'writes go on during the fault',
+  writesContinue: 'writes go on during the fault',
   newLeader: 'another board takes the lead',
   minority: 'a minority acknowledges no write',
   sessions: 'no session expires',
@@ -16,34 +16,34 @@ export const Promised = {
 } as const;
 
 /** Shorthand for the workload's guarantees plus those that must hold under any fault. */
-export const USUAL = 'the usual promises';
+export const DEFAULT_GUARANTEES = 'the usual promises';
 
-const ALWAYS = [Promised.sameData, Promised.oneLeader, Promised.noCrash, Promised.recovery];
+const ALWAYS = [Guarantee.sameData, Guarantee.oneLeader, Guarantee.noCrash, Guarantee.recovery];
 
 /** The guarantees that a sentence in a scenario file expands to. */
-export function promisesNamed(
+export function expandGuarantees(
   sentence: string,
-  { promises, meantToBreak = [], isModel, writesSeldom }: Workload,
+  { guarantees, expectedToBreak = [], isModel, writesRarely }: Workload,
 ): readonly string[] {
-  const usual = promises.filter((promise) => !meantToBreak.includes(promise));
-  if (sentence === USUAL) return isModel ? usual : [...usual, ...ALWAYS];
+  const defaults = guarantees.filter((promise) => !expectedToBreak.includes(promise));
+  if (sentence === DEFAULT_GUARANTEES) return isModel ? defaults : [...defaults, ...ALWAYS];
   const isPause = !isModel && pauseLimitOf(sentence) !== undefined;
   if (
-    writesSeldom &&
-    (isPause || sentence === Promised.writesGoOn || sentence === Promised.minority)
+    writesRarely &&
+    (isPause || sentence === Guarantee.writesContinue || sentence === Guarantee.minority)
   )
-    throw new Mistake(
+    throw new ScenarioValueError(
       `this workload does not write continuously; remove ${quote(sentence)}, or use ` +
         '"workload: mixed"',
     );
   if (isPause) return [sentence];
   const pause = `writes pause for at most ${/\d[\d.]* ?[a-z]+$/.exec(sentence)?.[0] ?? '2s'}`;
-  const known = isModel ? promises : [...promises, ...Object.values(Promised), pause];
+  const known = isModel ? guarantees : [...guarantees, ...Object.values(Guarantee), pause];
   const promise = known.find((it) => it.toLowerCase() === sentence);
   if (promise !== undefined) return [promise];
-  throw new Mistake(
+  throw new ScenarioValueError(
     `${quote(sentence)} is not a guarantee of this workload; ` +
-      suggestion(sentence, [USUAL, ...known]),
+      suggestion(sentence, [DEFAULT_GUARANTEES, ...known]),
   );
 }
 

@@ -1,21 +1,21 @@
 /** Derives the verdict on each guarantee, and the outcome of the run, from the findings. */
-import type { Finding, JudgedPromise, RunRecord } from '../record.ts';
+import type { Finding, GuaranteeResult, RunRecord } from '../record.ts';
 import { counted } from '../report/words.ts';
 import type { Scenario } from '../scenario/scenario.ts';
 import type { WorkloadResult } from '../workload.ts';
 import { notTried } from './findings.ts';
 
-export interface Judgement extends Partial<WorkloadResult> {
+export interface RunFindings extends Partial<WorkloadResult> {
   /** The reason why the scenario could not be executed as written. */
   readonly obstacle?: string | undefined;
   readonly isAborted?: boolean;
 }
 
 export function conclude(
-  scenario: Pick<Scenario, 'promises'>,
-  { findings = {}, obstacle, isAborted }: Judgement,
+  scenario: Pick<Scenario, 'guarantees'>,
+  { findings = {}, obstacle, isAborted }: RunFindings,
 ): Pick<RunRecord, 'promises' | 'outcome' | 'summary'> {
-  const promises = scenario.promises.map((named): JudgedPromise => {
+  const promises = scenario.guarantees.map((named): GuaranteeResult => {
     const found: Finding = findings[named.promise] ?? notTried('the run stopped before this check');
     // If steps were skipped, a violation still counts, but a guarantee that held is unproven.
     const isUnproven = obstacle !== undefined && found.verdict === 'held';
@@ -26,7 +26,7 @@ export function conclude(
     };
   });
   const those = (
-    expected: JudgedPromise['expected'],
+    expected: GuaranteeResult['expected'],
     ...verdicts: Finding['verdict'][]
   ): string[] =>
     promises

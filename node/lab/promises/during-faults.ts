@@ -2,42 +2,42 @@
 import { type FaultKind, sidsOf } from '../boards/faults.ts';
 import { passes, wiringOf } from '../boards/local/wiring.ts';
 import type { Finding, RunEvent, TimedRequest } from '../record.ts';
-import { counted, duration, moment } from '../report/words.ts';
+import { counted, formatLabDuration, formatRunTime } from '../report/words.ts';
 import { boardsText } from '../run/fault-text.ts';
 import type { RunClock } from '../run/run-clock.ts';
-import type { MadeFault } from '../run/scene.ts';
+import type { InjectedFault } from '../run/scene.ts';
 import type { Scenario } from '../scenario/scenario.ts';
-import { Promised, pauseLimitOf } from './catalogue.ts';
+import { Guarantee, pauseLimitOf } from './catalogue.ts';
 import { broken, held, notTried } from './findings.ts';
 
 /** A stall of the lab within this time before an expiry may have delayed the client's pings. */
 const EXPIRY_CAUSE_MS = 15_000;
 /** If a fault is confirmed within this time, the delay until the first write is meaningful. */
-const AT_ONCE_MS = 20;
+const CONFIRMATION_MS_MAX = 20;
 /** These faults do not require a new leader. */
 const UNNOTICED: readonly FaultKind[] = ['clock', 'forgetfulCard'];
 /** These faults take a server down although its network works. */
 const SILENCING: readonly FaultKind[] = ['kill', 'stop', 'hang', 'readOnlyCard'];
 
 export interface Observed {
-  readonly scenario: Pick<Scenario, 'promises' | 'layout'>;
+  readonly scenario: Pick<Scenario, 'guarantees' | 'layout'>;
   readonly recorder: {
     readonly events: readonly RunEvent[];
     readonly requests: readonly TimedRequest[];
   };
   readonly clock: Pick<RunClock, 'stalledMs'>;
-  readonly faults: readonly MadeFault[];
+  readonly faults: readonly InjectedFault[];
 }
 
-export function judgeFaults(run: Observed): Record<string, Finding> {
+export function checkFaultGuarantees(run: Observed): Record<string, Finding> {
   const findings: Record<string, Finding> = {
-    [Promised.writesGoOn]: writesGoOn(run),
-    [Promised.newLeader]: newLeader(run),
-    [Promised.minority]: minority(run),
-    [Promised.sessions]: sessions(run),
-    [Promised.oneLeader]: oneLeader(run),
+    [Guarantee.writesContinue]: writesContinue(run),
+    [Guarantee.newLeader]: newLeader(run),
+    [Guarantee.minority]: minority(run),
+    [Guarantee.sessions]: sessions(run),
+    [Guarantee.oneLeader]: oneLeader(run),
   };
-  for (const { promise } of run.scenario.promises) {
+  for (const { promise } of run.scenario.guarantees) {
     const limitMs = pauseLimitOf(promise);
     if (limitMs !== undefined) findings[promise] = longestPause(run, limitMs);
   }
@@ -45,37 +45,37 @@ export function judgeFaults(run: Observed): Record<string, Finding> {
 }
 
 /** Whether repairing the fault now would break one of the scenario's guarantees. */
-export function isStillAwaited(run: Observed, made: MadeFault): boolean {
-  return run.scenario.promises.some(({ promise, expected }) => {
+export function isGuaranteePending(run: Observed, injected: InjectedFault): boolean {
+  return run.scenario.guarantees.some(({ promise, expected }) => {
     if (expected === 'broken') return false;
-    if (promise === Promised.writesGoOn)
-      return !run.recorder.requests.some((request) => isWrittenDuring(request, made));
+    if (promise === Guarantee.writesContinue)
+      return !run.recorder.requests.some((request) => isWrittenDuring(request, injected));
     return (
-      promise === Promised.newLeader &&
-      hitsLeader(run, made) &&
-      successorOf(run, made) === undefined
+      promise === Guarantee.newLeader &&
+      hitsLeader(run, injected) &&
+      successorOf(run, injected) === undefined
     );
   });
 }
 
-function writesGoOn({ faults, recorder: { requests } }: Observed): Finding {
+function writesContinue({ faults, recorder: { requests } }: Observed): Finding {
   if (faults.length === 0) return notTried('no fault was injected');
   if (!requests.some(({ type }) => type === 'write')) return notTried('no client sent a write');
   const evidence: string[] = [];
-  for (const made of faults) {
-    const writes = requests.filter((request) => isWrittenDuring(request, made));
+  for (const injected of faults) {
+    const writes = requests.filter((request) => isWrittenDuring(request, injected));
     const [first] = writes;
     if (first === undefined)
       return broken(
-        [`${made.text}: no write was acknowledged in ${duration(made.toMs - made.certainMs)}`],
-        made.fromMs,
+        [`${injected.text}: no write was acknowledged in ${formatLabDuration(injected.toMs - injected.confirmedMs)}`],
+        injected.fromMs,
       );
     const when =
-      made.certainMs - made.fromMs < AT_ONCE_MS
-        ? `the first after ${duration(endOf(first) - made.fromMs)}`
-        : `counted from ${moment(made.certainMs)}, when the fault was confirmed`;
+      injected.confirmedMs - injected.fromMs < CONFIRMATION_MS_MAX
+        ? `the first after ${formatLabDuration(endOf(first) - injected.fromMs)}`
+        : `counted from ${formatRunTime(injected.confirmedMs)}, when the fault was confirmed`;
     evidence.push(
-      `${made.text}: ${counted(writes.length, 'write')} acknowledged during the fault, ${when}`,
+      `${injected.text}: ${counted(writes.length, 'write')} acknowledged during the fault, ${when}`,
     );
   }
   return held(...evidence);
@@ -83,16 +83,16 @@ function writesGoOn({ faults, recorder: { requests } }: Observed): Finding {
 
 function newLeader(run: Observed): Finding {
   const evidence: string[] = [];
-  for (const made of run.faults.filter((it) => hitsLeader(run, it))) {
-    const next = successorOf(run, made);
+  for (const injected of run.faults.filter((it) => hitsLeader(run, it))) {
+    const next = successorOf(run, injected);
     if (next === undefined)
       return broken(
-        [`${made.text}: no other board became leader within ${duration(made.toMs - made.fromMs)}`],
-        made.fromMs,
+        [`${injected.text}: no other board became leader within ${formatLabDuration(injected.toMs - injected.fromMs)}`],
+        injected.fromMs,
       );
     evidence.push(
-      `${made.text}: board ${next.board} was seen as leader ` +
-        `${duration(Math.max(0, next.atMs - made.fromMs))} later`,
+      `${injected.text}: board ${next.board} was seen as leader ` +
+        `${formatLabDuration(Math.max(0, next.atMs - injected.fromMs))} later`,
     );
   }
   return evidence.length === 0 ? notTried('no fault required a new leader') : held(...evidence);
@@ -101,17 +101,17 @@ function newLeader(run: Observed): Finding {
 function minority({ faults, scenario, recorder }: Observed): Finding {
   const voters = votersOf(scenario);
   const evidence: string[] = [];
-  for (const made of faults) {
-    const groups = made.fault.kind === 'partition' ? made.fault.groups : [];
+  for (const injected of faults) {
+    const groups = injected.fault.kind === 'partition' ? injected.fault.groups : [];
     // A voter on neither side still reaches both.
     if (!voters.every((sid) => groups.flat().includes(sid))) continue;
     for (const group of groups) {
       if (2 * voters.filter((sid) => group.includes(sid)).length > voters.length) continue;
       const sent = recorder.requests.filter(
         ({ type, board = 0, atMs }) =>
-          type === 'write' && group.includes(board) && atMs > made.fromMs && atMs < made.toMs,
+          type === 'write' && group.includes(board) && atMs > injected.fromMs && atMs < injected.toMs,
       );
-      const done = sent.filter((request) => isWrittenDuring(request, made));
+      const done = sent.filter((request) => isWrittenDuring(request, injected));
       const text =
         `${boardsText(group)}, cut off from the majority, received ` +
         `${counted(sent.length, 'write')} and acknowledged ${done.length || 'none'}`;
@@ -133,16 +133,16 @@ function sessions({ recorder, clock }: Observed): Finding {
       `${counted(new Set(events.map(({ client }) => client)).size, 'client')} ` +
         'kept the same session throughout',
     );
-  const unexcused = expired.filter(
+  const unexplained = expired.filter(
     ({ atMs }) => clock.stalledMs(atMs - EXPIRY_CAUSE_MS, atMs) === 0,
   );
-  if (unexcused.length === 0)
+  if (unexplained.length === 0)
     return notTried('a session expired, but its client had been stalled by load on this machine');
   return broken(
-    unexcused.map(
-      ({ client, atMs }) => `the session of ${client} was reported as expired at ${moment(atMs)}`,
+    unexplained.map(
+      ({ client, atMs }) => `the session of ${client} was reported as expired at ${formatRunTime(atMs)}`,
     ),
-    unexcused[0]?.atMs,
+    unexplained[0]?.atMs,
   );
 }
 
@@ -175,21 +175,21 @@ function longestPause(
     ms: (times[index + 1] ?? Math.max(fromMs, settlingMs)) - fromMs,
   }));
   const longest = pauses.reduce((a, b) => (b.ms > a.ms ? b : a));
-  const text = `the longest pause lasted ${duration(longest.ms)}, from ${moment(longest.fromMs)}`;
+  const text = `the longest pause lasted ${formatLabDuration(longest.ms)}, from ${formatRunTime(longest.fromMs)}`;
   if (longest.ms <= limitMs) return held(text);
-  const unexcused = pauses.find(
+  const unexplained = pauses.find(
     ({ fromMs, ms }) => ms > limitMs && clock.stalledMs(fromMs, fromMs + ms) === 0,
   );
-  return unexcused
-    ? broken([text], unexcused.fromMs)
+  return unexplained
+    ? broken([text], unexplained.fromMs)
     : notTried(`${text}, but the lab itself was stalled by load on this machine`);
 }
 
-function isWrittenDuring(request: TimedRequest, { certainMs, toMs }: MadeFault): boolean {
+function isWrittenDuring(request: TimedRequest, { confirmedMs, toMs }: InjectedFault): boolean {
   return (
     request.type === 'write' &&
     request.outcome === 'ok' &&
-    request.atMs > certainMs &&
+    request.atMs > confirmedMs &&
     endOf(request) <= toMs
   );
 }
@@ -203,14 +203,14 @@ function votersOf({ layout }: Observed['scenario']): number[] {
 }
 
 /** A cut counts if it leaves the leader without a majority, whichever side the step lists first. */
-function hitsLeader({ scenario, faults }: Observed, { fault, leader, fromMs }: MadeFault): boolean {
+function hitsLeader({ scenario, faults }: Observed, { fault, leader, fromMs }: InjectedFault): boolean {
   if (leader === undefined || !sidsOf(fault).includes(leader)) return false;
   if ('sids' in fault) return !UNNOTICED.includes(fault.kind);
-  const lasting = faults
+  const active = faults
     .filter((it) => it.fromMs <= fromMs && fromMs <= it.toMs)
     .map((it) => it.fault);
-  const wiring = wiringOf(lasting);
-  const silent = lasting.filter(({ kind }) => SILENCING.includes(kind)).flatMap(sidsOf);
+  const wiring = wiringOf(active);
+  const silent = active.filter(({ kind }) => SILENCING.includes(kind)).flatMap(sidsOf);
   const voters = votersOf(scenario);
   const reached = voters.filter(
     (sid) => !silent.includes(sid) && passes(wiring, leader, sid) && passes(wiring, sid, leader),
@@ -224,12 +224,12 @@ type BoardChange = Extract<RunEvent, { type: 'board' }>;
  * A leader that stops gracefully has a successor before the fault is complete. A board that led
  * only until the last plug was pulled does not count as a successor.
  */
-function successorOf(run: Observed, made: MadeFault): BoardChange | undefined {
-  const { leader, askedMs, certainMs, toMs } = made;
+function successorOf(run: Observed, injected: InjectedFault): BoardChange | undefined {
+  const { leader, askedMs, confirmedMs, toMs } = injected;
   const changes = run.recorder.events.filter((event) => event.type === 'board');
   return leadersOf(run).find(({ board, atMs }) => {
     if (board === leader || atMs < askedMs || atMs > toMs) return false;
-    return !changes.some((it) => it.board === board && it.atMs > atMs && it.atMs <= certainMs);
+    return !changes.some((it) => it.board === board && it.atMs > atMs && it.atMs <= confirmedMs);
   });
 }
 

@@ -2,10 +2,10 @@
 import type { Boards } from '../boards/boards.ts';
 import { Violation } from '../checkers/violation.ts';
 import type { Finding } from '../record.ts';
-import { sentence } from '../report/words.ts';
+import { toSentence } from '../report/words.ts';
 
 const EVIDENCE_MAX = 8;
-const OBJECTIONS_MAX = 10;
+const VIOLATIONS_MAX = 10;
 const COMMON_FIELDS = ['level', 'time', 'pid', 'hostname', 'sid'];
 const LOG_LINES = 3;
 const LOG_LINE_MAX = 500;
@@ -24,18 +24,18 @@ export function broken(evidence: readonly string[], atMs?: number): Finding {
 }
 
 /** The verdict for a list of violations. If no items were `checked`, it is `not tried`. */
-export function findingOf(checked: number, objections: readonly string[], proof: string): Finding {
-  if (objections.length > 0) {
-    const more = objections.length - OBJECTIONS_MAX;
+export function findingOf(checked: number, violations: readonly string[], proof: string): Finding {
+  if (violations.length > 0) {
+    const more = violations.length - VIOLATIONS_MAX;
     const rest = more > 0 ? [`And ${more} more.`] : [];
-    return { verdict: 'broken', evidence: [...objections.slice(0, OBJECTIONS_MAX), ...rest] };
+    return { verdict: 'broken', evidence: [...violations.slice(0, VIOLATIONS_MAX), ...rest] };
   }
   if (checked === 0) return notTried('Nothing in this run exercised this guarantee.');
   return { verdict: 'held', evidence: [proof] };
 }
 
 /** Runs a checker. Returns a `broken` finding if it throws a Violation, else null. */
-export function objection(check: () => void): Finding | null {
+export function violationOf(check: () => void): Finding | null {
   try {
     check();
     return null;
@@ -72,5 +72,5 @@ function shortened(evidence: readonly string[]): string[] {
   return [
     ...evidence.slice(0, EVIDENCE_MAX),
     ...(more > 0 ? [`${more} more lines are omitted`] : []),
-  ].map(sentence);
+  ].map(toSentence);
 }

@@ -4,50 +4,50 @@
  */
 import type { HistoryEntry } from '../../core/zab/history.ts';
 import type { Zxid } from '../../core/zxid.ts';
-import { Answers } from '../checkers/answers.ts';
+import { ResponseChecker } from '../checkers/answers.ts';
 import { isWrite } from '../checkers/attribution.ts';
 import { checkClientOrder } from '../checkers/client-order.ts';
-import { checkDoneOnce, checkNothingLost } from '../checkers/durability.ts';
+import { checkAppliedOnce, checkNothingLost } from '../checkers/durability.ts';
 import { nameOf } from '../checkers/operation-text.ts';
 import { Watches } from '../checkers/watches.ts';
 import type { ClientHistory, Operation } from '../clients/history.ts';
 import type { Finding } from '../record.ts';
-import { counted, figure, moment } from '../report/words.ts';
+import { counted, formatCount, formatRunTime } from '../report/words.ts';
 import { boardsText } from '../run/fault-text.ts';
-import { OWN_ZNODE } from '../run/own-tree.ts';
-import type { Remains } from '../workload.ts';
-import { broken, held, notTried, objection } from './findings.ts';
+import { LAB_ZNODE } from '../run/own-tree.ts';
+import type { FinalState } from '../workload.ts';
+import { broken, held, notTried, violationOf } from './findings.ts';
 
-export const ToClients = {
+export const ClientGuarantee = {
   nothingLost: 'no acknowledged write is lost',
-  doneOnce: 'no write is done twice',
+  appliedOnce: 'no write is done twice',
   order: 'clients see writes in one order',
   answers: 'every answer is right',
   watches: 'watches fire when they are due',
 } as const;
 
 /** The parent of sequential znodes that have unique data and are never modified or deleted. */
-export const LEDGER = `${OWN_ZNODE}/ledger`;
+export const LEDGER = `${LAB_ZNODE}/ledger`;
 
-export function judgeClients(history: ClientHistory, remains: Remains): Record<string, Finding> {
+export function checkClientGuarantees(history: ClientHistory, finalState: FinalState): Record<string, Finding> {
   const writes = history.operations.filter((it) => isWrite(it) && it.outcome.type === 'ok');
-  const { committed, isPicketOnly } = remains;
+  const { committed, isPicketOnly } = finalState;
   const inexact = 'Apache ZooKeeper does not report the exact zxid at which it executed a read';
   const whyNot = notTried('whyNot' in committed ? committed.whyNot : inexact);
   return {
-    [ToClients.nothingLost]: { ...nothingLost(history, writes, remains), isAboutLoss: true },
-    [ToClients.doneOnce]: doneOnce(history, remains),
-    [ToClients.order]: order(history, writes),
+    [ClientGuarantee.nothingLost]: { ...nothingLost(history, writes, finalState), isAboutLoss: true },
+    [ClientGuarantee.appliedOnce]: appliedOnce(history, finalState),
+    [ClientGuarantee.order]: order(history, writes),
     ...('value' in committed && isPicketOnly
       ? replay(history, committed.value)
-      : { [ToClients.answers]: whyNot, [ToClients.watches]: whyNot }),
+      : { [ClientGuarantee.answers]: whyNot, [ClientGuarantee.watches]: whyNot }),
   };
 }
 
 function nothingLost(
   history: ClientHistory,
   writes: readonly Operation[],
-  { trees, committed }: Remains,
+  { trees, committed }: FinalState,
 ): Finding {
   const entries = writes.flatMap((write) => {
     const { request, outcome } = write;
@@ -65,22 +65,22 @@ function nothingLost(
       ({ session, connection }) => session === write.session && connection === write.connection,
     )?.server;
     return (
-      `board ${server} acknowledged ${nameOf(write)} at ${moment(write.doneMs)}; ` +
+      `board ${server} acknowledged ${nameOf(write)} at ${formatRunTime(write.doneMs)}; ` +
       `it is missing on ${boardsText(lacking)}`
     );
   });
   if (lost.length > 0)
     return broken(
       [
-        `missing: ${figure(lost.length)} of ${counted(entries.length, 'znode')} that clients ` +
+        `missing: ${formatCount(lost.length)} of ${counted(entries.length, 'znode')} that clients ` +
           'created and never deleted',
         ...examples,
       ],
       lost[0]?.write.doneMs,
     );
-  const objected =
-    'value' in committed && objection(() => checkNothingLost(writes, committed.value));
-  if (objected) return objected;
+  const violation =
+    'value' in committed && violationOf(() => checkNothingLost(writes, committed.value));
+  if (violation) return violation;
   if (entries.length === 0) return notTried('no write was acknowledged');
   if (trees.size === 0) return notTried('no board could be read at the end');
   const readBack =
@@ -91,10 +91,10 @@ function nothingLost(
     : held(readBack);
 }
 
-function doneOnce({ operations }: ClientHistory, { trees, committed }: Remains): Finding {
-  const objected =
-    'value' in committed && objection(() => checkDoneOnce(operations, committed.value));
-  if (objected) return objected;
+function appliedOnce({ operations }: ClientHistory, { trees, committed }: FinalState): Finding {
+  const violation =
+    'value' in committed && violationOf(() => checkAppliedOnce(operations, committed.value));
+  if (violation) return violation;
   const [tree = []] = trees.values();
   const paths = new Map<string, string>();
   for (const [path, { data }] of tree) {
@@ -119,7 +119,7 @@ function order(history: ClientHistory, writes: readonly Operation[]): Finding {
   );
   if (zxids.size < 2) return notTried('fewer than two writes were acknowledged');
   return (
-    objection(() => checkClientOrder(history, zxids)) ??
+    violationOf(() => checkClientOrder(history, zxids)) ??
     held(
       `each of ${counted(zxids.size, 'write')} was ordered after all requests that completed ` +
         'before it, and no client saw the tree go back in time',
@@ -132,31 +132,31 @@ function replay(
   committed: readonly HistoryEntry[],
 ): Record<string, Finding> {
   const own = new Set(history.sessions.map(({ id }) => `${id}`));
-  const answers = new Answers({
+  const answers = new ResponseChecker({
     history,
     committed,
     isForeign: ({ session }) => !own.has(`${session}`),
   });
-  const wrong = objection(() => answers.finished());
+  const wrong = violationOf(() => answers.finished());
   if (wrong !== null)
     return {
-      [ToClients.answers]: wrong,
-      [ToClients.watches]: notTried(
+      [ClientGuarantee.answers]: wrong,
+      [ClientGuarantee.watches]: notTried(
         'after a wrong response, the expected watch events are unknown',
       ),
     };
   const answered = history.operations.filter(({ outcome }) => 'zxid' in outcome).length;
   const fired = history.events.length;
   return {
-    [ToClients.answers]:
+    [ClientGuarantee.answers]:
       answered === 0
         ? notTried('no request got a response')
         : held(
             `${counted(answered, 'response')} match a model of the tree that replays the ` +
               'requests in journal order',
           ),
-    [ToClients.watches]:
-      objection(() => new Watches({ history }, answers).finished()) ??
+    [ClientGuarantee.watches]:
+      violationOf(() => new Watches({ history }, answers).finished()) ??
       (fired === 0
         ? notTried('no watch was triggered')
         : held(

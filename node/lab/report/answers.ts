@@ -12,11 +12,11 @@ import {
   longestFirst,
   type Span,
 } from './spans.ts';
-import { isOwnStop, storyLine } from './story.ts';
+import { isUnrequestedExit, describeEvent } from './story.ts';
 import { clientNames, clientWaits, latenciesOf, writeGaps } from './waits.ts';
-import { capitalised, counted, duration, moment, sentence, type Tone } from './words.ts';
+import { capitalize, counted, formatLabDuration, formatRunTime, toSentence, type Tone } from './words.ts';
 
-export interface Answer {
+export interface SummaryAnswer {
   readonly question: string;
   readonly headline: string;
   readonly details: readonly string[];
@@ -29,16 +29,16 @@ const LEADERS_NAMED_MAX = 3;
 /** The lab polls each board separately, so a shorter overlap may be a sampling artifact. */
 const OVERLAP_MS_MIN = 500;
 
-export function answersOf(record: RunRecord): Answer[] {
+export function summaryAnswersOf(record: RunRecord): SummaryAnswer[] {
   if (record.kind === 'model') return [];
-  return [whatFailed(record), whoLed(record), whatWasLost(record), whoWaited(record)];
+  return [faultAnswer(record), leaderAnswer(record), lossAnswer(record), waitAnswer(record)];
 }
 
 export function period({ atMs, endMs }: Span): string {
-  return `${moment(atMs)} to ${moment(endMs)}`;
+  return `${formatRunTime(atMs)} to ${formatRunTime(endMs)}`;
 }
 
-function whatFailed(record: RunRecord): Answer {
+function faultAnswer(record: RunRecord): SummaryAnswer {
   const faults = faultSpans(record);
   const named = new Set(
     faults.map(({ boards, label }) => {
@@ -51,24 +51,24 @@ function whatFailed(record: RunRecord): Answer {
     faults.length <= FAULTS_NAMED_MAX
       ? [...named].join('; ') + (named.size < faults.length ? ', twice' : '')
       : `${faults.length} faults (${labels})`;
-  const stops = record.events.filter(isOwnStop);
+  const stops = record.events.filter(isUnrequestedExit);
   const times = stops.length > 1 ? `, ${stops.length} times` : '';
   const unasked = stops.length > 0 ? `; a server stopped by itself${times}` : '';
   return {
     question: 'What failed?',
-    headline: capitalised(headline || 'no fault was injected') + unasked,
+    headline: capitalize(headline || 'no fault was injected') + unasked,
     details: [
-      ...faults.map((fault) => `${period(fault)}: ${storyLine(fault)}`),
-      ...stops.map((it) => `${moment(it.atMs)}: ${storyLine(it)}`),
-      ...new Set(eventsOf(record.events, 'not tried').map(storyLine)),
+      ...faults.map((fault) => `${period(fault)}: ${describeEvent(fault)}`),
+      ...stops.map((it) => `${formatRunTime(it.atMs)}: ${describeEvent(it)}`),
+      ...new Set(eventsOf(record.events, 'not tried').map(describeEvent)),
     ],
     tone: 'plain',
   };
 }
 
-function whoLed(record: RunRecord): Answer {
+function leaderAnswer(record: RunRecord): SummaryAnswer {
   const spans = leaderSpans(record);
-  const turns = turnsOf(spans.filter((span) => !isDeposed(span, spans)));
+  const turns = leaderSequence(spans.filter((span) => !isDeposed(span, spans)));
   const details = spans.map((span) => {
     const epoch = span.epoch === undefined ? '' : `, epoch ${span.epoch}`;
     const remark = isDeposed(span, spans) ? ', deposed but not yet aware of it' : '';
@@ -86,8 +86,8 @@ function whoLed(record: RunRecord): Answer {
   }
   const named = turns.join(', then ') || 'no leader';
   const many = `${turns.length - 1} leader changes, ending with ${turns.at(-1)}`;
-  const both = overlapMs >= OVERLAP_MS_MIN ? `; two leaders for ${duration(overlapMs)}` : '';
-  const headline = capitalised(turns.length > LEADERS_NAMED_MAX ? many : named) + both;
+  const both = overlapMs >= OVERLAP_MS_MIN ? `; two leaders for ${formatLabDuration(overlapMs)}` : '';
+  const headline = capitalize(turns.length > LEADERS_NAMED_MAX ? many : named) + both;
   return { question: 'Who was the leader?', headline, details, tone: 'plain' };
 }
 
@@ -99,7 +99,7 @@ function isDeposed(span: BoardSpan, spans: readonly BoardSpan[]): boolean {
 }
 
 /** The sequence of leaders. Concurrent leaders of a split ensemble share one entry. */
-function turnsOf(spans: readonly BoardSpan[]): string[] {
+function leaderSequence(spans: readonly BoardSpan[]): string[] {
   const turns: BoardSpan[][] = [];
   for (const span of spans) {
     const last = turns.at(-1);
@@ -121,7 +121,7 @@ function overlapOf(a: Span, b: Span): number {
   return Math.min(a.endMs, b.endMs) - Math.max(a.atMs, b.atMs);
 }
 
-function whatWasLost({ promises }: RunRecord): Answer {
+function lossAnswer({ promises }: RunRecord): SummaryAnswer {
   const question = 'Was anything lost?';
   const about = promises.filter(({ isAboutLoss }) => isAboutLoss);
   const others = promises
@@ -136,13 +136,13 @@ function whatWasLost({ promises }: RunRecord): Answer {
   ] as const;
   for (const [verdict, headline, tone] of worstFirst) {
     const found = about.filter((it) => it.verdict === verdict);
-    const details = [...found.flatMap(({ evidence }) => evidence.map(sentence)), ...others];
+    const details = [...found.flatMap(({ evidence }) => evidence.map(toSentence)), ...others];
     if (found.length > 0) return { question, headline, details, tone };
   }
   return { question, headline: 'This run did not check', details: others, tone: 'open' };
 }
 
-function whoWaited(record: RunRecord): Answer {
+function waitAnswer(record: RunRecord): SummaryAnswer {
   const question = 'How long did clients wait?';
   const { requests } = record;
   if (requests.length === 0) {
@@ -155,11 +155,11 @@ function whoWaited(record: RunRecord): Answer {
   const [gap] = writeGaps(requests, record);
   const details = [
     wait && `${wait.name} waited from ${period(wait)}`,
-    gap && `all writes stalled for ${duration(lengthOf(gap))}, at ${moment(gap.atMs)}`,
-    medianMs !== undefined && `the median latency was ${duration(medianMs)}`,
+    gap && `all writes stalled for ${formatLabDuration(lengthOf(gap))}, at ${formatRunTime(gap.atMs)}`,
+    medianMs !== undefined && `the median latency was ${formatLabDuration(medianMs)}`,
     unanswered > 0 && `${counted(unanswered, 'request')} got no response; that is not data loss`,
-  ].flatMap((text) => (text ? sentence(text) : []));
+  ].flatMap((text) => (text ? toSentence(text) : []));
   // Name the client: one on a dead board may wait a long time while all others continue.
-  const most = wait ? `${duration(lengthOf(wait))} (${wait.name})` : duration(longestMs);
+  const most = wait ? `${formatLabDuration(lengthOf(wait))} (${wait.name})` : formatLabDuration(longestMs);
   return { question, headline: `Up to ${most}`, details, tone: 'plain' };
 }

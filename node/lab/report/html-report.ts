@@ -2,26 +2,26 @@
  * Generates the report of a run as one self-contained HTML file without scripts. It assumes no
  * prior knowledge: the summary comes first, then the evidence, then a glossary.
  */
-import type { JudgedPromise, RunEvent, RunRecord, TimedRequest } from '../record.ts';
-import { type Answer, answersOf, period } from './answers.ts';
+import type { GuaranteeResult, RunEvent, RunRecord, TimedRequest } from '../record.ts';
+import { type SummaryAnswer, summaryAnswersOf, period } from './answers.ts';
 import { exhibitHtml } from './exhibit-html.ts';
 import { type Content, type Html, html, table } from './html.ts';
 import { faultSpans, lengthOf } from './spans.ts';
-import { isHeadline, storyLine, toneOf } from './story.ts';
+import { isHeadline, describeEvent, toneOf } from './story.ts';
 import { STYLE } from './style.ts';
 import { timeline } from './timeline.ts';
 import { clientNames, latenciesOf, WAIT_MS_MIN, writeGaps } from './waits.ts';
 import {
   counted,
-  duration,
-  figure,
-  moment,
+  formatLabDuration,
+  formatCount,
+  formatRunTime,
   OUTCOME_TONES,
-  OUTCOME_WORDS,
+  OUTCOME_LABELS,
   paragraphsOf,
-  promiseText,
-  sentence,
-  settingText,
+  guaranteeText,
+  toSentence,
+  setupText,
   VERDICT_TONES,
 } from './words.ts';
 
@@ -57,11 +57,11 @@ export function htmlReport(record: RunRecord): string {
     <title>${scenario.title}: ${outcome} · Picket lab</title>
     <style>${STYLE}</style></head><body><main>
     ${header(record)}
-    <div class="answers">${answersOf(record).map(answerHtml)}</div>
+    <div class="answers">${summaryAnswersOf(record).map(answerHtml)}</div>
     ${hasBoards && section('Timeline', 'Seconds since the start of the run.', timeline(record))}
-    ${promisesSection(record)}
+    ${guaranteesSection(record)}
     ${exhibits}
-    ${storySection(record)}
+    ${eventsSection(record)}
     ${latencySection(record)}
     ${gapsSection(record)}
     ${repeatSection(record)}
@@ -74,43 +74,43 @@ function header(record: RunRecord): Html {
   const { scenario, outcome, summary, startedAt } = record;
   const date = `${startedAt.slice(0, 16).replace('T', ' ')} UTC`;
   return html`<header>
-    <p class="soft"><b>Picket lab</b> · ${settingText(record)} · ${duration(record.durationMs)} ·
+    <p class="soft"><b>Picket lab</b> · ${setupText(record)} · ${formatLabDuration(record.durationMs)} ·
       ${date}</p>
     <h1>${scenario.title}</h1>
     ${paragraphsOf(scenario.lesson).map((text) => html`<p class="lesson">${text}</p>`)}
-    <p class="outcome ${OUTCOME_TONES[outcome]}"><b>${OUTCOME_WORDS[outcome]}</b>
-      <span>${sentence(summary)}</span></p>
+    <p class="outcome ${OUTCOME_TONES[outcome]}"><b>${OUTCOME_LABELS[outcome]}</b>
+      <span>${toSentence(summary)}</span></p>
   </header>`;
 }
 
-function answerHtml({ question, headline, details, tone }: Answer): Html {
+function answerHtml({ question, headline, details, tone }: SummaryAnswer): Html {
   return html`<section class="card ${tone}" aria-label="${question}">
     <h2>${question}</h2><p class="headline">${unbroken(headline)}</p>${lines(details)}</section>`;
 }
 
-function promisesSection({ promises }: RunRecord): Content {
-  const isSurprise = (it: JudgedPromise): boolean =>
+function guaranteesSection({ promises }: RunRecord): Content {
+  const isSurprise = (it: GuaranteeResult): boolean =>
     it.verdict === 'broken' && it.expected === 'held';
   const items = promises
     .toSorted((a, b) => Number(isSurprise(b)) - Number(isSurprise(a)))
     .map((promise) => {
       const { verdict, evidence, atMs } = promise;
-      const when = atMs !== undefined && html`<small>at ${moment(atMs)}</small>`;
+      const when = atMs !== undefined && html`<small>at ${formatRunTime(atMs)}</small>`;
       return html`<article class="promise ${VERDICT_TONES[verdict]}">
         <div><b class="verdict">${verdict}</b>${when}</div>
-        <div><h3>${promiseText(promise)}</h3>${lines(evidence.map(sentence))}</div></article>`;
+        <div><h3>${guaranteeText(promise)}</h3>${lines(evidence.map(toSentence))}</div></article>`;
     });
   const caption = 'The guarantees that the scenario tests, with the evidence for each verdict.';
   return items.length > 0 && section('Guarantees', caption, card(items));
 }
 
-function storySection({ events }: RunRecord): Html {
+function eventsSection({ events }: RunRecord): Html {
   const item = (event: RunEvent): Html => html`<li class="${toneOf(event)}">
-    <span class="soft">${moment(event.atMs)}</span><span>${storyLine(event)}</span></li>`;
-  const story = html`<ol class="story">${events.filter(isHeadline).map(item)}</ol>
+    <span class="soft">${formatRunTime(event.atMs)}</span><span>${describeEvent(event)}</span></li>`;
+  const eventList = html`<ol class="story">${events.filter(isHeadline).map(item)}</ol>
     <details><summary>All ${counted(events.length, 'event')}</summary>
     <ol class="story">${events.map(item)}</ol></details>`;
-  return section('What happened', 'Faults, repairs and leader changes, in order.', card(story));
+  return section('What happened', 'Faults, repairs and leader changes, in order.', card(eventList));
 }
 
 function latencySection(record: RunRecord): Content {
@@ -118,8 +118,8 @@ function latencySection(record: RunRecord): Content {
     const requests = record.requests.filter(isIn);
     if (requests.length === 0) return [];
     const { answered, unanswered, medianMs, p99Ms, longestMs } = latenciesOf(requests);
-    const times = [medianMs, p99Ms, longestMs].map((ms) => (ms === undefined ? '–' : duration(ms)));
-    return [[name, ...times, figure(answered), figure(unanswered)]];
+    const times = [medianMs, p99Ms, longestMs].map((ms) => (ms === undefined ? '–' : formatLabDuration(ms)));
+    return [[name, ...times, formatCount(answered), formatCount(unanswered)]];
   };
   const rows = [
     ...row(html`<b>all writes</b>`, ({ type }) => type === 'write'),
@@ -140,10 +140,10 @@ function gapsSection(record: RunRecord): Content {
   const faults = faultSpans(record);
   const rows = gaps.slice(0, GAPS_MAX).map((gap) => {
     const during = faults.filter(({ atMs, endMs }) => atMs <= gap.endMs && endMs >= gap.atMs);
-    return [duration(lengthOf(gap)), period(gap), during.map(storyLine).join(' ') || 'none'];
+    return [formatLabDuration(lengthOf(gap)), period(gap), during.map(describeEvent).join(' ') || 'none'];
   });
   const caption =
-    `Periods of ${duration(WAIT_MS_MIN)} or more in which clients waited and no write completed` +
+    `Periods of ${formatLabDuration(WAIT_MS_MIN)} or more in which clients waited and no write completed` +
     (gaps.length > GAPS_MAX ? `: the ${GAPS_MAX} longest of ${gaps.length}.` : '.');
   const columns = ['Length', 'When', 'Active faults'];
   return rows.length > 0 && section('Gaps', caption, card(table(columns, rows)));

@@ -1,10 +1,10 @@
 /** The live status panel at the bottom of the terminal: boards, clients and the operator prompt. */
 import type { BoardState, RunEvent, RunHeading, RunMoment } from '../record.ts';
 import { type BoardSpan, boardSpans, eventsOf, faultSpans, type History } from './spans.ts';
-import { PHASE_WORDS, stateText } from './story.ts';
+import { PHASE_LABELS, stateText } from './story.ts';
 import type { Piece, Style, Terminal } from './terminal.ts';
 import { WAIT_MS_MIN } from './waits.ts';
-import { byName, counted, duration, moment } from './words.ts';
+import { byName, counted, formatLabDuration, formatRunTime } from './words.ts';
 
 export interface PanelState {
   readonly heading: RunHeading;
@@ -28,15 +28,15 @@ const MARKS: Readonly<Record<BoardState, Piece>> = {
 const MARK_MS = 500;
 const MARKS_MAX = 30;
 /** The columns reserved for name, state and fault. The history strip gets the rest. */
-const WORDS_COLUMNS = 48;
+const TEXT_COLUMNS = 48;
 
 /** Never exceeds the screen height. Client lines are dropped first, the prompt last. */
 export function panelLines(terminal: Terminal, state: PanelState): string[] {
   const { heading, events, now, request } = state;
   const history = { events, durationMs: now.atMs };
-  const phase = PHASE_WORDS[eventsOf(events, 'phase').at(-1)?.phase ?? 'starting'];
+  const phase = PHASE_LABELS[eventsOf(events, 'phase').at(-1)?.phase ?? 'starting'];
   const boards = [
-    terminal.line([`${moment(now.atMs)}  `, 'strong'], [phase, 'faint']),
+    terminal.line([`${formatRunTime(now.atMs)}  `, 'strong'], [phase, 'faint']),
     ...heading.boards.map(({ id }) => boardLine(terminal, history, id)),
   ];
   const asking = request === null ? [] : ['', ...requestLines(terminal, request)];
@@ -52,15 +52,15 @@ export function requestLines(terminal: Terminal, request: string): string[] {
 function boardLine(terminal: Terminal, history: History, id: number): string {
   const spans = boardSpans(history, id);
   const last = spans.at(-1);
-  const words = last === undefined ? 'is starting' : stateText(last);
+  const stateLabel = last === undefined ? 'is starting' : stateText(last);
   const faults = faultSpans(history)
     .filter(({ boards, isRepaired }) => !isRepaired && boards.includes(id))
     .map(({ label }) => label)
-    .filter((label) => !words.includes(label));
+    .filter((label) => !stateLabel.includes(label));
   return terminal.line(
     [`board ${id}  `, 'strong'],
-    ...strip(spans, history.durationMs, Math.min(MARKS_MAX, terminal.columns - WORDS_COLUMNS)),
-    [words, last === undefined ? 'faint' : MARKS[last.state][1]],
+    ...strip(spans, history.durationMs, Math.min(MARKS_MAX, terminal.columns - TEXT_COLUMNS)),
+    [stateLabel, last === undefined ? 'faint' : MARKS[last.state][1]],
     [faults.length > 0 ? ` (${faults.join(', ')})` : '', 'bad'],
   );
 }
@@ -87,7 +87,7 @@ function clientLines(terminal: Terminal, { clients }: RunMoment, rows: number): 
   const lines = shown.map(({ name, board, answered, waitingMs }) => {
     const isWaiting = waitOf(waitingMs) > 0;
     const style: Style = isWaiting ? 'open' : 'plain';
-    const doing = isWaiting ? `waiting ${duration(waitingMs)}` : counted(answered, 'response');
+    const doing = isWaiting ? `waiting ${formatLabDuration(waitingMs)}` : counted(answered, 'response');
     return terminal.line(
       [name.padEnd(nameColumns), 'plain'],
       [`${doing.padEnd(17)} `, style],

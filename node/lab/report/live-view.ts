@@ -4,10 +4,10 @@
  */
 import type { RunEvent, RunHeading, RunListener, RunMoment, RunRecord } from '../record.ts';
 import { panelLines, requestLines } from './live-panel.ts';
-import { isHeadline, storyLine, toneOf } from './story.ts';
+import { isHeadline, describeEvent, toneOf } from './story.ts';
 import { summaryLines } from './summary.ts';
 import { type Piece, type Screen, Terminal } from './terminal.ts';
-import { duration, moment, sentence, settingText } from './words.ts';
+import { formatLabDuration, formatRunTime, toSentence, setupText } from './words.ts';
 
 const REDRAW_MS = 100;
 const LONG_WAIT_MS = 500;
@@ -42,18 +42,18 @@ class LiveView implements RunListener {
     this.run = { heading, now };
     this.print([
       ...terminal.paragraph([heading.scenario.title, 'strong']),
-      ...terminal.paragraph([`${settingText(heading)}; seed ${heading.seed}`, 'faint']),
+      ...terminal.paragraph([`${setupText(heading)}; seed ${heading.seed}`, 'faint']),
       '',
       ...terminal.prose(heading.scenario.lesson),
     ]);
-    const look = (): void => (terminal.canRedraw ? this.drawPanel() : this.printWaits(now()));
-    this.timer = setInterval(look, REDRAW_MS).unref();
+    const poll = (): void => (terminal.canRedraw ? this.drawPanel() : this.printWaits(now()));
+    this.timer = setInterval(poll, REDRAW_MS).unref();
   }
 
   happened(event: RunEvent): void {
     this.events.push(event);
     if (this.terminal.canRedraw && !isHeadline(event)) return;
-    this.printAt(event.atMs, [storyLine(event), toneOf(event)]);
+    this.printAt(event.atMs, [describeEvent(event), toneOf(event)]);
   }
 
   asks(request: string | null): void {
@@ -80,12 +80,12 @@ class LiveView implements RunListener {
       const beforeMs = this.waitsMs.get(name) ?? 0;
       this.waitsMs.set(name, waitingMs);
       if (waitingMs >= beforeMs || beforeMs < LONG_WAIT_MS) continue;
-      this.printAt(atMs, [sentence(`${name} waited about ${duration(beforeMs)}`), 'open']);
+      this.printAt(atMs, [toSentence(`${name} waited about ${formatLabDuration(beforeMs)}`), 'open']);
     }
   }
 
   private printAt(atMs: number, text: Piece): void {
-    this.print(this.terminal.paragraph(text, [`${moment(atMs).padStart(7)}  `, 'faint']));
+    this.print(this.terminal.paragraph(text, [`${formatRunTime(atMs).padStart(7)}  `, 'faint']));
   }
 
   private print(lines: readonly string[]): void {

@@ -4,7 +4,7 @@
  */
 import { type Html, html } from './html.ts';
 
-const COLOURS = html`
+const COLORS = html`
   :root {
     color-scheme: light dark;
     --page: #f5f4f0; --card: #fff; --ink: #1b2129; --soft: #535d6a; --rule: #dddcd6;
@@ -155,4 +155,4 @@ const EXHIBITS = html`
   @media (min-width: 50rem) { .step { grid-template-columns: 1fr 1fr } }
 `;
 
-export const STYLE: Html = html`${[COLOURS, PAGE, TIMELINE, EXHIBITS]}`;
+export const STYLE: Html = html`${[COLORS, PAGE, TIMELINE, EXHIBITS]}`;

@@ -1,8 +1,8 @@
 /** The terminal summary at the end of a run: verdicts, headlines and the outcome. */
-import type { JudgedPromise, RunRecord } from '../record.ts';
-import { answersOf } from './answers.ts';
+import type { GuaranteeResult, RunRecord } from '../record.ts';
+import { summaryAnswersOf } from './answers.ts';
 import type { Terminal } from './terminal.ts';
-import { OUTCOME_TONES, promiseText, sentence, VERDICT_TONES } from './words.ts';
+import { OUTCOME_TONES, guaranteeText, toSentence, VERDICT_TONES } from './words.ts';
 
 const EVIDENCE_MAX = 3;
 const VERDICT_COLUMNS = 11;
@@ -10,16 +10,16 @@ const QUESTION_COLUMNS = 28;
 
 export function summaryLines(terminal: Terminal, record: RunRecord): string[] {
   const isWide = terminal.columns >= 2 * QUESTION_COLUMNS;
-  const answers = answersOf(record).flatMap(({ question, headline, tone }) =>
+  const answers = summaryAnswersOf(record).flatMap(({ question, headline, tone }) =>
     isWide
       ? terminal.paragraph([headline, tone], [question.padEnd(QUESTION_COLUMNS), 'strong'])
       : terminal.paragraph([`${question} ${headline}`, tone]),
   );
-  const promises = folded(record.promises).flatMap((promise) => promiseLines(terminal, promise));
+  const promises = folded(record.promises).flatMap((promise) => guaranteeLines(terminal, promise));
   const shown = titlesOf(terminal, record);
   return [
     ...[promises, answers, shown].flatMap((lines) => (lines.length > 0 ? [...lines, ''] : [])),
-    ...terminal.paragraph([sentence(record.summary), OUTCOME_TONES[record.outcome]]),
+    ...terminal.paragraph([toSentence(record.summary), OUTCOME_TONES[record.outcome]]),
   ];
 }
 
@@ -27,7 +27,7 @@ export function summaryLines(terminal: Terminal, record: RunRecord): string[] {
  * Merges the guarantees into one entry if all were skipped for the same reason. A full list would
  * scroll earlier output away, such as the reminder to plug a board back in.
  */
-function folded(promises: readonly JudgedPromise[]): readonly JudgedPromise[] {
+function folded(promises: readonly GuaranteeResult[]): readonly GuaranteeResult[] {
   const [first] = promises;
   if (first === undefined || promises.length === 1) return promises;
   const isAlike = promises.every(
@@ -36,7 +36,7 @@ function folded(promises: readonly JudgedPromise[]): readonly JudgedPromise[] {
   return isAlike ? [{ ...first, promise: 'all guarantees', expected: 'held' }] : promises;
 }
 
-function promiseLines(terminal: Terminal, promise: JudgedPromise): string[] {
+function guaranteeLines(terminal: Terminal, promise: GuaranteeResult): string[] {
   const { verdict, isAboutLoss } = promise;
   // Omit most evidence for guarantees that held, so that the summary fits on one screen.
   const evidence = verdict === 'held' && !isAboutLoss ? [] : promise.evidence;
@@ -44,11 +44,11 @@ function promiseLines(terminal: Terminal, promise: JudgedPromise): string[] {
   if (evidence.length > shown.length) shown.push('see the report for more');
   return [
     ...terminal.paragraph(
-      [promiseText(promise), 'plain'],
+      [guaranteeText(promise), 'plain'],
       [verdict.padEnd(VERDICT_COLUMNS), VERDICT_TONES[verdict]],
     ),
     ...shown.flatMap((line) =>
-      terminal.paragraph([sentence(line), 'faint'], [' '.repeat(VERDICT_COLUMNS + 2), 'plain']),
+      terminal.paragraph([toSentence(line), 'faint'], [' '.repeat(VERDICT_COLUMNS + 2), 'plain']),
     ),
   ];
 }

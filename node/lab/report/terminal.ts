@@ -49,10 +49,10 @@ export class Terminal {
 
   /** One line, truncated to the screen width. */
   line(...pieces: readonly Piece[]): string {
-    let room = this.columns;
+    let columnsLeft = this.columns;
     const painted = pieces.map(([text, style]) => {
-      const chars = [...printable(text)].slice(0, room);
-      room -= chars.length;
+      const chars = [...printable(text)].slice(0, columnsLeft);
+      columnsLeft -= chars.length;
       return this.paint(chars.join(''), style);
     });
     return painted.join('').trimEnd();

@@ -15,10 +15,10 @@ import {
   type Span,
   untilNext,
 } from './spans.ts';
-import { stateText, storyLine } from './story.ts';
+import { stateText, describeEvent } from './story.ts';
 import { timeAxis } from './time-axis.ts';
 import { clientNames, clientWaits, isAnswered, spanOf } from './waits.ts';
-import { duration, figure, STATE_WORDS } from './words.ts';
+import { formatLabDuration, formatCount, BOARD_STATE_LABELS } from './words.ts';
 
 interface Bar extends Span {
   /** Both a CSS class and a key of `LEGEND`. */
@@ -36,7 +36,7 @@ interface Lane {
 const LEGEND: Readonly<Record<string, string>> = {
   fault: 'fault',
   breach: 'guarantee broken',
-  ...STATE_WORDS,
+  ...BOARD_STATE_LABELS,
   silent: 'is starting or does not respond',
   connected: 'client is connected',
   waiting: 'client is waiting',
@@ -49,7 +49,7 @@ const COLUMN_MS_MIN = 100;
 
 export function timeline(record: RunRecord): Html {
   const groups = [
-    [...noteLanes(record), ...faultLanes(record), ...breachLanes(record), ...leaderLanes(record)],
+    [...noteLanes(record), ...faultLanes(record), ...violationLanes(record), ...leaderLanes(record)],
     record.boards.map((board) => boardLane(record, board)),
     clientNames(record).map((name) => clientLane(record, name)),
   ];
@@ -73,26 +73,26 @@ export function timeline(record: RunRecord): Html {
       ${laneHtml('', undefined, timeAxis(record.durationMs))}
     </div></div>
     <ul class="legend">
-      ${legend.map(([kind, words]) => html`<li><i class="${kind}"></i>${words}</li>`)}
+      ${legend.map(([kind, description]) => html`<li><i class="${kind}"></i>${description}</li>`)}
     </ul>
   </div>`;
 }
 
 function noteLanes({ events, durationMs }: RunRecord): Lane[] {
   const bars = untilNext(eventsOf(events, 'note'), durationMs).map((note) => {
-    return { ...note, kind: 'note', label: note.text, explanation: storyLine(note) };
+    return { ...note, kind: 'note', label: note.text, explanation: describeEvent(note) };
   });
   return stacked('Notes', bars);
 }
 
 function faultLanes(record: RunRecord): Lane[] {
   const bars = faultSpans(record).map((fault) => {
-    return { ...fault, kind: 'fault', explanation: storyLine(fault) };
+    return { ...fault, kind: 'fault', explanation: describeEvent(fault) };
   });
   return stacked('Faults', bars);
 }
 
-function breachLanes({ promises }: RunRecord): Lane[] {
+function violationLanes({ promises }: RunRecord): Lane[] {
   const bars = promises.flatMap(({ verdict, atMs, promise }) => {
     if (verdict !== 'broken' || atMs === undefined) return [];
     return { atMs, endMs: atMs, kind: 'breach', label: '', explanation: `Broken: ${promise}` };
@@ -102,7 +102,7 @@ function breachLanes({ promises }: RunRecord): Lane[] {
 
 function leaderLanes(record: RunRecord): Lane[] {
   const bars = leaderSpans(record).map((span) => {
-    return { ...span, kind: 'leading', label: `board ${span.board}`, explanation: storyLine(span) };
+    return { ...span, kind: 'leading', label: `board ${span.board}`, explanation: describeEvent(span) };
   });
   return stacked('Leader', bars);
 }
@@ -113,13 +113,13 @@ function stacked(name: string, all: readonly Bar[]): Lane[] {
 
 function boardLane(record: RunRecord, { id, rack, supply }: BoardHeading): Lane {
   const bars = boardSpans(record, id).map((span) => {
-    return { ...span, kind: span.state, label: stateText(span), explanation: storyLine(span) };
+    return { ...span, kind: span.state, label: stateText(span), explanation: describeEvent(span) };
   });
-  const struck = faultSpans(record)
+  const affected = faultSpans(record)
     .filter(({ boards }) => boards.includes(id))
-    .map((fault) => ({ ...fault, kind: 'fault struck', label: '', explanation: storyLine(fault) }));
+    .map((fault) => ({ ...fault, kind: 'fault struck', label: '', explanation: describeEvent(fault) }));
   const note = [rack && `rack ${rack}`, supply && `supply ${supply}`].filter(Boolean).join(', ');
-  return { name: `Board ${id}`, note, bars: [...bars, ...struck] };
+  return { name: `Board ${id}`, note, bars: [...bars, ...affected] };
 }
 
 function clientLane(record: RunRecord, name: string): Lane {
@@ -127,14 +127,14 @@ function clientLane(record: RunRecord, name: string): Lane {
   const connections = clientSpans(record, name)
     .filter(({ state }) => state === 'connected')
     .flatMap((span) => {
-      const bar = { ...span, kind: 'connected', label: '', explanation: storyLine(span) };
+      const bar = { ...span, kind: 'connected', label: '', explanation: describeEvent(span) };
       const label = `on board ${span.board ?? '?'}`;
       return [bar, { ...bar, ...longestUncovered(span, waits), kind: 'label', label }];
     });
   const waiting = longestFirst(waits)
     .slice(0, WAITS_MAX)
     .map((wait) => {
-      const label = duration(lengthOf(wait));
+      const label = formatLabDuration(lengthOf(wait));
       return { ...wait, kind: 'waiting', label, explanation: `${name} waits for ${label}.` };
     });
   return { name, bars: [...connections, ...waiting] };
@@ -154,7 +154,7 @@ function writesLane({ requests, durationMs }: RunRecord): Content {
   const chart = html`<svg class="writes" role="img" aria-label="Completed writes over time"
     viewBox="0 -${most} ${durationMs / columnMs} ${most}" preserveAspectRatio="none">
     <path d="${path}"/></svg>`;
-  return laneHtml('Writes', `up to ${figure(Math.round((most * 1000) / columnMs))}/s`, chart);
+  return laneHtml('Writes', `up to ${formatCount(Math.round((most * 1000) / columnMs))}/s`, chart);
 }
 
 function laneHtml(name: string, note: string | undefined, track: Content): Html {

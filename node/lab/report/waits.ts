@@ -33,7 +33,7 @@ export function clientWaits(record: RunRecord, name: string): Span[] {
   for (const { atMs, endMs, isOver } of [...slow, ...cutOff].sort((a, b) => a.atMs - b.atMs)) {
     const last = waits.at(-1);
     if (last === undefined || last.isOver || atMs > last.endMs + WAIT_MS_MIN) {
-      const fromMs = makeWayFor({ atMs, endMs }, waits);
+      const fromMs = trimOverlapping({ atMs, endMs }, waits);
       if (endMs > fromMs) waits.push({ atMs: fromMs, endMs, isOver });
     } else {
       last.endMs = Math.max(last.endMs, endMs);
@@ -46,7 +46,7 @@ export function clientWaits(record: RunRecord, name: string): Span[] {
 }
 
 /** Trims the last waits if `span` overlaps them and is longer. Returns its adjusted start. */
-function makeWayFor(span: Span, waits: { atMs: number; endMs: number }[]): number {
+function trimOverlapping(span: Span, waits: { atMs: number; endMs: number }[]): number {
   for (let last = waits.at(-1); last !== undefined && last.endMs > span.atMs; last = waits.at(-1)) {
     if (lengthOf(last) >= lengthOf(span)) return last.endMs;
     if (last.atMs < span.atMs) last.endMs = span.atMs;

@@ -1,7 +1,7 @@
 /** Formats times, numbers and states consistently for the terminal and the HTML report. */
-import type { BoardState, JudgedPromise, RunHeading, RunRecord } from '../record.ts';
+import type { BoardState, GuaranteeResult, RunHeading, RunRecord } from '../record.ts';
 
-export const STATE_WORDS: Readonly<Record<BoardState, string>> = {
+export const BOARD_STATE_LABELS: Readonly<Record<BoardState, string>> = {
   leading: 'is the leader',
   following: 'is a follower',
   observing: 'is an observer',
@@ -11,7 +11,7 @@ export const STATE_WORDS: Readonly<Record<BoardState, string>> = {
   off: 'has no power',
 };
 
-export const OUTCOME_WORDS: Readonly<Record<RunRecord['outcome'], string>> = {
+export const OUTCOME_LABELS: Readonly<Record<RunRecord['outcome'], string>> = {
   'as expected': 'As expected',
   broken: 'Broken',
   'not tried': 'Not tried',
@@ -28,17 +28,17 @@ export const OUTCOME_TONES: Readonly<Record<RunRecord['outcome'], Tone>> = {
   aborted: 'open',
 };
 
-export const VERDICT_TONES: Readonly<Record<JudgedPromise['verdict'], Tone>> = {
+export const VERDICT_TONES: Readonly<Record<GuaranteeResult['verdict'], Tone>> = {
   held: 'good',
   broken: 'bad',
   'not tried': 'open',
 };
 
-export function promiseText({ promise, expected }: JudgedPromise): string {
-  return `${capitalised(promise)}${expected === 'broken' ? ' (meant to break)' : ''}`;
+export function guaranteeText({ promise, expected }: GuaranteeResult): string {
+  return `${capitalize(promise)}${expected === 'broken' ? ' (meant to break)' : ''}`;
 }
 
-export function settingText({ kind, boards }: RunHeading): string {
+export function setupText({ kind, boards }: RunHeading): string {
   if (kind === 'model') return 'a model, without boards';
   if (boards.length === 0) return 'no board was used';
   if (kind === 'virtual' || kind === 'real') return counted(boards.length, `${kind} board`);
@@ -46,21 +46,21 @@ export function settingText({ kind, boards }: RunHeading): string {
 }
 
 /** Formats a time since the start of the run. */
-export function moment(atMs: number): string {
+export function formatRunTime(atMs: number): string {
   return `${(atMs / 1000).toFixed(1)} s`;
 }
 
-export function duration(ms: number): string {
-  if (ms >= 999.5) return moment(ms);
+export function formatLabDuration(ms: number): string {
+  if (ms >= 999.5) return formatRunTime(ms);
   return `${ms.toFixed(ms < 9.95 ? 1 : 0)} ms`;
 }
 
-export function figure(count: number): string {
+export function formatCount(count: number): string {
   return count.toLocaleString('en-US');
 }
 
 export function counted(count: number, noun: string): string {
-  return `${figure(count)} ${noun}${count === 1 ? '' : 's'}`;
+  return `${formatCount(count)} ${noun}${count === 1 ? '' : 's'}`;
 }
 
 /** Sorts `client 2` before `client 10`. */
@@ -68,12 +68,12 @@ export function byName(a: string, b: string): number {
   return a.localeCompare(b, 'en', { numeric: true });
 }
 
-export function capitalised(text: string): string {
+export function capitalize(text: string): string {
   return text.charAt(0).toUpperCase() + text.slice(1);
 }
 
-export function sentence(text: string): string {
-  return capitalised(/[.!?]$/.test(text) ? text : `${text}.`);
+export function toSentence(text: string): string {
+  return capitalize(/[.!?]$/.test(text) ? text : `${text}.`);
 }
 
 /** Splits at empty lines and unwraps the other line breaks of the scenario file. */

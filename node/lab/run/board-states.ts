@@ -2,7 +2,7 @@
  * Tracks the state of each board. Roles come from polling `srvr`, which every ZooKeeper server
  * supports. Power and process state come from the lab's own events.
  */
-import { askWord } from '../../client/four-letter-word.ts';
+import { sendFourLetterWord } from '../../client/four-letter-word.ts';
 import { epochOf, type Zxid } from '../../core/zxid.ts';
 import { exitCodeTable } from '../../runtime/exit-codes.ts';
 import type { Board, BoardEvent } from '../boards/boards.ts';
@@ -71,7 +71,7 @@ export class BoardStates {
     while (!this.isOver && !signal.aborted) {
       const [askedMs, before] = [this.clock.nowMs(), this.seen.get(sid)];
       if (before?.state !== 'off' && before?.state !== 'stopped') {
-        const answer = await askWord('srvr', { ...client, timeoutMs: ANSWER_TIMEOUT_MS, signal });
+        const answer = await sendFourLetterWord('srvr', { ...client, timeoutMs: ANSWER_TIMEOUT_MS, signal });
         if (this.seen.get(sid) === before) this.answered(sid, answer, askedMs);
       }
       await this.clock.pause(POLL_MS);
@@ -88,11 +88,11 @@ export class BoardStates {
     else if (this.stateOf(sid) === 'off') this.change(sid, 'silent', atMs, 'starting');
   }
 
-  heard(event: BoardEvent): void {
+  onBoardEvent(event: BoardEvent): void {
     const atMs = this.clock.timeOf(event.atMs);
     if (event.type === 'started') this.change(event.sid, 'silent', atMs, 'starting');
     else if (this.stateOf(event.sid) !== 'off' && !this.unplugging.includes(event.sid)) {
-      this.change(event.sid, 'stopped', atMs, event.isAsked ? undefined : endingText(event.how));
+      this.change(event.sid, 'stopped', atMs, event.isAsked ? undefined : exitText(event.how));
     }
   }
 
@@ -129,7 +129,7 @@ export class BoardStates {
   }
 }
 
-export function endingText(how: number | string): string {
+export function exitText(how: number | string): string {
   if (typeof how === 'string') return `signal ${how}`;
   const meaning = exitCodeTable.find(({ code }) => code === how)?.meaning;
   return `exit code ${how}${meaning === undefined ? '' : `: ${meaning}`}`;

@@ -1,6 +1,6 @@
 /** Describes faults and repairs for the terminal and the report. */
 import { type Fault, sidsOf } from '../boards/faults.ts';
-import { capitalised, counted, duration } from '../report/words.ts';
+import { capitalize, counted, formatLabDuration } from '../report/words.ts';
 
 const AND = new Intl.ListFormat('en-GB');
 
@@ -11,8 +11,8 @@ export interface FaultText {
 }
 
 export function faultText(fault: Fault, leader: number | undefined): FaultText {
-  const [label, text, repair] = wordsOf(fault, leader);
-  return { label, text: capitalised(text), repair: capitalised(repair) };
+  const [label, text, repair] = describeFault(fault, leader);
+  return { label, text: capitalize(text), repair: capitalize(repair) };
 }
 
 /** Describes the repair of `fault`, noting where a fault in `lasting` still has the same effect. */
@@ -23,14 +23,14 @@ export function repairText(fault: Fault, lasting: readonly Fault[]): string {
       : 'One network cut is repaired, but another is still active';
   const isStop = fault.kind === 'stop' || fault.kind === 'kill';
   const kinds: readonly Fault['kind'][] = isStop ? ['stop', 'kill', 'power'] : [fault.kind];
-  const struck = lasting.filter(({ kind }) => kinds.includes(kind)).flatMap(sidsOf);
-  const kept = fault.sids.filter((sid) => struck.includes(sid));
-  const sids = fault.sids.filter((sid) => !struck.includes(sid));
+  const affected = lasting.filter(({ kind }) => kinds.includes(kind)).flatMap(sidsOf);
+  const kept = fault.sids.filter((sid) => affected.includes(sid));
+  const sids = fault.sids.filter((sid) => !affected.includes(sid));
   const parts: string[] = [];
   if (sids.length > 0) parts.push(faultText({ ...fault, sids }, undefined).repair);
   if (kept.length > 0)
     parts.push(`one fault on ${boardsText(kept)} is repaired, but another is still active`);
-  return capitalised(parts.join('; '));
+  return capitalize(parts.join('; '));
 }
 
 export function boardsText(sids: readonly number[], leader?: number): string {
@@ -38,23 +38,23 @@ export function boardsText(sids: readonly number[], leader?: number): string {
   return `${sids.length === 1 ? 'board' : 'boards'} ${AND.format(names)}`;
 }
 
-function wordsOf(
+function describeFault(
   fault: Fault,
   leader: number | undefined,
 ): [label: string, text: string, repair: string] {
   const sids = sidsOf(fault);
-  const [who, them] = [boardsText(sids, leader), boardsText(sids)];
+  const [subject, plainSubject] = [boardsText(sids, leader), boardsText(sids)];
   const [is, s] = sids.length === 1 ? ['is', ''] : ['are', 's'];
   const part = (noun: string, boards: string): string =>
     `the ${noun}${s} ${noun === 'server' ? 'on' : 'of'} ${boards} ${is}`;
   switch (fault.kind) {
     case 'power':
-      return ['no power', `${who} ${is} unplugged`, `${them} ${is} plugged in again`];
+      return ['no power', `${subject} ${is} unplugged`, `${plainSubject} ${is} plugged in again`];
     case 'cable':
       return [
         'no cable',
-        `${part('network cable', who)} pulled`,
-        `${part('network cable', them)} reconnected`,
+        `${part('network cable', subject)} pulled`,
+        `${part('network cable', plainSubject)} reconnected`,
       ];
     case 'oneWay':
       return [
@@ -70,9 +70,9 @@ function wordsOf(
         'the network partition is repaired',
       ];
     case 'kill':
-      return ['killed', `${part('server', who)} killed`, `${part('server', them)} started again`];
+      return ['killed', `${part('server', subject)} killed`, `${part('server', plainSubject)} started again`];
     case 'hang':
-      return ['frozen', `${part('server', who)} frozen`, `${part('server', them)} resumed`];
+      return ['frozen', `${part('server', subject)} frozen`, `${part('server', plainSubject)} resumed`];
     case 'stop': {
       const { program, servers } = fault.change ?? {};
       const [label, version] =
@@ -84,40 +84,40 @@ function wordsOf(
           : 'again';
       return [
         program ? label : 'stopped',
-        `${part('server', who)} stopped gracefully`,
-        `${part('server', them)} started ${how}`,
+        `${part('server', subject)} stopped gracefully`,
+        `${part('server', plainSubject)} started ${how}`,
       ];
     }
     case 'heat':
       return [
         `${fault.celsius} °C`,
-        `${who} ${is} heated to ${fault.celsius} °C`,
-        `${them} ${is} cool again`,
+        `${subject} ${is} heated to ${fault.celsius} °C`,
+        `${plainSubject} ${is} cool again`,
       ];
     case 'clock':
       return [
         'wrong clock',
-        `${part('clock', who)} set ${fault.byMs < 0 ? 'back' : 'forward'} ` +
+        `${part('clock', subject)} set ${fault.byMs < 0 ? 'back' : 'forward'} ` +
           `by ${jumpText(Math.abs(fault.byMs))}`,
-        `${part('clock', them)} corrected`,
+        `${part('clock', plainSubject)} corrected`,
       ];
     case 'readOnlyCard':
       return [
         'read-only card',
-        `${part('SD card', who)} made read-only`,
-        `${part('SD card', them)} repaired`,
+        `${part('SD card', subject)} made read-only`,
+        `${part('SD card', plainSubject)} repaired`,
       ];
     case 'slowCard':
       return [
         'slow card',
-        `${part('SD card', who)} slowed by ${duration(fault.delayMs)} per flush`,
-        `${part('SD card', them)} back to normal speed`,
+        `${part('SD card', subject)} slowed by ${formatLabDuration(fault.delayMs)} per flush`,
+        `${part('SD card', plainSubject)} back to normal speed`,
       ];
     case 'forgetfulCard':
       return [
         'forgetful card',
-        `${part('SD card', who)} acknowledging writes without storing them`,
-        `${part('SD card', them)} storing writes again`,
+        `${part('SD card', subject)} acknowledging writes without storing them`,
+        `${part('SD card', plainSubject)} storing writes again`,
       ];
   }
 }
@@ -134,5 +134,5 @@ function jumpText(ms: number): string {
     ['minute', 60_000],
   ] as const;
   const unit = units.find(([, unitMs]) => ms % unitMs === 0);
-  return unit === undefined ? duration(ms) : counted(ms / unit[1], unit[0]);
+  return unit === undefined ? formatLabDuration(ms) : counted(ms / unit[1], unit[0]);
 }

@@ -6,7 +6,7 @@ import { ErrorCode } from '../../core/request/error-code.ts';
 import type { Board } from '../boards/boards.ts';
 
 /** On real boards, the lab writes only under this znode. */
-export const OWN_ZNODE = '/picket-lab';
+export const LAB_ZNODE = '/picket-lab';
 
 const SESSION_TIMEOUT_MS = 10_000;
 const IN_FLIGHT_MAX = 200;
@@ -24,20 +24,20 @@ export function readTree(board: Board, root: string, signal: AbortSignal): Promi
 }
 
 /** Whether the board can open a session, which requires a commit. */
-export function takesSession(board: Board, signal: AbortSignal): Promise<true | null> {
+export function opensSession(board: Board, signal: AbortSignal): Promise<true | null> {
   return withClient([board], signal, async () => true as const);
 }
 
 /** Deletes or empties the lab's znode. Null if the boards do not respond or return an error. */
-export function resetOwnTree(
+export function resetLabTree(
   boards: readonly Board[],
   to: 'absent' | 'empty',
   signal: AbortSignal,
 ): Promise<true | null> {
   return withClient(boards, signal, async (client) => {
-    const paths = [...(await znodesOf(client, OWN_ZNODE)).keys()].reverse();
+    const paths = [...(await znodesOf(client, LAB_ZNODE)).keys()].reverse();
     await forEachPath(paths, (path) => client.delete(path));
-    if (to === 'empty') await client.create(OWN_ZNODE, '');
+    if (to === 'empty') await client.create(LAB_ZNODE, '');
     return true as const;
   });
 }

@@ -1,16 +1,16 @@
 /** Checks a scenario against real boards, which may differ from the layout in its file. */
 import type { Board, BoardPlan } from '../boards/boards.ts';
-import { Promised } from '../promises/catalogue.ts';
+import { Guarantee } from '../promises/catalogue.ts';
 import type { Scenario } from '../scenario/scenario.ts';
 import { boardsText } from './fault-text.ts';
 
 /** With fewer voters, a single failure breaks the quorum. */
 const VOTERS_MIN = 3;
-const NEED_A_MAJORITY: readonly string[] = [Promised.writesGoOn, Promised.newLeader];
+const NEED_A_MAJORITY: readonly string[] = [Guarantee.writesContinue, Guarantee.newLeader];
 
 /** The reason why the scenario cannot run on these real boards; null if it can. */
-export function misfitOf(
-  { workload, layout, promises }: Scenario,
+export function incompatibilityOf(
+  { workload, layout, guarantees: promises }: Scenario,
   boards: readonly Pick<Board, 'sid' | 'isObserver'>[],
 ): string | null {
   const subject = `The workload ${workload.name}`;

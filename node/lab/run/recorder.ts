@@ -1,8 +1,8 @@
 /** Collects the events and requests of a run, and tracks which clients are waiting. */
-import type { Happening, RunEvent, RunMoment, TimedRequest } from '../record.ts';
+import type { EventBody, RunEvent, RunMoment, TimedRequest } from '../record.ts';
 import type { RunClock } from './run-clock.ts';
 
-type ClientState = Extract<Happening, { type: 'client' }>['state'];
+type ClientState = Extract<EventBody, { type: 'client' }>['state'];
 
 interface Client {
   board: number | null;
@@ -26,8 +26,8 @@ export class Recorder {
   }
 
   /** Drops events after the end of the run, because they are caused by the cleanup. */
-  add(happening: Happening, atMs = this.clock.nowMs()): RunEvent {
-    const event = { ...happening, atMs: rounded(atMs) };
+  add(body: EventBody, atMs = this.clock.nowMs()): RunEvent {
+    const event = { ...body, atMs: rounded(atMs) };
     if (this.clock.signal.aborted) return event;
     this.events.push(event);
     this.onEvent(event);

@@ -10,29 +10,29 @@ import {
   BoardsError,
   type BoardsOptions,
   LayoutError,
-  type OverheardVote,
+  type CapturedVote,
 } from '../boards/boards.ts';
 import { checkDiskSpace } from '../boards/local/disk-space.ts';
 import { openBoards } from '../boards/open-boards.ts';
-import { judgeBoards, noCrash, recovery } from '../promises/after-the-run.ts';
-import { Promised } from '../promises/catalogue.ts';
-import { conclude, type Judgement } from '../promises/conclusion.ts';
+import { checkBoardGuarantees, noCrash, recovery } from '../promises/after-the-run.ts';
+import { Guarantee } from '../promises/catalogue.ts';
+import { conclude, type RunFindings } from '../promises/conclusion.ts';
 import { logLines } from '../promises/findings.ts';
 import type { Phase, RunHeading, RunListener, RunRecord } from '../record.ts';
-import { duration, figure, sentence } from '../report/words.ts';
+import { formatLabDuration, formatCount, toSentence } from '../report/words.ts';
 import { type PlannedStep, planOf } from '../scenario/plan.ts';
 import type { Scenario } from '../scenario/scenario.ts';
 import { DOMAIN } from '../scenario/targets.ts';
-import type { RunningWorkload, Stage } from '../workload.ts';
+import type { RunningWorkload, WorkloadContext } from '../workload.ts';
 import { BoardStates } from './board-states.ts';
-import { Director } from './director.ts';
+import { StepExecutor } from './director.ts';
 import { boardsText } from './fault-text.ts';
-import { OWN_ZNODE, resetOwnTree } from './own-tree.ts';
-import { misfitOf } from './real-fit.ts';
+import { LAB_ZNODE, resetLabTree } from './own-tree.ts';
+import { incompatibilityOf } from './real-fit.ts';
 import { Recorder } from './recorder.ts';
 import { RunClock } from './run-clock.ts';
-import { awaitAllBoards, type Scene } from './scene.ts';
-import { stageOf } from './stage.ts';
+import { awaitAllBoards, type RunState } from './scene.ts';
+import { createWorkloadContext } from './stage.ts';
 
 /** All requests are kept in memory until the final checks. */
 const REQUESTS_MAX = 400_000;
@@ -40,7 +40,7 @@ const REQUESTS_MAX = 400_000;
 export interface RunOptions extends Pick<RunHeading, 'version' | 'seed' | 'command'> {
   readonly scenario: Scenario;
   readonly boards: Pick<BoardsOptions, 'kind' | 'other' | 'real'>;
-  readonly patienceMs: number;
+  readonly waitTimeoutMs: number;
   readonly listener: RunListener;
   /** Interrupts the run. */
   readonly signal: AbortSignal;
@@ -53,20 +53,20 @@ export function runScenario(options: RunOptions): Promise<RunRecord> {
 
 class Run {
   private readonly options: RunOptions;
-  private readonly ending = new AbortController();
-  private readonly clock = new RunClock(this.ending.signal);
+  private readonly abortController = new AbortController();
+  private readonly clock = new RunClock(this.abortController.signal);
   private readonly recorder: Recorder;
   private readonly states: BoardStates;
-  private readonly votes: OverheardVote[] = [];
-  private readonly endings: Scene['endings'] = [];
+  private readonly votes: CapturedVote[] = [];
+  private readonly exits: RunState['exits'] = [];
   private boards: Boards | null = null;
-  private fullDisk: Judgement | undefined;
+  private fullDisk: RunFindings | undefined;
 
   constructor(options: RunOptions) {
     this.options = options;
     this.recorder = new Recorder(this.clock, (event) => options.listener.happened(event));
     this.states = new BoardStates(this.clock, this.recorder);
-    setMaxListeners(0, this.ending.signal);
+    setMaxListeners(0, this.abortController.signal);
   }
 
   async execute(): Promise<RunRecord> {
@@ -77,20 +77,20 @@ class Run {
       const heading = headingOf(this.options, this.boards?.all ?? []);
       listener.began(heading, () => this.recorder.moment());
       if (obstacle !== undefined) this.recorder.add({ type: 'not tried', text: obstacle });
-      const judgement =
+      const runFindings =
         obstacle === undefined
-          ? await Promise.race([this.play().catch(abortedBy), this.interruption()])
+          ? await Promise.race([this.runPhases().catch(abortedBy), this.interruption()])
           : { obstacle };
       record = {
         ...heading,
-        ...conclude(scenario, judgement),
+        ...conclude(scenario, runFindings),
         durationMs: Math.ceil(this.clock.nowMs()),
-        exhibits: judgement.exhibits ?? [],
+        exhibits: runFindings.exhibits ?? [],
         events: [...this.recorder.events].sort((a, b) => a.atMs - b.atMs),
         requests: [...this.recorder.requests, ...this.recorder.unanswered()],
       };
     } finally {
-      this.ending.abort();
+      this.abortController.abort();
       await this.boards?.close();
     }
     listener.ended(record);
@@ -105,20 +105,20 @@ class Run {
       this.boards = await openBoards({
         ...boards,
         layout: scenario.layout,
-        onEvent: (event) => this.heard(event),
-        onVote: scenario.workload.hearsVotes
+        onEvent: (event) => this.onBoardEvent(event),
+        onVote: scenario.workload.capturesVotes
           ? (vote) => this.votes.push({ ...vote, atMs: this.clock.timeOf(vote.atMs) })
           : undefined,
       });
       return undefined;
     } catch (error) {
-      if (error instanceof LayoutError) return sentence(error.message);
+      if (error instanceof LayoutError) return toSentence(error.message);
       throw error;
     }
   }
 
-  private heard(event: BoardEvent): void {
-    this.states.heard(event);
+  private onBoardEvent(event: BoardEvent): void {
+    this.states.onBoardEvent(event);
     if (event.type !== 'ended' || event.isAsked || this.boards === null) return;
     try {
       checkDiskSpace(this.boards.all.length, 'toGoOn');
@@ -127,14 +127,14 @@ class Run {
       this.fullDisk = abortedBy(error);
       return;
     }
-    this.endings.push({
+    this.exits.push({
       ...event,
       atMs: this.clock.timeOf(event.atMs),
       log: logLines(this.boards, event.sid),
     });
   }
 
-  private async interruption(): Promise<Judgement> {
+  private async interruption(): Promise<RunFindings> {
     const { signal } = this.options;
     await this.clock.until(
       Number.POSITIVE_INFINITY,
@@ -145,125 +145,125 @@ class Run {
     );
     if (this.fullDisk !== undefined) return this.fullDisk;
     const tooLong =
-      `A run can record at most ${figure(REQUESTS_MAX)} requests; ` +
+      `A run can record at most ${formatCount(REQUESTS_MAX)} requests; ` +
       'shorten it, or use fewer clients.';
     return { obstacle: signal.aborted ? 'The run was interrupted.' : tooLong, isAborted: true };
   }
 
-  private async play(): Promise<Judgement> {
-    const { scenario, seed, patienceMs } = this.options;
-    const { clock, recorder, states, boards, votes, endings } = this;
-    const faults: Scene['faults'] = [];
-    const lent = { scenario, seed, patienceMs, clock, recorder, boards, votes, faults };
+  private async runPhases(): Promise<RunFindings> {
+    const { scenario, seed, waitTimeoutMs } = this.options;
+    const { clock, recorder, states, boards, votes, exits } = this;
+    const faults: RunState['faults'] = [];
+    const shared = { scenario, seed, waitTimeoutMs, clock, recorder, boards, votes, faults };
     const plan = planOf(scenario.steps, boards?.all.map(({ sid }) => sid) ?? [], seed);
     if (boards === null) {
       this.enter('running');
-      const model = await scenario.workload.start(stageOf({ ...lent, inject: async () => null }));
-      await this.follow(plan, null, model);
+      const model = await scenario.workload.start(createWorkloadContext({ ...shared, inject: async () => null }));
+      await this.executePlan(plan, null, model);
       return await model.finish();
     }
 
-    const scene: Scene = {
+    const run: RunState = {
       scenario,
-      patienceMs,
+      waitTimeoutMs,
       clock,
       recorder,
       states,
       boards,
-      endings,
+      exits,
       faults,
     };
-    const director = new Director(scene, 'ask' in (this.options.boards.real?.switching ?? {}));
-    const stage = stageOf({ ...lent, inject: (fault) => director.inject(fault) });
-    const firstFaults = planOf(scenario.firstFaults, stage.boardIds, seed);
-    director.rehearse([...firstFaults, ...plan]);
-    if (director.obstacle !== undefined) return { obstacle: director.obstacle };
-    const misfit = boards.kind === 'real' ? misfitOf(scenario, boards.all) : null;
-    if (misfit !== null) {
-      recorder.add({ type: 'not tried', text: misfit });
-      return { obstacle: misfit };
+    const executor = new StepExecutor(run, 'ask' in (this.options.boards.real?.switching ?? {}));
+    const context = createWorkloadContext({ ...shared, inject: (fault) => executor.inject(fault) });
+    const firstFaults = planOf(scenario.firstFaults, context.boardIds, seed);
+    executor.checkSupported([...firstFaults, ...plan]);
+    if (executor.obstacle !== undefined) return { obstacle: executor.obstacle };
+    const incompatibility = boards.kind === 'real' ? incompatibilityOf(scenario, boards.all) : null;
+    if (incompatibility !== null) {
+      recorder.add({ type: 'not tried', text: incompatibility });
+      return { obstacle: incompatibility };
     }
 
     this.enter('starting');
-    await this.follow(firstFaults, director, null);
-    await this.start(scene);
+    await this.executePlan(firstFaults, executor, null);
+    await this.start(run);
     try {
-      return await this.work(scene, director, stage, plan);
+      return await this.runSteps(run, executor, context, plan);
     } catch (error) {
       // A server crash may be the cause of the error.
-      const crash = noCrash(scene);
-      const findings = crash.verdict === 'broken' ? { [Promised.noCrash]: crash } : {};
+      const crash = noCrash(run);
+      const findings = crash.verdict === 'broken' ? { [Guarantee.noCrash]: crash } : {};
       return { ...abortedBy(error), findings };
     }
   }
 
-  private async work(
-    scene: Scene,
-    director: Director,
-    stage: Stage,
+  private async runSteps(
+    run: RunState,
+    executor: StepExecutor,
+    context: WorkloadContext,
     plan: readonly PlannedStep[],
-  ): Promise<Judgement> {
-    const { scenario, boards, clock } = scene;
-    const workload = await scenario.workload.start(stage).catch((error: unknown) => {
+  ): Promise<RunFindings> {
+    const { scenario, boards, clock } = run;
+    const workload = await scenario.workload.start(context).catch((error: unknown) => {
       if (!(error instanceof BoardsError) || scenario.firstFaults.length === 0) throw error;
       throw new BoardsError(
-        `${sentence(error.message)} A new ensemble starts only when all its boards are online; ` +
+        `${toSentence(error.message)} A new ensemble starts only when all its boards are online; ` +
           'move the faults under "from the start" to "steps".',
       );
     });
 
     this.enter('running');
-    await this.follow(plan, director, workload);
-    await director.repairAll();
+    await this.executePlan(plan, executor, workload);
+    await executor.repairAll();
 
     this.enter('settling');
-    const recovered = await recovery(scene);
+    const recovered = await recovery(run);
     const result = await workload.finish();
 
     this.enter('judging');
-    const findings = { ...(await judgeBoards(scene, result)), [Promised.recovery]: recovered };
-    if (boards.kind === 'real' && !(await resetOwnTree(boards.all, 'absent', clock.signal))) {
-      stage.note(`${OWN_ZNODE} could not be removed; the next run will remove it.`);
+    const findings = { ...(await checkBoardGuarantees(run, result)), [Guarantee.recovery]: recovered };
+    if (boards.kind === 'real' && !(await resetLabTree(boards.all, 'absent', clock.signal))) {
+      context.note(`${LAB_ZNODE} could not be removed; the next run will remove it.`);
     }
-    return { ...result, findings, obstacle: director.obstacle };
+    return { ...result, findings, obstacle: executor.obstacle };
   }
 
-  private async start(scene: Scene): Promise<void> {
-    const { boards, clock, states, endings, faults, patienceMs } = scene;
+  private async start(run: RunState): Promise<void> {
+    const { boards, clock, states, exits, faults, waitTimeoutMs } = run;
     await boards.start();
     for (const board of boards.all) void states.watch(board);
     let missing: number[] | undefined;
     // With faults that are active from the start, some boards may never serve.
     if (faults.length > 0) missing = [];
     else
-      void awaitAllBoards(scene).then((sids) => {
+      void awaitAllBoards(run).then((sids) => {
         missing = sids;
       });
-    await clock.until(Number.POSITIVE_INFINITY, () => missing ?? endings[0]);
-    for (const { sid, log } of endings) {
+    await clock.until(Number.POSITIVE_INFINITY, () => missing ?? exits[0]);
+    for (const { sid, log } of exits) {
       throw new BoardsError([`The server on board ${sid} did not start.`, ...log].join(' '));
     }
     for (const sid of missing ?? []) {
       const text =
-        `${boardsText(missing ?? [])} did not start serving within ${duration(patienceMs)}, ` +
+        `${boardsText(missing ?? [])} did not start serving within ${formatLabDuration(waitTimeoutMs)}, ` +
         'before any fault was injected; on a slow machine, increase --patience.';
       throw new BoardsError([text, ...logLines(boards, sid)].join(' '));
     }
-    if (boards.kind === 'real' && !(await resetOwnTree(boards.all, 'empty', clock.signal))) {
-      throw new BoardsError(`The lab could not create ${OWN_ZNODE}; the ACL of / must allow that.`);
+    if (boards.kind === 'real' && !(await resetLabTree(boards.all, 'empty', clock.signal))) {
+      throw new BoardsError(`The lab could not create ${LAB_ZNODE}; the ACL of / must allow that.`);
     }
   }
 
-  private async follow(
+  private async executePlan(
     plan: readonly PlannedStep[],
-    director: Director | null,
+    executor: StepExecutor | null,
     workload: RunningWorkload | null,
   ): Promise<void> {
     for (const step of plan) {
-      if (director?.obstacle !== undefined) return;
+      if (executor?.obstacle !== undefined) return;
       if (step.action.type === 'wait') await this.clock.pause(step.ms ?? 0);
       else if (step.action.type === 'workload') await workload?.step?.(step.action.sentence);
-      else await director?.carryOut(step);
+      else await executor?.executeStep(step);
       this.clock.signal.throwIfAborted();
     }
   }
@@ -275,9 +275,9 @@ class Run {
 }
 
 /** Converts a board, client or system error into an aborted run. Rethrows programming errors. */
-function abortedBy(error: unknown): Judgement {
+function abortedBy(error: unknown): RunFindings {
   if (!(error instanceof BoardsError || (error instanceof Error && 'code' in error))) throw error;
-  return { obstacle: sentence(error.message), isAborted: true };
+  return { obstacle: toSentence(error.message), isAborted: true };
 }
 
 function headingOf(

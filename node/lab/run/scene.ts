@@ -6,22 +6,22 @@ import type { BoardStates } from './board-states.ts';
 import type { Recorder } from './recorder.ts';
 import type { RunClock } from './run-clock.ts';
 
-export interface Scene {
+export interface RunState {
   readonly scenario: Scenario;
   readonly clock: RunClock;
   readonly recorder: Recorder;
   readonly boards: Boards;
   readonly states: BoardStates;
   /** The timeout for anything that must eventually happen, such as an election. */
-  readonly patienceMs: number;
-  readonly faults: MadeFault[];
+  readonly waitTimeoutMs: number;
+  readonly faults: InjectedFault[];
   /** Server exits that the lab did not request, each with the last lines of the log. */
-  readonly endings: (Extract<BoardEvent, { type: 'ended' }> & {
+  readonly exits: (Extract<BoardEvent, { type: 'ended' }> & {
     readonly log: readonly string[];
   })[];
 }
 
-export interface MadeFault {
+export interface InjectedFault {
   readonly fault: Fault;
   /** The boards that the fault targets. */
   readonly sids: readonly number[];
@@ -34,7 +34,7 @@ export interface MadeFault {
   /** When the fault started to take effect. */
   readonly fromMs: number;
   /** When the fault was confirmed on all its boards. On real boards, this is seconds later. */
-  readonly certainMs: number;
+  readonly confirmedMs: number;
   /** When the repair started; Infinity until then. */
   toMs: number;
 }
@@ -44,11 +44,11 @@ export async function awaitAllBoards({
   clock,
   boards,
   states,
-  patienceMs,
-}: Scene): Promise<number[]> {
+  waitTimeoutMs,
+}: RunState): Promise<number[]> {
   const sinceMs = clock.nowMs();
   const missing = (): number[] =>
     boards.all.map(({ sid }) => sid).filter((sid) => !states.serves(sid, sinceMs));
-  await clock.until(patienceMs, () => missing().length === 0);
+  await clock.until(waitTimeoutMs, () => missing().length === 0);
   return missing();
 }

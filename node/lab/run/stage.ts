@@ -1,42 +1,42 @@
 /** Builds the context that a run passes to its workload: clients, clock and recorder. */
 import { ZooKeeperError } from '../../client/client-error.ts';
-import { askWord } from '../../client/four-letter-word.ts';
+import { sendFourLetterWord } from '../../client/four-letter-word.ts';
 import { ZooKeeperClient } from '../../client/zookeeper-client.ts';
 import { Prng } from '../../core/prng.ts';
 import { ErrorCode } from '../../core/request/error-code.ts';
-import { type Board, type Boards, BoardsError, type OverheardVote } from '../boards/boards.ts';
-import type { Stage } from '../workload.ts';
+import { type Board, type Boards, BoardsError, type CapturedVote } from '../boards/boards.ts';
+import type { WorkloadContext } from '../workload.ts';
 import { boardsText } from './fault-text.ts';
-import { addressOf, OWN_ZNODE } from './own-tree.ts';
-import type { Scene } from './scene.ts';
+import { addressOf, LAB_ZNODE } from './own-tree.ts';
+import type { RunState } from './scene.ts';
 
 const SESSION_TIMEOUT_MS = 10_000;
 const WORD_TIMEOUT_MS = 5000;
 const UNANSWERED: readonly number[] = [ErrorCode.connectionLoss, ErrorCode.sessionExpired];
 
-interface StageOptions
-  extends Pick<Scene, 'scenario' | 'clock' | 'recorder' | 'patienceMs' | 'faults'> {
+interface WorkloadContextOptions
+  extends Pick<RunState, 'scenario' | 'clock' | 'recorder' | 'waitTimeoutMs' | 'faults'> {
   /** Null for a model. */
   readonly boards: Boards | null;
-  readonly inject: Stage['inject'];
+  readonly inject: WorkloadContext['inject'];
   readonly seed: number;
-  readonly votes: readonly OverheardVote[];
+  readonly votes: readonly CapturedVote[];
 }
 
-export function stageOf(options: StageOptions): Stage {
-  const { scenario, clock, recorder, boards, seed, votes, patienceMs } = options;
+export function createWorkloadContext(options: WorkloadContextOptions): WorkloadContext {
+  const { scenario, clock, recorder, boards, seed, votes, waitTimeoutMs } = options;
   const all = boards?.all ?? [];
-  let turn = 0;
+  let nextBoard = 0;
   return {
     prng: new Prng(seed),
     inject: options.inject,
-    lastingFaults: () =>
+    activeFaults: () =>
       options.faults.filter(({ toMs }) => toMs > clock.nowMs()).map(({ fault }) => fault),
     boards: all,
     boardIds: all.map(({ sid }) => sid),
     clientCount: scenario.clients,
     recorder,
-    patienceMs,
+    waitTimeoutMs,
     events: recorder.events,
     signal: clock.signal,
     votes,
@@ -48,14 +48,14 @@ export function stageOf(options: StageOptions): Stage {
     connect(name, sids) {
       const chosen = all.filter(({ sid }) => sids?.includes(sid) ?? true);
       // Spread the clients over the boards, so that a fault on any board affects a client.
-      const first = turn++ % chosen.length;
+      const first = nextBoard++ % chosen.length;
       return connect(name, [...chosen.slice(first), ...chosen.slice(0, first)], options);
     },
     async askWord(sid, word) {
       const board = all.find((it) => it.sid === sid);
       return board === undefined
         ? ''
-        : await askWord(word, {
+        : await sendFourLetterWord(word, {
             ...board.client,
             timeoutMs: WORD_TIMEOUT_MS,
             signal: clock.signal,
@@ -80,11 +80,11 @@ export function stageOf(options: StageOptions): Stage {
 async function connect(
   name: string,
   chosen: readonly Board[],
-  { clock, recorder, boards, patienceMs }: StageOptions,
+  { clock, recorder, boards, waitTimeoutMs }: WorkloadContextOptions,
 ): Promise<ZooKeeperClient> {
   clock.signal.throwIfAborted();
   const client: ZooKeeperClient = new ZooKeeperClient({
-    connectString: chosen.map(addressOf).join() + (boards?.kind === 'real' ? OWN_ZNODE : ''),
+    connectString: chosen.map(addressOf).join() + (boards?.kind === 'real' ? LAB_ZNODE : ''),
     sessionTimeoutMs: SESSION_TIMEOUT_MS,
     shuffle: (hosts) => hosts,
     onState: (event) => {
@@ -96,7 +96,7 @@ async function connect(
   });
   clock.signal.addEventListener('abort', () => client.close());
   if (
-    await clock.until(patienceMs, () =>
+    await clock.until(waitTimeoutMs, () =>
       client.connect().then(
         () => true,
         () => false,

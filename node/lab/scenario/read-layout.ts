@@ -3,7 +3,7 @@
 import { findKnownKey, nearestKnownKey } from '../../config/keys/known-keys.ts';
 import type { BoardPlan, Layout } from '../boards/boards.ts';
 import { BOARDS_MAX, refusedSettings } from '../boards/local/zoo-cfg.ts';
-import { Mistake, quote, suggestion } from './mistake.ts';
+import { ScenarioValueError, quote, suggestion } from './mistake.ts';
 import { DOMAIN, parseTarget } from './targets.ts';
 import { countOf, sentenceOf, textOf, type Value, type YamlValues } from './yaml-values.ts';
 
@@ -55,11 +55,11 @@ export function readLayout(yaml: YamlValues, keys: ReadonlyMap<string, Value>): 
   yaml.read(keys.get('observers'), (value) => {
     const names = yaml.list(value, sentenceOf).join(', ');
     if (/^\d+$/.test(names))
-      throw new Mistake(`list which boards are observers, not how many: "board ${length}"`);
+      throw new ScenarioValueError(`list which boards are observers, not how many: "board ${length}"`);
     if (names === '') return;
     change(numbersOf(names, boards), () => ({ isObserver: true }));
     if (boards.filter(({ isObserver }) => !isObserver).length < 2)
-      throw new Mistake('observers need an ensemble; keep at least two voting boards');
+      throw new ScenarioValueError('observers need an ensemble; keep at least two voting boards');
   });
   for (const [key, domain] of [
     ['racks', DOMAIN.rack],
@@ -67,29 +67,29 @@ export function readLayout(yaml: YamlValues, keys: ReadonlyMap<string, Value>): 
   ] as const) {
     eachEntry(key, 'a: boards 1 and 2', (name, value) => {
       if (!/^[\w-]{1,32}$/.test(name))
-        throw new Mistake(
+        throw new ScenarioValueError(
           `${quote(name)} is not a valid name; use one word of up to 32 letters (a to z) and ` +
             'digits',
         );
       change(listed(value), ({ domains = {} }, sid) => {
         if (domain in domains)
-          throw new Mistake(`board ${sid} is listed twice under "${key}"; remove one entry`);
+          throw new ScenarioValueError(`board ${sid} is listed twice under "${key}"; remove one entry`);
         return { domains: { ...domains, [domain]: name } };
       });
     });
   }
-  eachEntry('software', 'board 1: apache', (who, value) => {
+  eachEntry('software', 'board 1: apache', (target, value) => {
     const name = sentenceOf(value);
     const program = PROGRAMS.find((known) => known === name);
     if (program === undefined)
-      throw new Mistake(`the lab cannot run ${quote(name)}; ${suggestion(name, PROGRAMS)}`);
-    change(numbersOf(who, boards), () => ({ program }));
+      throw new ScenarioValueError(`the lab cannot run ${quote(name)}; ${suggestion(name, PROGRAMS)}`);
+    change(numbersOf(target, boards), () => ({ program }));
   });
-  eachEntry('server lists', 'boards 1 and 2: boards 1, 2 and 3', (who, value) => {
+  eachEntry('server lists', 'boards 1 and 2: boards 1, 2 and 3', (target, value) => {
     const servers = [...new Set(listed(value))];
-    change(numbersOf(who, boards), (_, sid) => {
+    change(numbersOf(target, boards), (_, sid) => {
       if (servers.includes(sid)) return { servers };
-      throw new Mistake(`board ${sid} is missing from its own list; add it`);
+      throw new ScenarioValueError(`board ${sid} is missing from its own list; add it`);
     });
   });
   return { boards, config: readSettings(yaml, keys.get('settings')) };
@@ -103,15 +103,15 @@ function readSettings(yaml: YamlValues, settings: Value | undefined): Record<str
       if (findKnownKey(key) === undefined) {
         const nearest = nearestKnownKey(key);
         const remedy = nearest === undefined ? 'remove it' : `did you mean "${nearest}"?`;
-        throw new Mistake(`${quote(key)} is not a zoo.cfg key; ${remedy}`);
+        throw new ScenarioValueError(`${quote(key)} is not a zoo.cfg key; ${remedy}`);
       }
       if (!SETTABLE.test(key))
-        throw new Mistake(
+        throw new ScenarioValueError(
           `a scenario may set only timeouts, limits and picket.fault keys; remove ${quote(key)}`,
         );
       const text = sentenceOf(value);
       if (!/^[\w.-]+$/.test(text))
-        throw new Mistake(`${key} is ${quote(text)}; write one number or word`);
+        throw new ScenarioValueError(`${key} is ${quote(text)}; write one number or word`);
       config[key] = text;
     });
   }
@@ -125,7 +125,7 @@ function numbersOf(text: string, boards: readonly BoardPlan[]): number[] {
   return parseTarget(text, boards).flatMap((part) => {
     if (typeof part === 'number') return part;
     if (part === 'all boards') return boards.map((_, index) => index + 1);
-    throw new Mistake(
+    throw new ScenarioValueError(
       `${quote(text)} is not allowed here; list boards by number, like "boards 1 and 2"`,
     );
   });

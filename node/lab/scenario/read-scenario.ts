@@ -2,7 +2,7 @@
 import fs from 'node:fs';
 import path from 'node:path';
 import { templateIn } from '../../config/near-misses.ts';
-import { readWrittenFile } from '../../config/written-text.ts';
+import { readTextFile } from '../../config/written-text.ts';
 import type { BoardPlan } from '../boards/boards.ts';
 import { BUSY, MIXED } from '../clients/mixed-workload.ts';
 import { DIGESTS } from '../course/digests.ts';
@@ -12,10 +12,10 @@ import { QUORUM } from '../course/quorum.ts';
 import { REGISTRY } from '../course/registry.ts';
 import { STATE_MACHINE } from '../course/state-machine.ts';
 import { VECTOR } from '../course/vector.ts';
-import { Promised, promisesNamed, USUAL } from '../promises/catalogue.ts';
-import { ToClients } from '../promises/to-clients.ts';
+import { Guarantee, expandGuarantees, DEFAULT_GUARANTEES } from '../promises/catalogue.ts';
+import { ClientGuarantee } from '../promises/to-clients.ts';
 import type { Workload } from '../workload.ts';
-import { didYouMean, Mistake, quote, suggestion } from './mistake.ts';
+import { didYouMean, ScenarioValueError, quote, suggestion } from './mistake.ts';
 import { sizeOf } from './plan.ts';
 import { LAYOUT_KEYS, readLayout } from './read-layout.ts';
 import type { Action, FaultStep, Scenario, Step } from './scenario.ts';
@@ -55,7 +55,7 @@ export class ScenarioError extends Error {}
 
 /** Throws ScenarioError or WrittenFileError. */
 export function readScenario(file: string): Scenario {
-  return parseScenario(file, readWrittenFile(file, FILE_BYTES_MAX).text);
+  return parseScenario(file, readTextFile(file, FILE_BYTES_MAX).text);
 }
 
 export function namesIn(folder: string): string[] {
@@ -81,16 +81,16 @@ export function findScenario(folder: string, nameOrFile: string): Scenario {
 export function parseScenario(file: string, text: string): Scenario {
   const yaml = new YamlValues(text);
   const scenario =
-    yaml.mistakes.length === 0 ? scenarioOf(yaml, path.parse(file).name, text) : null;
-  if (scenario !== null && yaml.mistakes.length === 0) return scenario;
-  const mistakes = yaml.mistakes.sort((a, b) => a.line - b.line);
+    yaml.problems.length === 0 ? scenarioOf(yaml, path.parse(file).name, text) : null;
+  if (scenario !== null && yaml.problems.length === 0) return scenario;
+  const mistakes = yaml.problems.sort((a, b) => a.line - b.line);
   const lines = text.split('\n');
-  const said = mistakes.map((it) => {
+  const messages = mistakes.map((it) => {
     // Single braces and brackets are YAML syntax, not template placeholders.
     const template = templateIn(/(\{\{|\$\{).*/.exec(lines[it.line - 1] ?? '')?.[0] ?? '');
     return `${file}:${it.line}: ${template ?? it.text}`;
   });
-  throw new ScenarioError(said.join('\n'));
+  throw new ScenarioError(messages.join('\n'));
 }
 
 function scenarioOf(yaml: YamlValues, name: string, text: string): Scenario {
@@ -105,7 +105,7 @@ function scenarioOf(yaml: YamlValues, name: string, text: string): Scenario {
         `the workload ${workload.name} is a model without boards; remove "${key}"`,
       );
   }
-  if (!keys.has('steps') && !workload.isModel && yaml.mistakes.length === 0) {
+  if (!keys.has('steps') && !workload.isModel && yaml.problems.length === 0) {
     yaml.refuse(yaml.root, 'this scenario has no steps; add "steps: unplug the leader for 3s"');
   }
   const { boards, config = {} } = workload.isModel ? { boards: [] } : readLayout(yaml, keys);
@@ -113,7 +113,7 @@ function scenarioOf(yaml: YamlValues, name: string, text: string): Scenario {
     const needed = workload.needs?.(
       boards.map(({ isObserver = false }, index) => ({ sid: index + 1, isObserver })),
     );
-    if (needed) throw new Mistake(`the workload ${workload.name} needs ${needed}`);
+    if (needed) throw new ScenarioValueError(`the workload ${workload.name} needs ${needed}`);
   });
   const reader = new StepReader(yaml, boards, workload);
   const firstFaults = yaml.list(keys.get('from the start'), (value) => reader.firstFault(value));
@@ -121,9 +121,9 @@ function scenarioOf(yaml: YamlValues, name: string, text: string): Scenario {
   yaml.read(keys.get('steps'), () => {
     const { count, ms } = sizeOf(steps, boards.length);
     if (count > STEPS_MAX)
-      throw new Mistake(`the scenario has more than ${STEPS_MAX} steps; use fewer repetitions`);
+      throw new ScenarioValueError(`the scenario has more than ${STEPS_MAX} steps; use fewer repetitions`);
     if (ms > MINUTES_MAX * 60_000)
-      throw new Mistake(`the steps take more than ${MINUTES_MAX} minutes; shorten them`);
+      throw new ScenarioValueError(`the steps take more than ${MINUTES_MAX} minutes; shorten them`);
   });
   return {
     name,
@@ -138,7 +138,7 @@ function scenarioOf(yaml: YamlValues, name: string, text: string): Scenario {
     workload,
     firstFaults,
     steps,
-    promises: promisesOf(yaml, keys, workload, reader.hasPowerCut),
+    guarantees: readGuarantees(yaml, keys, workload, reader.hasPowerCut),
   };
 }
 
@@ -146,7 +146,7 @@ function workloadOf(value: Value): Workload {
   const name = sentenceOf(value);
   const workload = WORKLOADS.find((known) => known.name === name);
   if (workload !== undefined) return workload;
-  throw new Mistake(
+  throw new ScenarioValueError(
     `${quote(name)} is not a workload; ${suggestion(
       name,
       WORKLOADS.map((known) => known.name),
@@ -154,31 +154,31 @@ function workloadOf(value: Value): Workload {
   );
 }
 
-function promisesOf(
+function readGuarantees(
   yaml: YamlValues,
   keys: ReadonlyMap<string, Value>,
   workload: Workload,
   hasPowerCut: boolean,
-): Scenario['promises'] {
+): Scenario['guarantees'] {
   const broken = yaml
-    .list(keys.get('must break'), (value) => promisesNamed(sentenceOf(value), workload))
+    .list(keys.get('must break'), (value) => expandGuarantees(sentenceOf(value), workload))
     .flat();
   const held = yaml
     .list(keys.get('must hold'), (value) => {
       const sentence = sentenceOf(value);
-      const named = promisesNamed(sentence, workload);
-      if (sentence === USUAL || !named.some((promise) => broken.includes(promise))) return named;
-      throw new Mistake(`${quote(sentence)} is also listed under "must break"; remove one entry`);
+      const named = expandGuarantees(sentence, workload);
+      if (sentence === DEFAULT_GUARANTEES || !named.some((promise) => broken.includes(promise))) return named;
+      throw new ScenarioValueError(`${quote(sentence)} is also listed under "must break"; remove one entry`);
     })
     .flat();
   const all = new Set([
-    ...(keys.has('must hold') ? held : promisesNamed(USUAL, workload)),
+    ...(keys.has('must hold') ? held : expandGuarantees(DEFAULT_GUARANTEES, workload)),
     ...broken,
   ]);
   // If a power cut is emulated by a kill, the report must show that this was not tested.
-  const { nothingLost } = ToClients;
+  const { nothingLost } = ClientGuarantee;
   if (hasPowerCut && all.has(nothingLost) && !broken.includes(nothingLost))
-    all.add(Promised.powerCut);
+    all.add(Guarantee.powerCut);
   return [...all].map((promise) => ({
     promise,
     expected: broken.includes(promise) ? 'broken' : 'held',
@@ -213,11 +213,11 @@ class StepReader {
   firstFault(value: Value): FaultStep {
     const step = this.action(value);
     if (step.type !== 'fault' || step.time !== undefined)
-      throw new Mistake(
+      throw new ScenarioValueError(
         '"from the start" allows only faults without a duration; move this to "steps"',
       );
     if (/leader|follower|observer/.test(step.sentence))
-      throw new Mistake('boards have no roles before the start; list them by number');
+      throw new ScenarioValueError('boards have no roles before the start; list them by number');
     return step;
   }
 
@@ -232,7 +232,7 @@ class StepReader {
         steps: this.steps(body),
         times: countOf(times, 'the repeat count', STEPS_MAX),
       };
-    throw new Mistake(
+    throw new ScenarioValueError(
       `${quote(head)} takes no colon; write a step as one sentence, or start a block with "3 ` +
         'times:", "one of:" or "for each board:"',
     );
@@ -242,8 +242,8 @@ class StepReader {
     const step = parseAction(sentenceOf(value), this.boards, this.workload.steps ?? []);
     if (step.type !== 'fault') return step;
     const unclear = step.target.find((part) => part === 'that board' || part === 'the others');
-    if (unclear !== undefined && !this.isBoardNamed && this.yaml.mistakes.length === 0) {
-      throw new Mistake(
+    if (unclear !== undefined && !this.isBoardNamed && this.yaml.problems.length === 0) {
+      throw new ScenarioValueError(
         `no earlier step specifies a board, so "${unclear}" is ambiguous; specify the board`,
       );
     }

@@ -17,7 +17,7 @@ export interface Scenario {
   /** Injected before the servers start. */
   readonly firstFaults: readonly FaultStep[];
   readonly steps: readonly Step[];
-  readonly promises: readonly { readonly promise: string; readonly expected: 'held' | 'broken' }[];
+  readonly guarantees: readonly { readonly promise: string; readonly expected: 'held' | 'broken' }[];
 }
 
 export type Step =

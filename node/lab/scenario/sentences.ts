@@ -1,7 +1,7 @@
 /** Parses the step sentences of a scenario and maps them to faults. */
 import { isTypo } from '../../config/spelling.ts';
 import type { BoardPlan } from '../boards/boards.ts';
-import { didYouMean, Mistake, quote, suggestion } from './mistake.ts';
+import { didYouMean, ScenarioValueError, quote, suggestion } from './mistake.ts';
 import { type Action, type FaultStep, FIXED_SENTENCES } from './scenario.ts';
 import { parseTarget } from './targets.ts';
 import { parseTime, parseTimeRange } from './times.ts';
@@ -81,7 +81,7 @@ const FAULT_SENTENCES: readonly FaultSentence[] = [
     pattern: /^roll back (?<who>.+)$/,
     read: (_amount, boards) => {
       if (!boards.some(({ program }) => program === 'other')) {
-        throw new Mistake('there is no version to roll back to; add "software: {board 1: other}"');
+        throw new ScenarioValueError('there is no version to roll back to; add "software: {board 1: other}"');
       }
       return (sids) => ({ kind: 'stop', sids, change: { program: 'other' } });
     },
@@ -142,7 +142,7 @@ export function parseAction(
   const [, time] = WAIT.exec(sentence) ?? [];
   if (time !== undefined) return { type: 'wait', sentence, time: parseTimeRange(time) };
   if (boards.length === 0) {
-    throw new Mistake(
+    throw new ScenarioValueError(
       `${quote(sentence)} is not a step of this model; ` +
         suggestion(sentence, ['wait 2s', ...own]),
     );
@@ -156,9 +156,9 @@ function parseFault(
   boards: readonly BoardPlan[],
   own: readonly string[],
 ): FaultStep {
-  const [, deed = sentence, lasts] = /^(?!wait )(.+) for (.+)$/.exec(sentence) ?? [];
+  const [, clause = sentence, lasts] = /^(?!wait )(.+) for (.+)$/.exec(sentence) ?? [];
   for (const { pattern, read, isBrief } of FAULT_SENTENCES) {
-    const { who, other, amount = '' } = pattern.exec(deed)?.groups ?? {};
+    const { who, other, amount = '' } = pattern.exec(clause)?.groups ?? {};
     if (who === undefined) continue;
     const time = lasts ?? (isBrief ? '0s' : undefined);
     const step: FaultStep = {
@@ -171,19 +171,19 @@ function parseFault(
     };
     const twice = step.other.find((part) => typeof part === 'number' && step.target.includes(part));
     if (twice === undefined) return step;
-    throw new Mistake(`board ${twice} is on both sides of the cut; list it on one side only`);
+    throw new ScenarioValueError(`board ${twice} is on both sides of the cut; list it on one side only`);
   }
-  if (REPAIR.test(deed)) {
+  if (REPAIR.test(clause)) {
     const remedy = 'to end a fault, add a duration such as "for 3s", or write "repair everything"';
-    throw new Mistake(`${quote(deed)} is not a step; ${remedy}`);
+    throw new ScenarioValueError(`${quote(clause)} is not a step; ${remedy}`);
   }
-  const meant = correctedStep(deed) ?? correctedStep(sentence);
-  if (meant !== undefined) throw new Mistake(`${quote(deed)} is not a step; ${didYouMean(meant)}`);
+  const meant = correctedStep(clause) ?? correctedStep(sentence);
+  if (meant !== undefined) throw new ScenarioValueError(`${quote(clause)} is not a step; ${didYouMean(meant)}`);
   // Put the user's target into the examples, so that the suggestion can be pasted as is.
   const [who = 'the leader'] =
-    /board \d+|a follower|any board|that board|all boards/.exec(deed) ?? [];
+    /board \d+|a follower|any board|that board|all boards/.exec(clause) ?? [];
   const examples = STEP_EXAMPLES.map((example) => example.replace('the leader', who));
-  throw new Mistake(`${quote(deed)} is not a step; ${suggestion(deed, [...examples, ...own])}`);
+  throw new ScenarioValueError(`${quote(clause)} is not a step; ${suggestion(clause, [...examples, ...own])}`);
 }
 
 /** The step with one typo corrected. Its targets and amounts are left unchanged. */
@@ -211,6 +211,6 @@ function clockJump(amount: string, sign: number): FaultStep['faultOf'] {
 }
 
 function atMost(value: number, max: number, maxText: string): number {
-  if (value > max) throw new Mistake(`this value is too large; the maximum is ${maxText}`);
+  if (value > max) throw new ScenarioValueError(`this value is too large; the maximum is ${maxText}`);
   return value;
 }

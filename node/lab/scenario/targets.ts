@@ -5,7 +5,7 @@
 import type { Prng } from '../../core/prng.ts';
 import type { Board, BoardPlan, Domains } from '../boards/boards.ts';
 import type { BoardState } from '../record.ts';
-import { Mistake, quote, suggestion } from './mistake.ts';
+import { ScenarioValueError, quote, suggestion } from './mistake.ts';
 
 const PHRASES = [
   'the leader',
@@ -34,7 +34,7 @@ function parsePart(text: string, boards: readonly BoardPlan[]): Part {
   const [, number] = /^(?:boards? ?)?(\d+)$/.exec(text) ?? [];
   if (number !== undefined) {
     if (boards[Number(number) - 1] !== undefined) return Number(number);
-    throw new Mistake(`there is no board ${number}; use a number from 1 to ${boards.length}`);
+    throw new ScenarioValueError(`there is no board ${number}; use a number from 1 to ${boards.length}`);
   }
   const [, word, name] = /^(?:the leader's )?(rack|supply)(?: (\S+))?$/.exec(text) ?? [];
   if (word === 'rack' || word === 'supply') {
@@ -42,19 +42,19 @@ function parsePart(text: string, boards: readonly BoardPlan[]): Part {
     const names = boards.flatMap(({ domains }) => domains?.[domain] ?? []);
     if (name === undefined ? names.length === 0 : !names.includes(name)) {
       const key = word === 'rack' ? 'racks' : 'supplies';
-      throw new Mistake(`${quote(text)} has no boards; list them under "${key}"`);
+      throw new ScenarioValueError(`${quote(text)} has no boards; list them under "${key}"`);
     }
     if (name !== undefined) return { domain, name };
   }
   if (text === 'an observer' && !boards.some(({ isObserver }) => isObserver)) {
-    throw new Mistake('there is no observer; list one under "observers"');
+    throw new ScenarioValueError('there is no observer; list one under "observers"');
   }
   const phrase = PHRASES.find((known) => known === text);
   if (phrase !== undefined) return phrase;
   // There is no phrase for all observers, and suggesting "an observer" would target only one.
-  if (text.endsWith('observers')) throw new Mistake('list the observers by number');
+  if (text.endsWith('observers')) throw new ScenarioValueError('list the observers by number');
   const choices = [`board ${/\d+/.exec(text)?.[0] ?? 1}`, ...PHRASES];
-  throw new Mistake(`${quote(text)} does not identify a board; ${suggestion(text, choices)}`);
+  throw new ScenarioValueError(`${quote(text)} does not identify a board; ${suggestion(text, choices)}`);
 }
 
 /** The part of the target that can never match these boards, such as `board 4` or `follower`. */
@@ -78,7 +78,7 @@ export interface Situation {
     readonly state: BoardState;
     readonly domains: Domains;
     /** The board has an active fault, so random targets skip it. */
-    readonly isStruck: boolean;
+    readonly hasFault: boolean;
   }[];
   readonly leader: number | undefined;
   /** The boards that "that board" refers to. "The others" are all remaining boards. */
@@ -99,7 +99,7 @@ export function resolveTarget(target: Target, now: Situation, prng: Prng): numbe
 }
 
 function fits(part: Part, board: Situation['boards'][number], now: Situation): boolean {
-  const { sid, state, domains, isStruck } = board;
+  const { sid, state, domains, hasFault } = board;
   if (typeof part === 'number') return sid === part;
   if (typeof part === 'object') return domains[part.domain]?.toLowerCase() === part.name;
   const sharesWithLeader = (domain: string): boolean =>
@@ -109,13 +109,13 @@ function fits(part: Part, board: Situation['boards'][number], now: Situation): b
     case 'the leader':
       return sid === now.leader;
     case 'a follower':
-      return state === 'following' && !isStruck;
+      return state === 'following' && !hasFault;
     case 'the followers':
       return state === 'following';
     case 'an observer':
-      return state === 'observing' && !isStruck;
+      return state === 'observing' && !hasFault;
     case 'any board':
-      return !isStruck;
+      return !hasFault;
     case 'all boards':
       return true;
     case 'that board':

@@ -1,5 +1,5 @@
 /** Parses durations in scenario sentences: `500ms`, `1.5 seconds`, `1s to 3s`. */
-import { Mistake, quote } from './mistake.ts';
+import { ScenarioValueError, quote } from './mistake.ts';
 
 /** The plan picks a random duration from this range. */
 export interface TimeRange {
@@ -19,7 +19,7 @@ export function parseTime(text: string): number {
   const [, count = '', unit = ''] = /^(\d{1,6}(?:\.\d+)?) ?([a-z]+)$/.exec(text) ?? [];
   const [, unitMs] = UNITS.find(([name]) => name.test(unit)) ?? [];
   if (unitMs !== undefined) return Math.round(Number(count) * unitMs);
-  throw new Mistake(
+  throw new ScenarioValueError(
     `${quote(text)} is not a duration; use number and unit, like 500ms, 1.5s or 2m`,
   );
 }
@@ -27,6 +27,6 @@ export function parseTime(text: string): number {
 export function parseTimeRange(text: string): TimeRange {
   const [, from = text, to = from] = /^(.+?) to (.+)$/.exec(text) ?? [];
   const [minMs, maxMs] = [parseTime(from), parseTime(to)];
-  if (minMs > maxMs) throw new Mistake(`${quote(text)} is reversed; write "${to} to ${from}"`);
+  if (minMs > maxMs) throw new ScenarioValueError(`${quote(text)} is reversed; write "${to} to ${from}"`);
   return { minMs, maxMs };
 }

@@ -1,7 +1,7 @@
 /** Reads YAML values with their line numbers, and collects errors to report them together. */
 import { isAlias, isMap, isNode, isScalar, isSeq, LineCounter, parseDocument } from 'yaml';
 import { plainPunctuation } from '../../config/written-text.ts';
-import { Mistake, quote } from './mistake.ts';
+import { ScenarioValueError, quote } from './mistake.ts';
 
 const SENTENCE_MAX = 200;
 
@@ -20,7 +20,7 @@ export interface Value {
 }
 
 export class YamlValues {
-  readonly mistakes: { readonly line: number; readonly text: string }[] = [];
+  readonly problems: { readonly line: number; readonly text: string }[] = [];
   readonly root: Value;
   private readonly lines = new LineCounter();
 
@@ -41,41 +41,41 @@ export class YamlValues {
     for (const { code, message, pos } of errors.slice(0, 1)) {
       const remedy = REMEDIES[code] ?? 'write "key: value" or "- item", and close every quote';
       const cause = message.replace(/;.*/s, '');
-      this.mistakes.push({
+      this.problems.push({
         line: this.lines.linePos(pos[0]).line,
         text: `invalid YAML (${cause}); ${remedy}`,
       });
     }
   }
 
-  /** Undefined if the value is absent or `read` throws a `Mistake`, which is recorded. */
+  /** Undefined if the value is absent or `read` throws a `ScenarioValueError`, which is recorded. */
   read<T>(value: Value | undefined, read: (value: Value) => T): T | undefined {
     if (value === undefined) return undefined;
     try {
       if (isAlias(value.node))
-        throw new Mistake('quote text that starts with *; YAML aliases are not supported');
+        throw new ScenarioValueError('quote text that starts with *; YAML aliases are not supported');
       return read(value);
     } catch (error) {
-      if (!(error instanceof Mistake)) throw error;
+      if (!(error instanceof ScenarioValueError)) throw error;
       this.refuse(value, error.message);
       return undefined;
     }
   }
 
   refuse({ line }: Value, text: string): void {
-    this.mistakes.push({ line, text });
+    this.problems.push({ line, text });
   }
 
   /** Each value gets the line number of its key. `example` is a valid entry for error messages. */
   entries(value: Value | undefined, example: string, keyOf = sentenceOf): Map<string, Value> {
     const entries = new Map<string, Value>();
     this.read(value, ({ node, line }) => {
-      if (!isMap(node)) throw new Mistake(`write lines like "${example}" here`);
+      if (!isMap(node)) throw new ScenarioValueError(`write lines like "${example}" here`);
       for (const pair of node.items) {
         this.read(this.valueOf(pair.key, line), (key) => {
           const first = entries.get(keyOf(key));
           if (first !== undefined)
-            throw new Mistake(
+            throw new ScenarioValueError(
               `${quote(keyOf(key))} is already set on line ${first.line}; remove one entry`,
             );
           entries.set(keyOf(key), { line: key.line, node: pair.value });
@@ -107,13 +107,13 @@ export function hasEntries({ node }: Value): boolean {
 
 /** The scalar as text, with whitespace collapsed. */
 export function textOf({ node }: Value): string {
-  if (isMap(node) || isSeq(node)) throw new Mistake(`expected a single text value; ${COLON}`);
+  if (isMap(node) || isSeq(node)) throw new ScenarioValueError(`expected a single text value; ${COLON}`);
   const text = isScalar(node)
     ? String(node.value ?? '')
         .replace(/\s+/g, ' ')
         .trim()
     : '';
-  if (text === '') throw new Mistake('the value is missing; add it, or remove the line');
+  if (text === '') throw new ScenarioValueError('the value is missing; add it, or remove the line');
   return text;
 }
 
@@ -124,12 +124,12 @@ export function sentenceOf(value: Value): string {
     .replace(/^"(.*)"$/, '$1')
     .replace(/\.$/, '');
   if (text.length <= SENTENCE_MAX) return text;
-  throw new Mistake(
+  throw new ScenarioValueError(
     `${quote(text)} is longer than ${SENTENCE_MAX} characters; start each item with "- "`,
   );
 }
 
 export function countOf(text: string, what: string, max: number): number {
   if (/^\d+$/.test(text) && Number(text) >= 1 && Number(text) <= max) return Number(text);
-  throw new Mistake(`${what} is ${quote(text)}; write a whole number from 1 to ${max}`);
+  throw new ScenarioValueError(`${what} is ${quote(text)}; write a whole number from 1 to ${max}`);
 }

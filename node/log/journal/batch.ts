@@ -5,7 +5,7 @@
  * pieces.
  */
 import type { Zxid } from '../../core/zxid.ts';
-import { type RecordBody, RecordType, recordBytes, recordKey, writeRecord } from './record.ts';
+import { type RecordBody, RecordType, recordBytes, recordKey, writeSegmentRecord } from './record.ts';
 import { encodeMark, MARK_PAYLOAD_BYTES } from './record-body.ts';
 
 /** The current end of a segment, to which the next record is chained. */
@@ -51,24 +51,24 @@ export function batchBytes(bodies: readonly RecordBody[]): number {
   return bytes;
 }
 
-/** `take` allocates the batch's buffer, which need not be zeroed. */
+/** `allocate` allocates the batch's buffer, which need not be zeroed. */
 export function layBatch(
   bodies: readonly RecordBody[],
   committed: Zxid,
   before: ChainState,
   rule: BlockRule,
-  take: (bytes: number) => Buffer = Buffer.allocUnsafe,
+  allocate: (bytes: number) => Buffer = Buffer.allocUnsafe,
 ): LaidBatch {
   const start = before.offset;
   const end = start + batchBytes(bodies);
-  const bytes = take(alignUp(end, rule.blockBytes) - start);
+  const bytes = allocate(alignUp(end, rule.blockBytes) - start);
   const mark = encodeMark({ committed, durableUpTo: start, batchEnd: end });
   const key = recordKey(before.seed);
   const batch = before.batch + 1;
   let lastCrc = before.lastCrc;
   let at = 0;
   const write = (body: RecordBody): void => {
-    lastCrc = writeRecord(bytes, at, body, key, { prevCrc: lastCrc, batch });
+    lastCrc = writeSegmentRecord(bytes, at, body, key, { prevCrc: lastCrc, batch });
     at += recordBytes(body.payload.length);
   };
   write({ type: RecordType.mark, payload: mark });

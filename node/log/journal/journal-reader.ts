@@ -8,14 +8,14 @@ import { JournalDamagedError, OldJournalError } from '../errors.ts';
 import type { LogSize } from '../snapshots/retention.ts';
 import { type EpochBase, Fold, type FoldState } from './fold.ts';
 import { findJournal, readSegment } from './journal-files.ts';
-import { journalEnds } from './journal-witness.ts';
+import { readHighWaterMarks } from './journal-witness.ts';
 import { type RecordKey, RecordType } from './record.ts';
 import { decodeMark, decodeRecord } from './record-body.ts';
 import { type CommittedSink, chooseBase, type HistoryTxn, Replay } from './replay.ts';
 import type { FirstBatch } from './segment-image.ts';
 import { decoded, type OpenedSegment, type ScannedSegment, scanSegment } from './segment-reader.ts';
 
-export interface JournalPlace {
+export interface JournalLocation {
   readonly disk: Disk;
   /** Holds the segments. */
   readonly directory: string;
@@ -77,12 +77,12 @@ export interface JournalReading {
  * JournalDamagedError or ForeignJournalError.
  */
 export function readJournal(
-  place: Omit<JournalPlace, 'sid'> & { readonly sid: number | null },
+  location: Omit<JournalLocation, 'sid'> & { readonly sid: number | null },
   sink: CommittedSink | null = null,
 ): JournalReading | null {
-  const { disk, directory, snapshotDirectory, sid } = place;
+  const { disk, directory, snapshotDirectory, sid } = location;
   // Read these before the segments, because a running server may write another snapshot.
-  const reached = journalEnds(disk, snapshotDirectory);
+  const reached = readHighWaterMarks(disk, snapshotDirectory);
   const { seqs, voidSeqs, isLastFlushed } = findJournal(disk, directory, sid);
   const lastSeq = seqs.at(-1);
   if (lastSeq === undefined) return null;
@@ -97,10 +97,10 @@ export function readJournal(
     throw new JournalDamagedError(last.path, scan.end, expected);
   }
   const newest = Math.max(lastSeq, ...voidSeqs);
-  for (const [witness, { seq, offset }] of reached) {
+  for (const [markFile, { seq, offset }] of reached) {
     const end = seq === lastSeq ? scan.end : 0;
     if (seq > newest || (seq >= lastSeq && offset > end)) {
-      throw new OldJournalError(directory, witness);
+      throw new OldJournalError(directory, markFile);
     }
   }
   const base = chooseBase(disk, snapshotDirectory, snapshotsOf(last, scan));

@@ -13,12 +13,12 @@ import { segmentName } from './segment-header.ts';
 const START = /^[0-9a-f]{16}\.start$/;
 
 /** Whether a file in the snapshot directory proves that a journal existed. */
-export function isWitness(name: string): boolean {
+export function isHighWaterMarkFile(name: string): boolean {
   return START.test(name) || snapshotZxid(name) !== null;
 }
 
 /** The recorded journal positions, by the path of the file that records each. */
-export function journalEnds(disk: Disk, directory: string): Map<string, JournalEnd> {
+export function readHighWaterMarks(disk: Disk, directory: string): Map<string, JournalEnd> {
   const ends = new Map<string, JournalEnd>();
   for (const name of disk.listSync(directory)) {
     const file = path.join(directory, name);
@@ -34,7 +34,7 @@ export function journalEnds(disk: Disk, directory: string): Map<string, JournalE
 /**
  * Synchronously and durably records that the journal continues in segment `seq`, which is on disk.
  */
-export function noteStart(disk: Disk, directory: string, seq: number): void {
+export function writeStartMarker(disk: Disk, directory: string, seq: number): void {
   const name = segmentName(seq).replace('.seg', '.start');
   const [last, ...others] = disk.listSync(directory).filter((it) => START.test(it));
   const target = path.join(directory, name);

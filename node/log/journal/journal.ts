@@ -19,7 +19,7 @@ import type { LogSize } from '../snapshots/retention.ts';
 import { type JournalEnd, snapshotZxid } from '../snapshots/snapshot-format.ts';
 import type { BlockRule } from './batch.ts';
 import { Fold, type FoldState } from './fold.ts';
-import type { JournalPlace } from './journal-reader.ts';
+import type { JournalLocation } from './journal-reader.ts';
 import { type RecordBody, recordBytes } from './record.ts';
 import { encodeRecord } from './record-body.ts';
 import { SegmentWriter, type SegmentWriterStart } from './segment-writer.ts';
@@ -46,7 +46,7 @@ export interface BatchReport {
   readonly flushMs: number;
 }
 
-export interface JournalOptions extends JournalPlace {
+export interface JournalOptions extends JournalLocation {
   /** A 32-bit random number for each new segment. */
   readonly newSeed: () => number;
   /** A write or flush failed, and the server must stop. Called at most once. */
@@ -174,7 +174,7 @@ export class Journal {
       const body = encodeRecord(record);
       bodies.push(body);
       bytes += recordBytes(body.payload.length);
-      if (record.type === 'snapshot') this.logSize = { writtenBytes: 0, roomBytes: 0 };
+      if (record.type === 'snapshot') this.logSize = { writtenBytes: 0, allocatedBytes: 0 };
     }
     this.accepted.commit(committed);
     const appendedAtMs = performance.now();
@@ -238,12 +238,12 @@ export class Journal {
     const waitMs = this.lastTakenAtMs + (this.options.flushIntervalMs ?? 0) - performance.now();
     if (waitMs > 0 && this.onClosed === null) return this.writeLater(waitMs);
     this.phase = 'busy';
-    if (first.bytes <= this.segments.roomBytes || this.segments.isEmpty) return this.write();
+    if (first.bytes <= this.segments.remainingBytes || this.segments.isEmpty) return this.write();
     this.segments.roll(this.written.state, (error) => {
       if (this.phase !== 'busy') return;
       if (error !== null) return this.fail(error);
-      const { writtenBytes, roomBytes } = this.logSize;
-      this.logSize = { writtenBytes, roomBytes: roomBytes + this.segmentBytes };
+      const { writtenBytes, allocatedBytes: roomBytes } = this.logSize;
+      this.logSize = { writtenBytes, allocatedBytes: roomBytes + this.segmentBytes };
       this.write();
     });
   }
@@ -258,7 +258,7 @@ export class Journal {
 
   /** As many whole appends as fit the batch limit and the open segment, but at least one. */
   private takeBatch(): Append[] {
-    const bytesMax = Math.min(this.batchBytesMax, this.segments.roomBytes);
+    const bytesMax = Math.min(this.batchBytesMax, this.segments.remainingBytes);
     let bytes = 0;
     let count = 0;
     for (const append of this.queue) {
@@ -282,8 +282,8 @@ export class Journal {
       if (this.phase !== 'busy') return;
       if (error !== null) return this.fail(error);
       this.durableNeededAbove = this.written.neededAbove;
-      const { writtenBytes, roomBytes } = this.logSize;
-      this.logSize = { writtenBytes: writtenBytes + bytes, roomBytes };
+      const { writtenBytes, allocatedBytes: roomBytes } = this.logSize;
+      this.logSize = { writtenBytes: writtenBytes + bytes, allocatedBytes: roomBytes };
       const durableAtMs = performance.now();
       const times = { takenAtMs, durableAtMs, flushMs: durableAtMs - takenAtMs };
       this.options.onBatch?.({ appends, queuedRecords, records: bodies.length, bytes, ...times });

@@ -45,7 +45,7 @@ export function decodeMark(payload: Uint8Array): Mark {
   if (payload.length !== MARK_PAYLOAD_BYTES) throw new CborError('a mark of 16 bytes');
   const view = new DataView(payload.buffer, payload.byteOffset, payload.length);
   return {
-    committed: readZxid(view.getBigUint64(0), 'committed'),
+    committed: readCborZxid(view.getBigUint64(0), 'committed'),
     durableUpTo: view.getUint32(8),
     batchEnd: view.getUint32(12),
   };
@@ -93,12 +93,12 @@ export function decodeRecord(body: RecordBody): JournalRecord {
       return { type: 'promise', epoch: readEpoch(map.get('epoch'), 'epoch') };
     case RecordType.epoch: {
       const epoch = readEpoch(map.get('epoch'), 'epoch');
-      return { type: 'epoch', epoch, base: readZxid(map.get('base'), 'base') };
+      return { type: 'epoch', epoch, base: readCborZxid(map.get('base'), 'base') };
     }
     case RecordType.truncate:
-      return { type: 'truncate', zxid: readZxid(map.get('zxid'), 'zxid') };
+      return { type: 'truncate', zxid: readCborZxid(map.get('zxid'), 'zxid') };
     case RecordType.snapshot: {
-      const zxid = readZxid(map.get('zxid'), 'zxid');
+      const zxid = readCborZxid(map.get('zxid'), 'zxid');
       return { type: 'snapshot', zxid, isReset: readBoolean(map.get('isReset'), 'isReset') };
     }
     case RecordType.vote:
@@ -108,7 +108,7 @@ export function decodeRecord(body: RecordBody): JournalRecord {
   }
 }
 
-export function readZxid(value: unknown, what: string): Zxid {
+export function readCborZxid(value: unknown, what: string): Zxid {
   return readInteger(value, what, 0, ZXID_MAX);
 }
 

@@ -79,14 +79,14 @@ export function paddingBytes(payloadBytes: number): number {
 }
 
 /** Writes a record at `offset` of `target`, padding included; returns its crc. */
-export function writeRecord(
+export function writeSegmentRecord(
   target: Buffer,
   offset: number,
   { type, payload }: RecordBody,
   key: RecordKey,
-  place: { readonly prevCrc: number; readonly batch: number },
+  link: { readonly prevCrc: number; readonly batch: number },
 ): number {
-  const { prevCrc, batch } = place;
+  const { prevCrc, batch } = link;
   if (batch > BATCH_MAX) broken('the batch number fits in 24 bits', { batch });
   const payloadEnd = offset + RECORD_HEADER_BYTES + payload.length;
   putInt32(target, offset + 4, prevCrc);
@@ -101,7 +101,7 @@ export function writeRecord(
 }
 
 /** The record at `offset`, or null when the bytes there are not a record of this key. */
-export function readRecord(bytes: Buffer, offset: number, key: RecordKey): PlacedRecord | null {
+export function readSegmentRecord(bytes: Buffer, offset: number, key: RecordKey): PlacedRecord | null {
   if (offset + RECORD_HEADER_BYTES > bytes.length) return null;
   const typeAndBatch = (bytes.readUInt32BE(offset + 12) ^ key.mask) >>> 0;
   const type = recordType(typeAndBatch >>> 24);
@@ -127,7 +127,7 @@ export function readRecord(bytes: Buffer, offset: number, key: RecordKey): Place
 /** The first valid record for this key at any aligned position from `offset`. */
 export function findRecord(bytes: Buffer, offset: number, key: RecordKey): PlacedRecord | null {
   for (let at = offset; at + RECORD_HEADER_BYTES <= bytes.length; at += ALIGNMENT) {
-    const record = readRecord(bytes, at, key);
+    const record = readSegmentRecord(bytes, at, key);
     if (record !== null) return record;
   }
   return null;

@@ -22,7 +22,7 @@ import {
   SEGMENT_BYTES,
 } from './journal.ts';
 import { type JournalHistory, type JournalReading, readJournal } from './journal-reader.ts';
-import { noteStart } from './journal-witness.ts';
+import { writeStartMarker } from './journal-witness.ts';
 import type { CommittedSink } from './replay.ts';
 import { segmentName } from './segment-header.ts';
 import { buildSegment, type FirstBatch, sealedBlock, sealedBlockAt } from './segment-image.ts';
@@ -51,7 +51,7 @@ export function recoverJournal(
     const recovered = reading === null ? beginJournal(options) : continueJournal(options, reading);
     // Written last, because the start marker proves that a journal existed (see expectJournal).
     makeDirectory(disk, snapshotDirectory);
-    noteStart(disk, snapshotDirectory, recovered.journal.end.seq);
+    writeStartMarker(disk, snapshotDirectory, recovered.journal.end.seq);
     return recovered;
   } catch (error) {
     throw explainDiskError(error, directory);
@@ -92,7 +92,7 @@ export function expectNoSnapshot(disk: Disk, directory: string, snapshotDirector
   throw new JournalDamagedError(directory, 0, expected);
 }
 
-const NO_LOG = { writtenBytes: 0, roomBytes: 0 };
+const NO_LOG = { writtenBytes: 0, allocatedBytes: 0 };
 
 function continueJournal(options: JournalOptions, reading: JournalReading): Recovered {
   const { history, state, segments, voidSeqs, next, sinceSnapshot } = reading;

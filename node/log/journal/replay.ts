@@ -62,7 +62,7 @@ export class Replay {
   /** Transactions above the base that have not been passed to the sink. */
   private txns: HistoryTxn[] = [];
   private markCommitted: Zxid = 0;
-  private size: LogSize = { writtenBytes: 0, roomBytes: 0 };
+  private size: LogSize = { writtenBytes: 0, allocatedBytes: 0 };
   /** The read position in the current segment. */
   private at = { seq: 0, end: 0 };
 
@@ -84,7 +84,7 @@ export class Replay {
   ): void {
     for (const record of scan.records) this.takeRecord(segment.path, record);
     this.fold.commit(this.markCommitted);
-    this.handOn();
+    this.drainToSink();
     this.detach(segment.bytes.buffer);
     this.measure(segment, scan);
   }
@@ -97,21 +97,21 @@ export class Replay {
 
   /** Returns the transactions not passed to the sink. Throws if there is a gap after the base. */
   finish(directory: string): readonly HistoryTxn[] {
-    if (this.leadsOn) return this.txns;
+    if (this.isContiguous) return this.txns;
     const expected = `a valid snapshot at or above ${formatZxid(this.completeAbove)}`;
     const reasons = this.base.damaged.map((damage) => ` (${damage})`).join('');
     throw new JournalDamagedError(directory, 0, expected + reasons);
   }
 
-  private get leadsOn(): boolean {
+  private get isContiguous(): boolean {
     return this.base.zxid >= this.completeAbove;
   }
 
   /**
    * The sink never has to undo, because truncating or resetting committed transactions is damage.
    */
-  private handOn(): void {
-    if (this.sink === null || !this.leadsOn) return;
+  private drainToSink(): void {
+    if (this.sink === null || !this.isContiguous) return;
     const rest = this.txns.findIndex(({ zxid }) => zxid > this.fold.committed);
     const committed = this.txns.splice(0, rest === -1 ? this.txns.length : rest);
     for (const txn of committed) this.sink.apply(txn);
@@ -139,13 +139,13 @@ export class Replay {
     this.at = { seq: header.seq, end };
     const snapshot = records.findLast(({ type }) => type === RecordType.snapshot);
     if (snapshot !== undefined) {
-      this.size = { writtenBytes: Math.max(0, end - snapshot.end), roomBytes: 0 };
+      this.size = { writtenBytes: Math.max(0, end - snapshot.end), allocatedBytes: 0 };
       return;
     }
-    const { writtenBytes, roomBytes } = this.size;
+    const { writtenBytes, allocatedBytes: roomBytes } = this.size;
     this.size = {
       writtenBytes: writtenBytes + end - start,
-      roomBytes: roomBytes + (isNew ? bytes.length : 0),
+      allocatedBytes: roomBytes + (isNew ? bytes.length : 0),
     };
   }
 

@@ -23,7 +23,7 @@ import {
   readMap,
 } from '../cbor.ts';
 import type { EpochBase, FoldState, ZxidRange } from './fold.ts';
-import { readEpoch, readZxid } from './record-body.ts';
+import { readEpoch, readCborZxid } from './record-body.ts';
 
 export const SEGMENT_VERSION = 2;
 const U32_MAX = 2 ** 32 - 1;
@@ -158,12 +158,12 @@ function readState(map: CborMap): FoldState {
     promisedEpoch: readEpoch(map.get('promisedEpoch'), 'promisedEpoch'),
     currentEpoch: readEpoch(map.get('currentEpoch'), 'currentEpoch'),
     epochs: readList(map.get('epochs'), 'epochs').map(readEpochBase),
-    committed: readZxid(map.get('committed'), 'committed'),
-    confirmed: readZxid(map.get('confirmed'), 'confirmed'),
+    committed: readCborZxid(map.get('committed'), 'committed'),
+    confirmed: readCborZxid(map.get('confirmed'), 'confirmed'),
     pending: readList(map.get('pending'), 'pending').map(readRange),
-    start: readZxid(map.get('start'), 'start'),
+    start: readCborZxid(map.get('start'), 'start'),
     snapshots: readList(map.get('snapshots'), 'snapshots').map((zxid) =>
-      readZxid(zxid, 'snapshot'),
+      readCborZxid(zxid, 'snapshot'),
     ),
     // Servers whose journals predate this field have always had a vote.
     hasVote: map.has('hasVote') ? readBoolean(map.get('hasVote'), 'hasVote') : true,
@@ -172,10 +172,10 @@ function readState(map: CborMap): FoldState {
 
 function readEpochBase(value: unknown): EpochBase {
   const [epoch, base] = readList(value, 'epoch and base');
-  return { epoch: readEpoch(epoch, 'epoch'), base: readZxid(base, 'base') };
+  return { epoch: readEpoch(epoch, 'epoch'), base: readCborZxid(base, 'base') };
 }
 
 function readRange(value: unknown): ZxidRange {
   const [first, last] = readList(value, 'range');
-  return { first: readZxid(first, 'first'), last: readZxid(last, 'last') };
+  return { first: readCborZxid(first, 'first'), last: readCborZxid(last, 'last') };
 }

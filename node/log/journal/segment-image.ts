@@ -8,7 +8,7 @@ import {
   type RecordKey,
   RecordType,
   recordBytes,
-  writeRecord,
+  writeSegmentRecord,
 } from './record.ts';
 import {
   encodeSegmentBegin,
@@ -53,7 +53,7 @@ export function buildSegment(
     invariant(recordBytes(payload.length) <= start, 'the header fits in front of the batches');
     const bytes = Buffer.alloc(start);
     const body = { type: RecordType.header, payload };
-    return { bytes, crc: writeRecord(bytes, 0, body, HEADER_KEY, { prevCrc: 0, batch: 0 }) };
+    return { bytes, crc: writeSegmentRecord(bytes, 0, body, HEADER_KEY, { prevCrc: 0, batch: 0 }) };
   };
   if (first === null) {
     const { bytes, crc } = headerWith(start);
@@ -73,7 +73,7 @@ export function buildSegment(
 export function sealedBlock(key: RecordKey, { blockBytes }: BlockRule, zerosBefore = 0): Buffer {
   const bytes = Buffer.alloc(zerosBefore + alignUp(recordBytes(0), blockBytes));
   const body = { type: RecordType.sealed, payload: NOTHING };
-  writeRecord(bytes, zerosBefore, body, key, { prevCrc: 0, batch: 0 });
+  writeSegmentRecord(bytes, zerosBefore, body, key, { prevCrc: 0, batch: 0 });
   return bytes;
 }
 

@@ -19,11 +19,11 @@ const SPARE = /^[0-9a-f]{16}\.spare$/;
 const FILL_BYTES_MIN = 256 * 1024;
 const PIECES_MAX = 64;
 /** The smallest read that bypasses the page cache. */
-const MEDIUM_BLOCK_BYTES = 4096;
+const DIRECT_READ_BYTES = 4096;
 
 /** The callback methods of a disk. BlockingDisk implements them synchronously. */
 export interface SubmitDisk
-  extends Pick<Disk, 'open' | 'rename' | 'remove' | 'syncDirectory' | 'readMedium'> {
+  extends Pick<Disk, 'open' | 'rename' | 'remove' | 'syncDirectory' | 'readDirect'> {
   /** Only BlockingDisk has this. */
   freeBytes?(directory: string): number;
 }
@@ -68,7 +68,7 @@ export class SegmentPool {
       if (openError !== null || file === null) return finish(openError, null);
       const steps: Step[] = [
         (next) => file.write([image.bytes], 0, next),
-        (next) => this.checkMedium(file, image.bytes, next),
+        (next) => this.verifyOnDisk(file, image.bytes, next),
         (next) => disk.rename(file.path, target, next),
         (next) => disk.syncDirectory(directory, next),
       ];
@@ -188,8 +188,8 @@ export class SegmentPool {
    * Verifies that the device stored the write. The header has a new random seed, so old contents
    * cannot match.
    */
-  private checkMedium(file: DiskFile, written: Buffer, done: Done): void {
-    this.options.disk.readMedium(file.path, 0, MEDIUM_BLOCK_BYTES, (error, bytes) => {
+  private verifyOnDisk(file: DiskFile, written: Buffer, done: Done): void {
+    this.options.disk.readDirect(file.path, 0, DIRECT_READ_BYTES, (error, bytes) => {
       if (error !== null || bytes === null) return done(error);
       const length = Math.min(bytes.length, written.length);
       const isSame = length > 0 && written.compare(bytes, 0, length, 0, length) === 0;

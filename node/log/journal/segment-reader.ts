@@ -17,7 +17,7 @@ import {
   type PlacedRecord,
   type RecordKey,
   RecordType,
-  readRecord,
+  readSegmentRecord,
   recordKey,
 } from './record.ts';
 import { decodeMark, type Mark } from './record-body.ts';
@@ -64,7 +64,7 @@ export interface Seal {
 /** `content` may be just the start of the file, unless the result is passed to `scanSegment`. */
 export function openSegment(path: string, content: Uint8Array): OpenedSegment {
   const bytes = Buffer.from(content.buffer, content.byteOffset, content.length);
-  const record = readRecord(bytes, 0, HEADER_KEY);
+  const record = readSegmentRecord(bytes, 0, HEADER_KEY);
   // A segment is renamed only after its header is flushed, so a crash cannot explain a bad header.
   if (record === null || record.type !== RecordType.header || record.batch !== 0) {
     throw new JournalDamagedError(path, 0, 'a segment header');
@@ -86,9 +86,9 @@ function findBegin(
   { start }: SegmentHeader,
   key: RecordKey,
 ): SegmentBegin | null {
-  const mark = readRecord(bytes, start, key);
+  const mark = readSegmentRecord(bytes, start, key);
   if (mark === null || mark.type !== RecordType.mark) return null;
-  const record = readRecord(bytes, mark.end, key);
+  const record = readSegmentRecord(bytes, mark.end, key);
   if (record === null || record.type !== RecordType.begin) return null;
   return decoded(path, record, decodeSegmentBegin);
 }
@@ -99,7 +99,7 @@ export function scanSegment(segment: OpenedSegment, seal: Seal | null): ScannedS
   while (walk.at < limit && walk.step()) {
     // Each step consumes one record.
   }
-  if (seal === null) return walk.judgeTail();
+  if (seal === null) return walk.classifyTail();
   if (walk.at !== seal.end || walk.lastCrc !== seal.crc) {
     throw new JournalDamagedError(
       segment.path,
@@ -147,7 +147,7 @@ class Walk {
   /** Consumes the record at `at`. Returns false if there is none. */
   step(): boolean {
     const { bytes, header, key } = this.segment;
-    const record = readRecord(bytes, this.at, key);
+    const record = readSegmentRecord(bytes, this.at, key);
     if (record === null || record.type === RecordType.sealed) return false;
     if (record.prevCrc !== this.lastCrc) this.damaged('a record chained to the previous one');
     if (this.isBetweenBatches) this.beginBatch(record);
@@ -165,7 +165,7 @@ class Walk {
   }
 
   /** Classifies the bytes after the last record of the last segment. */
-  judgeTail(): ScannedSegment {
+  classifyTail(): ScannedSegment {
     const { bytes, header, key } = this.segment;
     if (bytes.length < header.fileBytes) {
       this.damaged(`a file of at least ${header.fileBytes} bytes, not ${bytes.length}`);

@@ -75,7 +75,7 @@ export class SegmentWriter {
   /** Whether anything was written since startup, which proved all earlier data durable. */
   private hasWritten = false;
   private full: FullSegment | null = null;
-  private isEnding = false;
+  private isShuttingDown = false;
   /** Number of files whose sealing write is in progress. */
   private sealing = 0;
   private onSealed: (() => void) | null = null;
@@ -103,7 +103,7 @@ export class SegmentWriter {
   }
 
   /** Space left in the open segment for the records of the next batch. */
-  get roomBytes(): number {
+  get remainingBytes(): number {
     const overhead = batchBytes(this.begin === null ? [] : [this.begin]);
     const { segmentBytes, blockBytes } = this.options;
     return segmentBytes - blockBytes - this.chain.offset - overhead;
@@ -198,7 +198,7 @@ export class SegmentWriter {
       done(explained instanceof DiskFullError ? null : error);
     };
     if (!this.hasWritten) return done(null);
-    this.isEnding = true;
+    this.isShuttingDown = true;
     this.roll(state, (error) => {
       if (error !== null) return doneUnlessFull(error);
       this.write([], state.committed, doneUnlessFull);
@@ -228,7 +228,7 @@ export class SegmentWriter {
     if (this.full === null) return;
     const { file, chain, filledTo } = this.full;
     this.full = null;
-    const fileBytes = this.isEnding ? 0 : this.options.segmentBytes;
+    const fileBytes = this.isShuttingDown ? 0 : this.options.segmentBytes;
     const at = sealedBlockAt(chain.offset, fileBytes, this.options);
     const from = Math.min(at, filledTo);
     const bytes = sealedBlock(recordKey(chain.seed), this.options, at - from);
@@ -271,7 +271,7 @@ export class SegmentWriter {
   private get nextGrows(): boolean {
     const { offset, batch } = this.chain;
     const batchBlocks = offset / Math.max(1, batch) / this.options.blockBytes;
-    const isWorthFilling = batchBlocks <= LARGE_BATCH_BLOCKS && !this.isEnding;
+    const isWorthFilling = batchBlocks <= LARGE_BATCH_BLOCKS && !this.isShuttingDown;
     return !isWorthFilling && this.pool.spareNames.length === 0;
   }
 

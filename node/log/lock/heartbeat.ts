@@ -10,13 +10,13 @@ import fs from 'node:fs';
 import { Worker } from 'node:worker_threads';
 
 /** Long, to limit the wear on an SD card. */
-export const BEAT_MS = 5000;
+export const LOCK_HEARTBEAT_MS = 5000;
 /**
  * The owner is presumed dead after this many intervals without a change, which tolerates one late
  * beat.
  */
 const BEATS_WATCHED = 2.4;
-const LOOKS_A_BEAT = 25;
+const POLLS_PER_BEAT = 25;
 /** Enough digits for any process lifetime. */
 const NO_BEAT = '0'.repeat(10);
 
@@ -44,7 +44,7 @@ export function firstBeat(owner: string): string {
  * Calls `onLost` if the file names another owner, which means that this process stalled long enough
  * to be presumed dead. Returns a function that stops the heartbeat.
  */
-export function beginHeartbeat(work: HeartbeatWork, onLost: () => void): () => void {
+export function startLockHeartbeat(work: HeartbeatWork, onLost: () => void): () => void {
   const program = new URL('log/lock/heartbeat-worker.js', COMPILED_DIR);
   const worker = new Worker(program, { workerData: work, execArgv: [] });
   worker.once('message', onLost);
@@ -57,11 +57,11 @@ export function beginHeartbeat(work: HeartbeatWork, onLost: () => void): () => v
 }
 
 /** Blocks. Returns true as soon as the file changes, or false once its owner is presumed dead. */
-export function changes(file: string, beatMs: number): boolean {
+export function waitForFileChange(file: string, beatMs: number): boolean {
   const before = fs.readFileSync(file, 'utf8');
   const untilMs = performance.now() + watchMs(beatMs);
   while (performance.now() < untilMs) {
-    sleep(beatMs / LOOKS_A_BEAT);
+    sleep(beatMs / POLLS_PER_BEAT);
     // Reopen the file each time, because only then does NFS revalidate its cache.
     if (fs.readFileSync(file, 'utf8') !== before) return true;
   }

@@ -8,22 +8,22 @@ import { spawnSync } from 'node:child_process';
 import fs from 'node:fs';
 
 /** `problem` explains why locking was not possible. */
-export type LockAnswer = { readonly isLocked: boolean } | { readonly problem: string };
+export type FlockResult = { readonly isLocked: boolean } | { readonly problem: string };
 
 /** Exit code of the command when another process has the lock; it then prints nothing. */
 const REFUSED = 1;
 
 /** Never waits. A `shared` lock fails only if another process holds an exclusive one. */
-export function lockOpenFile(fd: number, kind: 'exclusive' | 'shared'): LockAnswer {
+export function lockOpenFile(fd: number, kind: 'exclusive' | 'shared'): FlockResult {
   const options = [kind === 'shared' ? '-s' : '-x', '-n', '3'];
   const stdio = ['ignore', 'ignore', 'pipe', fd] as const;
   const { status, error, stderr } = spawnSync('flock', options, { stdio: [...stdio] });
   if (error !== undefined) return { problem: `there is no flock command (${error.message})` };
   if (status === 0) return { isLocked: true };
-  const said = stderr.toString().trim();
-  if (status === REFUSED && said === '') return { isLocked: false };
+  const output = stderr.toString().trim();
+  if (status === REFUSED && output === '') return { isLocked: false };
   return {
-    problem: `files cannot be locked there (${said || `flock exited with code ${status}`})`,
+    problem: `files cannot be locked there (${output || `flock exited with code ${status}`})`,
   };
 }
 

@@ -13,14 +13,14 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { errorCode } from '../../core/system-error.ts';
 import { DataDirLockedError, explainDirectoryError, explainDiskError } from '../errors.ts';
-import { BEAT_MS, beginHeartbeat, changes, firstBeat, sleep, watchMs } from './heartbeat.ts';
+import { LOCK_HEARTBEAT_MS, startLockHeartbeat, waitForFileChange, firstBeat, sleep, watchMs } from './heartbeat.ts';
 import { lockOpenFile, sharedFileSystem } from './kernel-lock.ts';
 import {
   findProcess,
   hasOpen,
-  ownerIn,
-  seesWholeBoard,
-  textOf,
+  parseLockOwner,
+  isInRootPidNamespace,
+  formatLockOwner,
   thisProcess,
 } from './lock-owner.ts';
 import { LOCK_NAME, oldOwner, readOldLock, removeOldLock, writeOldLock } from './old-lock.ts';
@@ -32,7 +32,7 @@ export const KERNEL_LOCK_NAME = 'picket.flock';
  * Retry this long, because tools briefly take the lock to test it, and a stopping server needs a
  * moment to release it.
  */
-const PATIENCE_MS = 2000;
+const LOCK_TIMEOUT_MS = 2000;
 const RETRY_MS = 100;
 
 export interface DirectoryLock {
@@ -47,7 +47,7 @@ export interface DirectoryLock {
 
 export interface LockOptions {
   /** How long to retry while another process holds the lock. Default: two seconds. */
-  readonly patienceMs?: number;
+  readonly timeoutMs?: number;
   /** Called once if the kernel lock alone is not enough. */
   readonly warn?: (message: string) => void;
   /** Interval of the owner's heartbeat. All processes that use a directory must agree on it. */
@@ -60,23 +60,23 @@ export interface LockOptions {
  */
 export function lockDirectories(
   directories: readonly string[],
-  { patienceMs = PATIENCE_MS, warn = () => {}, beatMs = BEAT_MS }: LockOptions = {},
+  { timeoutMs: timeoutMs = LOCK_TIMEOUT_MS, warn = () => {}, beatMs = LOCK_HEARTBEAT_MS }: LockOptions = {},
 ): DirectoryLock {
   const distinct = new Map(directories.map((name) => [fs.realpathSync(name), name]));
-  const untilMs = performance.now() + patienceMs;
-  const doubts = new Set<string>();
-  const attempt = { untilMs, beatMs, doubts };
+  const untilMs = performance.now() + timeoutMs;
+  const weaknesses = new Set<string>();
+  const attempt = { untilMs, beatMs, weaknesses };
   const locks: DirectoryLock[] = [];
   const release = (): void => {
     for (const lock of locks) lock.release();
   };
   try {
-    for (const directory of distinct.values()) locks.push(lockPatiently(directory, attempt));
+    for (const directory of distinct.values()) locks.push(lockWithRetries(directory, attempt));
   } catch (error) {
     release();
     throw error;
   }
-  if (doubts.size > 0) warn(warningOf([...doubts], beatMs));
+  if (weaknesses.size > 0) warn(warningOf([...weaknesses], beatMs));
   const releaseAtExit = (): void => {
     for (const lock of locks) lock.releaseAtExit();
   };
@@ -103,12 +103,12 @@ interface Attempt {
   readonly untilMs: number;
   readonly beatMs: number;
   /** Collects the reasons why the kernel's lock alone is not enough. */
-  readonly doubts: Set<string>;
+  readonly weaknesses: Set<string>;
 }
 
-function lockPatiently(directory: string, attempt: Attempt): DirectoryLock {
+function lockWithRetries(directory: string, attempt: Attempt): DirectoryLock {
   const file = path.join(directory, KERNEL_LOCK_NAME);
-  const fd = openOrMake(file);
+  const fd = openOrCreate(file);
   try {
     for (;;) {
       try {
@@ -125,7 +125,7 @@ function lockPatiently(directory: string, attempt: Attempt): DirectoryLock {
   }
 }
 
-function take(directory: string, fd: number, { beatMs, doubts }: Attempt): DirectoryLock {
+function take(directory: string, fd: number, { beatMs, weaknesses }: Attempt): DirectoryLock {
   const file = path.join(directory, KERNEL_LOCK_NAME);
   const answer = lockOpenFile(fd, 'exclusive');
   if ('isLocked' in answer && !answer.isLocked) {
@@ -133,27 +133,27 @@ function take(directory: string, fd: number, { beatMs, doubts }: Attempt): Direc
   }
   const shared = sharedFileSystem(directory);
   const isOnShared = shared === null ? null : `${directory} is on ${shared}`;
-  const doubt = 'problem' in answer ? answer.problem : isOnShared;
+  const weakness = 'problem' in answer ? answer.problem : isOnShared;
   const before = readOldLock(directory);
-  if (doubt !== null && isAlive(directory, beatMs)) {
+  if (weakness !== null && isAlive(directory, beatMs)) {
     throw new DataDirLockedError(file, holder(directory));
   }
   const old = writeOldLock(directory, before, thisProcess());
-  const owner = textOf(thisProcess());
+  const owner = formatLockOwner(thisProcess());
   fs.ftruncateSync(fd);
   fs.writeSync(fd, firstBeat(owner), 0);
-  let endHeartbeat = (): void => {};
-  if (doubt !== null) {
-    doubts.add(doubt);
-    endHeartbeat = beginHeartbeat({ file, owner, beatMs }, () => {
-      throw new DataDirLockedError(file, holder(directory), TAKEN_FOR_DEAD);
+  let stopHeartbeat = (): void => {};
+  if (weakness !== null) {
+    weaknesses.add(weakness);
+    stopHeartbeat = startLockHeartbeat({ file, owner, beatMs }, () => {
+      throw new DataDirLockedError(file, holder(directory), LOCK_LOST);
     });
   }
   let isHeld = true;
   const releaseAtExit = (): void => {
     if (!isHeld) return;
     isHeld = false;
-    endHeartbeat();
+    stopHeartbeat();
     removeOldLock(directory, old);
     // Leave the contents alone if another process has taken over.
     if (fs.readFileSync(file, 'utf8').startsWith(`${owner} `)) fs.ftruncateSync(fd);
@@ -169,7 +169,7 @@ function take(directory: string, fd: number, { beatMs, doubts }: Attempt): Direc
   return { release, releaseAtExit };
 }
 
-const TAKEN_FOR_DEAD =
+const LOCK_LOST =
   'This process stalled for so long that another one took over its lock. Give each server its ' +
   'own dataDir';
 
@@ -186,7 +186,7 @@ function isLocked(directory: string): boolean {
     const answer = lockOpenFile(fd, 'shared');
     if ('isLocked' in answer && !answer.isLocked) return true;
     const isCertain = 'isLocked' in answer && sharedFileSystem(directory) === null;
-    return !isCertain && isAlive(directory, BEAT_MS);
+    return !isCertain && isAlive(directory, LOCK_HEARTBEAT_MS);
   } finally {
     fs.closeSync(fd);
   }
@@ -195,7 +195,7 @@ function isLocked(directory: string): boolean {
 /** Whether the owner named in the file is still alive. Used where the kernel lock is unreliable. */
 function isAlive(directory: string, beatMs: number): boolean {
   const file = path.join(directory, KERNEL_LOCK_NAME);
-  const owner = ownerIn(fs.readFileSync(file, 'utf8'));
+  const owner = parseLockOwner(fs.readFileSync(file, 'utf8'));
   if (owner === null) return false;
   const found = findProcess(owner);
   // A process without this file open may have locked it through another mount, or locked the
@@ -203,19 +203,19 @@ function isAlive(directory: string, beatMs: number): boolean {
   if (typeof found === 'number' && hasOpen(found, file)) return true;
   // Only this board writes to a local disk, so an owner from an earlier boot is gone.
   const isGone = found === 'gone' || (found === 'of another boot' && !sharedFileSystem(directory));
-  if (isGone && seesWholeBoard()) return false;
+  if (isGone && isInRootPidNamespace()) return false;
   // The owner may have released the lock while we were watching.
-  return changes(file, beatMs) && fs.readFileSync(file, 'utf8') !== '';
+  return waitForFileChange(file, beatMs) && fs.readFileSync(file, 'utf8') !== '';
 }
 
 /** The lock owner's pid in this namespace; null if it is not visible. */
 function holder(directory: string): number | null {
-  const owner = ownerIn(fs.readFileSync(path.join(directory, KERNEL_LOCK_NAME), 'utf8'));
+  const owner = parseLockOwner(fs.readFileSync(path.join(directory, KERNEL_LOCK_NAME), 'utf8'));
   const found = owner === null ? 'hidden' : findProcess(owner);
   return typeof found === 'number' ? found : null;
 }
 
-function openOrMake(file: string): number {
+function openOrCreate(file: string): number {
   const { O_CREAT, O_RDWR } = fs.constants;
   try {
     return fs.openSync(file, O_RDWR | O_CREAT);
@@ -224,8 +224,8 @@ function openOrMake(file: string): number {
   }
 }
 
-function warningOf(doubts: readonly string[], beatMs: number): string {
-  const why = doubts.join(', ');
+function warningOf(weaknesses: readonly string[], beatMs: number): string {
+  const why = weaknesses.join(', ');
   return (
     `a file lock alone cannot protect the data directories: ${why}. This server therefore ` +
     `writes a heartbeat to ${KERNEL_LOCK_NAME} every ${beatMs / 1000} s, and after a crash the ` +

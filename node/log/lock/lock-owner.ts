@@ -20,10 +20,10 @@ export interface Owner {
  * The process's pid in this namespace, or the reason why there is none. A `hidden` process may be
  * running outside this container.
  */
-export type Sighting = number | 'gone' | 'hidden' | 'of another boot';
+export type ProcessLookup = number | 'gone' | 'hidden' | 'of another boot';
 
 /** The kernel's name for the root pid namespace. */
-const WHOLE_BOARD = 'pid:[4026531836]';
+const ROOT_PID_NAMESPACE = 'pid:[4026531836]';
 /** Field indexes in /proc/PID/stat, counted after the program name. */
 const STATE_FIELD = 0;
 const START_TIME_FIELD = 19;
@@ -32,13 +32,13 @@ export function thisProcess(): Owner {
   return { pid: process.pid, startTime: startTimeOf('self'), bootId: bootId() };
 }
 
-/** The text of a lock file; `ownerIn` reads it. */
-export function textOf({ pid, startTime, bootId }: Owner): string {
+/** The text of a lock file; `parseLockOwner` reads it. */
+export function formatLockOwner({ pid, startTime, bootId }: Owner): string {
   return `${pid} ${startTime || '-'} ${bootId || '-'}`;
 }
 
 /** Null if the text does not identify a process. */
-export function ownerIn(text: string): Owner | null {
+export function parseLockOwner(text: string): Owner | null {
   const match = /^(\d+) (\S+) (\S+)\s/.exec(text);
   if (match === null) return null;
   const [, pid, startTime = '', bootId = ''] = match;
@@ -46,9 +46,9 @@ export function ownerIn(text: string): Owner | null {
   return { pid: Number(pid), startTime: orEmpty(startTime), bootId: orEmpty(bootId) };
 }
 
-export function findProcess(owner: Owner): Sighting {
+export function findProcess(owner: Owner): ProcessLookup {
   if (owner.bootId !== bootId()) return 'of another boot';
-  if (!hasProc()) return isThere(owner.pid) ? owner.pid : 'gone';
+  if (!hasProc()) return processExists(owner.pid) ? owner.pid : 'gone';
   if (owner.startTime === '') return 'gone';
   if (startTimeOf(owner.pid) === owner.startTime) return owner.pid;
   // A container's processes have other pids outside it.
@@ -60,12 +60,12 @@ export function findProcess(owner: Owner): Sighting {
   if (known !== undefined) return Number(known);
   // A process older than this container's pid 1 runs outside the container.
   const isOlder = Number(owner.startTime) < Number(startTimeOf(1));
-  return isOlder && !seesWholeBoard() ? 'hidden' : 'gone';
+  return isOlder && !isInRootPidNamespace() ? 'hidden' : 'gone';
 }
 
 /** False in a container, which cannot see all processes of the board. */
-export function seesWholeBoard(): boolean {
-  return !hasProc() || fs.readlinkSync('/proc/self/ns/pid') === WHOLE_BOARD;
+export function isInRootPidNamespace(): boolean {
+  return !hasProc() || fs.readlinkSync('/proc/self/ns/pid') === ROOT_PID_NAMESPACE;
 }
 
 /**
@@ -89,7 +89,7 @@ function hasProc(): boolean {
   return fs.existsSync('/proc/self/stat');
 }
 
-function isThere(pid: number): boolean {
+function processExists(pid: number): boolean {
   try {
     process.kill(pid, 0);
     return true;

@@ -12,7 +12,7 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { errorCode } from '../../core/system-error.ts';
 import { DataDirLockedError, explainDiskError, LockNotAFileError } from '../errors.ts';
-import { findProcess, type Owner, ownerIn, seesWholeBoard, textOf } from './lock-owner.ts';
+import { findProcess, type Owner, parseLockOwner, isInRootPidNamespace, formatLockOwner } from './lock-owner.ts';
 
 export const LOCK_NAME = 'picket.lock';
 
@@ -33,14 +33,14 @@ export function readOldLock(directory: string): string | null {
 export function writeOldLock(directory: string, before: string | null, owner: Owner): string {
   const file = path.join(directory, LOCK_NAME);
   const own = describe(owner);
-  const aside = `${file}.${randomBytes(8).toString('hex')}`;
+  const temporary = `${file}.${randomBytes(8).toString('hex')}`;
   try {
-    if (before !== null) removeStale(file, before, aside);
-    publish(aside, file, own);
+    if (before !== null) removeStale(file, before, temporary);
+    publish(temporary, file, own);
   } catch (error) {
     throw explainDiskError(error, file);
   } finally {
-    fs.rmSync(aside, { force: true });
+    fs.rmSync(temporary, { force: true });
   }
   return own;
 }
@@ -64,31 +64,31 @@ export function oldOwner(directory: string): number | null | undefined {
  * lacks the processes of other containers, but it treats pid 0 as always alive.
  */
 function describe(owner: Owner): string {
-  return seesWholeBoard() ? `0${textOf(owner)}\n` : `0 - ${owner.bootId}\n`;
+  return isInRootPidNamespace() ? `0${formatLockOwner(owner)}\n` : `0 - ${owner.bootId}\n`;
 }
 
 function pidOf(text: string | null): number | null | undefined {
-  const owner = text === null || text.startsWith('0') ? null : ownerIn(text);
+  const owner = text === null || text.startsWith('0') ? null : parseLockOwner(text);
   if (owner === null) return undefined;
   const found = findProcess(owner);
   if (found === 'hidden') return null;
   return typeof found === 'number' ? found : undefined;
 }
 
-function removeStale(file: string, found: string, aside: string): void {
+function removeStale(file: string, found: string, temporary: string): void {
   refuseOwner(file, found);
   try {
-    fs.renameSync(file, aside);
+    fs.renameSync(file, temporary);
   } catch (error) {
     if (errorCode(error) === 'ENOENT') return;
     throw error;
   }
-  const moved = readText(aside) ?? '';
+  const moved = readText(temporary) ?? '';
   // The file may be another user's, which can be removed but not overwritten.
-  fs.rmSync(aside, { force: true });
+  fs.rmSync(temporary, { force: true });
   if (moved === found) return;
   // Another process has taken over in the meantime, so restore its file.
-  publish(aside, file, moved);
+  publish(temporary, file, moved);
   throw new DataDirLockedError(file, null);
 }
 
@@ -104,10 +104,10 @@ function refuseOwner(file: string, found: string): void {
 }
 
 /** Throws DataDirLockedError when another process was faster. */
-function publish(aside: string, file: string, text: string): void {
-  fs.writeFileSync(aside, text);
+function publish(temporary: string, file: string, text: string): void {
+  fs.writeFileSync(temporary, text);
   try {
-    fs.linkSync(aside, file);
+    fs.linkSync(temporary, file);
   } catch (error) {
     if (errorCode(error) === 'EEXIST') throw new DataDirLockedError(file, null);
     // FAT and some shared folders have no hard links. Version 0.1.0 cannot start on them, so it

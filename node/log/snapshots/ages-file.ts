@@ -39,12 +39,12 @@ export function saveAges(
   disk: Disk,
   directory: string,
   ages: SavedAges,
-  isGivenUp: () => boolean,
+  isAbandoned: () => boolean,
   done: Done,
 ): void {
   const payload = encodeAges(ages);
   const file = path.join(directory, AGES_NAME);
-  replaceFile(disk, file, [frameHeader(payload, 0), payload], isGivenUp, done);
+  replaceFile(disk, file, [frameHeader(payload, 0), payload], isAbandoned, done);
 }
 
 /** Points are delta-encoded to save space. */

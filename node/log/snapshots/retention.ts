@@ -13,14 +13,14 @@ export const SNAPSHOT_RATIO = 2;
  * Disk space that the journal may occupy per byte written. Every startup creates a segment, so a
  * server in a restart loop uses space without writing much.
  */
-export const ROOM_RATIO = 4;
+export const ALLOCATION_RATIO = 4;
 
 /** Journal size since the last snapshot. */
 export interface LogSize {
   /** Bytes written to disk, in whole blocks. */
   readonly writtenBytes: number;
   /** Total size of the segments started since. */
-  readonly roomBytes: number;
+  readonly allocatedBytes: number;
 }
 
 export function snapshotIsDue(
@@ -29,5 +29,5 @@ export function snapshotIsDue(
   logBytesMin = LOG_BYTES_MIN,
 ): boolean {
   const dueBytes = Math.max(logBytesMin, SNAPSHOT_RATIO * lastSnapshotBytes);
-  return log.writtenBytes >= dueBytes || log.roomBytes >= ROOM_RATIO * dueBytes;
+  return log.writtenBytes >= dueBytes || log.allocatedBytes >= ALLOCATION_RATIO * dueBytes;
 }

@@ -18,10 +18,10 @@ import {
   readInteger,
   readList,
   readMap,
-  readText,
+  readCborString,
 } from '../cbor.ts';
 import type { Done } from '../disk.ts';
-import { readZxid } from '../journal/record-body.ts';
+import { readCborZxid } from '../journal/record-body.ts';
 
 /** The version that is written. Version 1, which stores znodes as CBOR lists, is still read. */
 export const SNAPSHOT_VERSION = 2;
@@ -68,11 +68,11 @@ export interface SnapshotSource {
    * Rate limit: called with the number of bytes written. It calls `done` when writing may continue,
    * or with an error to abort the snapshot.
    */
-  pace?(bytes: number, done: Done): void;
+  throttle?(bytes: number, done: Done): void;
   /** Returning an error aborts the snapshot at its next step and removes the file. */
   problem?(): Error | null;
   /** Returns true once the server has halted, which stops all writes and callbacks. */
-  isGivenUp?(): boolean;
+  isAbandoned?(): boolean;
 }
 
 export interface SnapshotSink {
@@ -137,11 +137,11 @@ export function nodeFromCbor(value: unknown, acls: readonly AclList[]): Snapshot
   const acl = acls[readInteger(fields[2], 'acl', 0)];
   if (acl === undefined) throw new CborError('a previously defined ACL list');
   return {
-    path: readText(fields[0], 'path'),
+    path: readCborString(fields[0], 'path'),
     data: readBytesOrNull(fields[1], 'data'),
     acl,
-    czxid: readZxid(fields[3], 'czxid'),
-    mzxid: readZxid(fields[4], 'mzxid'),
+    czxid: readCborZxid(fields[3], 'czxid'),
+    mzxid: readCborZxid(fields[4], 'mzxid'),
     ctime: readInteger(fields[5], 'ctime'),
     mtime: readInteger(fields[6], 'mtime'),
     version: readInt32(fields[7], 'version'),
@@ -151,7 +151,7 @@ export function nodeFromCbor(value: unknown, acls: readonly AclList[]): Snapshot
       readInt32(fields[10], 'ephemeralOwner'),
       readInt32(fields[11], 'ephemeralOwner'),
     ),
-    pzxid: readZxid(fields[12], 'pzxid'),
+    pzxid: readCborZxid(fields[12], 'pzxid'),
   };
 }
 
@@ -160,7 +160,7 @@ export function aclFromCbor(value: unknown): AclList {
     const [perms, scheme, id] = readList(entry, 'ACL');
     return {
       perms: readInt32(perms, 'perms'),
-      id: { scheme: readText(scheme, 'scheme'), id: readText(id, 'id') },
+      id: { scheme: readCborString(scheme, 'scheme'), id: readCborString(id, 'id') },
     };
   });
 }
@@ -177,7 +177,7 @@ export function readSnapshotHeader(map: CborMap): Zxid {
   if (map.get('kind') !== 'header' || version < 1 || version > SNAPSHOT_VERSION) {
     throw new CborError(`a snapshot header of version 1 to ${SNAPSHOT_VERSION}`);
   }
-  return readZxid(map.get('zxid'), 'zxid');
+  return readCborZxid(map.get('zxid'), 'zxid');
 }
 
 /** Null for a snapshot of an earlier build, which did not write this field. */

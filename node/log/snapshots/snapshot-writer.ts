@@ -87,7 +87,7 @@ export function writeSnapshot(
       verify(file, writer, source, (verifyError) => {
         if (verifyError !== null) return abandon(verifyError);
         file.close((closeError) => {
-          if (source.isGivenUp?.() === true) return;
+          if (source.isAbandoned?.() === true) return;
           if (closeError !== null) return done(closeError, null);
           publish(disk, directory, temporary, target, (publishError) => {
             if (publishError !== null) return done(publishError, null);
@@ -123,7 +123,7 @@ class SnapshotWriter {
 
   /** Writes all frames, then flushes. */
   run(done: Done): void {
-    if (this.source.isGivenUp?.() === true) return;
+    if (this.source.isAbandoned?.() === true) return;
     const problem = this.source.problem?.() ?? null;
     if (problem !== null) return done(problem);
     const frame = this.frames.next();
@@ -138,7 +138,7 @@ class SnapshotWriter {
   }
 
   private write(frame: Frame, done: Done): void {
-    if (this.source.isGivenUp?.() === true) return;
+    if (this.source.isAbandoned?.() === true) return;
     const payload = encodeCbor(frame);
     const header = frameHeader(payload, this.frameCrc);
     this.frameCrc = crc32(payload, this.frameCrc);
@@ -149,9 +149,9 @@ class SnapshotWriter {
       if (error !== null) return done(error);
       this.flushSome((flushError) => {
         if (flushError !== null) return done(flushError);
-        if (this.source.pace === undefined) return this.run(done);
-        this.source.pace(header.length + payload.length, (paceError) => {
-          if (paceError !== null) return done(paceError);
+        if (this.source.throttle === undefined) return this.run(done);
+        this.source.throttle(header.length + payload.length, (throttleError) => {
+          if (throttleError !== null) return done(throttleError);
           this.run(done);
         });
       });

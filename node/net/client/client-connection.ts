@@ -12,9 +12,9 @@ import { JuteError, WriterFullError } from '../../jute/errors.ts';
 import { FrameParser } from '../../jute/frame-parser.ts';
 import { JuteWriter } from '../../jute/writer.ts';
 import type { Socket } from '../network.ts';
-import type { ConnectionEnding, ConnectionStats, PortStats } from './connection-stats.ts';
+import type { CloseCause, ConnectionStats, PortStats } from './connection-stats.ts';
 import type { OutboundLedger } from './outbound-ledger.ts';
-import type { TurnLine } from './read-scheduler.ts';
+import type { ReadScheduler } from './read-scheduler.ts';
 
 export interface ClientConnectionHandlers {
   /** Called for each frame in order, without the length prefix. `frame` is a view, not a copy. */
@@ -27,7 +27,7 @@ export interface ClientConnectionHandlers {
   /** Called once per opened connection, asynchronously, whichever side closed it. */
   onClose(connection: ClientConnection, reason: string): void;
   /** A frame length is out of range, or the client is not reading its replies. */
-  onMisbehaviour(connection: ClientConnection, reason: string): void;
+  onMisbehavior(connection: ClientConnection, reason: string): void;
   /** The connection has data to flush at the end of this event-loop iteration. */
   onDirty(connection: ClientConnection): void;
 }
@@ -38,7 +38,7 @@ export interface ClientConnectionOptions {
   readonly remote: string;
   readonly socket: Socket;
   /** True for an in-process connection: see `ClientPort.connectFor`. */
-  readonly isInner?: boolean;
+  readonly isInProcess?: boolean;
   readonly stats: ConnectionStats;
   /** Traffic counters for the whole port. */
   readonly portStats: PortStats;
@@ -48,8 +48,8 @@ export interface ClientConnectionOptions {
   readonly replyBytesMax: number;
   /** Tracks the outbound backlog of all connections on the port. */
   readonly ledger: OutboundLedger<ClientConnection>;
-  readonly line: TurnLine;
-  /** The connection is closed unless `settle` is called within this time. */
+  readonly readScheduler: ReadScheduler;
+  /** The connection is closed unless `completeHandshake` is called within this time. */
   readonly handshakeTimeoutMs: number;
   readonly handlers: ClientConnectionHandlers;
   readonly timers: Timers;
@@ -62,7 +62,7 @@ const LINGER_MS = 2000;
 /** A writer that has grown past this size is not reused. */
 const WRITER_BYTES_KEPT = 16 * 1024;
 /** Reading stops when the backlog exceeds this fraction of the outbound limit. */
-const HOLD_PART = 1 / 4;
+const HOLD_FRACTION = 1 / 4;
 
 export class ClientConnection {
   readonly id: number;
@@ -81,11 +81,11 @@ export class ClientConnection {
   /** The largest frame sent since reading last resumed. */
   private largestBytes = 0;
   /** The connection is queued to process its next frame in a later event-loop iteration. */
-  private isInLine = false;
+  private isDeferred = false;
   /** The client has half-closed the connection, and some of its frames are still buffered. */
   private isFinishing = false;
   private closeReason = 'the client closed the connection';
-  private endedBy: ConnectionEnding = 'client';
+  private closedBy: CloseCause = 'client';
   private cancelDeadline: Cancel;
 
   constructor(options: ClientConnectionOptions) {
@@ -105,7 +105,7 @@ export class ClientConnection {
     socket.on('close', () => {
       this.isOpen = false;
       this.cancelDeadline();
-      options.ledger.note(this, 0);
+      options.ledger.update(this, 0);
       options.handlers.onClose(this, this.closeReason);
     });
     socket.on('data', (chunk) => this.read(chunk));
@@ -118,13 +118,13 @@ export class ClientConnection {
     return this.isOpen;
   }
 
-  get isInner(): boolean {
-    return this.options.isInner === true;
+  get isInProcess(): boolean {
+    return this.options.isInProcess === true;
   }
 
   /** Only valid once the connection is closed. */
-  get ending(): ConnectionEnding {
-    return this.endedBy;
+  get closeCause(): CloseCause {
+    return this.closedBy;
   }
 
   /** False while frame delivery is suspended. */
@@ -138,7 +138,7 @@ export class ClientConnection {
   }
 
   /** Cancels the handshake deadline once the session is established. */
-  settle(): void {
+  completeHandshake(): void {
     this.cancelDeadline();
   }
 
@@ -154,11 +154,11 @@ export class ClientConnection {
    */
   write(append: (writer: JuteWriter) => void): number | null {
     const { handlers, ledger } = this.options;
-    while (ledger.isFull) ledger.worst()?.shed();
+    while (ledger.isFull) ledger.largest()?.shed();
     if (!this.isOpen) return 0;
     const bytes = this.append(append);
     if (bytes === null) return null;
-    if (!this.noteSent(bytes)) return 0;
+    if (!this.recordSent(bytes)) return 0;
     if (this.isDirty) return bytes;
     this.isDirty = true;
     handlers.onDirty(this);
@@ -171,13 +171,13 @@ export class ClientConnection {
    */
   sendParts(parts: readonly Uint8Array[]): number {
     const { ledger } = this.options;
-    while (ledger.isFull) ledger.worst()?.shed();
+    while (ledger.isFull) ledger.largest()?.shed();
     if (!this.isOpen) return 0;
     // Earlier replies must be written first.
     this.flush();
     for (const part of parts) this.socket.write(part, this.onWritten);
     const bytes = parts.reduce((sum, { length }) => sum + length, 0) - LENGTH_BYTES;
-    return this.noteSent(bytes) ? bytes : 0;
+    return this.recordSent(bytes) ? bytes : 0;
   }
 
   /** Closes this connection because the port's total backlog is too large and it holds the most. */
@@ -215,7 +215,7 @@ export class ClientConnection {
   resume(): void {
     if (!this.isPaused) return;
     this.isPaused = false;
-    this.options.timers.afterTurn(() => this.continueReading());
+    this.options.timers.afterIteration(() => this.continueReading());
   }
 
   /** Flushes, then closes gracefully. Frames that arrive later are dropped. */
@@ -224,7 +224,7 @@ export class ClientConnection {
     this.flush();
     this.isOpen = false;
     this.closeReason = 'closed by this server';
-    this.endedBy = 'server';
+    this.closedBy = 'server';
     this.cancelDeadline();
     this.cancelDeadline = this.options.timers.after(LINGER_MS, () => this.socket.destroy());
     this.socket.end();
@@ -233,18 +233,18 @@ export class ClientConnection {
   }
 
   /** Closes immediately and discards unsent data. */
-  close(reason: string, ending: ConnectionEnding = 'server'): void {
+  close(reason: string, ending: CloseCause = 'server'): void {
     if (this.isOpen) {
       this.closeReason = reason;
-      this.endedBy = ending;
+      this.closedBy = ending;
     }
     this.isOpen = false;
-    this.options.ledger.note(this, 0);
+    this.options.ledger.update(this, 0);
     this.socket.destroy();
   }
 
   /** Closes the connection and returns false if the backlog exceeds the limit. */
-  private noteSent(bytes: number): boolean {
+  private recordSent(bytes: number): boolean {
     const { outboundBytesMax, portStats, ledger } = this.options;
     this.largestBytes = Math.max(this.largestBytes, bytes);
     const waiting = this.outboundBytes;
@@ -256,8 +256,8 @@ export class ClientConnection {
     }
     this.stats.sent += 1;
     portStats.sent += 1;
-    ledger.note(this, waiting);
-    if (waiting > outboundBytesMax * HOLD_PART) this.hold();
+    ledger.update(this, waiting);
+    if (waiting > outboundBytesMax * HOLD_FRACTION) this.hold();
     return true;
   }
 
@@ -303,8 +303,8 @@ export class ClientConnection {
   }
 
   private deliver(): void {
-    while (this.isOpen && !this.isPaused && !this.isHeld && !this.isInLine) {
-      if (this.options.line.isLong) return this.joinLine();
+    while (this.isOpen && !this.isPaused && !this.isHeld && !this.isDeferred) {
+      if (this.options.readScheduler.mustDefer) return this.deferReading();
       const frame = this.parse();
       if (frame === null) return;
       const { handlers, portStats } = this.options;
@@ -315,11 +315,11 @@ export class ClientConnection {
     }
   }
 
-  private joinLine(): void {
-    this.isInLine = true;
+  private deferReading(): void {
+    this.isDeferred = true;
     this.socket.pause();
-    this.options.line.join(() => {
-      this.isInLine = false;
+    this.options.readScheduler.defer(() => {
+      this.isDeferred = false;
       this.continueReading();
     });
   }
@@ -337,8 +337,8 @@ export class ClientConnection {
   private readonly onWritten = (): void => {
     const { outboundBytesMax, ledger } = this.options;
     if (this.socket.destroyed) return;
-    ledger.note(this, this.outboundBytes);
-    if (!this.isHeld || this.outboundBytes > outboundBytesMax * HOLD_PART) return;
+    ledger.update(this, this.outboundBytes);
+    if (!this.isHeld || this.outboundBytes > outboundBytesMax * HOLD_FRACTION) return;
     this.largestBytes = 0;
     this.isHeld = false;
     this.continueReading();
@@ -353,7 +353,7 @@ export class ClientConnection {
   private continueReading(): void {
     if (!this.isOpen || this.isPaused || this.isHeld) return;
     this.deliver();
-    if (this.isPaused || this.isHeld || this.isInLine) return;
+    if (this.isPaused || this.isHeld || this.isDeferred) return;
     if (this.isFinishing) this.finish();
     else this.socket.resume();
   }
@@ -364,14 +364,14 @@ export class ClientConnection {
    */
   private finish(): void {
     if (!this.isOpen || this.mode === 'word') return;
-    const isBehind = this.isPaused || this.isHeld || this.isInLine;
+    const isBehind = this.isPaused || this.isHeld || this.isDeferred;
     this.isFinishing = isBehind && this.parser.buffered > 0;
     if (!this.isFinishing) this.close(this.closeReason, 'client');
   }
 
-  private misbehave(reason: string, ending: ConnectionEnding): void {
+  private misbehave(reason: string, ending: CloseCause): void {
     if (!this.isOpen) return;
-    this.options.handlers.onMisbehaviour(this, reason);
+    this.options.handlers.onMisbehavior(this, reason);
     this.close(reason, ending);
   }
 }

@@ -7,7 +7,7 @@ import type { Timers } from '../../core/clock.ts';
 import type { Log } from '../../core/log-sink.ts';
 import { formatJavaAddress, plainAddress } from '../java-address.ts';
 import { Listener, type ListenPolicy } from '../listener.ts';
-import { connectWithin } from '../local/socket-pair.ts';
+import { connectInProcess } from '../local/socket-pair.ts';
 import { LogBurst } from '../log-burst.ts';
 import type { Network, Socket } from '../network.ts';
 import { tune } from '../sockets.ts';
@@ -15,9 +15,9 @@ import { systemTimers } from '../system-clock.ts';
 import { systemNetwork } from '../system-network.ts';
 import { ClientConnection, type ClientConnectionHandlers } from './client-connection.ts';
 import { ConnectionStats, PortStats } from './connection-stats.ts';
-import { FlushLine } from './flush-scheduler.ts';
+import { FlushScheduler } from './flush-scheduler.ts';
 import { OutboundLedger } from './outbound-ledger.ts';
-import { TurnLine } from './read-scheduler.ts';
+import { ReadScheduler } from './read-scheduler.ts';
 
 export interface ClientHandlers {
   /** Called when a connection is accepted, before anything is read from it. */
@@ -69,10 +69,10 @@ export class ClientPort {
   private readonly bursts: LogBurst;
   private readonly open = new Map<number, ClientConnection>();
   private readonly ledger: OutboundLedger<ClientConnection>;
-  private readonly line: TurnLine;
+  private readonly readScheduler: ReadScheduler;
   private readonly perAddress = new Map<string, number>();
   private readonly connectionHandlers: ClientConnectionHandlers;
-  private readonly flushes: FlushLine;
+  private readonly flushes: FlushScheduler;
   private lastId = 0;
   private isClosed = false;
 
@@ -81,8 +81,8 @@ export class ClientPort {
     this.timers = options.timers ?? systemTimers;
     this.bursts = new LogBurst(this.timers);
     this.ledger = new OutboundLedger(options.outboundTotalBytesMax);
-    this.line = new TurnLine(this.timers);
-    this.flushes = new FlushLine(this.timers);
+    this.readScheduler = new ReadScheduler(this.timers);
+    this.flushes = new FlushScheduler(this.timers);
     const network = options.network ?? systemNetwork;
     const server = network.createServer({ allowHalfOpen: true }, (socket) => this.accept(socket));
     this.listener = new Listener(server, {
@@ -102,7 +102,7 @@ export class ClientPort {
       onFourLetterWord: (connection, word, argument) =>
         handlers.onFourLetterWord(connection, word, argument),
       onClose: (connection, reason) => handlers.onClose(connection, reason),
-      onMisbehaviour: ({ remote }, reason) => this.warn('misbehaviour', remote, reason),
+      onMisbehavior: ({ remote }, reason) => this.warn('misbehaviour', remote, reason),
       onDirty: (connection) => this.flushes.add(connection),
     };
   }
@@ -140,10 +140,10 @@ export class ClientPort {
   connectFor(address: string): Socket {
     const { timers } = this;
     const options = { remoteAddress: address, remotePort: 0, allowHalfOpen: true, timers };
-    return connectWithin(options, (socket) => this.accept(socket, true));
+    return connectInProcess(options, (socket) => this.accept(socket, true));
   }
 
-  private accept(socket: Socket, isInner = false): void {
+  private accept(socket: Socket, isInProcess = false): void {
     socket.on('error', () => undefined);
     const { remoteAddress, remotePort: port } = socket;
     if (this.isClosed || remoteAddress === undefined || port === undefined) {
@@ -152,7 +152,7 @@ export class ClientPort {
     }
     const address = plainAddress(remoteAddress);
     const remote = formatJavaAddress(address, port);
-    const problem = this.refusalOf(address);
+    const problem = this.refusalReason(address);
     if (problem !== null) {
       this.stats.refused += 1;
       this.warn(address, remote, problem);
@@ -168,12 +168,12 @@ export class ClientPort {
       id,
       remote,
       socket,
-      isInner,
+      isInProcess,
       stats: new ConnectionStats((this.options.wallClockMs ?? Date.now)()),
       portStats: this.stats,
       words: this.options.fourLetterWords,
       ledger: this.ledger,
-      line: this.line,
+      readScheduler: this.readScheduler,
       handlers: this.connectionHandlers,
       timers: this.timers,
     });
@@ -183,7 +183,7 @@ export class ClientPort {
   }
 
   /** The reason why a connection from this address would be refused, or null. */
-  refusalOf(address: string): string | null {
+  refusalReason(address: string): string | null {
     const { maxClientCnxns, maxCnxns, openFilesForClients } = this.options;
     if (openFilesForClients !== undefined && this.open.size >= openFilesForClients) {
       return `the open file limit (ulimit -n) allows only ${openFilesForClients} clients`;
@@ -197,7 +197,7 @@ export class ClientPort {
     return null;
   }
 
-  private forget({ id, ending }: ClientConnection, address: string): void {
+  private forget({ id, closeCause: ending }: ClientConnection, address: string): void {
     this.open.delete(id);
     this.stats.endings[ending] += 1;
     const left = (this.perAddress.get(address) ?? 1) - 1;

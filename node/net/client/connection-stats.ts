@@ -4,9 +4,9 @@
  */
 import type { Zxid } from '../../core/zxid.ts';
 
-const ENDINGS = ['client', 'server', 'badFrame', 'slowReader', 'noSession', 'throttled'] as const;
+const CLOSE_CAUSES = ['client', 'server', 'badFrame', 'slowReader', 'noSession', 'throttled'] as const;
 /** Why a connection closed: by the client, by this server, or because of a client error. */
-export type ConnectionEnding = (typeof ENDINGS)[number];
+export type CloseCause = (typeof CLOSE_CAUSES)[number];
 
 /** Counts all connections since the start, closed ones included. */
 export class PortStats {
@@ -17,7 +17,7 @@ export class PortStats {
   bytesReceived = 0;
   /** Connections refused because of a connection limit. */
   refused = 0;
-  readonly endings: Record<ConnectionEnding, number> = {
+  readonly endings: Record<CloseCause, number> = {
     client: 0,
     server: 0,
     badFrame: 0,
@@ -32,7 +32,7 @@ export class PortStats {
     this.sent = 0;
     this.bytesReceived = 0;
     this.refused = 0;
-    for (const ending of ENDINGS) this.endings[ending] = 0;
+    for (const ending of CLOSE_CAUSES) this.endings[ending] = 0;
   }
 }
 
@@ -51,7 +51,7 @@ export class ConnectionStats {
   lastReplyAtMs = 0;
   lastLatencyMs = 0;
   maxLatencyMs = 0;
-  private leastLatencyMs = Number.POSITIVE_INFINITY;
+  private lowestLatencyMs = Number.POSITIVE_INFINITY;
   private latencySumMs = 0;
   private replies = 0;
 
@@ -60,7 +60,7 @@ export class ConnectionStats {
   }
 
   get minLatencyMs(): number {
-    return this.replies === 0 ? 0 : this.leastLatencyMs;
+    return this.replies === 0 ? 0 : this.lowestLatencyMs;
   }
 
   get averageLatencyMs(): number {
@@ -68,13 +68,13 @@ export class ConnectionStats {
   }
 
   /** Records a reply to request `xid`, sent at `nowMs` (milliseconds since 1970). */
-  noteReply(opCode: number, xid: number, zxid: Zxid, latencyMs: number, nowMs: number): void {
+  recordReply(opCode: number, xid: number, zxid: Zxid, latencyMs: number, nowMs: number): void {
     this.lastOpCode = opCode;
     this.lastXid = xid;
     this.lastZxid = zxid;
     this.lastReplyAtMs = nowMs;
     this.lastLatencyMs = latencyMs;
-    this.leastLatencyMs = Math.min(this.leastLatencyMs, latencyMs);
+    this.lowestLatencyMs = Math.min(this.lowestLatencyMs, latencyMs);
     this.maxLatencyMs = Math.max(this.maxLatencyMs, latencyMs);
     this.latencySumMs += latencyMs;
     this.replies += 1;
@@ -90,7 +90,7 @@ export class ConnectionStats {
     this.lastReplyAtMs = 0;
     this.lastLatencyMs = 0;
     this.maxLatencyMs = 0;
-    this.leastLatencyMs = Number.POSITIVE_INFINITY;
+    this.lowestLatencyMs = Number.POSITIVE_INFINITY;
     this.latencySumMs = 0;
     this.replies = 0;
   }

@@ -10,16 +10,16 @@ export interface Flushable {
 }
 
 /** Each iteration flushes up to this many new connections and this many carried-over ones. */
-const FLUSHES_A_TURN = 256;
+const FLUSHES_PER_ITERATION = 256;
 
-export class FlushLine {
-  private readonly timers: Pick<Timers, 'afterTurn'>;
+export class FlushScheduler {
+  private readonly timers: Pick<Timers, 'afterIteration'>;
   /** Connections added in this iteration; `waiting` holds those carried over from earlier ones. */
   private fresh: Flushable[] = [];
   private waiting: Flushable[] = [];
   private isDue = false;
 
-  constructor(timers: Pick<Timers, 'afterTurn'>) {
+  constructor(timers: Pick<Timers, 'afterIteration'>) {
     this.timers = timers;
   }
 
@@ -32,7 +32,7 @@ export class FlushLine {
   private schedule(): void {
     if (this.isDue) return;
     this.isDue = true;
-    this.timers.afterTurn(this.flush);
+    this.timers.afterIteration(this.flush);
   }
 
   private readonly flush = (): void => {
@@ -41,7 +41,7 @@ export class FlushLine {
     this.fresh = [];
     this.waiting = [];
     for (const connections of [waiting, fresh]) {
-      for (const connection of connections.splice(0, FLUSHES_A_TURN)) connection.flush();
+      for (const connection of connections.splice(0, FLUSHES_PER_ITERATION)) connection.flush();
       if (connections.length > 0) this.waiting = [...this.waiting, ...connections];
     }
     if (this.waiting.length > 0) this.schedule();

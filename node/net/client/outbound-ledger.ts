@@ -20,21 +20,21 @@ export class OutboundLedger<C> {
   }
 
   /** Records the current backlog of `connection`. */
-  note(connection: C, bytes: number): void {
+  update(connection: C, bytes: number): void {
     this.bytes += bytes - (this.waiting.get(connection) ?? 0);
     if (bytes === 0) this.waiting.delete(connection);
     else this.waiting.set(connection, bytes);
   }
 
   /** The connection with the largest backlog, if any. */
-  worst(): C | undefined {
-    let worst: C | undefined;
+  largest(): C | undefined {
+    let largest: C | undefined;
     let most = 0;
     for (const [connection, bytes] of this.waiting) {
       if (bytes <= most) continue;
       most = bytes;
-      worst = connection;
+      largest = connection;
     }
-    return worst;
+    return largest;
   }
 }

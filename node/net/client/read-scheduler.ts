@@ -6,9 +6,9 @@
  */
 import type { Timers } from '../../core/clock.ts';
 
-const TURN_MS = 25;
+const ITERATION_BUDGET_MS = 25;
 
-export class TurnLine {
+export class ReadScheduler {
   private readonly timers: Timers;
   /** When the first frame of this iteration started, or null. */
   private sinceMs: number | null = null;
@@ -20,22 +20,22 @@ export class TurnLine {
   }
 
   /** Checked before each frame: true if the frame must be deferred. */
-  get isLong(): boolean {
+  get mustDefer(): boolean {
     // A new connection must not overtake the queued ones.
     if (this.waiting.length > 0 && !this.isServing) return true;
     const nowMs = this.timers.nowMs();
-    if (this.sinceMs !== null) return nowMs - this.sinceMs > TURN_MS;
+    if (this.sinceMs !== null) return nowMs - this.sinceMs > ITERATION_BUDGET_MS;
     this.sinceMs = nowMs;
-    this.timers.afterTurn(() => {
+    this.timers.afterIteration(() => {
       this.sinceMs = null;
     });
     return false;
   }
 
   /** Runs `action` in a later event-loop iteration. */
-  join(action: () => void): void {
+  defer(action: () => void): void {
     this.waiting.push(action);
-    if (this.waiting.length === 1) this.timers.afterTurn(() => this.serve());
+    if (this.waiting.length === 1) this.timers.afterIteration(() => this.serve());
   }
 
   private serve(): void {
@@ -43,11 +43,11 @@ export class TurnLine {
     this.waiting = [];
     this.sinceMs = null;
     this.isServing = true;
-    while (waiting.length > 0 && !this.isLong) waiting.shift()?.();
+    while (waiting.length > 0 && !this.mustDefer) waiting.shift()?.();
     this.isServing = false;
     const isIdle = this.waiting.length === 0;
     this.waiting = [...waiting, ...this.waiting];
     // If an action was queued in the meantime, it has already scheduled the next iteration.
-    if (isIdle && waiting.length > 0) this.timers.afterTurn(() => this.serve());
+    if (isIdle && waiting.length > 0) this.timers.afterIteration(() => this.serve());
   }
 }

@@ -5,7 +5,7 @@ import type { Fields } from './local-link.ts';
 export const PEER_SOCKET = 'picket-peer.sock';
 
 /** The server's state, sent when the host agent connects and on every change. */
-export interface PeerWord {
+export interface PeerStateMessage {
   readonly type: 'peer';
   readonly pid: number;
   readonly sid: number;
@@ -15,24 +15,24 @@ export interface PeerWord {
 }
 
 /** The response to `ping`; it proves that the server's event loop is running. */
-export interface PongWord {
+export interface PongMessage {
   readonly type: 'pong';
   readonly count: number;
 }
 
-export interface PingWord {
+export interface PingMessage {
   readonly type: 'ping';
   readonly count: number;
 }
 
 /** Board signals that the server process cannot read itself. */
-export interface ReadingsWord {
+export interface ReadingsMessage {
   readonly type: 'readings';
-  readonly readings: readonly ToldReading[];
+  readonly readings: readonly HostReading[];
 }
 
 /** Mirrors `Reading` in the `signals` module. `text` is the display value or an error. */
-export interface ToldReading {
+export interface HostReading {
   readonly signal: string;
   readonly state: 'unsupported' | 'unknown' | 'known';
   readonly value: number;
@@ -40,21 +40,21 @@ export interface ToldReading {
 }
 
 /** Human-readable board facts: `model`, `memory`, `disk`, `network`. */
-export interface FactsWord {
+export interface FactsMessage {
   readonly type: 'facts';
   readonly facts: Readonly<Record<string, string>>;
 }
 
-export type FromPeer = PeerWord | PongWord;
-export type FromHost = PingWord | ReadingsWord | FactsWord;
+export type FromPeer = PeerStateMessage | PongMessage;
+export type FromHost = PingMessage | ReadingsMessage | FactsMessage;
 
 const TEXT_MAX = 300;
 const ITEMS_MAX = 300;
 const STATES = ['unsupported', 'unknown', 'known'] as const;
 
 /** Converts a message to its wire form, in which maps can only have string keys. */
-export function encodeWord(word: FromPeer | FromHost): object {
-  return word.type === 'peer' ? { ...word, runs: [...word.runs] } : word;
+export function encodeHostMessage(message: FromPeer | FromHost): object {
+  return message.type === 'peer' ? { ...message, runs: [...message.runs] } : message;
 }
 
 /** Null for an unknown message type, such as one from another version. */
@@ -101,7 +101,7 @@ export function decodeFromHost(fields: Fields): FromHost | null {
   }
 }
 
-function readingOf(item: unknown): ToldReading[] {
+function readingOf(item: unknown): HostReading[] {
   const { signal, state, value, text } = objectOf(item);
   const known = STATES.find((each) => each === state);
   if (typeof signal !== 'string' || known === undefined) return [];

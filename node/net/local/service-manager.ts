@@ -21,7 +21,7 @@ const CLOSE_TIMEOUT_MS = 2000;
 /** Messages are dropped while this many bytes are queued for a hung `systemd-notify`. */
 const BACKLOG_BYTES_MAX = 64 * 1024;
 /** Heartbeats per watchdog interval. */
-const BEATS_AN_INTERVAL = 3;
+const HEARTBEATS_PER_INTERVAL = 3;
 /** systemd drops a message of more than 4096 bytes. */
 const STATUS_LENGTH_MAX = 900;
 
@@ -29,11 +29,11 @@ type Shell = ChildProcessByStdio<Writable, null, null>;
 
 export class ServiceManager {
   private readonly shell: Shell;
-  private readonly shellEnded: Promise<unknown>;
+  private readonly shellExited: Promise<unknown>;
   private readonly watchdogMs: number;
   private cancel: Cancel = () => undefined;
   private lastStatus = '';
-  private hasEnded = false;
+  private hasExited = false;
   private closed: Promise<void> | null = null;
 
   /** Null unless systemd expects notifications. */
@@ -61,26 +61,26 @@ export class ServiceManager {
 
   private constructor(shell: Shell, watchdogMs: number) {
     this.shell = shell;
-    this.shellEnded = new Promise((resolve) => shell.once('close', resolve));
+    this.shellExited = new Promise((resolve) => shell.once('close', resolve));
     this.watchdogMs = watchdogMs;
   }
 
   ready(): void {
-    this.say('READY=1');
+    this.notify('READY=1');
   }
 
   /** Sets the line that `systemctl status` shows. */
   status(text: string): void {
-    if (this.hasEnded || text === this.lastStatus) return;
+    if (this.hasExited || text === this.lastStatus) return;
     this.lastStatus = text;
     // Text after a line break would be sent as a separate message.
-    this.say(`STATUS=${text.replace(/\p{Cc}+/gu, ' ').slice(0, STATUS_LENGTH_MAX)}`);
+    this.notify(`STATUS=${text.replace(/\p{Cc}+/gu, ' ').slice(0, STATUS_LENGTH_MAX)}`);
   }
 
   /** Sets the final status. The first reason is kept, since later ones are only consequences. */
-  ended(exitCode: number, reason: string): void {
+  exited(exitCode: number, reason: string): void {
     this.status(`Exited with code ${exitCode}: ${reason}`);
-    this.hasEnded = true;
+    this.hasExited = true;
   }
 
   /** Resolves when all messages have been sent to systemd, or after two seconds. */
@@ -90,7 +90,7 @@ export class ServiceManager {
     this.closed ??= new Promise((resolve) => {
       // The timer also keeps the process alive. After it fires, the shell finishes by itself.
       const timer = setTimeout(resolve, CLOSE_TIMEOUT_MS);
-      void this.shellEnded.then(() => resolve(clearTimeout(timer)));
+      void this.shellExited.then(() => resolve(clearTimeout(timer)));
     });
     await this.closed;
   }
@@ -98,20 +98,20 @@ export class ServiceManager {
   /** Also stops the watchdog heartbeats. */
   stopping(): void {
     this.cancel();
-    this.say('STOPPING=1');
+    this.notify('STOPPING=1');
   }
 
-  /** Sends watchdog heartbeats for as long as the event loop runs and `isWell` returns true. */
-  watch(timers: Timers, isWell: () => boolean): void {
+  /** Sends watchdog heartbeats for as long as the event loop runs and `isHealthy` returns true. */
+  startWatchdog(timers: Timers, isHealthy: () => boolean): void {
     if (!(this.watchdogMs > 0)) return;
     const beat = (): void => {
-      if (isWell()) this.say('WATCHDOG=1');
-      this.cancel = timers.after(this.watchdogMs / BEATS_AN_INTERVAL, beat);
+      if (isHealthy()) this.notify('WATCHDOG=1');
+      this.cancel = timers.after(this.watchdogMs / HEARTBEATS_PER_INTERVAL, beat);
     };
     beat();
   }
 
-  private say(line: string): void {
+  private notify(line: string): void {
     const { stdin } = this.shell;
     if (stdin.writable && stdin.writableLength < BACKLOG_BYTES_MAX) stdin.write(`${line}\n`);
   }

@@ -15,7 +15,7 @@ export interface PairOptions {
   readonly remotePort: number;
   /** Whether the accepting end can still write after the other end has shut down. */
   readonly allowHalfOpen: boolean;
-  readonly timers: Pick<Timers, 'afterTurn'>;
+  readonly timers: Pick<Timers, 'afterIteration'>;
 }
 
 /** Maximum bytes in flight to an end that is not reading; the rest counts as `writableLength`. */
@@ -24,13 +24,13 @@ const WINDOW_BYTES = 64 * 1024;
 type Done = (error?: Error | null) => void;
 
 /** Starts connecting. Asynchronously, this end emits `connect` and `accept` gets the other. */
-export function connectWithin(options: PairOptions, accept: (socket: Socket) => void): Socket {
+export function connectInProcess(options: PairOptions, accept: (socket: Socket) => void): Socket {
   const { timers, remoteAddress, remotePort, allowHalfOpen } = options;
   const near = new PairEnd(timers, false);
   const far = new PairEnd(timers, allowHalfOpen, remoteAddress, remotePort);
   near.join(far);
   far.join(near);
-  timers.afterTurn(() => {
+  timers.afterIteration(() => {
     if (near.destroyed) return;
     near.emit('connect');
     accept(far);
@@ -41,7 +41,7 @@ export function connectWithin(options: PairOptions, accept: (socket: Socket) => 
 class PairEnd extends Duplex implements Socket {
   readonly remoteAddress: string | undefined;
   readonly remotePort: number | undefined;
-  private readonly timers: Pick<Timers, 'afterTurn'>;
+  private readonly timers: Pick<Timers, 'afterIteration'>;
   private other: PairEnd | null = null;
   /** Chunks in flight to the other end, oldest first; null marks the end of the stream. */
   private readonly sent: (Buffer | null)[] = [];
@@ -51,10 +51,10 @@ class PairEnd extends Duplex implements Socket {
   /** The callback of the write that is blocked until the other end reads. */
   private blocked: Done | null = null;
   /** Whether this end accepts more bytes. */
-  private hasRoom = true;
+  private acceptsMore = true;
 
   constructor(
-    timers: Pick<Timers, 'afterTurn'>,
+    timers: Pick<Timers, 'afterIteration'>,
     allowHalfOpen: boolean,
     remoteAddress?: string,
     remotePort?: number,
@@ -78,7 +78,7 @@ class PairEnd extends Duplex implements Socket {
   }
 
   override _read(): void {
-    this.hasRoom = true;
+    this.acceptsMore = true;
     this.other?.deliverSoon();
   }
 
@@ -113,7 +113,7 @@ class PairEnd extends Duplex implements Socket {
   private deliverSoon(): void {
     if (this.isDeliveryDue || this.sent.length === 0) return;
     this.isDeliveryDue = true;
-    this.timers.afterTurn(() => {
+    this.timers.afterIteration(() => {
       this.isDeliveryDue = false;
       this.deliver();
     });
@@ -123,10 +123,10 @@ class PairEnd extends Duplex implements Socket {
     const { other, sent } = this;
     while (other !== null && sent.length > 0) {
       if (other.destroyed) return this.lose();
-      if (!other.hasRoom) return;
+      if (!other.acceptsMore) return;
       const chunk = sent.shift() ?? null;
       this.sentBytes -= chunk?.length ?? 0;
-      other.hasRoom = other.push(chunk);
+      other.acceptsMore = other.push(chunk);
       this.unblock();
     }
   }

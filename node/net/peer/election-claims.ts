@@ -6,23 +6,23 @@
 import type { Cancel, Timers } from '../../core/clock.ts';
 import type { Notification } from '../../core/zab/election/vote.ts';
 import type { Socket } from '../network.ts';
-import type { HostPort } from '../sockets.ts';
-import type { Claim, ElectionIdentity, Verdict } from './election-identity.ts';
+import type { NetAddress } from '../sockets.ts';
+import type { Claim, ElectionIdentity, IdentityVerdict } from './election-identity.ts';
 import { ElectionLink } from './election-link.ts';
 
 export interface Claimant extends Omit<Claim, 'boot'> {
   readonly socket: Socket;
   readonly rest: Buffer;
   /** The server's address in zoo.cfg. */
-  readonly address: HostPort;
+  readonly address: NetAddress;
   /** The sender has the smaller sid: it disconnects after its vote and expects a call back. */
-  readonly asksToBeDialled: boolean;
+  readonly wantsCallback: boolean;
   /** The last vote that this server sent to the claimed sid, if any. */
   lastVote(): Buffer | null;
   /** The link may already be closed. */
-  onChecked(link: ElectionLink, vote: Notification, verdict: Verdict): void;
+  onChecked(link: ElectionLink, vote: Notification, verdict: IdentityVerdict): void;
   /** The connection closed without a vote. */
-  onEnded(): void;
+  onClosed(): void;
 }
 
 /** A peer that connects back on request may have no vote to send until it receives ours. */
@@ -50,7 +50,7 @@ export class ElectionClaims {
     let cancelStep = this.timers.after(PROMPT_MS, () => {
       cancelStep = this.timers.after(this.deadlineMs, giveUp);
       const vote = claimant.lastVote();
-      if (vote !== null && !claimant.asksToBeDialled) link.send(vote);
+      if (vote !== null && !claimant.wantsCallback) link.send(vote);
     });
     const giveUp = (): void => {
       if (!this.pending.delete(giveUp)) return;
@@ -64,7 +64,7 @@ export class ElectionClaims {
         if (!isFirst) return;
         cancelStep();
         // Lets the claimant ping back, so that it does not time out during the probe.
-        if (!claimant.asksToBeDialled) link.ping();
+        if (!claimant.wantsCallback) link.ping();
         cancelStep = this.identity.verify({ sid, from, boot: vote.boot }, address, (verdict) => {
           this.pending.delete(giveUp);
           claimant.onChecked(link, latest ?? vote, verdict);
@@ -73,7 +73,7 @@ export class ElectionClaims {
       onDown: () => {
         if (latest !== null) return;
         giveUp();
-        claimant.onEnded();
+        claimant.onClosed();
       },
     });
     this.pending.add(giveUp);

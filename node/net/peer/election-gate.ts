@@ -17,7 +17,7 @@ export interface ElectionGateHandlers {
 
 const WAITING_MAX = 64;
 /** A peer sends its message immediately, so a connection this old can be evicted. */
-const PLACE_MS = 1000;
+const EVICTABLE_AFTER_MS = 1000;
 
 interface Waiting {
   readonly sinceMs: number;
@@ -44,7 +44,7 @@ export class ElectionGate {
       socket.destroy();
       return;
     }
-    if (this.waiting.size >= WAITING_MAX && !this.makeRoom()) {
+    if (this.waiting.size >= WAITING_MAX && !this.evictOldest()) {
       this.refuse(socket, `${WAITING_MAX} connections have not sent their initial message yet`);
       return;
     }
@@ -76,11 +76,11 @@ export class ElectionGate {
     this.waiting.clear();
   }
 
-  private makeRoom(): boolean {
+  private evictOldest(): boolean {
     const [oldest] = this.waiting;
     if (oldest === undefined) return false;
     const [socket, { sinceMs }] = oldest;
-    if (this.timers.nowMs() - sinceMs < PLACE_MS) return false;
+    if (this.timers.nowMs() - sinceMs < EVICTABLE_AFTER_MS) return false;
     this.refuse(socket, 'it has not sent an initial message, and its slot is needed');
     return true;
   }

@@ -9,13 +9,13 @@ import type { Log } from '../../core/log-sink.ts';
 import { encodeProbe } from '../../jute/initial-message.ts';
 import { plainAddress } from '../java-address.ts';
 import type { Network, Socket } from '../network.ts';
-import { formatAddress, type HostPort } from '../sockets.ts';
+import { formatAddress, type NetAddress } from '../sockets.ts';
 
 /**
  * What the probe found at the configured address: the claimant, another process, a port that
  * accepts but does not respond (a frozen or older server), or nothing.
  */
-export type Verdict = 'genuine' | 'duplicate' | 'mute' | 'unreachable';
+export type IdentityVerdict = 'genuine' | 'duplicate' | 'mute' | 'unreachable';
 
 export interface Claim {
   readonly sid: number;
@@ -34,7 +34,7 @@ export interface IdConflict {
 }
 
 export interface ElectionIdentityOptions {
-  readonly peers: ReadonlyMap<number, HostPort>;
+  readonly peers: ReadonlyMap<number, NetAddress>;
   readonly network: Network;
   readonly timers: Timers;
   readonly log: Log;
@@ -69,37 +69,37 @@ export class ElectionIdentity {
   }
 
   /** `socket` is connected to the configured address of `sid`. */
-  noteReached(sid: number, { remoteAddress }: Socket): void {
+  recordReached(sid: number, { remoteAddress }: Socket): void {
     if (remoteAddress !== undefined) this.reached.set(sid, plainAddress(remoteAddress));
   }
 
   /** Probes the configured address. `done` is called once, asynchronously, unless canceled. */
-  verify(claim: Claim, address: HostPort, done: (verdict: Verdict) => void): Cancel {
+  verify(claim: Claim, address: NetAddress, done: (verdict: IdentityVerdict) => void): Cancel {
     const { network, timers } = this.options;
     const socket = network.connect(address);
     let answer = '';
-    let failure: Verdict = 'unreachable';
+    let failure: IdentityVerdict = 'unreachable';
     let isOver = false;
     const cancel = (): void => {
       isOver = true;
       cancelDeadline();
       socket.destroy();
     };
-    const finish = (verdict: Verdict): void => {
+    const finish = (verdict: IdentityVerdict): void => {
       if (isOver) return;
       cancel();
-      this.note(claim, verdict);
+      this.record(claim, verdict);
       done(verdict);
     };
     // First read any response that arrived while this process was paused.
     const cancelDeadline = timers.after(PROBE_MS, () => {
-      timers.afterTurn(() => finish(failure));
+      timers.afterIteration(() => finish(failure));
     });
     socket.on('error', () => undefined);
     socket.on('close', () => finish(failure));
     socket.once('connect', () => {
       failure = 'mute';
-      this.noteReached(claim.sid, socket);
+      this.recordReached(claim.sid, socket);
       // Without an incarnation to compare, an open port is all that can be checked.
       if (claim.boot === undefined) finish('genuine');
       else socket.write(encodeProbe());
@@ -113,7 +113,7 @@ export class ElectionIdentity {
   }
 
   /** Records a conflict for `conflicts`, and logs it when it appears or changes. */
-  note({ sid, from }: Pick<Claim, 'sid' | 'from'>, verdict: Verdict): void {
+  record({ sid, from }: Pick<Claim, 'sid' | 'from'>, verdict: IdentityVerdict): void {
     const { peers, timers, log } = this.options;
     const address = peers.get(sid);
     const known = this.conflicts.find((conflict) => conflict.sid === sid);
@@ -129,7 +129,7 @@ export class ElectionIdentity {
 }
 
 /** The response to a probe. */
-export function probeAnswer(boot: string): Buffer {
+export function probeResponse(boot: string): Buffer {
   return Buffer.from(`${boot}\n`, 'latin1');
 }
 

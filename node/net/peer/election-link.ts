@@ -30,7 +30,7 @@ export class ElectionLink {
   /** Calls of `check` since data was last received. */
   private silentChecks = 0;
   private hasAnswered = false;
-  private takesPings = false;
+  private supportsPings = false;
   private readonly socket: Socket;
   private readonly parser = new FrameParser(NOTIFICATION_BYTES_MAX);
   private waiting: Buffer | null = null;
@@ -69,7 +69,7 @@ export class ElectionLink {
 
   /** No-op unless the peer has shown on this connection that it supports pings. */
   ping(): void {
-    if (this.takesPings) this.signal(PING);
+    if (this.supportsPings) this.signal(PING);
   }
 
   /** Starts waiting for a response from the peer. */
@@ -84,7 +84,7 @@ export class ElectionLink {
    * without ping support may stay idle once it has responded.
    */
   check(mayPing: boolean): number {
-    if (mayPing && this.takesPings) this.ping();
+    if (mayPing && this.supportsPings) this.ping();
     else if (this.hasAnswered && this.lastVote !== null) return 0;
     this.silentChecks += 1;
     return this.silentChecks;
@@ -120,7 +120,7 @@ export class ElectionLink {
       const notification = this.parse();
       if (notification === null) return;
       this.lastVote = notification;
-      this.takesPings = notification.heartbeatMs !== undefined;
+      this.supportsPings = notification.heartbeatMs !== undefined;
       this.handlers.onNotification(this, notification);
     }
   }
@@ -129,7 +129,7 @@ export class ElectionLink {
     try {
       let frame = this.parser.next();
       for (; frame?.length === PING_BYTES; frame = this.parser.next()) {
-        this.takesPings = true;
+        this.supportsPings = true;
         if (frame[0] === PING) this.signal(PONG);
         else this.hasPonged = true;
       }

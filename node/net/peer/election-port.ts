@@ -23,14 +23,14 @@ import { encodeNotification } from '../../jute/notification.ts';
 import { plainAddress } from '../java-address.ts';
 import { Listener, type ListenPolicy } from '../listener.ts';
 import { LogBurst } from '../log-burst.ts';
-import { isLoopback, LOOK_AGAIN_MS } from '../names.ts';
+import { isLoopback, RESOLVE_INTERVAL_MS } from '../names.ts';
 import type { Network, Socket } from '../network.ts';
-import { formatAddress, type HostPort, remoteOf, tune } from '../sockets.ts';
+import { formatAddress, type NetAddress, remoteOf, tune } from '../sockets.ts';
 import { systemTimers } from '../system-clock.ts';
 import { systemNetwork } from '../system-network.ts';
 import { type Claimant, ElectionClaims } from './election-claims.ts';
 import { ElectionGate } from './election-gate.ts';
-import { ElectionIdentity, type IdConflict, probeAnswer } from './election-identity.ts';
+import { ElectionIdentity, type IdConflict, probeResponse } from './election-identity.ts';
 import { ElectionLink, type ElectionLinkHandlers, frameOf } from './election-link.ts';
 
 export interface ElectionHandlers {
@@ -61,7 +61,7 @@ export interface ElectionPortOptions {
   /** The `host:port` advertised to peers, with IPv6 in brackets. */
   readonly electionAddress: string;
   /** The election addresses of the ensemble. Names are resolved at every dial. */
-  readonly peers: ReadonlyMap<number, HostPort>;
+  readonly peers: ReadonlyMap<number, NetAddress>;
   /** Timeout for outgoing dials and for the initial message of an incoming connection. */
   readonly cnxTimeoutMs: number;
   readonly handlers: ElectionHandlers;
@@ -75,21 +75,21 @@ const DIAL_PAUSE_MAX_MS = 1000;
 const PINGS_PER_LIMIT = 3;
 const ANONYMOUS_MAX = 64;
 const GUESTS_MAX = 64;
-const NOTHING = Buffer.alloc(0);
+const NO_BYTES = Buffer.alloc(0);
 
 /** The connection state for one peer. */
-interface Lane {
+interface PeerSlot {
   readonly sid: number;
   /** The callback address of a guest. */
-  guestAddress?: HostPort | undefined;
+  guestAddress?: NetAddress | undefined;
   link: ElectionLink | null;
   /** Dials in progress. The first to connect cancels the others. */
   readonly dials: Set<Socket>;
-  dialledAtMs: number;
+  dialedAtMs: number;
   /** The peer's last vote advertised no heartbeat interval. */
-  takesNoPings: boolean;
+  lacksPings: boolean;
   /** A connection timed out, and none has been shown to work since. */
-  isSilent: boolean;
+  hasTimedOut: boolean;
   /** Set while the peer on `link` does not respond at its configured address. */
   cancelRecheck: Cancel | null;
   last: Buffer | null;
@@ -110,9 +110,9 @@ export class ElectionPort {
   private readonly gate: ElectionGate;
   private readonly identity: ElectionIdentity;
   private readonly claims: ElectionClaims;
-  private readonly lanes = new Map<number, Lane>();
+  private readonly slots = new Map<number, PeerSlot>();
   /** Connections that have sent their only message and are waiting for the peer to close. */
-  private readonly farewells = new Set<Socket>();
+  private readonly halfClosed = new Set<Socket>();
   private nextAnonymousSid = -1;
   private anonymous = 0;
   private voters: ReadonlySet<number> = new Set();
@@ -166,14 +166,14 @@ export class ElectionPort {
 
   /** True while there is a connection to the peer. */
   isUp(sid: number): boolean {
-    return this.lanes.get(sid)?.link != null;
+    return this.slots.get(sid)?.link != null;
   }
 
   /** Sends now or when connected. A newer notification replaces one that is still queued. */
   send(sid: number, notification: Notification): void {
     if (this.isClosed) return;
-    const lane = this.laneOf(sid);
-    if (lane === null) {
+    const slot = this.slotOf(sid);
+    if (slot === null) {
       if (this.bursts.open(`to ${sid}`) === null) return;
       this.options.log.warn(
         `server ${sid} is not listed in this server's zoo.cfg, so no votes are sent to it`,
@@ -181,15 +181,15 @@ export class ElectionPort {
       return;
     }
     const { boot, limits } = this.options;
-    lane.last = encodeNotification({
+    slot.last = encodeNotification({
       ...notification,
       ...(boot === undefined ? {} : { boot }),
       ...(limits === undefined || limits.heartbeatMs === 0
         ? {}
         : { heartbeatMs: limits.heartbeatMs }),
     });
-    if (lane.link !== null) lane.link.send(lane.last);
-    else if (this.options.peers.has(sid)) this.dialSoon(lane);
+    if (slot.link !== null) slot.link.send(slot.last);
+    else if (this.options.peers.has(sid)) this.dialSoon(slot);
   }
 
   /**
@@ -198,9 +198,9 @@ export class ElectionPort {
    */
   redial(sids: Iterable<number>): void {
     for (const sid of sids) {
-      const lane = this.lanes.get(sid);
-      if (lane?.link === null) this.dialSoon(lane);
-      else if (lane !== undefined) void this.replaceIfStranded(lane);
+      const slot = this.slots.get(sid);
+      if (slot?.link === null) this.dialSoon(slot);
+      else if (slot !== undefined) void this.replaceIfStranded(slot);
     }
   }
 
@@ -209,19 +209,19 @@ export class ElectionPort {
     this.voters = sids;
     const { limits } = this.options;
     if (limits === undefined || this.cancelWatch !== null || this.isClosed) return;
-    for (const lane of this.lanes.values()) {
-      lane.link?.expectAnswer();
+    for (const slot of this.slots.values()) {
+      slot.link?.expectAnswer();
       // Observers only get a new vote on request, and must not be sent the previous leader.
-      if (!sids.has(lane.sid)) lane.last = null;
+      if (!sids.has(slot.sid)) slot.last = null;
     }
     const intervalMs = Math.min(limits.silenceMs / PINGS_PER_LIMIT, DIAL_PAUSE_MAX_MS);
     const later = (): void => {
       this.cancelWatch = this.timers.after(intervalMs, () => {
         later();
         for (const sid of sids) {
-          const lane = this.lanes.get(sid);
+          const slot = this.slots.get(sid);
           // The link-down handler may finish the election, which stops the monitoring.
-          if (lane !== undefined && this.cancelWatch !== null) this.check(lane, limits, intervalMs);
+          if (slot !== undefined && this.cancelWatch !== null) this.check(slot, limits, intervalMs);
         }
       });
     };
@@ -238,19 +238,19 @@ export class ElectionPort {
    * different incarnation is already connected as the real server.
    */
   isDuplicate(sid: number, boot: string | undefined, remoteAddress: string): boolean {
-    const lane = this.lanes.get(sid);
-    const real = lane?.cancelRecheck === null ? lane.link?.lastVote?.boot : undefined;
+    const slot = this.slots.get(sid);
+    const real = slot?.cancelRecheck === null ? slot.link?.lastVote?.boot : undefined;
     if (real === undefined || boot === undefined || boot === real) return false;
     const port = this.options.peers.get(sid)?.port;
     if (port === undefined || this.identity.isExpected(sid, remoteAddress)) return false;
     const from = formatAddress(plainAddress(remoteAddress), port);
-    this.identity.note({ sid, from }, 'duplicate');
+    this.identity.record({ sid, from }, 'duplicate');
     return true;
   }
 
-  hangUp(sid: number): void {
-    const lane = this.lanes.get(sid);
-    if (lane !== undefined) this.dropLink(lane);
+  disconnect(sid: number): void {
+    const slot = this.slots.get(sid);
+    if (slot !== undefined) this.dropLink(slot);
   }
 
   /** Closes all connections without calling any handler; resolves when the port is free. */
@@ -259,41 +259,41 @@ export class ElectionPort {
     this.unwatch();
     this.gate.close();
     this.claims.close();
-    for (const lane of this.lanes.values()) {
-      closeLink(lane);
-      endDials(lane);
-      lane.cancelRetry?.();
+    for (const slot of this.slots.values()) {
+      closeLink(slot);
+      cancelDials(slot);
+      slot.cancelRetry?.();
     }
-    this.lanes.clear();
-    for (const socket of this.farewells) socket.destroy();
+    this.slots.clear();
+    for (const socket of this.halfClosed) socket.destroy();
     await this.listener.close();
   }
 
-  private check(lane: Lane, limits: ElectionLimits, intervalMs: number): void {
-    if (lane.link !== null) {
-      const mayPing = limits.heartbeatMs > 0 && !lane.takesNoPings;
-      if (lane.link.hasPonged) lane.isSilent = false;
+  private check(slot: PeerSlot, limits: ElectionLimits, intervalMs: number): void {
+    if (slot.link !== null) {
+      const mayPing = limits.heartbeatMs > 0 && !slot.lacksPings;
+      if (slot.link.hasPonged) slot.hasTimedOut = false;
       // The first response on a connection needs a round trip, which may be what timed out.
-      const silenceMs = lane.isSilent ? 2 * limits.silenceMs : limits.silenceMs;
+      const silenceMs = slot.hasTimedOut ? 2 * limits.silenceMs : limits.silenceMs;
       const limitMs = mayPing ? silenceMs : limits.syncLimitMs;
-      if (lane.link.check(mayPing) <= Math.round(limitMs / intervalMs)) return;
-      const text = `election connection to server ${lane.sid} timed out after ${limitMs} ms`;
-      this.options.log[lane.isSilent ? 'debug' : 'info'](`${text}; reconnecting`);
-      lane.isSilent = true;
-      this.dropLink(lane);
+      if (slot.link.check(mayPing) <= Math.round(limitMs / intervalMs)) return;
+      const text = `election connection to server ${slot.sid} timed out after ${limitMs} ms`;
+      this.options.log[slot.hasTimedOut ? 'debug' : 'info'](`${text}; reconnecting`);
+      slot.hasTimedOut = true;
+      this.dropLink(slot);
     }
     // The kernel retransmits a lost SYN with growing backoff, so dial again. Earlier dials
     // continue, since they may only be slow.
-    if (this.timers.nowMs() - lane.dialledAtMs >= DIAL_PAUSE_MAX_MS) this.dial(lane);
+    if (this.timers.nowMs() - slot.dialedAtMs >= DIAL_PAUSE_MAX_MS) this.dial(slot);
   }
 
-  private async replaceIfStranded(lane: Lane): Promise<void> {
-    const { link } = lane;
+  private async replaceIfStranded(slot: PeerSlot): Promise<void> {
+    const { link } = slot;
     const address = link?.localAddress;
     if (address === undefined || (await this.network.isOwn(plainAddress(address)))) return;
-    if (this.isClosed || lane.link !== link) return;
-    this.dropLink(lane);
-    this.dialSoon(lane);
+    if (this.isClosed || slot.link !== link) return;
+    this.dropLink(slot);
+    this.dialSoon(slot);
   }
 
   /** Handles the initial message of an incoming connection. */
@@ -301,12 +301,12 @@ export class ElectionPort {
     const { sid, addresses } = message;
     const { sid: self, boot, peers } = this.options;
     if (boot !== undefined && isProbe(message)) {
-      socket.write(probeAnswer(boot));
+      socket.write(probeResponse(boot));
       socket.once(
         'close',
         this.timers.after(this.options.cnxTimeoutMs, () => socket.destroy()),
       );
-      this.farewell(socket);
+      this.halfClose(socket);
       return;
     }
     if (sid === null) {
@@ -317,60 +317,60 @@ export class ElectionPort {
       this.refuse(socket, `it claims this server's own id ${sid}; check both myid files`);
       return;
     }
-    const lane = this.options.peers.has(sid)
-      ? this.laneOf(sid)
+    const slot = this.options.peers.has(sid)
+      ? this.slotOf(sid)
       : this.admitGuest(sid, addresses[0], socket);
-    if (lane === null) return;
+    if (slot === null) return;
     const address = peers.get(sid);
     if (boot !== undefined && address !== undefined) {
       const { remoteAddress = '' } = socket;
       const port = addresses[0]?.port ?? address.port;
       if (port !== address.port || !this.identity.isExpected(sid, remoteAddress)) {
         const from = formatAddress(plainAddress(remoteAddress), port);
-        this.admitClaimant(lane, { from, address, socket, rest });
+        this.admitClaimant(slot, { from, address, socket, rest });
         return;
       }
     }
     if (sid > self) {
-      this.adopt(lane, socket, rest);
+      this.adopt(slot, socket, rest);
       return;
     }
     socket.destroy();
-    this.dialBack(lane);
+    this.dialBack(slot);
   }
 
   private admitClaimant(
-    lane: Lane,
+    slot: PeerSlot,
     claimant: Pick<Claimant, 'from' | 'address' | 'socket' | 'rest'>,
   ): void {
-    const { sid } = lane;
-    const asksToBeDialled = sid < this.options.sid;
-    const before = lane.link;
+    const { sid } = slot;
+    const wantsCallback = sid < this.options.sid;
+    const before = slot.link;
     this.claims.add({
       ...claimant,
       sid,
-      asksToBeDialled,
-      lastVote: () => lane.last,
-      onEnded: () => {
-        if (asksToBeDialled) this.dialBack(lane);
+      wantsCallback,
+      lastVote: () => slot.last,
+      onClosed: () => {
+        if (wantsCallback) this.dialBack(slot);
       },
       onChecked: (link, vote, verdict) => {
         // An existing connection is replaced only if it predates the probe and its address is now
         // unreachable.
-        const isFree = lane.link === null || (verdict === 'unreachable' && lane.link === before);
+        const isFree = slot.link === null || (verdict === 'unreachable' && slot.link === before);
         // A larger sid would have to dial the claimant, and so could never see or join a quorum
         // that includes it.
         const isHidden = this.voters.has(sid) && sid < Math.max(...this.voters);
         const isAdmitted =
           verdict === 'genuine' || (verdict !== 'duplicate' && isFree && !isHidden);
-        if (asksToBeDialled || !isAdmitted || !link.isOpen) {
+        if (wantsCallback || !isAdmitted || !link.isOpen) {
           link.close();
-          if (asksToBeDialled && verdict === 'genuine') this.dialBack(lane);
+          if (wantsCallback && verdict === 'genuine') this.dialBack(slot);
           return;
         }
-        link.handlers = this.handlersOf(lane);
-        this.use(lane, link);
-        if (verdict !== 'genuine') this.recheckLater(lane, link, claimant);
+        link.handlers = this.handlersOf(slot);
+        this.use(slot, link);
+        if (verdict !== 'genuine') this.recheckLater(slot, link, claimant);
         link.handlers.onNotification(link, vote);
       },
     });
@@ -378,39 +378,39 @@ export class ElectionPort {
 
   /** The name may later resolve to a server that has moved, or the real server may return. */
   private recheckLater(
-    lane: Lane,
+    slot: PeerSlot,
     link: ElectionLink,
     claimant: Pick<Claimant, 'from' | 'address'>,
     pauseMs = DIAL_PAUSE_MAX_MS,
   ): void {
-    lane.cancelRecheck = this.timers.after(pauseMs, () => {
-      const claim = { sid: lane.sid, from: claimant.from, boot: link.lastVote?.boot };
-      lane.cancelRecheck = this.identity.verify(claim, claimant.address, (verdict) => {
-        lane.cancelRecheck = null;
+    slot.cancelRecheck = this.timers.after(pauseMs, () => {
+      const claim = { sid: slot.sid, from: claimant.from, boot: link.lastVote?.boot };
+      slot.cancelRecheck = this.identity.verify(claim, claimant.address, (verdict) => {
+        slot.cancelRecheck = null;
         // The server that now responds there reconnects, and its vote then counts in full.
-        if (verdict === 'genuine' || verdict === 'duplicate') this.dropLink(lane);
-        else this.recheckLater(lane, link, claimant, Math.min(2 * pauseMs, LOOK_AGAIN_MS));
+        if (verdict === 'genuine' || verdict === 'duplicate') this.dropLink(slot);
+        else this.recheckLater(slot, link, claimant, Math.min(2 * pauseMs, RESOLVE_INTERVAL_MS));
       });
     });
   }
 
   /** Handles a callback request from a smaller sid, whose end of the connection may be dead. */
-  private dialBack(lane: Lane): void {
-    this.options.log.debug(`server ${lane.sid} requested a callback`);
-    if (lane.link !== null) lane.mayCrossUntilMs = this.timers.nowMs() + DIAL_PAUSE_MIN_MS;
-    this.dropLink(lane);
+  private dialBack(slot: PeerSlot): void {
+    this.options.log.debug(`server ${slot.sid} requested a callback`);
+    if (slot.link !== null) slot.mayCrossUntilMs = this.timers.nowMs() + DIAL_PAUSE_MIN_MS;
+    this.dropLink(slot);
     // A dial that started while the peer was offline would never complete.
-    endDials(lane);
-    this.dial(lane);
+    cancelDials(slot);
+    this.dial(slot);
   }
 
-  /** Returns null if the guest is refused. `named` is the address that it advertises. */
-  private admitGuest(sid: number, named: HostPort | undefined, socket: Socket): Lane | null {
+  /** Returns null if the guest is refused. `advertised` is the address that it advertises. */
+  private admitGuest(sid: number, advertised: NetAddress | undefined, socket: Socket): PeerSlot | null {
     let guests = 0;
-    for (const lane of this.lanes.values()) {
-      if (!this.isGuest(lane.sid)) continue;
-      if (lane.link === null && lane.dials.size === 0) this.lanes.delete(lane.sid);
-      else if (lane.sid !== sid) guests += 1;
+    for (const slot of this.slots.values()) {
+      if (!this.isGuest(slot.sid)) continue;
+      if (slot.link === null && slot.dials.size === 0) this.slots.delete(slot.sid);
+      else if (slot.sid !== sid) guests += 1;
     }
     if (sid < 0 || sid > MEMBER_SID_MAX) {
       this.refuse(socket, `its server id is not between 0 and ${MEMBER_SID_MAX}; check its myid`);
@@ -423,10 +423,10 @@ export class ElectionPort {
       );
       return null;
     }
-    const lane = this.lanes.get(sid) ?? newLane(sid);
-    lane.guestAddress = named === undefined ? undefined : dialBackAddress(named, socket);
-    this.lanes.set(sid, lane);
-    return lane;
+    const slot = this.slots.get(sid) ?? newSlot(sid);
+    slot.guestAddress = advertised === undefined ? undefined : dialBackAddress(advertised, socket);
+    this.slots.set(sid, slot);
+    return slot;
   }
 
   /** An observer without a sid cannot be dialed back, so its incoming connection is used. */
@@ -436,14 +436,14 @@ export class ElectionPort {
       return;
     }
     this.anonymous += 1;
-    const lane = newLane(this.nextAnonymousSid);
+    const slot = newSlot(this.nextAnonymousSid);
     this.nextAnonymousSid -= 1;
-    this.lanes.set(lane.sid, lane);
+    this.slots.set(slot.sid, slot);
     socket.on('close', () => {
       this.anonymous -= 1;
-      this.lanes.delete(lane.sid);
+      this.slots.delete(slot.sid);
     });
-    this.adopt(lane, socket, rest);
+    this.adopt(slot, socket, rest);
   }
 
   private refuse(socket: Socket, reason: string): void {
@@ -451,106 +451,106 @@ export class ElectionPort {
     socket.destroy();
   }
 
-  private dialSoon(lane: Lane): void {
-    if (lane.dials.size > 0 || lane.cancelRetry !== null) return;
-    const waitMs = lane.nextDialAtMs - this.timers.nowMs();
+  private dialSoon(slot: PeerSlot): void {
+    if (slot.dials.size > 0 || slot.cancelRetry !== null) return;
+    const waitMs = slot.nextDialAtMs - this.timers.nowMs();
     if (waitMs <= 0) {
-      this.dial(lane);
+      this.dial(slot);
       return;
     }
-    lane.cancelRetry = this.timers.after(waitMs, () => {
-      lane.cancelRetry = null;
-      if (lane.link === null) this.dial(lane);
+    slot.cancelRetry = this.timers.after(waitMs, () => {
+      slot.cancelRetry = null;
+      if (slot.link === null) this.dial(slot);
     });
   }
 
-  private dial(lane: Lane): void {
-    const address = this.options.peers.get(lane.sid) ?? lane.guestAddress;
+  private dial(slot: PeerSlot): void {
+    const address = this.options.peers.get(slot.sid) ?? slot.guestAddress;
     if (address === undefined) return;
-    lane.cancelRetry?.();
-    lane.cancelRetry = null;
-    lane.dialledAtMs = this.timers.nowMs();
-    lane.nextDialAtMs = this.timers.nowMs() + lane.pauseMs;
-    lane.pauseMs = Math.min(lane.pauseMs * 2, DIAL_PAUSE_MAX_MS);
+    slot.cancelRetry?.();
+    slot.cancelRetry = null;
+    slot.dialedAtMs = this.timers.nowMs();
+    slot.nextDialAtMs = this.timers.nowMs() + slot.pauseMs;
+    slot.pauseMs = Math.min(slot.pauseMs * 2, DIAL_PAUSE_MAX_MS);
     const socket = this.network.connect({ host: address.host, port: address.port });
-    lane.dials.add(socket);
+    slot.dials.add(socket);
     const cancelDeadline = this.timers.after(this.options.cnxTimeoutMs, () => {
       socket.destroy(new Error(`no response within ${this.options.cnxTimeoutMs} ms`));
     });
     const onError = (error: Error): void => {
-      if (lane.dials.has(socket)) this.noteFailedDial(lane, address, error);
+      if (slot.dials.has(socket)) this.logFailedDial(slot, address, error);
     };
     socket.on('error', onError);
     socket.on('close', () => {
       cancelDeadline();
-      lane.dials.delete(socket);
+      slot.dials.delete(socket);
     });
     socket.once('connect', () => {
-      if (!lane.dials.delete(socket)) return;
-      endDials(lane);
-      lane.hasFailed = false;
-      this.identity.noteReached(lane.sid, socket);
+      if (!slot.dials.delete(socket)) return;
+      cancelDials(slot);
+      slot.hasFailed = false;
+      this.identity.recordReached(slot.sid, socket);
       tune(socket);
       socket.write(encodeInitialMessage(this.options.sid, this.options.electionAddress));
-      if (lane.sid > this.options.sid) {
+      if (slot.sid > this.options.sid) {
         // The vote carries our incarnation, in case the peer must verify the source address.
-        if (this.options.boot !== undefined && lane.last !== null) socket.write(frameOf(lane.last));
-        this.farewell(socket);
+        if (this.options.boot !== undefined && slot.last !== null) socket.write(frameOf(slot.last));
+        this.halfClose(socket);
         return;
       }
       cancelDeadline();
       socket.off('error', onError);
-      this.adopt(lane, socket, NOTHING);
+      this.adopt(slot, socket, NO_BYTES);
     });
   }
 
   /** Half-closes, as a smaller sid does after its request. The caller has set a deadline. */
-  private farewell(socket: Socket): void {
-    this.farewells.add(socket);
-    socket.on('close', () => this.farewells.delete(socket));
+  private halfClose(socket: Socket): void {
+    this.halfClosed.add(socket);
+    socket.on('close', () => this.halfClosed.delete(socket));
     socket.resume();
     socket.end();
   }
 
-  private adopt(lane: Lane, socket: Socket, rest: Buffer): void {
-    const cancelDeadline = this.isGuest(lane.sid) ? this.awaitVote(lane.sid, socket) : null;
-    const link = new ElectionLink(lane.sid, socket, this.handlersOf(lane, cancelDeadline));
-    this.use(lane, link);
+  private adopt(slot: PeerSlot, socket: Socket, rest: Buffer): void {
+    const cancelDeadline = this.isGuest(slot.sid) ? this.awaitVote(slot.sid, socket) : null;
+    const link = new ElectionLink(slot.sid, socket, this.handlersOf(slot, cancelDeadline));
+    this.use(slot, link);
     link.start(rest);
   }
 
-  private use(lane: Lane, link: ElectionLink): void {
+  private use(slot: PeerSlot, link: ElectionLink): void {
     // The new connection replaces the old one, so the peer is not reported as down.
-    closeLink(lane);
-    lane.cancelRetry?.();
-    lane.cancelRetry = null;
+    closeLink(slot);
+    slot.cancelRetry?.();
+    slot.cancelRetry = null;
     // Cancel our callback requests: one that arrived later would close this connection.
-    endDials(lane);
-    lane.link = link;
-    this.options.log[lane.isSilent ? 'debug' : 'info'](
-      `election connection to server ${lane.sid} is up`,
+    cancelDials(slot);
+    slot.link = link;
+    this.options.log[slot.hasTimedOut ? 'debug' : 'info'](
+      `election connection to server ${slot.sid} is up`,
     );
-    if (lane.last !== null) link.send(lane.last);
-    this.options.handlers.onLinkUp?.(lane.sid);
+    if (slot.last !== null) link.send(slot.last);
+    this.options.handlers.onLinkUp?.(slot.sid);
   }
 
-  private handlersOf(lane: Lane, cancelDeadline: Cancel | null = null): ElectionLinkHandlers {
+  private handlersOf(slot: PeerSlot, cancelDeadline: Cancel | null = null): ElectionLinkHandlers {
     return {
       onNotification: (_, vote) => {
         cancelDeadline?.();
-        lane.pauseMs = DIAL_PAUSE_MIN_MS;
-        lane.takesNoPings = vote.heartbeatMs === undefined;
-        if (lane.takesNoPings) lane.isSilent = false;
+        slot.pauseMs = DIAL_PAUSE_MIN_MS;
+        slot.lacksPings = vote.heartbeatMs === undefined;
+        if (slot.lacksPings) slot.hasTimedOut = false;
         // Followers could not dial such a leader. It can still vote for others and follow.
-        const isBarred = lane.cancelRecheck !== null && vote.leader === lane.sid;
+        const isBarred = slot.cancelRecheck !== null && vote.leader === slot.sid;
         const counted = isBarred ? { ...vote, leader: NO_VOTE.leader } : vote;
-        this.options.handlers.onNotification(lane.sid, counted);
+        this.options.handlers.onNotification(slot.sid, counted);
       },
       onDown: (_, reason) => {
-        this.options.log.info(`election connection to server ${lane.sid} is down`, { reason });
-        closeLink(lane);
-        this.options.handlers.onLinkDown?.(lane.sid);
-        this.dialIfCrossed(lane);
+        this.options.log.info(`election connection to server ${slot.sid} is down`, { reason });
+        closeLink(slot);
+        this.options.handlers.onLinkDown?.(slot.sid);
+        this.dialIfCrossed(slot);
       },
     };
   }
@@ -560,10 +560,10 @@ export class ElectionPort {
    * closed. Without a third dial, the next election would start without this link and wait for a
    * timeout.
    */
-  private dialIfCrossed(lane: Lane): void {
-    if (this.isClosed || this.timers.nowMs() >= lane.mayCrossUntilMs) return;
-    lane.mayCrossUntilMs = Number.NEGATIVE_INFINITY;
-    if (lane.dials.size === 0) this.dial(lane);
+  private dialIfCrossed(slot: PeerSlot): void {
+    if (this.isClosed || this.timers.nowMs() >= slot.mayCrossUntilMs) return;
+    slot.mayCrossUntilMs = Number.NEGATIVE_INFINITY;
+    if (slot.dials.size === 0) this.dial(slot);
   }
 
   private isGuest(sid: number): boolean {
@@ -579,34 +579,34 @@ export class ElectionPort {
     return cancel;
   }
 
-  private dropLink(lane: Lane): void {
-    if (lane.link === null) return;
-    closeLink(lane);
-    this.options.handlers.onLinkDown?.(lane.sid);
+  private dropLink(slot: PeerSlot): void {
+    if (slot.link === null) return;
+    closeLink(slot);
+    this.options.handlers.onLinkDown?.(slot.sid);
   }
 
-  private laneOf(sid: number): Lane | null {
-    let lane = this.lanes.get(sid);
-    if (lane === undefined) {
+  private slotOf(sid: number): PeerSlot | null {
+    let slot = this.slots.get(sid);
+    if (slot === undefined) {
       if (sid === this.options.sid || !this.options.peers.has(sid)) return null;
-      lane = newLane(sid);
-      this.lanes.set(sid, lane);
+      slot = newSlot(sid);
+      this.slots.set(sid, slot);
     }
-    return lane;
+    return slot;
   }
 
-  private noteFailedDial(lane: Lane, address: HostPort, error: Error): void {
+  private logFailedDial(slot: PeerSlot, address: NetAddress, error: Error): void {
     const { log } = this.options;
-    const text = `cannot reach server ${lane.sid} at ${formatAddress(address.host, address.port)}`;
+    const text = `cannot reach server ${slot.sid} at ${formatAddress(address.host, address.port)}`;
     // A guest gets a new lane with each request, so `hasFailed` alone would not limit its lines.
     const isKnown =
-      lane.hasFailed || (this.isGuest(lane.sid) && this.bursts.open('guest') === null);
+      slot.hasFailed || (this.isGuest(slot.sid) && this.bursts.open('guest') === null);
     if (isKnown) log.debug(text, { error: error.message });
     else
       log.warn(`${text}; retrying until a leader is found`, {
         error: error.message,
       });
-    lane.hasFailed = true;
+    slot.hasFailed = true;
   }
 
   private warnRefused(socket: Socket, reason: string): void {
@@ -618,31 +618,31 @@ export class ElectionPort {
 }
 
 /** Dials a remote guest at its source address, so that it cannot redirect us to other hosts. */
-function dialBackAddress(named: HostPort, { remoteAddress = '', localAddress }: Socket): HostPort {
+function dialBackAddress(advertised: NetAddress, { remoteAddress = '', localAddress }: Socket): NetAddress {
   const host = plainAddress(remoteAddress);
-  return isLoopback(host) || remoteAddress === localAddress ? named : { host, port: named.port };
+  return isLoopback(host) || remoteAddress === localAddress ? advertised : { host, port: advertised.port };
 }
 
-function closeLink(lane: Lane): void {
-  lane.link?.close();
-  lane.link = null;
-  lane.cancelRecheck?.();
-  lane.cancelRecheck = null;
+function closeLink(slot: PeerSlot): void {
+  slot.link?.close();
+  slot.link = null;
+  slot.cancelRecheck?.();
+  slot.cancelRecheck = null;
 }
 
-function endDials({ dials }: Lane): void {
+function cancelDials({ dials }: PeerSlot): void {
   for (const socket of dials) socket.destroy();
   dials.clear();
 }
 
-function newLane(sid: number): Lane {
+function newSlot(sid: number): PeerSlot {
   return {
     sid,
     link: null,
     dials: new Set(),
-    dialledAtMs: Number.NEGATIVE_INFINITY,
-    takesNoPings: false,
-    isSilent: false,
+    dialedAtMs: Number.NEGATIVE_INFINITY,
+    lacksPings: false,
+    hasTimedOut: false,
     cancelRecheck: null,
     last: null,
     pauseMs: DIAL_PAUSE_MIN_MS,

@@ -17,7 +17,7 @@ import type { Log } from '../../core/log-sink.ts';
 import { type Bindable, Listener, type ListenPolicy } from '../listener.ts';
 import { LogBurst } from '../log-burst.ts';
 import type { DatagramPort, Network } from '../network.ts';
-import type { HostPort } from '../sockets.ts';
+import type { NetAddress } from '../sockets.ts';
 
 export interface Gasp {
   readonly sid: number;
@@ -32,7 +32,7 @@ export interface GaspPortOptions {
   readonly listenHost: string;
   readonly listenPort: number;
   readonly listenPolicy?: ListenPolicy;
-  readonly peers: ReadonlyMap<number, HostPort>;
+  readonly peers: ReadonlyMap<number, NetAddress>;
   readonly key: ClusterKey;
   readonly network: Network;
   readonly timers: Timers;
@@ -67,7 +67,7 @@ export class GaspPort {
       open: async (at) => {
         const peers = [...options.peers.values()];
         this.port = await options.network.bindDatagrams(at, peers, (bytes, from) => {
-          this.hear(bytes, from);
+          this.receive(bytes, from);
         });
         return at.port;
       },
@@ -91,7 +91,7 @@ export class GaspPort {
   /** See `Listener.start`. */
   async start(): Promise<void> {
     await this.listener.start();
-    this.rehearse();
+    this.warmUp();
   }
 
   /** Sends the gasp to all peers at cached addresses: a failing board has no time for DNS. */
@@ -111,12 +111,12 @@ export class GaspPort {
   }
 
   /** Warms up the codec and HMAC, whose first use takes milliseconds. */
-  private rehearse(): void {
+  private warmUp(): void {
     const { sid, boot, key } = this.options;
     decodeGasp(encodeGasp({ sid, boot, reason: '' }, 0, key), key);
   }
 
-  private hear(bytes: Uint8Array, from: string): void {
+  private receive(bytes: Uint8Array, from: string): void {
     const { key, timers } = this.options;
     const atMs = timers.nowMs();
     const gasp = decodeGasp(bytes, key);

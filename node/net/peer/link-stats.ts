@@ -18,12 +18,12 @@ export class LinkCounts {
   /** The zxid of the last transaction sent to an observer; -1 before the first. */
   lastZxid: Zxid = -1;
 
-  noteSent(message: ZabMessage): void {
+  recordSent(message: ZabMessage): void {
     this.sent += 1;
     if (message.type === 'inform') this.lastZxid = message.zxid;
   }
 
-  noteReceived(message: ZabMessage): void {
+  recordReceived(message: ZabMessage): void {
     this.received += 1;
     if (message.type === 'request') this.requests += 1;
   }

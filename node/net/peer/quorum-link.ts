@@ -9,7 +9,7 @@ import type { ZabMessage } from '../../core/zab/messages.ts';
 import type { Zxid } from '../../core/zxid.ts';
 import { encodeMessage } from '../../jute/quorum-packet.ts';
 import { QuorumStream, type QuorumStreamOptions } from '../../jute/quorum-stream.ts';
-import { type SnapshotSource, snapshotChunks } from '../../jute/snapshot-stream.ts';
+import { type SnapStreamSource, snapshotChunks } from '../../jute/snapshot-stream.ts';
 import { JuteWriter } from '../../jute/writer.ts';
 import { formatJavaAddress } from '../java-address.ts';
 import type { Socket } from '../network.ts';
@@ -31,7 +31,7 @@ export interface QuorumLinkHandlers {
   /** The socket of a locally closed link finished closing after `closingMs`. */
   onClosed(closingMs: number): void;
   /** Runs the action in a later event-loop iteration. */
-  afterTurn(action: () => void): void;
+  afterIteration(action: () => void): void;
   nowMs(): number;
 }
 
@@ -112,7 +112,7 @@ export class QuorumLink {
   send(message: ZabMessage): void {
     if (!this.isUsable) return;
     invariant(message.type !== 'snap', 'a snapshot must be sent with sendSnapshot');
-    this.counts.noteSent(message);
+    this.counts.recordSent(message);
     const before = this.writer.length;
     encodeMessage(this.writer, message);
     const { outboundBytesMax, packetBytesMax } = this.limits;
@@ -127,7 +127,7 @@ export class QuorumLink {
     this.handlers.onDirty(this);
   }
 
-  sendSnapshot(zxid: Zxid, source: SnapshotSource): void {
+  sendSnapshot(zxid: Zxid, source: SnapStreamSource): void {
     if (!this.isUsable) {
       source.close();
       return;
@@ -181,7 +181,7 @@ export class QuorumLink {
       this.snapshot = null;
       this.flush();
     } else if (this.socket.write(step.value)) {
-      this.handlers.afterTurn(this.pump);
+      this.handlers.afterIteration(this.pump);
     } else {
       this.socket.once('drain', this.pump);
     }
@@ -190,7 +190,7 @@ export class QuorumLink {
   private read(chunk: Buffer): void {
     if (!this.isUsable) return;
     this.stream.push(chunk);
-    let run: TxnRecord[] = [];
+    let batch: TxnRecord[] = [];
     for (let isFirst = true; this.isUsable; isFirst = false) {
       const message = this.parse();
       if (message !== null) this.isIntroduced = true;
@@ -198,24 +198,24 @@ export class QuorumLink {
       if (isPartial && (this.isIntroduced || this.stream.isInSnapshot))
         this.handlers.onActive(this);
       if (message?.type === 'proposal') {
-        run.push(txnOf(message));
+        batch.push(txnOf(message));
         continue;
       }
-      if (run.length > 0) this.deliver(run);
+      if (batch.length > 0) this.deliver(batch);
       if (message === null || !this.isUsable) return;
-      run = [];
-      this.counts.noteReceived(message);
+      batch = [];
+      this.counts.recordReceived(message);
       this.handlers.onMessage(this, message);
     }
   }
 
   /** Delivers proposals that arrived together as one batch: they dominate follower traffic. */
-  private deliver(run: readonly TxnRecord[]): void {
-    const [first] = run;
+  private deliver(batch: readonly TxnRecord[]): void {
+    const [first] = batch;
     if (first === undefined || !this.isOpen) return;
     const { zxid, txn } = first;
     const message = { type: 'proposal', zxid, txn } as const;
-    this.handlers.onMessage(this, run.length === 1 ? message : { ...message, run });
+    this.handlers.onMessage(this, batch.length === 1 ? message : { ...message, batch });
   }
 
   /** A malformed stream or snapshot closes this link; only a Picket bug stops the process. */

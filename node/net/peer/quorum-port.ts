@@ -11,12 +11,12 @@ import type { Timers } from '../../core/clock.ts';
 import type { Log } from '../../core/log-sink.ts';
 import type { ZabMessage } from '../../core/zab/messages.ts';
 import type { Zxid } from '../../core/zxid.ts';
-import type { SnapshotSink } from '../../jute/snapshot-body.ts';
-import type { SnapshotSource } from '../../jute/snapshot-stream.ts';
+import type { SnapStreamSink } from '../../jute/snapshot-body.ts';
+import type { SnapStreamSource } from '../../jute/snapshot-stream.ts';
 import { Listener, type ListenPolicy } from '../listener.ts';
 import { LogBurst } from '../log-burst.ts';
 import type { Network, Socket } from '../network.ts';
-import { formatAddress, type HostPort, remoteOf, tune } from '../sockets.ts';
+import { formatAddress, type NetAddress, remoteOf, tune } from '../sockets.ts';
 import { systemTimers } from '../system-clock.ts';
 import { systemNetwork } from '../system-network.ts';
 import type { LinkStats } from './link-stats.ts';
@@ -42,7 +42,7 @@ export interface QuorumPortOptions {
   readonly listenPort: number;
   readonly listenPolicy?: ListenPolicy;
   /** The quorum addresses of the ensemble. Names are resolved at every dial. */
-  readonly peers: ReadonlyMap<number, HostPort>;
+  readonly peers: ReadonlyMap<number, NetAddress>;
   /** Timeout for a dial. */
   readonly cnxTimeoutMs: number;
   /** Maximum packet size: jute.maxbuffer plus the overhead around a request. */
@@ -57,7 +57,7 @@ export interface QuorumPortOptions {
   /** Maximum number of connected learners. */
   readonly learnersMax: number;
   /** Creates the sink for the tree that follows a SNAP. */
-  readonly newImage: () => SnapshotSink;
+  readonly newImage: () => SnapStreamSink;
   readonly handlers: QuorumHandlers;
   readonly log: Log;
   readonly timers?: Timers;
@@ -65,7 +65,7 @@ export interface QuorumPortOptions {
 }
 
 /** A learner identifies itself immediately, so an idle connection this old can be evicted. */
-const PLACE_MS = 1000;
+const EVICTABLE_AFTER_MS = 1000;
 
 export class QuorumPort {
   /** Whether new learners are accepted. Existing connections are not affected. */
@@ -78,7 +78,7 @@ export class QuorumPort {
   private readonly links = new Map<number, QuorumLink>();
   private readonly learners = new Set<number>();
   /** The connection times of learners that have sent nothing yet, oldest first. */
-  private readonly silent = new Map<number, number>();
+  private readonly unidentified = new Map<number, number>();
   private readonly remotes = new Map<number, string>();
   private isFlushDue = false;
   private dirty: QuorumLink[] = [];
@@ -121,7 +121,7 @@ export class QuorumPort {
     if (address === undefined) {
       this.lastLink += 1;
       const id = this.lastLink;
-      this.timers.afterTurn(() => {
+      this.timers.afterIteration(() => {
         this.options.handlers.onDown(id, `there is no quorum address for server ${sid}`);
       });
       return id;
@@ -158,7 +158,7 @@ export class QuorumPort {
    * Streams SNAP and the tree; messages sent in the meantime follow in order. The source is closed
    * when it is exhausted or the link goes down.
    */
-  sendSnapshot(link: number, zxid: Zxid, source: SnapshotSource): void {
+  sendSnapshot(link: number, zxid: Zxid, source: SnapStreamSource): void {
     const target = this.links.get(link);
     if (target === undefined) source.close();
     else target.sendSnapshot(zxid, source);
@@ -176,7 +176,7 @@ export class QuorumPort {
    * if the learner has not identified itself, because then only this port knows its address.
    */
   close(link: number, reason?: string): void {
-    if (reason !== undefined && this.silent.has(link)) this.warnUnknown(link, reason);
+    if (reason !== undefined && this.unidentified.has(link)) this.warnUnknown(link, reason);
     this.links.get(link)?.close();
     this.forget(link);
   }
@@ -210,7 +210,7 @@ export class QuorumPort {
       socket.destroy();
       return;
     }
-    if (this.learners.size >= this.options.learnersMax && !this.makeRoom()) {
+    if (this.learners.size >= this.options.learnersMax && !this.evictOldest()) {
       this.warnFull(socket);
       socket.destroy();
       return;
@@ -218,20 +218,20 @@ export class QuorumPort {
     tune(socket);
     const link = this.addLink(socket, 'learner');
     this.learners.add(link.id);
-    this.silent.set(link.id, this.timers.nowMs());
+    this.unidentified.set(link.id, this.timers.nowMs());
     this.remotes.set(link.id, remoteOf(socket));
     this.options.handlers.onAccept(link.id);
   }
 
   /** An idle connection must not lock a learner out. */
-  private makeRoom(): boolean {
-    const [oldest] = this.silent;
+  private evictOldest(): boolean {
+    const [oldest] = this.unidentified;
     if (oldest === undefined) return false;
     const [id, sinceMs] = oldest;
-    if (this.timers.nowMs() - sinceMs < PLACE_MS) return false;
+    if (this.timers.nowMs() - sinceMs < EVICTABLE_AFTER_MS) return false;
     // `onDown` follows asynchronously, as for every link, but the slot is freed now.
     this.learners.delete(id);
-    this.silent.delete(id);
+    this.unidentified.delete(id);
     this.links.get(id)?.fail('it sent nothing, and its slot was needed');
     return true;
   }
@@ -245,7 +245,7 @@ export class QuorumPort {
     const limits = { packetBytesMax, outboundBytesMax };
     const link = new QuorumLink(this.lastLink, socket, stream, limits, {
       onMessage: ({ id }, message) => {
-        this.silent.delete(id);
+        this.unidentified.delete(id);
         this.options.handlers.onMessage(id, message);
       },
       onFail: ({ id }, reason) => this.failed(id, reason),
@@ -256,7 +256,7 @@ export class QuorumPort {
       onActive: ({ id }) => this.options.handlers.onActive?.(id),
       onDirty: (dirty) => this.markDirty(dirty),
       onClosed: (closingMs) => this.options.handlers.onClosed?.(closingMs),
-      afterTurn: (action) => this.timers.afterTurn(action),
+      afterIteration: (action) => this.timers.afterIteration(action),
       nowMs: () => this.timers.nowMs(),
     });
     this.links.set(link.id, link);
@@ -266,7 +266,7 @@ export class QuorumPort {
   private forget(link: number): void {
     this.links.delete(link);
     this.learners.delete(link);
-    this.silent.delete(link);
+    this.unidentified.delete(link);
     this.remotes.delete(link);
   }
 
@@ -274,7 +274,7 @@ export class QuorumPort {
     this.dirty.push(link);
     if (this.isFlushDue) return;
     this.isFlushDue = true;
-    this.timers.afterTurn(() => {
+    this.timers.afterIteration(() => {
       this.isFlushDue = false;
       this.flush();
     });
@@ -292,7 +292,7 @@ export class QuorumPort {
     const remote = this.remotes.get(link);
     if (remote === undefined) return;
     // Learners are few, so each gets a line. Unidentified connections are grouped by reason.
-    const hidden = this.bursts.open(this.silent.has(link) ? reason : remote);
+    const hidden = this.bursts.open(this.unidentified.has(link) ? reason : remote);
     if (hidden === null) return;
     this.options.log.warn(`closed the link to ${remote}: ${reason}`, { hidden });
   }

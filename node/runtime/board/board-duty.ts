@@ -7,7 +7,7 @@ import { mayHalt } from '../../../firmware-host/signals/fault-rules.ts';
 import { supplyFact } from '../../../firmware-host/signals/policy-words.ts';
 import type { Finding } from '../../../firmware-host/signals/signal.ts';
 import type { EnsembleView } from '../../core/boards/board-report.ts';
-import { nearness } from '../../core/boards/domains.ts';
+import { sharedDomainCount } from '../../core/boards/domains.ts';
 import type { Clock } from '../../core/clock.ts';
 import type { Input } from '../../core/zab/inputs.ts';
 import type { ZabMessage } from '../../core/zab/messages.ts';
@@ -16,40 +16,40 @@ import type { ZabPeer } from '../../core/zab/peer.ts';
 import type { Replica } from '../../replica/replica.ts';
 import type { Store } from '../../replica/store.ts';
 import type { PeerRuntimeOptions } from '../peer-options.ts';
-import { BoardWatch } from './board-watch.ts';
-import { Boards } from './boards.ts';
+import { BoardMonitor } from './board-watch.ts';
+import { BoardReports } from './boards.ts';
 import type { FaultCause } from './fault-memory.ts';
-import { type Stop, timesOf, WAY_BACK, WayBack } from './way-back.ts';
+import { type RecordedHalt, consecutiveHalts, REJOIN_TIMES, RejoinBackoff } from './way-back.ts';
 
 /** What this component needs from the server. */
-export interface BoardDutyPeer {
+export interface BoardHealthPeer {
   readonly zab: ZabPeer;
   readonly boot: string;
   readonly store: Store;
   readonly replica: Replica;
   readonly step: (input: Input) => void;
   readonly send: (link: number, message: ZabMessage) => void;
-  readonly handOver: (reason: string) => void;
+  readonly transferLeadership: (reason: string) => void;
   /** Sends a dying gasp and halts the server. */
   readonly failStop: (reason: string, cause: FaultCause) => void;
 }
 
-export class BoardDuty {
+export class BoardHealth {
   private readonly options: PeerRuntimeOptions;
   private readonly clock: Clock;
-  private readonly peer: BoardDutyPeer;
-  private readonly boards: Boards;
-  private readonly watch: BoardWatch;
-  private wayBack: WayBack | null = null;
+  private readonly peer: BoardHealthPeer;
+  private readonly boards: BoardReports;
+  private readonly watch: BoardMonitor;
+  private backoff: RejoinBackoff | null = null;
 
-  constructor(options: PeerRuntimeOptions, peer: BoardDutyPeer) {
+  constructor(options: PeerRuntimeOptions, peer: BoardHealthPeer) {
     this.options = options;
     this.peer = peer;
     const { config, boardClock: clock = options.clock, log, hooks } = options;
     this.clock = clock;
     const { zab, boot, store, replica, step, send } = peer;
     const sids = config.servers.map((server) => server.sid);
-    this.boards = new Boards({
+    this.boards = new BoardReports({
       config,
       verifier: zab.verifier,
       zab,
@@ -58,13 +58,13 @@ export class BoardDuty {
       lastZxid: () => replica.tree.lastZxid,
       card: options.card ?? (() => ''),
       facts: () => ({ ...options.facts?.(), ...supplyFact(this.watch.state) }),
-      nearness: (sid) => nearness(config.domains, sids, config.sid, sid),
+      nearness: (sid) => sharedDomainCount(config.domains, sids, config.sid, sid),
       toLeader: (message) => step({ type: 'toLeader', message }),
       send,
-      onAnswer: (mayGo) => this.watch.answered(mayGo),
+      onPermission: (mayGo) => this.watch.handlePermission(mayGo),
       onChange: (view) => hooks.onBoards?.(view),
     });
-    this.watch = new BoardWatch({
+    this.watch = new BoardMonitor({
       source: options.board ?? null,
       store,
       boards: this.boards,
@@ -73,12 +73,12 @@ export class BoardDuty {
       isObserver: config.isObserver,
       isLeading: () => zab.leading?.isServing === true,
       setDegraded: (isDegraded) => step({ type: 'boardDegraded', isDegraded }),
-      handOver: peer.handOver,
-      isWaiting: () => this.wayBack !== null,
+      transferLeadership: peer.transferLeadership,
+      isWaiting: () => this.backoff !== null,
       halt: ({ reason, signal }: Finding) => peer.failStop(reason, signal),
-      onLooked: (state) => {
-        this.wayBack?.looked(state);
-        this.boards.waitsFor = this.wayBack?.wait ?? null;
+      onPolled: (state) => {
+        this.backoff?.handlePoll(state);
+        this.boards.waitsFor = this.backoff?.wait ?? null;
       },
     });
   }
@@ -89,13 +89,13 @@ export class BoardDuty {
 
   /** Why the server has not joined the ensemble; null if it is not waiting for its board. */
   get waitsFor(): string | null {
-    if (this.wayBack === null) return null;
-    return this.wayBack.wait?.reason ?? 'waiting for the first power supply readings';
+    if (this.backoff === null) return null;
+    return this.backoff.wait?.reason ?? 'waiting for the first power supply readings';
   }
 
   /** The id of each server's latest incarnation. */
-  get runs(): ReadonlyMap<number, string> {
-    return this.boards.runs;
+  get incarnations(): ReadonlyMap<number, string> {
+    return this.boards.incarnations;
   }
 
   gauges(): Generator<readonly [name: string, value: number]> {
@@ -109,24 +109,24 @@ export class BoardDuty {
   /** Joins the ensemble, immediately or once the board has recovered. */
   start(): void {
     const { clock } = this;
-    const { board, log, wayBack: times = WAY_BACK } = this.options;
+    const { board, log, wayBack: times = REJOIN_TIMES } = this.options;
     const stop = this.lastStop();
     if (stop === null && board?.isClear !== false) {
       this.peer.step({ type: 'start' });
     } else {
       const { cause = 'power', reason = '' } = stop?.fault ?? {};
       if (cause !== 'power' && cause !== 'card') board?.resume(cause, reason);
-      this.watch.stayFor(Number.POSITIVE_INFINITY);
+      this.watch.suppressHaltFor(Number.POSITIVE_INFINITY);
       this.peer.step({ type: 'lookOn' });
-      const onReturn = (isWell: boolean): void => {
-        this.watch.stayFor(isWell ? 0 : times.soundMs);
-        this.wayBack = null;
+      const onReturn = (hasRecovered: boolean): void => {
+        this.watch.suppressHaltFor(hasRecovered ? 0 : times.relapseWindowMs);
+        this.backoff = null;
         this.boards.waitsFor = null;
         this.peer.step({ type: 'start' });
       };
-      const othersLead = (): boolean | null => this.peer.zab.othersLead;
-      this.wayBack = new WayBack({ stop, times, clock, log, othersLead, onReturn });
-      this.boards.waitsFor = this.wayBack.wait;
+      const othersLead = (): boolean | null => this.peer.zab.othersHaveLeader;
+      this.backoff = new RejoinBackoff({ stop, times, clock, log, othersLead, onRejoin: onReturn });
+      this.boards.waitsFor = this.backoff.wait;
     }
     this.boards.start();
     void this.watch.start();
@@ -142,7 +142,7 @@ export class BoardDuty {
   }
 
   /** Call before passing the input to the core. */
-  hears(input: Input): void {
+  handleInput(input: Input): void {
     if (input.type === 'notification') this.boards.notified(input.from, input.notification);
     else if (input.type === 'failStop') this.boards.announced(input.sid, input.boot, input.reason);
   }
@@ -162,16 +162,16 @@ export class BoardDuty {
   }
 
   /** Sends the final report before halting. */
-  farewell(reason: string): void {
-    this.boards.farewell(reason);
+  reportHalt(reason: string): void {
+    this.boards.reportHalt(reason);
   }
 
   /** Records the fault for the server's next start. */
-  remember(cause: FaultCause, reason: string): void {
-    const { faults, wayBack = WAY_BACK } = this.options;
+  recordFault(cause: FaultCause, reason: string): void {
+    const { faults, wayBack = REJOIN_TIMES } = this.options;
     if (faults === undefined) return;
     const atSeconds = faults.upSeconds();
-    const times = timesOf(faults.read(), atSeconds, wayBack);
+    const times = consecutiveHalts(faults.read(), atSeconds, wayBack);
     const fault = { cause, reason, atSeconds, times, returnedAtSeconds: null };
     // SIGPWR carries no reason, but the host agent has usually reported one just before it.
     const critical = this.watch.state?.critical;
@@ -184,7 +184,7 @@ export class BoardDuty {
   }
 
   /** The halt from which the server has not rejoined, unless its signal is now overridden. */
-  private lastStop(): Stop | null {
+  private lastStop(): RecordedHalt | null {
     const { faults: memory, config } = this.options;
     const fault = memory?.read() ?? null;
     if (memory === undefined || fault === null || fault.returnedAtSeconds !== null) return null;

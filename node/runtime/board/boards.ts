@@ -8,8 +8,8 @@
 import type { PeerConfig, ServerSpec } from '../../config/peer-config.ts';
 import type { BoardFacts } from '../../core/boards/board-facts.ts';
 import type {
-  BoardEnd,
-  BoardNews,
+  BoardHalt,
+  BoardSummary,
   BoardReport,
   BoardRole,
   BoardView,
@@ -25,11 +25,11 @@ import type { Role } from '../../core/zab/outputs.ts';
 import type { ZabPeer } from '../../core/zab/peer.ts';
 import type { QuorumVerifier } from '../../core/zab/quorum-verifier.ts';
 import { counterOf, epochOf, type Zxid } from '../../core/zxid.ts';
-import { Permissions } from './permissions.ts';
-import type { Wait } from './way-back.ts';
+import { HaltPermissions } from './permissions.ts';
+import type { RejoinWait } from './way-back.ts';
 
 /** The state of the local board. */
-export interface OwnBoard {
+export interface LocalBoardState {
   readonly health: Health;
   readonly reason: string;
   /** Monotonic; null while the board is healthy. */
@@ -39,7 +39,7 @@ export interface OwnBoard {
   readonly asksToGo: boolean;
 }
 
-export interface BoardsOptions {
+export interface BoardReportsOptions {
   readonly config: Pick<PeerConfig, 'sid' | 'servers' | 'isObserver' | 'clientPort'>;
   readonly verifier: QuorumVerifier;
   readonly zab: Pick<ZabPeer, 'leading' | 'leaderSid' | 'isServing'>;
@@ -57,23 +57,23 @@ export interface BoardsOptions {
   readonly toLeader: (message: ZabMessage) => void;
   readonly send: (link: number, message: ZabMessage) => void;
   /** Called with the leader's response to a request to halt. */
-  readonly onAnswer: (mayGo: boolean) => void;
+  readonly onPermission: (mayGo: boolean) => void;
   /** Called when the view changes. */
   readonly onChange: (view: EnsembleView) => void;
 }
 
-const LOOK_MS = 1000;
+const POLL_MS = 1000;
 /** The reporting interval for figures such as the temperature. State changes are sent sooner. */
-const TELL_MS = 5000;
+const REPORT_INTERVAL_MS = 5000;
 /** A server in the LOOKING state repeats its notification within this time. */
 const LOOKING_MS = 10_000;
-const AT_WORK: ReadonlySet<BoardRole> = new Set(['leading', 'following', 'observing']);
+const ONLINE_ROLES: ReadonlySet<BoardRole> = new Set(['leading', 'following', 'observing']);
 /** The maximum assumed delay of a message. */
 const LATE_MS = 1000;
 /** Ranks after any `nearness` value: a degraded board leads only if all others are degraded too. */
 const DEGRADED_RANK = 1000;
 
-const SOUND: OwnBoard = {
+const HEALTHY: LocalBoardState = {
   health: 'sound',
   reason: '',
   sinceMs: null,
@@ -81,51 +81,51 @@ const SOUND: OwnBoard = {
   asksToGo: false,
 };
 
-interface Heard {
+interface ReceivedReport {
   readonly link: number;
   readonly report: BoardReport;
   readonly atMs: number;
   readonly behind: number | null;
 }
 
-interface LastWords {
+interface HaltNotice {
   readonly reason: string;
   readonly atMs: number;
   /** As leader: the board's link at that time. */
   readonly link: number | undefined;
 }
 
-export class Boards {
-  private readonly options: BoardsOptions;
-  private own = SOUND;
+export class BoardReports {
+  private readonly options: BoardReportsOptions;
+  private own = HEALTHY;
   /** Why this server has not joined yet; null once it has. */
-  waitsFor: Wait | null = null;
-  private toldAtMs = Number.NEGATIVE_INFINITY;
+  waitsFor: RejoinWait | null = null;
+  private reportedAtMs = Number.NEGATIVE_INFINITY;
   /** As leader: the last report of each learner in this epoch. */
-  private readonly heard = new Map<number, Heard>();
+  private readonly received = new Map<number, ReceivedReport>();
   /** Boards that have announced a halt, with their reasons. */
-  private readonly lastWords = new Map<number, LastWords>();
+  private readonly haltNotices = new Map<number, HaltNotice>();
   /** Servers that are electing a leader or waiting, and the time of their last notification. */
   private readonly looking = new Map<number, { readonly role: BoardRole; readonly atMs: number }>();
   /** When each other board was last seen online. */
   private readonly leftAtMs = new Map<number, number>();
-  private readonly permissions: Permissions;
+  private readonly permissions: HaltPermissions;
   /** As learner: the leader's latest message. */
   private news: { readonly message: BoardsMessage; readonly atMs: number } | null = null;
   /** The id of each server's latest known incarnation. */
-  private readonly lastRuns: Map<number, string>;
+  private readonly latestIncarnations: Map<number, string>;
   private shown = '';
   private shownFigures = '';
   private cancel: Cancel | null = null;
 
-  constructor(options: BoardsOptions) {
+  constructor(options: BoardReportsOptions) {
     this.options = options;
-    this.permissions = new Permissions(options.verifier);
-    this.lastRuns = new Map([[options.config.sid, options.boot]]);
+    this.permissions = new HaltPermissions(options.verifier);
+    this.latestIncarnations = new Map([[options.config.sid, options.boot]]);
   }
 
   start(): void {
-    this.look();
+    this.poll();
   }
 
   stop(): void {
@@ -133,25 +133,25 @@ export class Boards {
   }
 
   entered(role: Role): void {
-    this.heard.clear();
+    this.received.clear();
     this.permissions.clear();
     this.news = null;
-    this.toldAtMs = Number.NEGATIVE_INFINITY;
+    this.reportedAtMs = Number.NEGATIVE_INFINITY;
     if (role !== 'looking') this.refresh();
   }
 
   /** Sets the local board's state. A change is reported immediately. */
-  tell(own: OwnBoard): void {
-    const isNews = isChange(this.own, own);
+  setLocalState(own: LocalBoardState): void {
+    const isChanged = isChange(this.own, own);
     this.own = own;
-    if (isNews) this.toldAtMs = Number.NEGATIVE_INFINITY;
-    if (isNews) this.refresh();
+    if (isChanged) this.reportedAtMs = Number.NEGATIVE_INFINITY;
+    if (isChanged) this.refresh();
   }
 
   /** Sends the final report, with the reason for halting. */
-  farewell(reason: string): void {
+  reportHalt(reason: string): void {
     const health = 'failed';
-    this.tell({ health, reason, sinceMs: this.nowMs, celsius: null, asksToGo: false });
+    this.setLocalState({ health, reason, sinceMs: this.nowMs, celsius: null, asksToGo: false });
   }
 
   /** As leader: whether a healthy, synchronized voter could take over. */
@@ -161,7 +161,7 @@ export class Boards {
       ({ sid, isCounted }) =>
         isCounted &&
         verifier.weightOf(sid) > 0 &&
-        (this.heard.get(sid)?.report.health ?? 'sound') === 'sound',
+        (this.received.get(sid)?.report.health ?? 'sound') === 'sound',
     );
   }
 
@@ -170,8 +170,8 @@ export class Boards {
     const { nearness } = this.options;
     const ranks = new Map<number, number>();
     for (const { sid } of this.learners()) {
-      const isSound = (this.heard.get(sid)?.report.health ?? 'sound') === 'sound';
-      ranks.set(sid, nearness(sid) + (isSound ? 0 : DEGRADED_RANK));
+      const isHealthy = (this.received.get(sid)?.report.health ?? 'sound') === 'sound';
+      ranks.set(sid, nearness(sid) + (isHealthy ? 0 : DEGRADED_RANK));
     }
     return ranks;
   }
@@ -181,14 +181,14 @@ export class Boards {
     if (message.type !== 'board') return;
     const { report } = message;
     const behind = lag(this.options.lastZxid(), report.zxid);
-    const before = this.heard.get(sid);
-    this.heard.set(sid, { link, report, atMs: this.nowMs, behind });
-    this.noteEnd(sid, report);
-    for (const end of report.ends) this.learnEnd(end);
-    this.permissions.asked(sid, link, report.asksToGo, this.present());
-    const isNews = before?.link !== link || isChange(before.report, report) || report.asksToGo;
-    if (isNews) this.toldAtMs = Number.NEGATIVE_INFINITY;
-    if (isNews) this.refresh();
+    const before = this.received.get(sid);
+    this.received.set(sid, { link, report, atMs: this.nowMs, behind });
+    this.recordHalt(sid, report);
+    for (const end of report.ends) this.adoptHalt(end);
+    this.permissions.handleRequest(sid, link, report.asksToGo, this.present());
+    const isChanged = before?.link !== link || isChange(before.report, report) || report.asksToGo;
+    if (isChanged) this.reportedAtMs = Number.NEGATIVE_INFINITY;
+    if (isChanged) this.refresh();
   }
 
   /** As learner. */
@@ -197,34 +197,34 @@ export class Boards {
     this.news = { message, atMs: this.nowMs };
     for (const board of message.news) {
       // A leader that missed the board's dying gasp reports no health for it.
-      if (AT_WORK.has(board.role) || board.health !== null) this.noteEnd(board.sid, board);
+      if (ONLINE_ROLES.has(board.role) || board.health !== null) this.recordHalt(board.sid, board);
       if (board.boot !== null && board.sid !== this.options.config.sid) {
-        this.lastRuns.set(board.sid, board.boot);
+        this.latestIncarnations.set(board.sid, board.boot);
       }
-      const isGone = board.role === 'offline';
-      if (!isGone || board.forMs !== null) {
-        this.leftAtMs.set(board.sid, this.nowMs - (isGone ? (board.forMs ?? 0) : 0));
+      const isOffline = board.role === 'offline';
+      if (!isOffline || board.forMs !== null) {
+        this.leftAtMs.set(board.sid, this.nowMs - (isOffline ? (board.forMs ?? 0) : 0));
       }
     }
     this.show();
     const { sid } = this.options.config;
-    if (this.own.asksToGo) this.options.onAnswer(message.mayGo.includes(sid));
+    if (this.own.asksToGo) this.options.onPermission(message.mayGo.includes(sid));
   }
 
   /** Handles a dying gasp from incarnation `boot` of a server. */
   announced(sid: number, boot: string, reason: string): void {
-    const known = this.heard.get(sid)?.report.boot;
+    const known = this.received.get(sid)?.report.boot;
     if (known !== undefined && known !== boot) return;
-    this.lastWords.set(sid, { reason, atMs: this.nowMs, link: this.linkOf(sid) });
+    this.haltNotices.set(sid, { reason, atMs: this.nowMs, link: this.linkOf(sid) });
     this.looking.delete(sid);
-    this.toldAtMs = Number.NEGATIVE_INFINITY;
+    this.reportedAtMs = Number.NEGATIVE_INFINITY;
     this.refresh();
   }
 
   /** As leader: the reason is reported until the server joins. Returns whether it is new. */
   refused(sid: number, reason: string): boolean {
-    if (this.lastWords.get(sid)?.reason === reason) return false;
-    this.lastWords.set(sid, { reason, atMs: this.nowMs, link: undefined });
+    if (this.haltNotices.get(sid)?.reason === reason) return false;
+    this.haltNotices.set(sid, { reason, atMs: this.nowMs, link: undefined });
     this.looking.delete(sid);
     this.refresh();
     return true;
@@ -233,21 +233,21 @@ export class Boards {
   notified(sid: number, { state, electionEpoch }: Notification): void {
     if (state !== PeerState.looking) return;
     // A notification sent before the dying gasp may arrive after it.
-    const endedMs = this.lastWords.get(sid)?.atMs ?? Number.NEGATIVE_INFINITY;
+    const endedMs = this.haltNotices.get(sid)?.atMs ?? Number.NEGATIVE_INFINITY;
     if (this.nowMs - endedMs < LATE_MS) return;
     const role = electionEpoch === 0 ? 'waiting' : 'looking';
     this.looking.set(sid, { role, atMs: this.nowMs });
   }
 
   /** The id of each server's latest incarnation, needed to send a dying gasp on its behalf. */
-  get runs(): ReadonlyMap<number, string> {
-    return this.lastRuns;
+  get incarnations(): ReadonlyMap<number, string> {
+    return this.latestIncarnations;
   }
 
   /** Returns this server's view of all boards. */
   view(): EnsembleView {
     const { config, zab } = this.options;
-    const news = new Map(this.currentNews().map((board) => [board.sid, board]));
+    const news = new Map(this.currentSummaries().map((board) => [board.sid, board]));
     const atMs = zab.leading === null ? (this.news?.atMs ?? this.nowMs) : this.nowMs;
     const servers = config.servers.length > 0 ? config.servers : [standalone(config)];
     return {
@@ -259,19 +259,19 @@ export class Boards {
   }
 
   /** Keeps an unhealthy board's reason, so that it can be shown after the board goes offline. */
-  private noteEnd(sid: number, { health, reason }: Pick<BoardNews, 'health' | 'reason'>): void {
-    if (health !== 'failed') this.lastWords.delete(sid);
-    else if (!this.lastWords.has(sid)) {
-      this.lastWords.set(sid, { reason, atMs: this.nowMs, link: this.linkOf(sid) });
+  private recordHalt(sid: number, { health, reason }: Pick<BoardSummary, 'health' | 'reason'>): void {
+    if (health !== 'failed') this.haltNotices.delete(sid);
+    else if (!this.haltNotices.has(sid)) {
+      this.haltNotices.set(sid, { reason, atMs: this.nowMs, link: this.linkOf(sid) });
       this.looking.delete(sid);
     }
   }
 
   /** As leader: records an offline board's dying gasp that another server received. */
-  private learnEnd({ sid, reason, agoMs }: BoardEnd): void {
-    const isGone = sid !== this.options.config.sid && this.linkOf(sid) === undefined;
-    if (!isGone || this.lastWords.has(sid)) return;
-    this.lastWords.set(sid, { reason, atMs: this.nowMs - agoMs, link: undefined });
+  private adoptHalt({ sid, reason, agoMs }: BoardHalt): void {
+    const isOffline = sid !== this.options.config.sid && this.linkOf(sid) === undefined;
+    if (!isOffline || this.haltNotices.has(sid)) return;
+    this.haltNotices.set(sid, { reason, atMs: this.nowMs - agoMs, link: undefined });
   }
 
   private linkOf(sid: number): number | undefined {
@@ -282,28 +282,28 @@ export class Boards {
     return this.options.clock.nowMs();
   }
 
-  private look(): void {
+  private poll(): void {
     this.refresh();
-    this.cancel = this.options.clock.after(LOOK_MS, () => this.look());
+    this.cancel = this.options.clock.after(POLL_MS, () => this.poll());
   }
 
   /** Sends a report if something changed or the last one is too old. */
   private refresh(): void {
     const { zab, toLeader, send } = this.options;
-    const isNews = this.show();
+    const isChanged = this.show();
     // Only the leader can notify the learners that a board is missing.
-    if (isNews && zab.leading !== null) this.toldAtMs = Number.NEGATIVE_INFINITY;
-    if (!zab.isServing || this.nowMs - this.toldAtMs < TELL_MS) return;
-    this.toldAtMs = this.nowMs;
+    if (isChanged && zab.leading !== null) this.reportedAtMs = Number.NEGATIVE_INFINITY;
+    if (!zab.isServing || this.nowMs - this.reportedAtMs < REPORT_INTERVAL_MS) return;
+    this.reportedAtMs = this.nowMs;
     if (zab.leading === null) return toLeader({ type: 'board', report: this.report() });
     const message: BoardsMessage = {
       type: 'boards',
-      news: this.currentNews(),
+      news: this.currentSummaries(),
       mayFail: this.mayFailNow() ?? -1,
       mayGo: this.permissions.sids,
     };
     const links = new Set(this.learners().map(({ link }) => link));
-    for (const { link } of this.heard.values()) if (links.has(link)) send(link, message);
+    for (const { link } of this.received.values()) if (links.has(link)) send(link, message);
   }
 
   private report(): BoardReport {
@@ -311,54 +311,54 @@ export class Boards {
     const { health, reason, sinceMs, celsius, asksToGo } = this.own;
     const forMs = sinceMs === null ? 0 : Math.max(0, this.nowMs - sinceMs);
     const board = { card: card(), facts: facts(), zxid: lastZxid(), asksToGo };
-    const ends = Array.from(this.lastWords, ([sid, end]) => {
+    const ends = Array.from(this.haltNotices, ([sid, end]) => {
       return { sid, reason: end.reason, agoMs: Math.max(0, this.nowMs - end.atMs) };
     });
     return { sid: config.sid, boot, health, reason, forMs, celsius, ...board, ends };
   }
 
   /** Returns the leader's view, or a learner's copy of it; empty without a leader. */
-  private currentNews(): readonly BoardNews[] {
+  private currentSummaries(): readonly BoardSummary[] {
     if (this.options.zab.leading === null) {
       const news = this.news?.message.news ?? [];
       return news.map((board) =>
-        this.lastWords.has(board.sid)
-          ? { ...board, ...this.newsOfMissing(board.sid, this.news?.atMs) }
+        this.haltNotices.has(board.sid)
+          ? { ...board, ...this.summaryOfMissing(board.sid, this.news?.atMs) }
           : board,
       );
     }
     const learners = new Map(this.learners().map((learner) => [learner.sid, learner]));
     for (const { sid, link } of learners.values()) {
       // The server has reconnected since. One of another version may never send a health report.
-      if (this.lastWords.get(sid)?.link !== link) this.lastWords.delete(sid);
+      if (this.haltNotices.get(sid)?.link !== link) this.haltNotices.delete(sid);
     }
     const present = this.present();
     return this.options.config.servers.map(({ sid }) => ({
-      ...this.newsOf(sid, learners.get(sid)),
-      boot: this.lastRuns.get(sid) ?? null,
+      ...this.summaryOf(sid, learners.get(sid)),
+      boot: this.latestIncarnations.get(sid) ?? null,
       isSpare: isQuorumWithout(this.options.verifier, present, sid),
     }));
   }
 
-  private newsOf(sid: number, learner: LearnerHandler | undefined): SaidNews {
-    if (sid === this.options.config.sid) return { ...this.ownNews(), role: 'leading' };
-    const isThere = learner !== undefined && !this.lastWords.has(sid);
-    return isThere ? this.newsOfLearner(learner) : this.newsOfMissing(sid);
+  private summaryOf(sid: number, learner: LearnerHandler | undefined): ReportedSummary {
+    if (sid === this.options.config.sid) return { ...this.ownSummary(), role: 'leading' };
+    const isOnline = learner !== undefined && !this.haltNotices.has(sid);
+    return isOnline ? this.summaryOfLearner(learner) : this.summaryOfMissing(sid);
   }
 
-  private ownNews(): Omit<SaidNews, 'role'> {
+  private ownSummary(): Omit<ReportedSummary, 'role'> {
     const { sid, health, reason, forMs, celsius, card, facts } = this.report();
     return { sid, health, reason, forMs, celsius, card, facts, behind: 0 };
   }
 
-  private newsOfLearner({ sid, isObserver, link, ackedZxid, boot }: LearnerHandler): SaidNews {
+  private summaryOfLearner({ sid, isObserver, link, ackedZxid, boot }: LearnerHandler): ReportedSummary {
     this.leftAtMs.set(sid, this.nowMs);
-    if (boot !== null) this.lastRuns.set(sid, boot);
+    if (boot !== null) this.latestIncarnations.set(sid, boot);
     this.looking.delete(sid);
     const role: BoardRole = isObserver ? 'observing' : 'following';
-    const heard = this.heard.get(sid);
+    const received = this.received.get(sid);
     const acked = lag(this.options.lastZxid(), ackedZxid);
-    if (heard === undefined || heard.link !== link) {
+    if (received === undefined || received.link !== link) {
       const nothing = {
         health: null,
         reason: '',
@@ -369,22 +369,22 @@ export class Boards {
       };
       return { sid, role, ...nothing, behind: isObserver ? null : acked };
     }
-    const { health, reason, forMs, celsius, card, facts } = heard.report;
-    const lags = [heard.behind, isObserver ? null : acked].filter((count) => count !== null);
+    const { health, reason, forMs, celsius, card, facts } = received.report;
+    const lags = [received.behind, isObserver ? null : acked].filter((count) => count !== null);
     const behind = lags.length === 0 ? null : Math.min(...lags);
-    const state = { health, reason, forMs: forMs + this.nowMs - heard.atMs };
+    const state = { health, reason, forMs: forMs + this.nowMs - received.atMs };
     return { sid, role, ...state, celsius, card, facts, behind };
   }
 
   /** Durations are relative to `atMs`, like the rest of the message from that time. */
-  private newsOfMissing(sid: number, atMs = this.nowMs): SaidNews {
-    const said = this.lastWords.get(sid);
-    const leftAtMs = said?.atMs ?? this.leftAtMs.get(sid);
+  private summaryOfMissing(sid: number, atMs = this.nowMs): ReportedSummary {
+    const entry = this.haltNotices.get(sid);
+    const leftAtMs = entry?.atMs ?? this.leftAtMs.get(sid);
     return {
       sid,
       role: this.lookingRole(sid) ?? 'offline',
-      health: said === undefined ? null : 'failed',
-      reason: said?.reason ?? '',
+      health: entry === undefined ? null : 'failed',
+      reason: entry?.reason ?? '',
       forMs: leftAtMs === undefined ? null : atMs - leftAtMs,
       celsius: null,
       card: null,
@@ -394,14 +394,14 @@ export class Boards {
   }
 
   private lookingRole(sid: number): BoardRole | null {
-    const said = this.looking.get(sid);
-    return said === undefined || this.nowMs - said.atMs > LOOKING_MS ? null : said.role;
+    const entry = this.looking.get(sid);
+    return entry === undefined || this.nowMs - entry.atMs > LOOKING_MS ? null : entry.role;
   }
 
-  private viewOf(server: ServerSpec, news: BoardNews | undefined, atMs: number): BoardView {
+  private viewOf(server: ServerSpec, news: BoardSummary | undefined, atMs: number): BoardView {
     const { config, clock } = this.options;
     const { sid, host, role: kind } = server;
-    const place = {
+    const identity = {
       sid,
       host,
       clientPort: server.clientPort ?? null,
@@ -410,10 +410,10 @@ export class Boards {
     const since = (forMs: number | null): number | null =>
       forMs === null ? null : Math.round(clock.wallMs() - (this.nowMs - atMs) - forMs);
     if (sid === config.sid) {
-      const { health, reason, forMs, celsius, card, facts } = this.ownNews();
+      const { health, reason, forMs, celsius, card, facts } = this.ownSummary();
       const { waitsFor } = this;
       const isSpare = news?.isSpare ?? null;
-      const own = { ...place, celsius, card, facts, behind: news?.behind ?? null, isSpare };
+      const own = { ...identity, celsius, card, facts, behind: news?.behind ?? null, isSpare };
       if (waitsFor !== null) {
         const sinceMs = since(this.nowMs - waitsFor.sinceMs);
         const { reason, rejoinsAtMs: dueMs } = waitsFor;
@@ -424,13 +424,13 @@ export class Boards {
       return { ...own, role: this.ownRole, health, reason, sinceMs };
     }
     if (news === undefined) {
-      const { forMs, ...known } = this.newsOfMissing(sid, atMs);
+      const { forMs, ...known } = this.summaryOfMissing(sid, atMs);
       const role = this.lookingRole(sid);
-      return { ...place, ...known, role, sinceMs: since(forMs), isSpare: null };
+      return { ...identity, ...known, role, sinceMs: since(forMs), isSpare: null };
     }
     const { role, health, reason, forMs, celsius, card, facts, behind, isSpare } = news;
     const sinceMs = health === 'sound' ? null : since(forMs);
-    return { ...place, role, health, reason, sinceMs, celsius, card, facts, behind, isSpare };
+    return { ...identity, role, health, reason, sinceMs, celsius, card, facts, behind, isSpare };
   }
 
   private get ownRole(): BoardRole {
@@ -445,7 +445,7 @@ export class Boards {
     const { leading } = this.options.zab;
     if (leading === null) return [];
     return [...leading.learners].filter(
-      (learner) => learner.phase === 'synced' && learner.isUpToDate && leading.isInTouch(learner),
+      (learner) => learner.phase === 'synced' && learner.isUpToDate && leading.isResponsive(learner),
     );
   }
 
@@ -476,19 +476,19 @@ export class Boards {
     // The MQTT broker retains this board's own figures, where they must not go stale.
     const celsius = Math.round(this.own.celsius ?? Number.NaN);
     const figures = `${celsius} ${this.options.card()} ${this.waitsFor?.rejoinsAtMs}`;
-    const isNews = shown !== this.shown;
-    if (!isNews && figures === this.shownFigures) return false;
+    const isChanged = shown !== this.shown;
+    if (!isChanged && figures === this.shownFigures) return false;
     this.shown = shown;
     this.shownFigures = figures;
     this.options.onChange(view);
-    return isNews;
+    return isChanged;
   }
 }
 
 /** The leader's report on a board, without the fields derived from other state. */
-type SaidNews = Omit<BoardNews, 'boot' | 'isSpare'>;
+type ReportedSummary = Omit<BoardSummary, 'boot' | 'isSpare'>;
 
-type State = Pick<OwnBoard, 'health' | 'reason' | 'asksToGo'>;
+type State = Pick<LocalBoardState, 'health' | 'reason' | 'asksToGo'>;
 
 function isChange(before: State, now: State): boolean {
   const { health, reason, asksToGo } = now;
@@ -501,7 +501,7 @@ function lag(last: Zxid, zxid: Zxid): number | null {
   return epochOf(zxid) === epochOf(last) ? counterOf(last) - counterOf(zxid) : null;
 }
 
-function standalone({ sid, clientPort }: BoardsOptions['config']): ServerSpec {
+function standalone({ sid, clientPort }: BoardReportsOptions['config']): ServerSpec {
   return {
     sid,
     host: 'localhost',

@@ -2,10 +2,10 @@
  * The leader's record of which boards may halt for a non-urgent fault. A permission is tied to the
  * link on which it was requested, and therefore to one epoch.
  */
-import { canSpare } from '../../core/boards/spare.ts';
+import { canHaltSafely } from '../../core/boards/spare.ts';
 import type { QuorumVerifier } from '../../core/zab/quorum-verifier.ts';
 
-export class Permissions {
+export class HaltPermissions {
   private readonly verifier: QuorumVerifier;
   private readonly links = new Map<number, number>();
 
@@ -27,9 +27,9 @@ export class Permissions {
   }
 
   /** `present` holds the synchronized voters without permission to halt. */
-  asked(sid: number, link: number, wantsToGo: boolean, present: ReadonlySet<number>): void {
-    if (this.links.get(sid) === link && wantsToGo) return;
+  handleRequest(sid: number, link: number, wantsToHalt: boolean, present: ReadonlySet<number>): void {
+    if (this.links.get(sid) === link && wantsToHalt) return;
     this.links.delete(sid);
-    if (wantsToGo && canSpare(this.verifier, present, sid)) this.links.set(sid, link);
+    if (wantsToHalt && canHaltSafely(this.verifier, present, sid)) this.links.set(sid, link);
   }
 }

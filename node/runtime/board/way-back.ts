@@ -17,22 +17,22 @@ import type { Clock } from '../../core/clock.ts';
 import type { Log } from '../../core/log-sink.ts';
 import type { Fault, FaultCause, FaultMemory } from './fault-memory.ts';
 
-export interface WayBackTimes {
+export interface RejoinTimes {
   /** How long the cause must have been absent. Doubles after each relapse. */
-  readonly calmMs: number;
+  readonly stableMs: number;
   /** How long to wait if no sensor can tell whether the cause has cleared. */
-  readonly blindMs: number;
+  readonly noSensorWaitMs: number;
   /** The maximum wait after the fault. The server then rejoins even without a recovery. */
   readonly waitMaxMs: number;
   /** A fault after this much time in the ensemble is a new fault, not a relapse. */
-  readonly soundMs: number;
+  readonly relapseWindowMs: number;
 }
 
-export const WAY_BACK: WayBackTimes = {
-  calmMs: 60_000,
-  blindMs: 600_000,
+export const REJOIN_TIMES: RejoinTimes = {
+  stableMs: 60_000,
+  noSensorWaitMs: 600_000,
   waitMaxMs: 3_600_000,
-  soundMs: 3_600_000,
+  relapseWindowMs: 3_600_000,
 };
 
 const REMIND_MS = 600_000;
@@ -43,10 +43,10 @@ const JITTER_MS = 3000;
 const WAITS = 'waiting for the board to recover';
 
 /** Returns the number of consecutive halts, including this one. */
-export function timesOf(last: Fault | null, upSeconds: number, { soundMs }: WayBackTimes): number {
+export function consecutiveHalts(last: Fault | null, upSeconds: number, { relapseWindowMs }: RejoinTimes): number {
   if (last === null) return 1;
   const { returnedAtSeconds, times } = last;
-  const isRelapse = (upSeconds - (returnedAtSeconds ?? upSeconds)) * 1000 < soundMs;
+  const isRelapse = (upSeconds - (returnedAtSeconds ?? upSeconds)) * 1000 < relapseWindowMs;
   return isRelapse ? times + 1 : 1;
 }
 
@@ -55,55 +55,55 @@ export function overrideText(cause: FaultCause): string {
   return `set picket.fault.${cause}=degrade in zoo.cfg and restart the server`;
 }
 
-export interface Stop {
+export interface RecordedHalt {
   readonly fault: Fault;
   readonly memory: FaultMemory;
 }
 
 /** Why a server stays out of the ensemble. Times are monotonic. */
-export interface Wait {
+export interface RejoinWait {
   readonly reason: string;
   readonly sinceMs: number;
   /** When it rejoins if the readings stay the same; null if it cannot with these readings. */
   readonly rejoinsAtMs: number | null;
 }
 
-export interface WayBackOptions {
+export interface RejoinBackoffOptions {
   /** Null if the server did not halt for a board fault and waits only for readings. */
-  readonly stop: Stop | null;
-  readonly times: WayBackTimes;
+  readonly stop: RecordedHalt | null;
+  readonly times: RejoinTimes;
   readonly clock: Clock;
   readonly log: Log;
   /** Whether the other servers have a leader; null if not known yet. */
   readonly othersLead: () => boolean | null;
-  /** `isWell` is false if the server rejoins because it is needed or the wait has timed out. */
-  readonly onReturn: (isWell: boolean) => void;
+  /** `hasRecovered` is false if the server rejoins because it is needed or the wait has timed out. */
+  readonly onRejoin: (hasRecovered: boolean) => void;
 }
 
-export class WayBack {
+export class RejoinBackoff {
   /** Null while no fault is known. */
-  wait: Wait | null = null;
-  private readonly options: WayBackOptions;
+  wait: RejoinWait | null = null;
+  private readonly options: RejoinBackoffOptions;
   private readonly startedAtMs: number;
-  private calmSinceMs: number | null = null;
+  private stableSinceMs: number | null = null;
   /** The sensor that halted the server has responded since the restart. */
   private isReread = false;
   private remindAtMs = 0;
-  private hasReturned = false;
+  private hasRejoined = false;
 
-  constructor(options: WayBackOptions) {
+  constructor(options: RejoinBackoffOptions) {
     this.options = options;
     this.startedAtMs = options.clock.nowMs();
     if (options.stop !== null) this.waitFor(`${WAITS}: ${pastText(options.stop.fault)}`, null);
   }
 
   /** Handles a poll of the board, and rejoins if it is time. */
-  looked(state: BoardState | null): void {
-    if (this.hasReturned) return;
+  handlePoll(state: BoardState | null): void {
+    if (this.hasRejoined) return;
     const { stop, clock, times, othersLead } = this.options;
     const critical = state?.critical ?? this.recordedCritical(state);
     if (critical !== undefined) {
-      this.calmSinceMs = null;
+      this.stableSinceMs = null;
       const override = overrideText(critical.signal);
       this.waitFor(`${WAITS}: ${critical.reason}. If the sensor is wrong, ${override}`, null);
       return this.remind();
@@ -111,13 +111,13 @@ export class WayBack {
     if (state?.awaitsHost === true && clock.nowMs() - this.startedAtMs < HOST_WAIT_MS) return;
     if (stop === null) return this.return('no reading is critical', this.wait === null);
     if (stop.memory.read() === null) return this.return('its fault was cleared', true);
-    const { reason, wellInMs } = this.outlook(stop.fault, state);
-    if (wellInMs <= 0) return this.return('the board has recovered', true);
+    const { reason, recoveredInMs } = this.outlook(stop.fault, state);
+    if (recoveredInMs <= 0) return this.return('the board has recovered', true);
     if (othersLead() === false)
       return this.return('the other servers have no leader without it', false);
     const leftMs = times.waitMaxMs - this.agoMs;
     if (leftMs <= 0) return this.return('the maximum wait has elapsed', false);
-    this.waitFor(reason, clock.nowMs() + Math.min(wellInMs, leftMs));
+    this.waitFor(reason, clock.nowMs() + Math.min(recoveredInMs, leftMs));
     if (othersLead() === true) this.remind();
   }
 
@@ -136,31 +136,31 @@ export class WayBack {
   }
 
   /** Returns the board's current state, and the time until it counts as healthy. */
-  private outlook(fault: Fault, state: BoardState | null): { reason: string; wellInMs: number } {
+  private outlook(fault: Fault, state: BoardState | null): { reason: string; recoveredInMs: number } {
     const { clock, times } = this.options;
     const signal = signalOf(fault.cause);
     const reading = signal === null ? undefined : state?.readings.get(signal);
     if (state === null || reading?.state !== 'known') {
-      return { reason: `${WAITS}: ${pastText(fault)}`, wellInMs: times.blindMs - this.agoMs };
+      return { reason: `${WAITS}: ${pastText(fault)}`, recoveredInMs: times.noSensorWaitMs - this.agoMs };
     }
     // Do not rejoin if another signal would halt the server again.
     const findings = state.findings.filter((it) => it.signal === signal || it.action === 'halt');
     const isMains = signal === 'mains';
     const isLost = isMains && reading.value <= 0;
-    const isCalm = isMains ? !isLost : findings.length === 0;
+    const isStable = isMains ? !isLost : findings.length === 0;
     const nowMs = clock.nowMs();
-    this.calmSinceMs = isCalm ? (this.calmSinceMs ?? nowMs) : null;
+    this.stableSinceMs = isStable ? (this.stableSinceMs ?? nowMs) : null;
     const bad = isLost ? 'mains power is lost' : findings.find(isOngoing)?.reason;
-    if (bad !== undefined) return { reason: `${WAITS}: ${bad}`, wellInMs: Infinity };
-    const calmMs = Math.min(times.waitMaxMs, times.calmMs * 2 ** (fault.times - 1));
+    if (bad !== undefined) return { reason: `${WAITS}: ${bad}`, recoveredInMs: Infinity };
+    const stableMs = Math.min(times.waitMaxMs, times.stableMs * 2 ** (fault.times - 1));
     const endsInMs = Math.max(0, ...findings.map((it) => it.endsInMs ?? 0));
     const recovered = isMains ? 'mains power is back' : `the signal "${signal}" has recovered`;
     return {
       reason: `${recovered}; waiting to see whether it is stable`,
-      wellInMs:
-        this.calmSinceMs === null
-          ? endsInMs + calmMs
-          : Math.max(this.calmSinceMs + calmMs - nowMs, endsInMs),
+      recoveredInMs:
+        this.stableSinceMs === null
+          ? endsInMs + stableMs
+          : Math.max(this.stableSinceMs + stableMs - nowMs, endsInMs),
     };
   }
 
@@ -186,14 +186,14 @@ export class WayBack {
     return stop === null ? 0 : (stop.memory.upSeconds() - stop.fault.atSeconds) * 1000;
   }
 
-  private return(why: string, isWell: boolean): void {
-    const { stop, log, onReturn } = this.options;
-    this.hasReturned = true;
+  private return(why: string, hasRecovered: boolean): void {
+    const { stop, log, onRejoin } = this.options;
+    this.hasRejoined = true;
     if (stop !== null && stop.memory.read() !== null) {
       stop.memory.write({ ...stop.fault, returnedAtSeconds: stop.memory.upSeconds() });
     }
     if (this.wait !== null) log.info(`this server is rejoining the ensemble: ${why}`);
-    onReturn(isWell);
+    onRejoin(hasRecovered);
   }
 }
 

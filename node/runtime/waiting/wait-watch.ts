@@ -9,27 +9,27 @@ import type { Input } from '../../core/zab/inputs.ts';
 import type { PeerRuntimeOptions } from '../peer-options.ts';
 import { type WaitingPeer, waitReason } from './wait-reason.ts';
 
-export interface WaitWatchOptions extends Pick<PeerRuntimeOptions, 'clock' | 'log'> {
+export interface WaitMonitorOptions extends Pick<PeerRuntimeOptions, 'clock' | 'log'> {
   readonly config: Pick<
     PeerConfig,
     'sid' | 'servers' | 'file' | 'maxNotificationIntervalMs' | 'initLimitTicks' | 'tickTimeMs'
   >;
   readonly peer: WaitingPeer;
   /** What keeps the server out of elections, if anything: its address or its board's health. */
-  readonly heldBackBy: () => string | null;
+  readonly blockedBy: () => string | null;
   readonly redial: () => void;
   /** `reason` may have changed. */
-  readonly onLooked: () => void;
+  readonly onPolled: () => void;
 }
 
-const LOOK_MS = 1000;
+const POLL_MS = 1000;
 /** Most elections finish within this time, so nothing is logged before it. */
 const QUIET_MS = 3000;
 const REMINDER_MS = 600_000;
 
-export class WaitWatch {
-  private readonly options: WaitWatchOptions;
-  private readonly heard = new Map<number, { readonly zxid: number; readonly atMs: number }>();
+export class WaitMonitor {
+  private readonly options: WaitMonitorOptions;
+  private readonly lastVotes = new Map<number, { readonly zxid: number; readonly atMs: number }>();
   /** Null while the server is serving. */
   private sinceMs: number | null = null;
   private logged = '';
@@ -38,29 +38,29 @@ export class WaitWatch {
    * The delay before a changed reason is logged. It doubles, to limit the log for flapping links.
    */
   private pauseMs = QUIET_MS;
-  private newsAtMs = 0;
+  private nextLogAtMs = 0;
   private cancel: Cancel = () => undefined;
 
-  constructor(options: WaitWatchOptions) {
+  constructor(options: WaitMonitorOptions) {
     this.options = options;
   }
 
   /** Null while the server is serving. */
   get reason(): string | null {
-    const { config, clock, peer, heldBackBy } = this.options;
+    const { config, clock, peer, blockedBy } = this.options;
     if (this.sinceMs === null) return null;
     // A TCP connection survives an unplugged cable for minutes; only a recent vote proves liveness.
     const silenceMs = config.maxNotificationIntervalMs + config.initLimitTicks * config.tickTimeMs;
-    const recentMs = Math.max(this.sinceMs - LOOK_MS, clock.nowMs() - silenceMs);
-    const recent = [...this.heard].filter(([, { atMs }]) => atMs >= recentMs);
-    return heldBackBy() ?? waitReason(config, peer, new Map(recent));
+    const recentMs = Math.max(this.sinceMs - POLL_MS, clock.nowMs() - silenceMs);
+    const recent = [...this.lastVotes].filter(([, { atMs }]) => atMs >= recentMs);
+    return blockedBy() ?? waitReason(config, peer, new Map(recent));
   }
 
-  hears(input: Input): void {
+  onInput(input: Input): void {
     if (input.type === 'notification') {
       const { zxid } = input.notification;
-      this.heard.set(input.from, { zxid, atMs: this.options.clock.nowMs() });
-    } else if (input.type === 'electionLink' && !input.isUp) this.heard.delete(input.sid);
+      this.lastVotes.set(input.from, { zxid, atMs: this.options.clock.nowMs() });
+    } else if (input.type === 'electionLink' && !input.isUp) this.lastVotes.delete(input.sid);
   }
 
   /** Call when the server stops serving. Idempotent. */
@@ -71,8 +71,8 @@ export class WaitWatch {
     this.logged = '';
     this.loggedAtMs = this.sinceMs;
     this.pauseMs = QUIET_MS;
-    this.newsAtMs = this.sinceMs + QUIET_MS;
-    this.lookLater(this.sinceMs);
+    this.nextLogAtMs = this.sinceMs + QUIET_MS;
+    this.schedulePoll(this.sinceMs);
   }
 
   /** Call when the server starts serving. */
@@ -89,13 +89,13 @@ export class WaitWatch {
     this.sinceMs = null;
   }
 
-  private lookLater(sinceMs: number): void {
-    const { clock, redial, onLooked } = this.options;
-    this.cancel = clock.after(LOOK_MS, () => {
-      this.lookLater(sinceMs);
+  private schedulePoll(sinceMs: number): void {
+    const { clock, redial, onPolled } = this.options;
+    this.cancel = clock.after(POLL_MS, () => {
+      this.schedulePoll(sinceMs);
       this.logIfDue();
       if (clock.nowMs() - sinceMs >= QUIET_MS) redial();
-      onLooked();
+      onPolled();
     });
   }
 
@@ -103,12 +103,12 @@ export class WaitWatch {
     const { clock, log } = this.options;
     const nowMs = clock.nowMs();
     const text = `not serving: ${this.reason}`;
-    const isNews = text !== this.logged && nowMs >= this.newsAtMs;
-    if (!isNews && nowMs - this.loggedAtMs < REMINDER_MS) return;
+    const hasChanged = text !== this.logged && nowMs >= this.nextLogAtMs;
+    if (!hasChanged && nowMs - this.loggedAtMs < REMINDER_MS) return;
     log.warn(text);
     this.logged = text;
     this.loggedAtMs = nowMs;
     this.pauseMs = Math.min(2 * this.pauseMs, REMINDER_MS);
-    this.newsAtMs = nowMs + this.pauseMs;
+    this.nextLogAtMs = nowMs + this.pauseMs;
   }
 }

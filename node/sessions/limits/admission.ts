@@ -67,7 +67,7 @@ export class Admission {
 
   /** Starts or queues a session's request, or closes its connection. */
   submit(session: AdmittedSession, frame: Buffer): void {
-    if (!this.hasRoomForLarge(session, frame)) return;
+    if (!this.admitLarge(session, frame)) return;
     const sinceMs = this.options.clock.monotonicMs();
     const opCode = frame.length < 8 ? 0 : frame.readInt32BE(4);
     if (this.gate.admit({ client: session, opCode, frame, sinceMs }, this.load)) {
@@ -80,8 +80,8 @@ export class Admission {
   }
 
   /** Records a write that was sent upstream. Call `writeDone` when it is applied. */
-  writeBegun(bytes: number): void {
-    this.inFlight.begun(bytes);
+  writeStarted(bytes: number): void {
+    this.inFlight.started(bytes);
   }
 
   writeDone(bytes: number): void {
@@ -90,7 +90,7 @@ export class Admission {
   }
 
   /** Records a write whose client disconnected before it started. */
-  orphanBegun(session: SessionId, cxid: number, bytes: number): void {
+  orphanStarted(session: SessionId, cxid: number, bytes: number): void {
     this.inFlight.addOrphan(session, cxid, bytes);
   }
 
@@ -101,13 +101,13 @@ export class Admission {
     return isOrphan;
   }
 
-  /** Queues all requests until `goOn`. */
+  /** Queues all requests until `resume`. */
   pause(): void {
     this.isPaused = true;
   }
 
   /** Resumes requests. Writes of disconnected clients are lost unless already applied. */
-  goOn(): void {
+  resume(): void {
     this.isPaused = false;
     this.inFlight.forgetOrphans();
     this.released();
@@ -129,11 +129,11 @@ export class Admission {
    */
   enqueued(session: AdmittedSession): void {
     const { outstandingMax, limits } = this.options;
-    const isTooMuch =
+    const isOverloaded =
       this.requests > outstandingMax ||
       this.bytes > limits.clientRequestBytesMax ||
       session.pendingWeight > limits.connectionPendingMax;
-    if (!isTooMuch) return;
+    if (!isOverloaded) return;
     this.paused.add(session);
     session.throttle(true);
   }
@@ -141,7 +141,7 @@ export class Admission {
   /** Called when requests have completed. */
   released(): void {
     this.schedulePump();
-    this.readAgain();
+    this.resumeReading();
   }
 
   closed(session: AdmittedSession): void {
@@ -175,7 +175,7 @@ export class Admission {
     return { requests, bytes: this.inFlight.bytes, isPaused: this.isPaused };
   }
 
-  private readAgain(): void {
+  private resumeReading(): void {
     if (this.paused.size === 0) return;
     const { outstandingMax, limits } = this.options;
     if (this.requests > outstandingMax / 2) return;
@@ -191,7 +191,7 @@ export class Admission {
   private schedulePump(): void {
     if (this.isPumpDue || this.gate.length === 0) return;
     this.isPumpDue = true;
-    this.options.clock.afterTurn(() => {
+    this.options.clock.afterIteration(() => {
       this.isPumpDue = false;
       this.pump();
     });
@@ -201,13 +201,13 @@ export class Admission {
     for (;;) {
       const decision = this.gate.next(this.load, this.options.clock.monotonicMs());
       if (decision === null) break;
-      this.carryOut(decision);
+      this.execute(decision);
     }
-    this.readAgain();
+    this.resumeReading();
     this.armStall();
   }
 
-  private carryOut({
+  private execute({
     client,
     frame,
     opCode,
@@ -223,10 +223,10 @@ export class Admission {
       return;
     }
     if (isStale) counters.stale_requests += 1;
-    detailed.request_throttle_queue_time_ms.note(Math.floor(waitedMs));
+    detailed.request_throttle_queue_time_ms.record(Math.floor(waitedMs));
     if (verdict === 'throttle') counters.throttled_ops += 1;
     // A disconnected client cannot read a reply, so only its writes still matter.
-    if (client.isGone && (verdict === 'throttle' || !isWrite(opCode))) return;
+    if (client.isDisconnected && (verdict === 'throttle' || !isWrite(opCode))) return;
     client.frame(frame, verdict === 'throttle');
   }
 
@@ -244,7 +244,7 @@ export class Admission {
     return thresholdBytes >= 0 && bytes > thresholdBytes;
   }
 
-  private hasRoomForLarge({ connection }: AdmittedSession, frame: Buffer): boolean {
+  private admitLarge({ connection }: AdmittedSession, frame: Buffer): boolean {
     if (!this.isLarge(frame.length)) return true;
     const { bytesMax } = this.options.largeRequests;
     const waiting = this.gate.bytesWhere((bytes) => this.isLarge(bytes));

@@ -62,8 +62,8 @@ export class ReadLimits {
     if (hidden !== null) {
       const { connectionWatchBytesMax, watchBytesMax } = this.options.limits;
       const what = isSetAgain ? 'closed the connection from' : 'refused a watch from';
-      const most = `${connectionWatchBytesMax} bytes per client, ${watchBytesMax} in total`;
-      const why = `watches use too much memory (${most}; raise picket.watches.bytesMax)`;
+      const limitsText = `${connectionWatchBytesMax} bytes per client, ${watchBytesMax} in total`;
+      const why = `watches use too much memory (${limitsText}; raise picket.watches.bytesMax)`;
       const or = `or a path is longer than ${PATH_LENGTH_MAX} characters`;
       this.log.warn(`${what} ${connection.remote}: ${why} ${or}`, {
         request: nameOf(request).slice(0, TEXT_MAX),

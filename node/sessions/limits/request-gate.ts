@@ -22,7 +22,7 @@ export const NO_THROTTLE: ThrottleRules = {
 
 /** A connection with its session. */
 export interface Requester {
-  readonly isGone: boolean;
+  readonly isDisconnected: boolean;
   readonly timeoutMs: number;
 }
 
@@ -42,10 +42,10 @@ export interface Load {
 }
 
 /** Start the request, reject it with ThrottledOp, or drop it and close the connection. */
-export type Verdict = 'begin' | 'throttle' | 'drop';
+export type GateVerdict = 'begin' | 'throttle' | 'drop';
 
 export interface Decision<C> extends WaitingRequest<C> {
-  readonly verdict: Verdict;
+  readonly verdict: GateVerdict;
   readonly isStale: boolean;
   readonly waitedMs: number;
 }
@@ -81,7 +81,7 @@ export class RequestGate<C extends Requester> {
   /** True if the request can start now; otherwise it is queued and `next` returns it later. */
   admit(request: WaitingRequest<C>, load: Load): boolean {
     const { client, frame } = request;
-    if (!this.waitingOf.has(client) && this.mayBegin(request, load)) return true;
+    if (!this.waitingOf.has(client) && this.mayStart(request, load)) return true;
     this.waiting.push(request);
     this.waitingOf.set(client, (this.waitingOf.get(client) ?? 0) + 1);
     this.bytes += frame.length;
@@ -97,7 +97,7 @@ export class RequestGate<C extends Requester> {
     if (isStale && this.rules.dropsStale) {
       return this.take({ ...head, verdict: 'drop', isStale, waitedMs });
     }
-    if (!this.mayBegin(head, load)) return null;
+    if (!this.mayStart(head, load)) return null;
     const { throttledOpWaitMs } = this.rules;
     const isThrottled =
       throttledOpWaitMs > 0 && waitedMs > throttledOpWaitMs && isThrottlable(head.opCode);
@@ -113,9 +113,9 @@ export class RequestGate<C extends Requester> {
     const rest = new PendingQueue<WaitingRequest<C>>();
     let kept = 0;
     for (const request of this.waiting.items()) {
-      const isEnd = request.client === client && request.opCode === OpCode.closeSession;
-      if (isEnd) kept += 1;
-      if (isEnd || request.client !== client) rest.push(request);
+      const isClose = request.client === client && request.opCode === OpCode.closeSession;
+      if (isClose) kept += 1;
+      if (isClose || request.client !== client) rest.push(request);
       else this.bytes -= request.frame.length;
     }
     this.waiting = rest;
@@ -129,7 +129,7 @@ export class RequestGate<C extends Requester> {
     this.bytes = 0;
   }
 
-  private mayBegin({ opCode }: WaitingRequest<C>, load: Load): boolean {
+  private mayStart({ opCode }: WaitingRequest<C>, load: Load): boolean {
     const { maxRequests } = this.rules;
     if (load.isPaused === true) return false;
     if (maxRequests > 0 && load.requests >= maxRequests) return false;
@@ -139,7 +139,7 @@ export class RequestGate<C extends Requester> {
   private isStale({ client, opCode, sinceMs }: WaitingRequest<C>, nowMs: number): boolean {
     // closeSession must run even after its connection has closed.
     if (opCode === OpCode.closeSession) return false;
-    if (this.rules.checksConnection && client.isGone) return true;
+    if (this.rules.checksConnection && client.isDisconnected) return true;
     return this.rules.checksLatency && nowMs - sinceMs > client.timeoutMs;
   }
 

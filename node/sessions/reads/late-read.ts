@@ -4,11 +4,11 @@ import type { Zxid } from '../../core/zxid.ts';
 import { WriterFullError } from '../../jute/errors.ts';
 import { JuteWriter } from '../../jute/writer.ts';
 import type { SlicedJob } from '../sliced-work.ts';
-import { answerRead, type Reader } from './read-request.ts';
+import { serveRead, type Reader } from './read-request.ts';
 import type { SharedNames } from './shared-names.ts';
 import { beginSlicedRead, type SlicedRead } from './sliced-read.ts';
 
-export interface LateReadOptions {
+export interface SlicedReadJobOptions {
   readonly reader: Reader;
   readonly xid: number;
   readonly request: ReadRequest;
@@ -17,16 +17,16 @@ export interface LateReadOptions {
   readonly names: SharedNames;
   /** Maximum reply size. */
   readonly bytesMax: number;
-  readonly isGone: () => boolean;
-  /** `answer` builds the reply for the tree as of `zxid`, or returns null if it is too large. */
-  readonly onDone: (zxid: Zxid, answer: (reader: Reader) => readonly Uint8Array[] | null) => void;
+  readonly isDisconnected: () => boolean;
+  /** `buildReply` builds the reply for the tree as of `zxid`, or returns null if it is too large. */
+  readonly onDone: (zxid: Zxid, buildReply: (reader: Reader) => readonly Uint8Array[] | null) => void;
 }
 
-export class LateRead implements SlicedJob {
-  private readonly options: LateReadOptions;
+export class SlicedReadJob implements SlicedJob {
+  private readonly options: SlicedReadJobOptions;
   private read: SlicedRead | null = null;
 
-  constructor(options: LateReadOptions) {
+  constructor(options: SlicedReadJobOptions) {
     this.options = options;
   }
 
@@ -47,7 +47,7 @@ export class LateRead implements SlicedJob {
 
   run(units: number): boolean {
     const { options } = this;
-    if (options.isGone()) {
+    if (options.isDisconnected()) {
       this.read?.close();
       return true;
     }
@@ -55,15 +55,15 @@ export class LateRead implements SlicedJob {
     this.read ??= beginSlicedRead(reader, request, names, bytesMax);
     const { read } = this;
     if (read === null) {
-      // The read fails; `answerRead` builds the error reply.
+      // The read fails; `serveRead` builds the error reply.
       options.onDone(reader.replica.tree.lastZxid, (own) => {
         const writer = new JuteWriter();
-        answerRead(own, xid, request, writer);
+        serveRead(own, xid, request, writer);
         return [writer.take()];
       });
       return true;
     }
-    const fits = runs(read, units);
+    const fits = runSlice(read, units);
     if (fits && read.remaining > 0) return false;
     options.onDone(read.zxid, (own) => (fits ? read.reply(own, xid) : null));
     read.close();
@@ -72,7 +72,7 @@ export class LateRead implements SlicedJob {
 }
 
 /** False if the reply exceeds the size limit. */
-function runs(read: SlicedRead, units: number): boolean {
+function runSlice(read: SlicedRead, units: number): boolean {
   try {
     read.run(units);
     return true;

@@ -16,13 +16,13 @@ const SERVED: ReadonlySet<number> = new Set<number>([
 ]);
 
 /** Rejected with NotReadOnly like writes, although a leader would also reject them. */
-const WRITES_OF_NONE: ReadonlySet<number> = new Set<OpCode>([
+const INTERNAL_WRITES: ReadonlySet<number> = new Set<OpCode>([
   ...[OpCode.check, OpCode.deleteContainer],
 ]);
 
 /** Whether this op code is rejected with NotReadOnly, regardless of the request body. */
 export function isRefusedReadOnly(opCode: number): boolean {
-  if (WRITES_OF_NONE.has(opCode)) return true;
+  if (INTERNAL_WRITES.has(opCode)) return true;
   return isClientOpCode(opCode) && !SERVED.has(opCode);
 }
 

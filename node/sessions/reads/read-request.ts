@@ -61,7 +61,7 @@ export const READS: ReadonlySet<number> = new Set<OpCode>([
 ]);
 
 /** Appends the reply to one read. */
-export function answerRead(
+export function serveRead(
   reader: Reader,
   xid: number,
   request: ReadRequest,
@@ -70,13 +70,13 @@ export function answerRead(
   const { tree } = reader.replica;
   switch (request.type) {
     case OpCode.exists:
-      return answerExists(reader, xid, request, writer);
+      return serveExists(reader, xid, request, writer);
     case OpCode.getData:
     case OpCode.getChildren:
     case OpCode.getChildren2:
-      return answerNode(reader, xid, request, writer);
+      return serveNode(reader, xid, request, writer);
     case OpCode.getAcl:
-      return answerAcl(reader, xid, request, writer);
+      return serveAcl(reader, xid, request, writer);
     case OpCode.multiRead: {
       return writeMultiReadReply(writer, xid, tree.lastZxid, readAll(reader, request.ops));
     }
@@ -101,14 +101,14 @@ export function answerRead(
     case OpCode.checkWatches:
     case OpCode.setWatches:
     case OpCode.setWatches2:
-      return answerWatch(reader, xid, request, writer);
+      return serveWatch(reader, xid, request, writer);
     default:
       return assertNever(request, 'read');
   }
 }
 
 /** The watch is set whether or not the znode exists. */
-function answerExists(
+function serveExists(
   reader: Reader,
   xid: number,
   request: PathWatchRequest,
@@ -121,18 +121,18 @@ function answerExists(
     return writeHeaderReply(writer, xid, zxid, ErrorCode.badArguments);
   }
   const node = replica.tree.get(pathToRead(request.path));
-  if (node !== undefined && !may(reader, node.acl, Perms.read)) {
+  if (node !== undefined && !isPermitted(reader, node.acl, Perms.read)) {
     return writeHeaderReply(writer, xid, zxid, ErrorCode.noAuth);
   }
   if (request.watch && !replica.watches.addData(request.path, watcher)) {
     return refuseWatch(reader, xid, writer);
   }
   if (node === undefined) return writeHeaderReply(writer, xid, zxid, ErrorCode.noNode);
-  replica.metrics.noteRead(request.path, 0);
+  replica.metrics.recordRead(request.path, 0);
   writeStatReply(writer, xid, zxid, statOf(node));
 }
 
-function answerNode(
+function serveNode(
   reader: Reader,
   xid: number,
   request: PathWatchRequest,
@@ -147,13 +147,13 @@ function answerNode(
     if (request.watch && !replica.watches.addData(request.path, watcher)) {
       return refuseWatch(reader, xid, writer);
     }
-    replica.metrics.noteRead(request.path, node.dataLength);
+    replica.metrics.recordRead(request.path, node.dataLength);
     return writeGetDataReply(writer, xid, zxid, node.dataView, statOf(node));
   }
   if (request.watch && !replica.watches.addChild(request.path, watcher)) {
     return refuseWatch(reader, xid, writer);
   }
-  replica.metrics.noteRead(request.path, node.childNamesLength);
+  replica.metrics.recordRead(request.path, node.childNamesLength);
   if (request.type === OpCode.getChildren) {
     return writeGetChildrenReply(writer, xid, zxid, node);
   }
@@ -184,20 +184,20 @@ export function readOne(reader: Reader, op: MultiReadOp): ReadResult<ChildNames>
   const err = errorOf(reader, node);
   if (node === undefined || err !== ErrorCode.ok) return { type: OpCode.error, err };
   if (op.type === OpCode.getData) {
-    metrics.noteRead(op.path, node.data?.length ?? 0);
+    metrics.recordRead(op.path, node.data?.length ?? 0);
     return { type: op.type, data: node.data, stat: statOf(node) };
   }
-  metrics.noteRead(op.path, node.childNamesLength);
+  metrics.recordRead(op.path, node.childNamesLength);
   return { type: op.type, children: node };
 }
 
 /** `ok` if the znode exists and is readable. */
 export function errorOf(reader: Reader, node: Znode | undefined): ErrorCode {
   if (node === undefined) return ErrorCode.noNode;
-  return may(reader, node.acl, Perms.read) ? ErrorCode.ok : ErrorCode.noAuth;
+  return isPermitted(reader, node.acl, Perms.read) ? ErrorCode.ok : ErrorCode.noAuth;
 }
 
-function answerWatch(
+function serveWatch(
   reader: Reader,
   xid: number,
   request: AddWatchRequest | WatchKindRequest | SetWatchesRequest,
@@ -223,11 +223,11 @@ function answerWatch(
       if (!isWatcherType(watcherType)) {
         return writeHeaderReply(writer, xid, zxid, ErrorCode.marshallingError);
       }
-      const isThere =
+      const wasSet =
         request.type === OpCode.checkWatches
           ? watches.hasWatch(path, watcherType, watcher)
           : watches.removeWatch(path, watcherType, watcher);
-      return writeHeaderReply(writer, xid, zxid, isThere ? ErrorCode.ok : ErrorCode.noWatcher);
+      return writeHeaderReply(writer, xid, zxid, wasSet ? ErrorCode.ok : ErrorCode.noWatcher);
     }
     default:
       if (!watches.setWatches(request, tree, watcher)) return refuseWatch(reader, xid, writer);
@@ -256,18 +256,18 @@ function userOf({ scheme, id }: Id): Id {
 }
 
 /** Password hashes are masked unless the client has admin permission on the znode. */
-function answerAcl(reader: Reader, xid: number, request: GetAclRequest, writer: JuteWriter): void {
+function serveAcl(reader: Reader, xid: number, request: GetAclRequest, writer: JuteWriter): void {
   const { tree } = reader.replica;
   const node = tree.get(pathToRead(request.path));
   if (node === undefined) return writeHeaderReply(writer, xid, tree.lastZxid, ErrorCode.noNode);
-  const isAdmin = may(reader, node.acl, Perms.admin);
-  if (!isAdmin && !may(reader, node.acl, Perms.read)) {
+  const isAdmin = isPermitted(reader, node.acl, Perms.admin);
+  if (!isAdmin && !isPermitted(reader, node.acl, Perms.read)) {
     return writeHeaderReply(writer, xid, tree.lastZxid, ErrorCode.noAuth);
   }
   const acl = isAdmin ? node.acl : maskDigest(node.acl);
   writeGetAclReply(writer, xid, tree.lastZxid, acl, statOf(node));
 }
 
-function may(reader: Reader, acl: AclList, perm: number): boolean {
+function isPermitted(reader: Reader, acl: AclList, perm: number): boolean {
   return reader.skipAcl || checkAcl(acl, perm, reader.ids);
 }

@@ -7,9 +7,9 @@ import type { Zxid } from '../../core/zxid.ts';
 import type { PendingRead } from '../pending-request.ts';
 import type { HostedSession, SessionHost } from '../session-host.ts';
 import type { SessionQueue } from '../session-queue.ts';
-import type { Answer, SessionReplies } from '../session-replies.ts';
-import { LateRead } from './late-read.ts';
-import { answerRead, type Reader } from './read-request.ts';
+import type { ReplyContent, SessionReplies } from '../session-replies.ts';
+import { SlicedReadJob } from './late-read.ts';
+import { serveRead, type Reader } from './read-request.ts';
 import { sizeOfRead } from './sliced-read.ts';
 
 export interface SessionReadsOptions {
@@ -18,13 +18,13 @@ export interface SessionReadsOptions {
   readonly pending: SessionQueue;
   readonly replies: SessionReplies;
   /** Called when a time-sliced read completes and the requests behind it can proceed. */
-  readonly onLateDone: () => void;
+  readonly onSlicedDone: () => void;
 }
 
 export class SessionReads {
   private readonly options: SessionReadsOptions;
   /** The time-sliced read at the head of the queue, if any. */
-  private late: LateRead | null = null;
+  private job: SlicedReadJob | null = null;
   /** Watch events held until its reply is sent. */
   private events: (() => void)[] = [];
 
@@ -34,18 +34,18 @@ export class SessionReads {
 
   /** True while a time-sliced read is in progress. */
   get isBusy(): boolean {
-    return this.late !== null;
+    return this.job !== null;
   }
 
   /** Serves a read from the current tree. `hasWaited` means that it was queued behind a write. */
-  answer(item: PendingRead, hasWaited: boolean): void {
+  serve(item: PendingRead, hasWaited: boolean): void {
     const { xid, request } = item;
     const zxid = this.options.host.replica.tree.lastZxid;
     this.reply(
       item,
       hasWaited,
       zxid,
-      (reader) => (writer) => answerRead(reader, xid, request, writer),
+      (reader) => (writer) => serveRead(reader, xid, request, writer),
     );
   }
 
@@ -54,31 +54,31 @@ export class SessionReads {
    * read followed by a write of the same session is never sliced: it must not see that write, which
    * may be applied at any time.
    */
-  putOff(item: PendingRead, hasWaited: boolean): boolean {
+  sliceIfLarge(item: PendingRead, hasWaited: boolean): boolean {
     const { session, host, pending } = this.options;
     const { xid, request } = item;
     const { slices, names, replica } = host;
     if (pending.hasWrites) return false;
-    const size = sizeOfRead(replica.tree, session.id, request, slices.unitsATurn);
-    if (size <= slices.unitsATurn) return false;
-    const late = new LateRead({
+    const size = sizeOfRead(replica.tree, session.id, request, slices.unitsPerIteration);
+    if (size <= slices.unitsPerIteration) return false;
+    const job = new SlicedReadJob({
       reader: this.newReader(() => undefined),
       xid,
       request,
       size,
       names,
       bytesMax: host.replyBytesMax,
-      isGone: () => session.isGone,
-      onDone: (zxid, answer) => {
-        this.late = null;
+      isDisconnected: () => session.isDisconnected,
+      onDone: (zxid, buildReply) => {
+        this.job = null;
         pending.shift();
-        this.reply(item, hasWaited, zxid, answer);
+        this.reply(item, hasWaited, zxid, buildReply);
         for (const send of this.events.splice(0)) send();
-        this.options.onLateDone();
+        this.options.onSlicedDone();
       },
     });
-    this.late = late;
-    slices.add(late);
+    this.job = job;
+    slices.add(job);
     host.admission.enqueued(session);
     return true;
   }
@@ -86,12 +86,12 @@ export class SessionReads {
   /** Completes the time-sliced read now. Call before a write or sync is sent upstream. */
   finish(): void {
     const { session, host } = this.options;
-    while (this.late !== null && !session.isGone) host.slices.finish(this.late);
+    while (this.job !== null && !session.isDisconnected) host.slices.finish(this.job);
   }
 
   /** Whether a watch event of this transaction must be deferred with `afterReply`. */
-  holdsBack(zxid: Zxid): boolean {
-    return this.late?.isBefore(zxid) === true;
+  mustDeferEvent(zxid: Zxid): boolean {
+    return this.job?.isBefore(zxid) === true;
   }
 
   /** The client registers its watch when it gets the reply, so the event must follow the reply. */
@@ -103,16 +103,16 @@ export class SessionReads {
     { xid, request, startMs }: PendingRead,
     hasWaited: boolean,
     zxid: Zxid,
-    answer: (reader: Reader) => Answer,
+    buildReply: (reader: Reader) => ReplyContent,
   ): void {
     const { session, host, pending, replies } = this.options;
-    const turnMs = hasWaited ? host.nowMs() : startMs;
+    const dequeuedAtMs = hasWaited ? host.nowMs() : startMs;
     let isFull = false;
     const reader = this.newReader(() => {
       isFull = true;
     });
-    const bytes = replies.send(request.type, xid, zxid, startMs, answer(reader));
-    pending.readDone(turnMs - startMs, replies.lastAtMs - turnMs);
+    const bytes = replies.send(request.type, xid, zxid, startMs, buildReply(reader));
+    pending.readDone(dequeuedAtMs - startMs, replies.lastAtMs - dequeuedAtMs);
     if (bytes === null || bytes > host.frameBytesMax) {
       host.readLimits.largeReply(session.connection, request, bytes);
     }

@@ -8,14 +8,14 @@ import type { Znode } from '../../core/tree/table/znode.ts';
 import { WriterFullError } from '../../jute/errors.ts';
 import { JuteWriter } from '../../jute/writer.ts';
 
-const BYTES_AT_FIRST = 64 * 1024;
+const INITIAL_BYTES = 64 * 1024;
 
 export class EncodedNames {
   readonly count: number;
   /** The number of reads that use this list. */
   users = 0;
   private readonly walk: NameWalk;
-  private readonly writer = new JuteWriter(BYTES_AT_FIRST);
+  private readonly writer = new JuteWriter(INITIAL_BYTES);
   private failure: WriterFullError | null = null;
 
   /** Lists the current children of `node`, in at most `bytesMax` bytes. */

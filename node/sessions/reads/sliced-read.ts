@@ -129,7 +129,7 @@ class ListRead implements SlicedRead {
 
   reply(reader: Reader, xid: number): readonly Uint8Array[] {
     const { bytes, count } = this.names;
-    reader.replica.metrics.noteRead(this.path, bytes.length - LENGTH_BYTES * (count + 1));
+    reader.replica.metrics.recordRead(this.path, bytes.length - LENGTH_BYTES * (count + 1));
     const stat = new JuteWriter();
     if (this.stat !== null) writeStat(stat, this.stat);
     return frameOf(xid, this.zxid, bytes, stat.take());

@@ -21,7 +21,7 @@ export interface HttpCall {
   readonly localAddress?: string;
 }
 
-export interface HttpAnswer {
+export interface HttpResponse {
   readonly status: number;
   readonly headers: http.IncomingHttpHeaders;
   readonly text: string;
@@ -47,7 +47,7 @@ export function open(
   });
 }
 
-export async function ask(port: number, path: string, call: HttpCall = {}): Promise<HttpAnswer> {
+export async function httpRequest(port: number, path: string, call: HttpCall = {}): Promise<HttpResponse> {
   const response = await open(port, path, call);
   const text = String(await buffer(response));
   return { status: response.statusCode ?? 0, headers: response.headers, text };

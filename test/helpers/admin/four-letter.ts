@@ -4,7 +4,7 @@
  */
 import net from 'node:net';
 
-const ANSWER_TIMEOUT_MS = 3_000;
+const RESPONSE_TIMEOUT_MS = 3_000;
 
 export interface ServerReport {
   /** `3.8.0-…`, as printed after `Zookeeper version:`. */
@@ -21,32 +21,32 @@ export interface ServerReport {
 export function fourLetter(
   port: number,
   word: string,
-  timeoutMs = ANSWER_TIMEOUT_MS,
+  timeoutMs = RESPONSE_TIMEOUT_MS,
   host = '127.0.0.1',
 ): Promise<string> {
   return new Promise((resolve) => {
-    let answer = '';
+    let response = '';
     const socket = net.connect({ port, host }, () => socket.write(word));
     const timer = setTimeout(() => {
-      answer = '';
+      response = '';
       socket.destroy();
     }, timeoutMs);
     socket.setEncoding('utf8');
     socket.on('data', (text) => {
-      answer += text;
+      response += text;
     });
     socket.on('error', () => undefined);
     socket.on('close', () => {
       clearTimeout(timer);
-      resolve(answer);
+      resolve(response);
     });
   });
 }
 
 /** Parses `srvr` or `stat` output; undefined if the server is not serving. */
-export function parseSrvr(answer: string): ServerReport | undefined {
+export function parseSrvr(response: string): ServerReport | undefined {
   const field = (name: string): string | undefined =>
-    new RegExp(`^${name}: (.*)$`, 'm').exec(answer)?.[1]?.trim();
+    new RegExp(`^${name}: (.*)$`, 'm').exec(response)?.[1]?.trim();
   const mode = field('Mode');
   const zxid = field('Zxid');
   if (mode === undefined || zxid === undefined) return undefined;
@@ -61,9 +61,9 @@ export function parseSrvr(answer: string): ServerReport | undefined {
 }
 
 /** Parses `mntr` output: `zk_<key>\t<value>` lines. */
-export function parseMntr(answer: string): Map<string, string> {
+export function parseMntr(response: string): Map<string, string> {
   const values = new Map<string, string>();
-  for (const line of answer.split('\n')) {
+  for (const line of response.split('\n')) {
     const tab = line.indexOf('\t');
     if (tab > 0) values.set(line.slice(0, tab), line.slice(tab + 1).trim());
   }

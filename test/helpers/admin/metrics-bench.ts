@@ -9,8 +9,8 @@ import { VirtualClock } from '../sim/virtual-time.ts';
 export function setUp() {
   const metrics = new MetricsRegistry();
   const clock = new VirtualClock(1_000_000);
-  const pass = (ms: number): void => clock.time.runFor(ms);
-  return { metrics, clock, pass, observer: new PeerMetrics(metrics, clock) };
+  const advance = (ms: number): void => clock.time.runFor(ms);
+  return { metrics, clock, pass: advance, peerMetrics: new PeerMetrics(metrics, clock) };
 }
 
 export function sumOf({ count, sum }: Summary): [count: number, sum: number] {

@@ -44,9 +44,9 @@ export class RegistryCaller {
   /** Opens a stream. `text` accumulates its output. */
   async live(path: string): Promise<{ text: string; close(): void }> {
     const response = await this.send('GET', `${path}?live`);
-    const heard = { text: '', close: () => response.destroy() };
-    response.on('data', (chunk) => (heard.text += chunk)).on('error', () => undefined);
-    return heard;
+    const stream = { text: '', close: () => response.destroy() };
+    response.on('data', (chunk) => (stream.text += chunk)).on('error', () => undefined);
+    return stream;
   }
 
   private send(method: string, path: string, body?: unknown): Promise<http.IncomingMessage> {

@@ -26,19 +26,19 @@ export const NO_METRICS: MetricsView = {
 
 /** Records its calls. */
 export class RecordingControl implements ServerControl {
-  readonly asked: string[] = [];
+  readonly calls: string[] = [];
   traceMask = 306n;
 
   resetConnections(): void {
-    this.asked.push('resetConnections');
+    this.calls.push('resetConnections');
   }
 
   resetStatistics(): void {
-    this.asked.push('resetStatistics');
+    this.calls.push('resetStatistics');
   }
 
   digests(): readonly DigestAt[] {
-    this.asked.push('digests');
+    this.calls.push('digests');
     return [
       { zxid: 0x100000080, digest: 'fffffffffffffffb' },
       { zxid: 0x100000083, digest: '0000000123456789' },
@@ -53,7 +53,7 @@ server.9=127.0.0.1:23309:23409:observer
 version=0`;
 
 /** A connection that has just sent a four-letter word. The server has stopped reading from it. */
-export function asker(remotePort: number): ConnectionView {
+export function fourLetterConnection(remotePort: number): ConnectionView {
   const counts = { queued: 0, received: 1, sent: 0 };
   const remote = { remoteAddress: '127.0.0.1', remotePort };
   return {
@@ -72,7 +72,7 @@ export function client(
   more: Partial<ConnectionView>,
 ): ConnectionView {
   const counts = { queued: 0, received: requests, sent: requests };
-  return { ...asker(remotePort), ...counts, isReading: true, ...more };
+  return { ...fourLetterConnection(remotePort), ...counts, isReading: true, ...more };
 }
 
 export const LEADER_SESSION: ConnectionSessionView = {
@@ -93,11 +93,11 @@ export const LEADER: ServerView = {
   latencyMs: { min: 1, avg: 2.5, max: 4 },
   packetsReceived: 10,
   packetsSent: 9,
-  connections: [asker(50094), client(50066, 6, {})],
+  connections: [fourLetterConnection(50094), client(50066, 6, {})],
   outstandingRequests: 0,
   zxid: 0x20000000a,
   nodeCount: 8,
-  room: {
+  memory: {
     treeBytes: 1_000_000,
     treeBytesMax: 2_000_000,
     watchBytes: 200,

@@ -3,9 +3,9 @@ import { ZooKeeperClient } from '../../../node/client/zookeeper-client.ts';
 import { type AclList, Perms } from '../../../node/core/tree/acl/acl.ts';
 import { digestOf } from '../../../node/sessions/authentication.ts';
 import { type Ensemble, hostPort } from '../servers/ensemble.ts';
-import { ADMIN_CONFIG, ask, type HttpCall, open } from './admin-port.ts';
+import { ADMIN_CONFIG, httpRequest, type HttpCall, open } from './admin-port.ts';
 
-export const PAGE_CONFIG = [...ADMIN_CONFIG, 'picket.page=write', 'picket.http.names=board.test'];
+export const WEB_UI_CONFIG = [...ADMIN_CONFIG, 'picket.page=write', 'picket.http.names=board.test'];
 export const ANAS_PASSWORD = 'grüne Tür';
 export const ANA = `ana:${ANAS_PASSWORD}`;
 export const ONLY_ANA: AclList = [
@@ -25,7 +25,7 @@ export async function textAt(client: ZooKeeperClient, path: string): Promise<str
   return String(Buffer.from((await client.getData(path)).data ?? []));
 }
 
-export class PageCaller {
+export class WebUiClient {
   private readonly port: number;
   private readonly options: HttpCall;
 
@@ -37,7 +37,7 @@ export class PageCaller {
   /** Returns the response fields and `status`. */
   async call(method: string, call: string, body?: unknown) {
     const sent = body === undefined ? {} : { body: JSON.stringify(body) };
-    const { status, text } = await ask(this.port, `/api/${call}`, {
+    const { status, text } = await httpRequest(this.port, `/api/${call}`, {
       ...this.options,
       method,
       ...sent,
@@ -57,8 +57,8 @@ export class PageCaller {
   async live(path: string): Promise<{ text: string; close(): void }> {
     const response = await open(this.port, `/api/live?path=${path}`, this.options);
     if (response.statusCode !== 200) throw new Error(`the stream got ${response.statusCode}`);
-    const heard = { text: '', close: () => response.destroy() };
-    response.on('data', (chunk) => (heard.text += chunk)).on('error', () => undefined);
-    return heard;
+    const stream = { text: '', close: () => response.destroy() };
+    response.on('data', (chunk) => (stream.text += chunk)).on('error', () => undefined);
+    return stream;
   }
 }

@@ -48,7 +48,7 @@ export class MixedEnsemble implements Ensemble {
         foreign: apache.servers,
         config: plan.picketConfig ?? [],
         clientAddresses: plan.clientAddresses ?? false,
-        areVouchedFor: plan.first === 'picket',
+        hasBootstrapMarker: plan.first === 'picket',
       });
       if (plan.first === 'picket') {
         for (const sid of sids) await apache.restart(sid, false);

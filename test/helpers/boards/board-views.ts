@@ -3,7 +3,7 @@
 import type { ServerView } from '../../../node/admin/view/view-types.ts';
 import type { BoardsView } from '../../../node/admin/words/boards.ts';
 import {
-  answerFourLetterWord,
+  runFourLetterWord,
   fourLetterWhitelist,
 } from '../../../node/admin/words/four-letter.ts';
 import type { BoardView, EnsembleView } from '../../../node/core/boards/board-report.ts';
@@ -53,14 +53,14 @@ export function boardsView(view: EnsembleView, more: Partial<BoardsView> = {}): 
 }
 
 /** A loopback client port that only answers four-letter words. */
-export class WordServer {
+export class FourLetterStub {
   /** The data for its responses; tests may change it. */
   view: ServerView;
   private readonly port: ClientPort;
 
   /** Without `brds`, it behaves like ZooKeeper or an earlier Picket. */
-  static async start(view: Partial<ServerView>, knowsBoards = true): Promise<WordServer> {
-    const server = new WordServer({ ...FOLLOWER, ...view }, knowsBoards);
+  static async start(view: Partial<ServerView>, knowsBoards = true): Promise<FourLetterStub> {
+    const server = new FourLetterStub({ ...FOLLOWER, ...view }, knowsBoards);
     await server.port.start();
     return server;
   }
@@ -82,7 +82,7 @@ export class WordServer {
         onFrame: () => undefined,
         onFourLetterWord: (connection, word, argument) => {
           const server = { view: () => this.view, control, whitelist };
-          const answer = answerFourLetterWord(word, argument, server);
+          const answer = runFourLetterWord(word, argument, server);
           if (typeof answer === 'string') connection.answer(answer);
         },
         onClose: () => undefined,

@@ -10,15 +10,15 @@ const POWERED = 1;
 const FALLEN = 2;
 const OFF = 3;
 
-export class PretendedSupervisor {
+export class FakeSupervisor {
   boot = 1000;
   /** Ignores all input and sends no responses. */
   isSilent = false;
   /** The number of commands that it will ignore. */
-  deafTo = 0;
+  commandsToIgnore = 0;
   readonly states = [POWERED, POWERED, POWERED, POWERED, POWERED, 4];
   /** When each hello arrived. */
-  readonly greetedMs: number[] = [];
+  readonly helloTimesMs: number[] = [];
   /** All commands received, executed or not: the fields after `from`. */
   readonly commands: number[][] = [];
   /** The executed commands as [board, isOff]. A retransmitted command appears once. */
@@ -32,7 +32,7 @@ export class PretendedSupervisor {
     this.cable = cable;
     const reader = new FrameReader((bytes) => {
       const items = decodeItems(bytes);
-      if (items !== null && !this.isSilent) this.heard(items);
+      if (items !== null && !this.isSilent) this.handleMessage(items);
       return items !== null;
     });
     cable.onData = (bytes) => reader.push(bytes);
@@ -51,41 +51,41 @@ export class PretendedSupervisor {
 
   fell(board: number, now = this.now, boot = this.boot): void {
     this.states[board - 1] = FALLEN;
-    for (const count of [0, 1, 2]) this.say([1, 17, boot, count, board, now]);
+    for (const count of [0, 1, 2]) this.send([1, 17, boot, count, board, now]);
   }
 
   status(to = 0, seq = 0): void {
     const boards = this.states.flatMap((state) => [state, state === POWERED ? 5000 : 0, 0]);
-    this.say([1, 16, to, seq, this.boot, this.now, 0, ...boards]);
+    this.send([1, 16, to, seq, this.boot, this.now, 0, ...boards]);
   }
 
-  say(items: readonly number[]): void {
+  send(items: readonly number[]): void {
     this.cable.send(encodeFrame(encodeItems(items)));
   }
 
-  private giveBack(board: number): void {
+  private restorePower(board: number): void {
     this.states[board - 1] = POWERED;
   }
 
-  private heard([, kind, from = 0, seq = 0, ...rest]: readonly number[]): void {
+  private handleMessage([, kind, from = 0, seq = 0, ...rest]: readonly number[]): void {
     if (kind === 1) {
-      this.greetedMs.push(performance.now());
+      this.helloTimesMs.push(performance.now());
       this.status(from, seq);
     }
     if (kind !== 2) return;
     this.commands.push([seq, ...rest]);
-    if (this.deafTo > 0) {
-      this.deafTo -= 1;
+    if (this.commandsToIgnore > 0) {
+      this.commandsToIgnore -= 1;
       return;
     }
     const [boot, until = 0, board = 0, isOff = 0, back = 0] = rest;
     const reason = boot !== this.boot ? 1 : until < this.now ? 2 : 0;
-    if (reason !== 0) return this.say([1, 18, from, seq, this.boot, this.now, reason]);
+    if (reason !== 0) return this.send([1, 18, from, seq, this.boot, this.now, reason]);
     this.states[board - 1] = isOff === 1 ? OFF : POWERED;
     if (seq !== this.lastSeq) this.switched.push([board, isOff]);
     this.lastSeq = seq;
     clearTimeout(this.timers[board]);
-    if (isOff === 1) this.timers[board] = setTimeout(() => this.giveBack(board), back - this.now);
+    if (isOff === 1) this.timers[board] = setTimeout(() => this.restorePower(board), back - this.now);
     this.timers[board]?.unref();
     this.status(from, seq);
   }

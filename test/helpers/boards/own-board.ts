@@ -22,12 +22,12 @@ const MOUNTS = [
 ].join('\n');
 
 /** Returns the reason why fake boards are unavailable on this machine, or undefined. */
-export function ownBoardsMissing(): string | undefined {
+export function mountedBoardsMissing(): string | undefined {
   const { status } = spawnSync('unshare', ['-m', 'mount', '--make-rprivate', '/']);
   return status === 0 ? undefined : 'needs root, to mount files over /sys';
 }
 
-export class OwnBoard {
+export class MountedBoard {
   /** The files that the process sees; the test may change them at any time. */
   readonly tree: BoardTree;
   /** The environment of the process. */

@@ -7,58 +7,58 @@ import type { Relay } from '../../../firmware-host/relays/relay.ts';
 /** The load connected to the relay. */
 export interface Plug {
   pull(): Promise<void>;
-  putIn(): Promise<void>;
+  plugIn(): Promise<void>;
 }
 
 export interface PlugRelayOptions {
   readonly hasTimer?: boolean;
   /** The board is wired to the other contact, so it has power while the relay is off. */
-  readonly isExchanged?: boolean;
+  readonly isInverted?: boolean;
   /** If false, the relay cannot report its state, like an LCUS. */
-  readonly canSay?: boolean;
+  readonly reportsState?: boolean;
 }
 
 export class PlugRelay implements Relay {
   readonly name = 'the relay of the test';
   readonly hasTimer: boolean;
   /** The commands received, in order. */
-  readonly told: string[] = [];
+  readonly commands: string[] = [];
   private readonly plug: Plug;
-  private readonly isExchanged: boolean;
-  private readonly canSay: boolean;
+  private readonly isInverted: boolean;
+  private readonly reportsState: boolean;
   private isClosed: boolean;
 
   constructor(plug: Plug, options: PlugRelayOptions = {}) {
     this.plug = plug;
     this.hasTimer = options.hasTimer ?? false;
-    this.isExchanged = options.isExchanged ?? false;
-    this.canSay = options.canSay ?? true;
+    this.isInverted = options.isInverted ?? false;
+    this.reportsState = options.reportsState ?? true;
     // The board has power.
-    this.isClosed = !this.isExchanged;
+    this.isClosed = !this.isInverted;
   }
 
   async isOn(): Promise<boolean | null> {
-    return this.canSay ? this.isClosed : null;
+    return this.reportsState ? this.isClosed : null;
   }
 
   async on(): Promise<void> {
-    this.told.push('on');
+    this.commands.push('on');
     await this.set(true);
   }
 
   async off(forMs: number): Promise<void> {
-    this.told.push(`off ${forMs}`);
+    this.commands.push(`off ${forMs}`);
     await this.set(false);
   }
 
   async close(): Promise<void> {
-    this.told.push('close');
+    this.commands.push('close');
   }
 
   private async set(isClosed: boolean): Promise<void> {
     if (isClosed === this.isClosed) return;
     this.isClosed = isClosed;
-    const hasPower = isClosed !== this.isExchanged;
-    await (hasPower ? this.plug.putIn() : this.plug.pull());
+    const hasPower = isClosed !== this.isInverted;
+    await (hasPower ? this.plug.plugIn() : this.plug.pull());
   }
 }

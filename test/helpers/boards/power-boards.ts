@@ -5,17 +5,17 @@
  */
 import fs from 'node:fs';
 import path from 'node:path';
-import type { OwnPeer } from '../../../firmware-host/host/part.ts';
-import { PowerPart } from '../../../firmware-host/host/power/power-part.ts';
+import type { LocalServer } from '../../../firmware-host/host/part.ts';
+import { PowerControl } from '../../../firmware-host/host/power/power-part.ts';
 import type { RelayOpeners } from '../../../firmware-host/host/power/relay-bank.ts';
-import type { Paces } from '../../../firmware-host/host/power/workbench.ts';
+import type { PowerTimeouts } from '../../../firmware-host/host/power/workbench.ts';
 import type { Relay } from '../../../firmware-host/relays/relay.ts';
-import { type Action, type PowerOptions, runPower } from '../../../node/cli/power/power-command.ts';
-import { ensembleOf } from '../../../node/cli/spare/ensemble-eyes.ts';
+import { type PowerCliAction, type PowerCommandOptions, runPower } from '../../../node/cli/power/power-command.ts';
+import { createEnsembleProbe } from '../../../node/cli/spare/ensemble-eyes.ts';
 import { loadConfigFile } from '../../../node/config/load-config.ts';
 import type { Clock } from '../../../node/core/clock.ts';
 import { systemClock } from '../../../node/net/system-clock.ts';
-import type { Said } from '../commands/status-command.ts';
+import type { StatusOutput } from '../commands/status-command.ts';
 import { RecordingLog } from '../net/ports.ts';
 import { PicketEnsemble, REPO_DIR } from '../servers/picket.ts';
 import { claimPorts, Program } from '../system/processes.ts';
@@ -23,8 +23,8 @@ import type { Plug } from './plug-relay.ts';
 
 export const KEY = Buffer.from('a key that only these boards have');
 
-export const TEST_PACES: Partial<Paces> = {
-  lookMs: 50,
+export const TEST_TIMEOUTS: Partial<PowerTimeouts> = {
+  pollMs: 50,
   haltMs: 100,
   downMsMax: 4000,
   seenMsMax: 4000,
@@ -34,7 +34,7 @@ export const TEST_PACES: Partial<Paces> = {
 export interface HostPlan {
   readonly relays?: ReadonlyMap<number, Relay>;
   readonly key?: Uint8Array | undefined;
-  readonly paces?: Partial<Paces>;
+  readonly timeouts?: Partial<PowerTimeouts>;
   readonly clock?: Clock;
   /** Its shutdown command succeeds, but the board does not halt. */
   readonly keepsRunning?: boolean;
@@ -52,7 +52,7 @@ export class PowerBoards {
   readonly peers: PicketEnsemble;
   readonly log = new RecordingLog();
   private readonly port: number;
-  private readonly parts = new Map<number, PowerPart>();
+  private readonly parts = new Map<number, PowerControl>();
 
   static async start(): Promise<PowerBoards> {
     const config = ['picket.trial=true'];
@@ -89,36 +89,36 @@ export class PowerBoards {
         fs.rmSync(this.kernelOf(sid), { force: true });
         await this.peers.kill(sid);
       },
-      putIn: async () => {
+      plugIn: async () => {
         fs.writeFileSync(this.kernelOf(sid), '');
         if (this.peers.pid(sid) === undefined) await this.peers.restart(sid, false);
       },
     };
   }
 
-  async startHost(sid: number, plan: HostPlan = {}): Promise<PowerPart> {
+  async startHost(sid: number, plan: HostPlan = {}): Promise<PowerControl> {
     const { config: own } = loadConfigFile(this.configOf(sid));
     const config = plan.keepsRunning ? { ...own, host: { ...own.host, poweroff: ['true'] } } : own;
     const relays: RelayOpeners = new Map(
       [...(plan.relays ?? [])].map(([board, relay]) => [board, async () => relay]),
     );
-    const peer: OwnPeer = {
+    const peer: LocalServer = {
       word: null,
-      tell: () => undefined,
+      send: () => undefined,
       powerFails: () => undefined,
       stop: () => this.peers.kill(sid, 'SIGTERM'),
-      startAgain: () => false,
+      restart: () => false,
     };
     const clusterKey = 'key' in plan ? plan.key : KEY;
     const clock = plan.clock ?? systemClock;
     const context = { config, clock, log: this.log, clusterKey, peer };
-    const part = new PowerPart(context, {
+    const part = new PowerControl(context, {
       relays,
-      ensemble: ensembleOf(config),
+      ensemble: createEnsembleProbe(config),
       findMachine: async (board) => ({
         answers: async () => fs.existsSync(this.kernelOf(board)),
       }),
-      paces: { ...TEST_PACES, ...plan.paces },
+      timeouts: { ...TEST_TIMEOUTS, ...plan.timeouts },
     });
     await part.start();
     this.parts.set(sid, part);
@@ -126,17 +126,17 @@ export class PowerBoards {
   }
 
   /** Runs `picket power …` as a separate process on the board of server `sid`. */
-  async typed(sid: number, ...args: readonly (string | number)[]): Promise<Said> {
+  async runCli(sid: number, ...args: readonly (string | number)[]): Promise<StatusOutput> {
     return await picketPower(this.configOf(sid), ...args);
   }
 
   /** The same in-process, which saves the startup time. */
   async power(
     sid: number,
-    action: Action,
+    action: PowerCliAction,
     board?: number,
-    options: Partial<PowerOptions> = {},
-  ): Promise<Said> {
+    options: Partial<PowerCommandOptions> = {},
+  ): Promise<StatusOutput> {
     let text = '';
     const print = (more: string): void => {
       text += more;
@@ -164,7 +164,7 @@ export class PowerBoards {
 export async function picketPower(
   config: string,
   ...args: readonly (string | number)[]
-): Promise<Said> {
+): Promise<StatusOutput> {
   const main = `${REPO_DIR}/dist/node/cli/main.js`;
   const program = new Program(process.execPath, [
     main,

@@ -4,44 +4,44 @@
  */
 import fs from 'node:fs';
 import process from 'node:process';
-import { PowerPart } from '../../../firmware-host/host/power/power-part.ts';
+import { PowerControl } from '../../../firmware-host/host/power/power-part.ts';
 import type { Relay } from '../../../firmware-host/relays/relay.ts';
-import { ensembleOf } from '../../../node/cli/spare/ensemble-eyes.ts';
+import { createEnsembleProbe } from '../../../node/cli/spare/ensemble-eyes.ts';
 import { loadConfigFile } from '../../../node/config/load-config.ts';
 import { systemClock } from '../../../node/net/system-clock.ts';
-import { TEST_PACES } from './power-boards.ts';
+import { TEST_TIMEOUTS } from './power-boards.ts';
 
 const [configFile = '', board = '', file = ''] = process.argv.slice(2);
 const { config } = loadConfigFile(configFile);
-const tell = async (word: string): Promise<void> => fs.appendFileSync(file, `${word}\n`);
+const record = async (command: string): Promise<void> => fs.appendFileSync(file, `${command}\n`);
 const relay: Relay = {
   name: 'a relay on disk',
   hasTimer: false,
   isOn: async () => null,
-  on: () => tell('on'),
-  off: () => tell('off'),
+  on: () => record('on'),
+  off: () => record('off'),
   close: async () => undefined,
 };
-const say = (message: string): unknown => process.stdout.write(`${message}\n`);
-const part = new PowerPart(
+const print = (message: string): unknown => process.stdout.write(`${message}\n`);
+const part = new PowerControl(
   {
     config,
     clock: systemClock,
-    log: { debug: say, info: say, warn: say, error: say },
+    log: { debug: print, info: print, warn: print, error: print },
     clusterKey: Buffer.from('the key of the power host program'),
     peer: {
       word: null,
-      tell: () => undefined,
-      startAgain: () => true,
+      send: () => undefined,
+      restart: () => true,
       powerFails: () => undefined,
       stop: async () => undefined,
     },
   },
   {
     relays: new Map([[Number(board), async () => relay]]),
-    ensemble: ensembleOf(config),
-    paces: TEST_PACES,
+    ensemble: createEnsembleProbe(config),
+    timeouts: TEST_TIMEOUTS,
   },
 );
 await part.start();
-say('the host agent is up');
+print('the host agent is up');

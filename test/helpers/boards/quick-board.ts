@@ -21,7 +21,7 @@ const boardClock: Clock = {
   // Changes to the system time apply here too.
   wallMs: () => Date.now() + aheadMs(),
   after: (delayMs, action) => systemClock.after(delayMs / TIMES_FASTER, action),
-  afterTurn: systemClock.afterTurn,
+  afterIteration: systemClock.afterIteration,
 };
 
 const { config } = loadConfigFile(process.argv[3] ?? '');

@@ -8,7 +8,7 @@ import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import type { Readable, Writable } from 'node:stream';
-import { endWithUs, until } from '../system/processes.ts';
+import { killOnExit, until } from '../system/processes.ts';
 
 /** A value for a test's `skip` option. */
 export const NO_SOCAT: string | false =
@@ -31,7 +31,7 @@ export class SerialCable {
   async plug(): Promise<void> {
     const pty = `pty,raw,echo=0,link=${this.path}`;
     const socat = spawn('socat', [this.otherEnd, pty], { stdio: ['pipe', 'pipe', 'inherit'] });
-    endWithUs(socat);
+    killOnExit(socat);
     socat.stdin.on('error', () => undefined);
     socat.stdout.on('data', (bytes: Buffer) => this.onData(bytes));
     this.socat = socat;

@@ -8,7 +8,7 @@ import type {
 import type { BoardSource } from '../../../node/runtime/board/board-watch.ts';
 import type { Fault, FaultMemory } from '../../../node/runtime/board/fault-memory.ts';
 
-export class SetBoard implements BoardSource {
+export class FakeBoardSource implements BoardSource {
   readonly readings = new Map<SignalName, Reading>();
   findings: readonly Finding[] = [];
 
@@ -16,7 +16,7 @@ export class SetBoard implements BoardSource {
     return true;
   }
 
-  async look(): Promise<BoardState> {
+  async poll(): Promise<BoardState> {
     return { readings: new Map(this.readings), findings: this.findings };
   }
 
@@ -45,7 +45,7 @@ export function findingOf(given: Partial<Finding> = {}): Finding {
   };
 }
 
-export class SetFaults implements FaultMemory {
+export class FakeFaultMemory implements FaultMemory {
   fault: Fault | null = null;
   seconds: () => number;
 

@@ -8,7 +8,7 @@ import { EventEmitter, once } from 'node:events';
 import path from 'node:path';
 import readline from 'node:readline';
 import { REPO_DIR } from '../servers/picket.ts';
-import { endWithUs } from '../system/processes.ts';
+import { killOnExit } from '../system/processes.ts';
 import { built } from './supervisor-programs.ts';
 
 const BOARDS = [1, 2, 3, 4, 5, 6];
@@ -27,7 +27,7 @@ export interface BoardOptions {
 }
 
 /** A message from the supervisor. Times are microseconds since the chip started. */
-export interface Said {
+export interface SupervisorOutput {
   /** The start and end of its transmission. */
   readonly fromUs: number;
   readonly toUs: number;
@@ -36,7 +36,7 @@ export interface Said {
 
 interface Events {
   relay: [board: number, isOn: boolean, atUs: number];
-  said: [message: Said];
+  said: [message: SupervisorOutput];
   reset: [atUs: number];
   ran: [atUs: number];
   ready: [];
@@ -46,7 +46,7 @@ export class SupervisorBoard extends EventEmitter<Events> {
   /** Serial ports for two host agents, which share the line. */
   readonly ports: string[] = [];
   /** All messages from the supervisor so far. */
-  readonly messages: Said[] = [];
+  readonly messages: SupervisorOutput[] = [];
   /** Microseconds since the chip started, as of the last `run`. */
   nowUs = 0;
   private readonly chip: ChildProcessWithoutNullStreams;
@@ -58,7 +58,7 @@ export class SupervisorBoard extends EventEmitter<Events> {
     const { firmware = path.join(REPO_DIR, 'hw/firmware/supervisor.hex') } = options;
     const how = options.isStopped === true ? ['--stopped'] : [];
     this.chip = spawn(built('board'), [...how, ...(firmware === null ? [] : [firmware])]);
-    endWithUs(this.chip);
+    killOnExit(this.chip);
     this.chip.stderr.pipe(process.stderr);
     this.chip.stdin.on('error', () => undefined);
     readline.createInterface(this.chip.stdout).on('line', (line) => this.take(line.split(' ')));
@@ -107,7 +107,7 @@ export class SupervisorBoard extends EventEmitter<Events> {
     this.command(`ground ${board} on`);
   }
 
-  mendWire(board: number): void {
+  repairWire(board: number): void {
     this.command(`wire ${board} whole`);
   }
 
@@ -125,7 +125,7 @@ export class SupervisorBoard extends EventEmitter<Events> {
   }
 
   /** Sends a message, or with `send` raw bytes, as host agent 1 or 2. */
-  say(host: number, ...items: readonly number[]): void {
+  sendMessage(host: number, ...items: readonly number[]): void {
     this.command(`say ${host} ${items.join(' ')}`);
   }
 
@@ -143,7 +143,7 @@ export class SupervisorBoard extends EventEmitter<Events> {
   }
 
   /** Advances the chip's time, and resolves to the messages sent meanwhile. */
-  async run(ms: number): Promise<readonly Said[]> {
+  async run(ms: number): Promise<readonly SupervisorOutput[]> {
     const before = this.messages.length;
     this.command(`run ${ms}`);
     await once(this, 'ran');

@@ -22,7 +22,7 @@ let folder: string | undefined;
 /** Returns why the programs cannot be built, or false: a value for a test's `skip` option. */
 export function missing(...programs: readonly SupervisorProgram[]): string | false {
   const needed = programs.flatMap((program) => Object.entries(NEEDED[program]));
-  const packages = needed.filter(([file]) => !isThere(file)).map(([, name]) => name);
+  const packages = needed.filter(([file]) => !exists(file)).map(([, name]) => name);
   return packages.length > 0 && `apt-get install ${[...new Set(packages)].join(' ')}`;
 }
 
@@ -41,7 +41,7 @@ export function built(program: SupervisorProgram, settings: readonly string[] = 
   return file;
 }
 
-function isThere(file: string): boolean {
+function exists(file: string): boolean {
   if (path.isAbsolute(file)) return fs.existsSync(file);
   return spawnSync(file, ['--version']).error === undefined;
 }

@@ -1,22 +1,22 @@
 /**
- * An `OwnPeer` for a real server: it sends messages over the server's socket and stops it with
+ * An `LocalServer` for a real server: it sends messages over the server's socket and stops it with
  * signals.
  */
 import net from 'node:net';
 import process from 'node:process';
-import type { OwnPeer } from '../../../firmware-host/host/part.ts';
+import type { LocalServer } from '../../../firmware-host/host/part.ts';
 import {
   decodeFromPeer,
-  encodeWord,
-  type FactsWord,
+  encodeHostMessage,
+  type FactsMessage,
   PEER_SOCKET,
-  type PeerWord,
-  type ReadingsWord,
+  type PeerStateMessage,
+  type ReadingsMessage,
 } from '../../../node/net/local/host-messages.ts';
 import { LocalLink, localAddress } from '../../../node/net/local/local-link.ts';
 
-export class ToldPeer implements OwnPeer {
-  word: PeerWord | null = null;
+export class LinkedServer implements LocalServer {
+  word: PeerStateMessage | null = null;
   private readonly link: LocalLink;
 
   constructor(dataDir: string) {
@@ -27,8 +27,8 @@ export class ToldPeer implements OwnPeer {
     });
   }
 
-  tell(word: ReadingsWord | FactsWord): void {
-    this.link.send(encodeWord(word));
+  send(word: ReadingsMessage | FactsMessage): void {
+    this.link.send(encodeHostMessage(word));
   }
 
   powerFails(): void {
@@ -39,7 +39,7 @@ export class ToldPeer implements OwnPeer {
     if (this.word !== null) process.kill(this.word.pid, 'SIGTERM');
   }
 
-  startAgain(): boolean {
+  restart(): boolean {
     return false;
   }
 

@@ -9,7 +9,7 @@ export class UpsServer {
   /** By name, as `upsc` shows them. */
   variables: Readonly<Record<string, string>>;
   /** Replaces every response; an empty string suppresses responses. */
-  says: string | null = null;
+  fixedResponse: string | null = null;
   connections = 0;
   private readonly sockets = new Set<net.Socket>();
   private readonly server = net.createServer((socket) => this.serve(socket));
@@ -45,7 +45,7 @@ export class UpsServer {
     socket.setEncoding('latin1').on('data', (chunk: string) => {
       const lines = `${rest}${chunk}`.split('\n');
       rest = lines.pop() ?? '';
-      for (const line of lines) socket.write(this.says ?? `${this.answer(line)}\n`);
+      for (const line of lines) socket.write(this.fixedResponse ?? `${this.answer(line)}\n`);
     });
   }
 

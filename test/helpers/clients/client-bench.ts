@@ -26,7 +26,7 @@ import { JuteWriter } from '../../../node/jute/writer.ts';
 import { ClientConnection } from '../../../node/net/client/client-connection.ts';
 import { ConnectionStats, PortStats } from '../../../node/net/client/connection-stats.ts';
 import { OutboundLedger } from '../../../node/net/client/outbound-ledger.ts';
-import { TurnLine } from '../../../node/net/client/read-scheduler.ts';
+import { ReadScheduler } from '../../../node/net/client/read-scheduler.ts';
 import type { Socket } from '../../../node/net/network.ts';
 import { Replica } from '../../../node/replica/replica.ts';
 import { ClientService } from '../../../node/sessions/client-service.ts';
@@ -73,13 +73,13 @@ export class Caller {
   password: Uint8Array = new Uint8Array(PASSWORD_BYTES);
   private readonly bench: ClientBench;
 
-  constructor(bench: ClientBench, id: number, isInner: boolean) {
+  constructor(bench: ClientBench, id: number, isInProcess: boolean) {
     this.bench = bench;
     const { clients, clock } = bench;
     this.connection = new ClientConnection({
       id,
       remote: '/127.0.0.1:1',
-      isInner,
+      isInProcess,
       socket: this.socket,
       stats: new ConnectionStats(0),
       portStats: new PortStats(),
@@ -88,13 +88,13 @@ export class Caller {
       outboundBytesMax: MB,
       replyBytesMax: MB,
       ledger: new OutboundLedger(MB),
-      line: new TurnLine(clock),
+      readScheduler: new ReadScheduler(clock),
       handshakeTimeoutMs: 60_000,
       handlers: {
         onFrame: (connection, frame) => clients.frame(connection, frame),
         onFourLetterWord: () => undefined,
         onClose: (connection) => clients.closed(connection),
-        onMisbehaviour: () => undefined,
+        onMisbehavior: () => undefined,
         onDirty: () => undefined,
       },
       timers: clock,
@@ -120,7 +120,7 @@ export class Caller {
     this.bench.clock.time.runFor(0);
   }
 
-  welcomed(): void {
+  readConnectResponse(): void {
     this.connection.flush();
     const frame = this.socket.parser.next();
     assert.ok(frame !== null, 'a session was made');
@@ -129,7 +129,7 @@ export class Caller {
     if (password !== null) this.password = password;
   }
 
-  ask(xid: number, request: Request): void {
+  send(xid: number, request: Request): void {
     const writer = new JuteWriter();
     encodeRequestFrame(writer, xid, request);
     this.socket.emit('data', Buffer.from(writer.take()));
@@ -152,7 +152,7 @@ export class ClientBench {
   readonly clients: ClientService;
   readonly replica = new Replica(new DataTree(), null);
   /** Requests sent to the current leader: `cxid:op`, `sync cxid`, `revalidate`. */
-  asked: string[] = [];
+  forwarded: string[] = [];
   /** Sessions that the leader was asked to create. */
   readonly sessions: SessionId[] = [];
   epoch = 1;
@@ -162,14 +162,14 @@ export class ClientBench {
   private callers = 0;
   readonly upstream: Upstream = {
     request: (session, cxid, opCode) => {
-      this.asked.push(`${cxid}:${opCode}`);
+      this.forwarded.push(`${cxid}:${opCode}`);
       if (opCode === OpCode.createSession) this.sessions.push(session);
     },
     sync: (_session, cxid) => {
-      this.asked.push(`sync ${cxid}`);
+      this.forwarded.push(`sync ${cxid}`);
     },
     revalidate: () => {
-      this.asked.push('revalidate');
+      this.forwarded.push('revalidate');
     },
     touch: () => undefined,
   };
@@ -200,16 +200,16 @@ export class ClientBench {
     });
   }
 
-  connect(isInner = false): Caller {
+  connect(isInProcess = false): Caller {
     this.callers += 1;
-    return new Caller(this, this.callers, isInner);
+    return new Caller(this, this.callers, isInProcess);
   }
 
   /** An in-process client, which gets its session immediately. */
-  innerCaller(): Caller {
+  inProcessCaller(): Caller {
     const caller = this.connect(true);
     caller.hello();
-    caller.welcomed();
+    caller.readConnectResponse();
     this.clock.time.runFor(0);
     return caller;
   }
@@ -219,9 +219,9 @@ export class ClientBench {
     const caller = this.connect();
     caller.hello();
     this.sessionMade();
-    caller.welcomed();
+    caller.readConnectResponse();
     this.clock.time.runFor(0);
-    this.asked = [];
+    this.forwarded = [];
     return caller;
   }
 
@@ -230,7 +230,7 @@ export class ClientBench {
     const caller = this.connect();
     caller.hello(false, before);
     this.clients.revalidated(before.session, true, lastZxid);
-    caller.welcomed();
+    caller.readConnectResponse();
     this.clock.time.runFor(0);
     return caller;
   }
@@ -255,7 +255,7 @@ export class ClientBench {
 
   lose(): void {
     this.clients.suspend();
-    this.asked = [];
+    this.forwarded = [];
   }
 
   /** Connects to a leader: one of a new epoch, or the same one over a new link. */

@@ -22,17 +22,17 @@ export interface OneServer {
 }
 
 /** Records watch events as `type path`. */
-class Ears {
-  readonly heard: string[] = [];
+class EventRecorder {
+  readonly events: string[] = [];
   readonly watcher = ({ type, path }: WatchEvent): void => {
-    this.heard.push(`${type} ${path}`);
+    this.events.push(`${type} ${path}`);
   };
 
   /** Waits for exactly these events and consumes them. */
-  async hears(...expected: string[]): Promise<void> {
-    const { heard } = this;
-    await until(`${expected.length} events`, WAIT_MS, () => heard.length >= expected.length);
-    assert.deepEqual(heard.splice(0), expected);
+  async expect(...expected: string[]): Promise<void> {
+    const { events } = this;
+    await until(`${expected.length} events`, WAIT_MS, () => events.length >= expected.length);
+    assert.deepEqual(events.splice(0), expected);
   }
 }
 
@@ -42,7 +42,7 @@ async function open({ connectString, dial = dialTcp }: OneServer): Promise<ZooKe
   return client;
 }
 
-export async function questionsAndAnswers(server: OneServer): Promise<void> {
+export async function extendedReads(server: OneServer): Promise<void> {
   const root = await open(server);
   await root.create('/app', 'top');
   const client = await open({ ...server, connectString: `${server.connectString}/app` });
@@ -87,24 +87,24 @@ export async function questionsAndAnswers(server: OneServer): Promise<void> {
 }
 
 /** Each watch uses its own path: ZooKeeper 3.8 keeps one mode per path and connection. */
-export async function watchesThatStay(server: OneServer): Promise<void> {
+export async function persistentWatches(server: OneServer): Promise<void> {
   const client = await open(server);
   const other = await open(server);
-  const [here, below] = [new Ears(), new Ears()];
+  const [here, below] = [new EventRecorder(), new EventRecorder()];
   try {
     for (const path of ['/p', '/r', '/o']) await client.create(path, '');
     await client.addWatch('/p', 'persistent', here.watcher);
     await client.addWatch('/r', 'recursive', below.watcher);
     await change(other, 'first');
-    await here.hears('NodeDataChanged /p', 'NodeChildrenChanged /p');
-    await below.hears('NodeDataChanged /r', 'NodeCreated /r/first', 'NodeDataChanged /r/first');
+    await here.expect('NodeDataChanged /p', 'NodeChildrenChanged /p');
+    await below.expect('NodeDataChanged /r', 'NodeCreated /r/first', 'NodeDataChanged /r/first');
     await server.kill(1);
     await server.restart(1);
     // The response confirms that the watches have been restored.
     await client.getData('/p');
     await change(other, 'second');
-    await here.hears('NodeDataChanged /p', 'NodeChildrenChanged /p');
-    await below.hears('NodeDataChanged /r', 'NodeCreated /r/second', 'NodeDataChanged /r/second');
+    await here.expect('NodeDataChanged /p', 'NodeChildrenChanged /p');
+    await below.expect('NodeDataChanged /r', 'NodeCreated /r/second', 'NodeDataChanged /r/second');
     await removals(client, here, below);
   } finally {
     await client.close();
@@ -120,8 +120,8 @@ async function change(client: ZooKeeperClient, name: string): Promise<void> {
   }
 }
 
-async function removals(client: ZooKeeperClient, here: Ears, below: Ears): Promise<void> {
-  const once = new Ears();
+async function removals(client: ZooKeeperClient, here: EventRecorder, below: EventRecorder): Promise<void> {
+  const once = new EventRecorder();
   await client.getData('/o', once.watcher);
   assert.deepEqual(
     [await client.checkWatches('/o', 'data'), await client.checkWatches('/o', 'children')],
@@ -132,19 +132,19 @@ async function removals(client: ZooKeeperClient, here: Ears, below: Ears): Promi
     name: 'NoWatcher',
   });
   await client.removeWatches('/o', 'data', { watcher: once.watcher });
-  await once.hears('DataWatchRemoved /o');
+  await once.expect('DataWatchRemoved /o');
   await client.getChildren('/o', once.watcher);
   await client.removeWatches('/o');
-  await once.hears('ChildWatchRemoved /o');
+  await once.expect('ChildWatchRemoved /o');
   await client.removeWatches('/p');
-  await here.hears('PersistentWatchRemoved /p');
+  await here.expect('PersistentWatchRemoved /p');
   await client.removeWatches('/r', 'any', { watcher: below.watcher });
-  await below.hears('PersistentWatchRemoved /r');
+  await below.expect('PersistentWatchRemoved /r');
   assert.deepEqual(
     [await client.checkWatches('/p'), await client.checkWatches('/o')],
     [false, false],
   );
   await change(client, 'third');
   await client.sync('/');
-  assert.deepEqual([...here.heard, ...below.heard, ...once.heard], []);
+  assert.deepEqual([...here.events, ...below.events, ...once.events], []);
 }

@@ -1,9 +1,9 @@
-/** The expected output of SessionStory on any server, recorded from ZooKeeper 3.8. */
+/** The expected output of SessionScenario on any server, recorded from ZooKeeper 3.8. */
 import { ErrorCode } from '../../../node/core/request/error-code.ts';
 
 /** With localSessionsUpgradingEnabled. */
-export function storyWithUpgrading(): readonly string[] {
-  return storyWith([
+export function linesWithUpgrading(): readonly string[] {
+  return linesWith([
     ...ephemeralsWith(['0', '0', '0 of 0 0 0', '-101'], '+0, +1'),
     'an upgraded session resumes on another server: true',
     'setData there: 0',
@@ -17,14 +17,14 @@ export function storyWithUpgrading(): readonly string[] {
  * With localSessionsEnabled only. For a multi, a ZooKeeper follower forwards its leader's
  * unknown-session error; a ZooKeeper leader and any Picket server report the actual cause.
  */
-export function storyWithout(
+export function linesWithoutUpgrading(
   inMulti: number = ErrorCode.ephemeralOnLocalSession,
 ): readonly string[] {
-  return storyWith(ephemeralsWith(['-120', '-120', `0 of 0 ${inMulti} -2`, '-120'], '+1, +0'));
+  return linesWith(ephemeralsWith(['-120', '-120', `0 of 0 ${inMulti} -2`, '-120'], '+1, +0'));
 }
 
 /** `ephemerals` is the part that differs. */
-function storyWith(ephemerals: readonly string[]): readonly string[] {
+function linesWith(ephemerals: readonly string[]): readonly string[] {
   return [
     'a new session creates a transaction: false',
     'sessions with a new session, local and global: +1, +0',

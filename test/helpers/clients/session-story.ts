@@ -63,7 +63,7 @@ export async function sessionCounts(
   return { local: count('local'), global: count('global') };
 }
 
-export class SessionStory {
+export class SessionScenario {
   readonly lines: string[] = [];
   private readonly ensemble: Ensemble;
   private readonly home: number;
@@ -80,7 +80,7 @@ export class SessionStory {
     this.root = root;
   }
 
-  async tell(): Promise<readonly string[]> {
+  async run(): Promise<readonly string[]> {
     await this.asLocal();
     this.before = await sessionCounts(this.ensemble, this.home);
     await this.ephemerals();
@@ -97,25 +97,25 @@ export class SessionStory {
     const { connection, credentials } = await newSession(ensemble, home);
     this.note('a new session creates a transaction', (await this.zxid()) !== before);
     await this.counts('with a new session');
-    await this.ask('create', connection, createOf(root));
-    await this.ask('setData', connection, setDataOf(root));
-    await this.ask('setACL', connection, {
+    await this.call('create', connection, createOf(root));
+    await this.call('setData', connection, setDataOf(root));
+    await this.call('setACL', connection, {
       type: OpCode.setAcl,
       path: root,
       acl: OPEN,
       version: -1,
     });
-    await this.ask('multi', connection, {
+    await this.call('multi', connection, {
       type: OpCode.multi,
       ops: [createOf(`${root}/plain`), setDataOf(root)],
     });
-    await this.ask('sync', connection, { type: OpCode.sync, path: '/' });
-    await this.ask('getData', connection, { type: OpCode.getData, path: root, watch: true });
+    await this.call('sync', connection, { type: OpCode.sync, path: '/' });
+    await this.call('getData', connection, { type: OpCode.getData, path: root, watch: true });
     connection.send(this.nextXid(), setDataOf(root));
     const event = await connection.reply();
     this.note('its watch fires', event?.xid === Xid.notification);
     this.note('then the reply', (await connection.reply())?.err);
-    await this.ask('getEphemerals', connection, { type: OpCode.getEphemerals, prefix: '/' });
+    await this.call('getEphemerals', connection, { type: OpCode.getEphemerals, prefix: '/' });
 
     const again = await resume(ensemble, home, credentials);
     this.note('resumes on its server', again !== null);
@@ -123,7 +123,7 @@ export class SessionStory {
     const elsewhere = await resume(ensemble, away, credentials);
     this.note('resumes on another server', elsewhere !== null);
     if (again === null) return;
-    await this.ask('setData on its server afterwards', again, setDataOf(root));
+    await this.call('setData on its server afterwards', again, setDataOf(root));
     await again.call(this.nextXid(), { type: OpCode.closeSession });
     await again.closed();
   }
@@ -132,10 +132,10 @@ export class SessionStory {
     const { ensemble, home, root } = this;
     for (const [name, request] of ephemeralWrites(root)) {
       const { connection } = await newSession(ensemble, home);
-      await this.ask(`${name} of an ephemeral`, connection, request);
+      await this.call(`${name} of an ephemeral`, connection, request);
       await this.counts('after it');
-      await this.ask('setData', connection, setDataOf(root));
-      await this.ask('closeSession', connection, { type: OpCode.closeSession });
+      await this.call('setData', connection, setDataOf(root));
+      await this.call('closeSession', connection, { type: OpCode.closeSession });
       await connection.closed();
       await this.counts('after the end');
       this.note('the ephemeral exists', await this.exists(pathOf(request)));
@@ -155,10 +155,10 @@ export class SessionStory {
     const elsewhere = await resume(ensemble, away, credentials);
     this.note('an upgraded session resumes on another server', elsewhere !== null);
     if (elsewhere === null) return;
-    await this.ask('setData there', elsewhere, setDataOf(mine));
+    await this.call('setData there', elsewhere, setDataOf(mine));
     connection.send(this.nextXid(), setDataOf(mine));
     this.note('a write on the old connection', (await connection.reply())?.err ?? 'closed');
-    await this.ask('closeSession there', elsewhere, { type: OpCode.closeSession });
+    await this.call('closeSession there', elsewhere, { type: OpCode.closeSession });
     this.note('the ephemeral exists', await this.exists(mine));
   }
 
@@ -166,7 +166,7 @@ export class SessionStory {
     const { ensemble, home } = this;
     const { connection, credentials } = await newSession(ensemble, home);
     const before = await this.zxid();
-    await this.ask('closeSession of a local session', connection, { type: OpCode.closeSession });
+    await this.call('closeSession of a local session', connection, { type: OpCode.closeSession });
     await connection.closed();
     this.note('that created a transaction', (await this.zxid()) !== before);
     this.note('resumes', (await resume(ensemble, home, credentials)) !== null);
@@ -190,7 +190,7 @@ export class SessionStory {
     this.lines.push(`${what}: ${String(value)}`);
   }
 
-  private async ask(what: string, connection: WireClient, request: Request): Promise<void> {
+  private async call(what: string, connection: WireClient, request: Request): Promise<void> {
     const reply = await connection.call(this.nextXid(), request);
     this.note(what, reply === null ? 'closed' : outcomeOf(request, reply));
   }

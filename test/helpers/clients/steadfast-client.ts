@@ -19,7 +19,7 @@ const WAIT_MS = 60_000;
 /** Number of responses after which a client counts as making progress. */
 const BUSY = 200;
 
-export class SteadfastClient {
+export class PinnedClient {
   readonly name: string;
   /** Paths of the watch events, in order. */
   readonly events: string[] = [];
@@ -34,7 +34,7 @@ export class SteadfastClient {
 
   static async start(ensemble: Ensemble, sid: number, parent: string, name: string) {
     const { connection } = await newSession(ensemble, sid, TIMEOUT_MS);
-    return new SteadfastClient(connection, parent, name);
+    return new PinnedClient(connection, parent, name);
   }
 
   private constructor(connection: WireClient, parent: string, name: string) {
@@ -42,7 +42,7 @@ export class SteadfastClient {
     this.parent = parent;
     this.name = name;
     this.running = this.run();
-    // Avoid an unhandled rejection; `goesOn` and `end` report the failure.
+    // Avoid an unhandled rejection; `awaitProgress` and `end` report the failure.
     this.running.catch(() => undefined);
   }
 
@@ -51,7 +51,7 @@ export class SteadfastClient {
   }
 
   /** Waits for `count` more responses, or until the client fails. */
-  async goesOn(count = BUSY): Promise<void> {
+  async awaitProgress(count = BUSY): Promise<void> {
     const goal = this.answered + count;
     const reached = until(`${this.name} to make progress`, WAIT_MS, () => this.answered >= goal);
     await Promise.race([reached, this.running.then(() => reached)]);
@@ -112,16 +112,16 @@ export async function killLeaderUnder(
   const admin = (await newSession(ensemble, first, TIMEOUT_MS)).connection;
   assert.equal((await admin.call(1, createOf(parent)))?.err, 0);
   const starts = sids.flatMap((sid) =>
-    [1, 2].map((n) => SteadfastClient.start(ensemble, sid, parent, `at-${sid}-${n}`)),
+    [1, 2].map((n) => PinnedClient.start(ensemble, sid, parent, `at-${sid}-${n}`)),
   );
   const clients = await Promise.all(starts);
   const gate = `${parent}-gate`;
   for (const client of clients) client.watch(gate);
-  await Promise.all(clients.map((client) => client.goesOn()));
+  await Promise.all(clients.map((client) => client.awaitProgress()));
   // This client sends no pings, and an election disconnects clients that have long been idle.
   await admin.call(2, { type: OpCode.sync, path: parent });
   await ensemble.kill(leader, 'SIGKILL');
-  await Promise.all(clients.map((client) => client.goesOn()));
+  await Promise.all(clients.map((client) => client.awaitProgress()));
   assert.equal((await admin.call(3, createOf(gate)))?.err, 0, 'an idle client still works');
   await until('the watches to fire', WAIT_MS, () =>
     clients.every(({ events }) => events.length > 0),

@@ -50,9 +50,9 @@ export class Writer {
     this.lastAtMs = performance.now();
   }
 
-  /** Writes while `goOn` returns true. A pause between writes reduces the CPU load. */
-  async run(goOn: () => boolean, pauseMs = 0): Promise<void> {
-    while (goOn()) {
+  /** Writes while `shouldContinue` returns true. A pause between writes reduces the CPU load. */
+  async run(shouldContinue: () => boolean, pauseMs = 0): Promise<void> {
+    while (shouldContinue()) {
       const isSet = (this.creates + this.sets) % SET_EVERY === SET_EVERY - 1;
       await this.write(isSet);
       if (isSet) this.sets += 1;
@@ -91,9 +91,9 @@ export class Writer {
   }
 
   private async write(isSet: boolean): Promise<void> {
-    for (let isDoubtful = false; ; isDoubtful = true) {
+    for (let isRetry = false; ; isRetry = true) {
       try {
-        if (isDoubtful && (await this.isDone(isSet))) {
+        if (isRetry && (await this.isDone(isSet))) {
           this.found += 1;
           return;
         }

@@ -11,12 +11,12 @@ const WAIT_MS = 60_000;
 /** `folders` are prepended to the PATH. */
 export function shell(cwd: string, line: string, folders: readonly string[] = []): Program {
   const { PATH = '' } = process.env;
-  const usual = PATH.split(':').filter((it) => !it.endsWith('node_modules/.bin'));
-  return new Program('sh', ['-c', line], { cwd, env: { PATH: [...folders, ...usual].join(':') } });
+  const inherited = PATH.split(':').filter((it) => !it.endsWith('node_modules/.bin'));
+  return new Program('sh', ['-c', line], { cwd, env: { PATH: [...folders, ...inherited].join(':') } });
 }
 
 /** The text after a label in the output, as in the banner. */
-function said(program: Program, label: string): string {
+function textAfterLabel(program: Program, label: string): string {
   const [, text] = new RegExp(`^ *${label} +(.+)$`, 'm').exec(program.output) ?? [];
   assert.ok(text !== undefined, `"${label}" in the output:\n${program.output}`);
   return text;
@@ -33,18 +33,18 @@ export async function useAsPrinted(
   const line = `${command} up --base-port ${await freeBasePort(5)}`;
   const up = shell(cwd, line, folders);
   await up.waitFor(/Ctrl-C/, WAIT_MS);
-  const tryIt = said(up, 'Try it');
+  const tryIt = textAfterLabel(up, 'Try it');
   assert.ok(tryIt.startsWith(`${command} cli `), tryIt);
   assert.match(await shell(cwd, `${tryIt} create /osgi hello`, folders).succeeded(), /Created/);
 
-  await shell(cwd, said(up, 'Kill the leader')).succeeded();
+  await shell(cwd, textAfterLabel(up, 'Kill the leader')).succeeded();
   await up.waitFor(/server \d is now the leader/, WAIT_MS);
-  const restarted = shell(cwd, said(up, 'restart it in another terminal:'), folders);
+  const restarted = shell(cwd, textAfterLabel(up, 'restart it in another terminal:'), folders);
   await up.waitFor(/server \d is back/, WAIT_MS);
 
   const second = shell(cwd, line, folders);
   await second.waitFor(/To stop them: .*\n/, WAIT_MS);
-  await shell(cwd, said(second, 'To stop them:')).succeeded();
+  await shell(cwd, textAfterLabel(second, 'To stop them:')).succeeded();
   await Promise.all([up.ended, restarted.ended]);
 
   const grown = shell(cwd, `${line} --peers 5`, folders);

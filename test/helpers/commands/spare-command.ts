@@ -2,14 +2,14 @@
 import type { SpareAnswer } from '../../../node/cli/spare/spare-answer.ts';
 import { REPO_DIR } from '../servers/picket.ts';
 import { Program } from '../system/processes.ts';
-import type { Said } from './status-command.ts';
+import type { StatusOutput } from './status-command.ts';
 
 /** `server` is a loopback port, or a value for `--server`. */
 export async function picketSpare(
   board: string | number,
   server: string | number,
   ...more: string[]
-): Promise<Said> {
+): Promise<StatusOutput> {
   const name = typeof server === 'number' ? `127.0.0.1:${server}` : server;
   const main = `${REPO_DIR}/dist/node/cli/main.js`;
   const program = new Program(process.execPath, [
@@ -27,7 +27,7 @@ export async function picketSpare(
 export async function spareJson(
   board: string | number,
   server: string | number,
-): Promise<SpareAnswer & Pick<Said, 'code'>> {
+): Promise<SpareAnswer & Pick<StatusOutput, 'code'>> {
   const { code, text } = await picketSpare(board, server, '--json');
   return { ...JSON.parse(text), code };
 }

@@ -3,13 +3,13 @@ import type { EnsembleStatus } from '../../../node/cli/status/ensemble-status.ts
 import { REPO_DIR } from '../servers/picket.ts';
 import { Program } from '../system/processes.ts';
 
-export interface Said {
+export interface StatusOutput {
   readonly code: number | null;
   readonly text: string;
 }
 
 /** `server` is a loopback port, or a value for `--server`. */
-export async function picketStatus(server: string | number, ...more: string[]): Promise<Said> {
+export async function picketStatus(server: string | number, ...more: string[]): Promise<StatusOutput> {
   const name = typeof server === 'number' ? `127.0.0.1:${server}` : server;
   const args = [`${REPO_DIR}/dist/node/cli/main.js`, 'status', '--server', name, ...more];
   const program = new Program(process.execPath, args);
@@ -19,7 +19,7 @@ export async function picketStatus(server: string | number, ...more: string[]): 
 
 export async function statusJson(
   server: string | number,
-): Promise<EnsembleStatus & Pick<Said, 'code'>> {
+): Promise<EnsembleStatus & Pick<StatusOutput, 'code'>> {
   const { code, text } = await picketStatus(server, '--json');
   return { ...JSON.parse(text), code };
 }

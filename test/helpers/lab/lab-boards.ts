@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { formatHostPort } from '../../../node/client/connect-string.ts';
 import { ZooKeeperClient } from '../../../node/client/zookeeper-client.ts';
-import type { Board, Boards, Readable } from '../../../node/lab/boards/boards.ts';
+import type { Board, Boards, ValueOrReason } from '../../../node/lab/boards/boards.ts';
 import type { Fault } from '../../../node/lab/boards/faults.ts';
 import { fourLetter, parseSrvr } from '../admin/four-letter.ts';
 import { until } from '../system/processes.ts';
@@ -14,7 +14,7 @@ export function boardOf({ all }: Boards, sid: number): Board {
   return all.find((board) => board.sid === sid) ?? assert.fail(`no board ${sid}`);
 }
 
-export function wordOf(boards: Boards, sid: number, word = 'srvr'): Promise<string> {
+export function sendFourLetterWord(boards: Boards, sid: number, word = 'srvr'): Promise<string> {
   const { host, port } = boardOf(boards, sid).client;
   return fourLetter(port, word, ANSWER_MS, host);
 }
@@ -22,7 +22,7 @@ export function wordOf(boards: Boards, sid: number, word = 'srvr'): Promise<stri
 /** Resolves to the leader once all these boards are serving and exactly one of them leads. */
 export function leaderAmong(boards: Boards, sids: readonly number[] = [1, 2, 3]): Promise<number> {
   return until(`a leader among boards ${sids}`, WAIT_MS, async () => {
-    const answers = await Promise.all(sids.map((sid) => wordOf(boards, sid)));
+    const answers = await Promise.all(sids.map((sid) => sendFourLetterWord(boards, sid)));
     const modes = answers.map((answer) => parseSrvr(answer)?.mode);
     const leaders = sids.filter((_, index) => modes[index] === 'leader');
     return !modes.includes(undefined) && leaders.length === 1 && leaders[0];
@@ -55,7 +55,7 @@ export async function withClient<T>(
   }
 }
 
-export function read<T>(readable: Readable<T> | undefined): T {
+export function read<T>(readable: ValueOrReason<T> | undefined): T {
   assert.ok(readable !== undefined);
   return 'value' in readable ? readable.value : assert.fail(readable.whyNot);
 }

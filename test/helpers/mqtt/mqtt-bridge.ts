@@ -60,7 +60,7 @@ export function startBridge(
   sid: number,
   options: Partial<MqttBridgeOptions> = {},
 ): MqttBridge {
-  const made = new MqttBridge({
+  const bridge = new MqttBridge({
     url,
     sid,
     log: quietLog,
@@ -68,11 +68,11 @@ export function startBridge(
     ...options,
     limits: { ...QUICK, ...options.limits },
   });
-  made.restart(tree.zxid);
-  tree.observers.add(made);
-  made.start();
-  cleanups.push(() => made.stop());
-  return made;
+  bridge.restart(tree.zxid);
+  tree.observers.add(bridge);
+  bridge.start();
+  cleanups.push(() => bridge.stop());
+  return bridge;
 }
 
 /** Starts a bridge that leads as server 1, and waits until it has published the whole tree. */
@@ -117,8 +117,8 @@ export async function connect(port: number): Promise<ZooKeeperClient> {
   return client;
 }
 
-export function picket(...words: string[]): Promise<ServerEnd> {
-  return endOf(new Program(process.execPath, [MAIN, ...words]));
+export function picket(...args: string[]): Promise<ServerEnd> {
+  return endOf(new Program(process.execPath, [MAIN, ...args]));
 }
 
 /** Waits until the output of `picket status` matches, ignoring line wrapping. */
@@ -138,8 +138,8 @@ export function retains(url: string, topic: string, pattern: RegExp): Promise<st
   });
 }
 
-export async function published(made: MqttBridge, zxid: number): Promise<void> {
-  await until('all to be published', WAIT_MS, () => made.status().publishedTo >= zxid);
+export async function published(bridge: MqttBridge, zxid: number): Promise<void> {
+  await until('all to be published', WAIT_MS, () => bridge.status().publishedTo >= zxid);
 }
 
 /**

@@ -136,13 +136,13 @@ export async function retain(url: string, topic: string, payload: string): Promi
   await client.endAsync();
 }
 
-export interface Heard {
+export interface ReceivedMessage {
   readonly topic: string;
   readonly payload: string;
   readonly isRetained: boolean;
 }
 
-export interface HeardEvent {
+export interface ReceivedEvent {
   readonly event: string;
   readonly path?: string;
   readonly zxid: string;
@@ -153,7 +153,7 @@ export interface HeardEvent {
 
 /** Records the retained messages and all later messages, in order. */
 export class Listener {
-  readonly heard: Heard[] = [];
+  readonly received: ReceivedMessage[] = [];
   private readonly client: MqttClient;
 
   static async start(url: string, filter = '#'): Promise<Listener> {
@@ -167,15 +167,15 @@ export class Listener {
     this.client = client;
     client.on('error', () => undefined);
     client.on('message', (topic, payload, packet) => {
-      this.heard.push({ topic, payload: payload.toString('utf8'), isRetained: packet.retain });
+      this.received.push({ topic, payload: payload.toString('utf8'), isRetained: packet.retain });
     });
   }
 
   /** The events under `<base>/event`, in arrival order. */
-  events(base = 'picket'): HeardEvent[] {
-    return this.heard
+  events(base = 'picket'): ReceivedEvent[] {
+    return this.received
       .filter(({ topic }) => topic === `${base}/event` || topic.startsWith(`${base}/event/`))
-      .map(({ payload }) => JSON.parse(payload) as HeardEvent);
+      .map(({ payload }) => JSON.parse(payload) as ReceivedEvent);
   }
 
   /** The zxids of change events, in arrival order. */

@@ -32,7 +32,7 @@ export class LateBoard {
   }
 
   private constructor() {
-    this.knows([]);
+    this.setHosts([]);
     fs.mkdirSync(this.home.dataDir);
     const setUp = `cd "$0"; echo 'hosts: files' >nsswitch.conf
       for file in hosts nsswitch.conf; do mount --bind $file /etc/$file; done
@@ -41,7 +41,7 @@ export class LateBoard {
   }
 
   /** Replaces the lines of /etc/hosts that follow those for localhost. */
-  knows(lines: readonly string[]): void {
+  setHosts(lines: readonly string[]): void {
     const all = ['::1 localhost', '127.0.0.1 localhost', ...lines];
     fs.writeFileSync(path.join(this.home.dir, 'hosts'), `${all.join('\n')}\n`);
   }

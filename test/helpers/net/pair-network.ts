@@ -1,7 +1,7 @@
 /** A Network of socket pairs for the contract tests. All connections go to its one server. */
 
 import { EventEmitter } from 'node:events';
-import { connectWithin } from '../../../node/net/local/socket-pair.ts';
+import { connectInProcess } from '../../../node/net/local/socket-pair.ts';
 import { systemNames } from '../../../node/net/names.ts';
 import type { Network, Server, Socket } from '../../../node/net/network.ts';
 import { systemTimers } from '../../../node/net/system-clock.ts';
@@ -24,7 +24,7 @@ export class PairNetwork implements Network {
   connect({ host: remoteAddress }: { readonly host: string }): Socket {
     const { allowHalfOpen } = this;
     const options = { remoteAddress, remotePort: 0, allowHalfOpen, timers: systemTimers };
-    return connectWithin(options, (socket) => this.accept(socket));
+    return connectInProcess(options, (socket) => this.accept(socket));
   }
 
   bindDatagrams(): Promise<never> {

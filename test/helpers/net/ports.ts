@@ -12,11 +12,11 @@ export const CLIENT_BOUNDS = {
   replyBytesMax: 32 * 1024 * 1024,
 } as const;
 
-const PATIENCE_MS = 10_000;
+const TIMEOUT_MS = 10_000;
 
 /** Resolves when `condition` holds; rejects with `what` after ten seconds. */
 export async function eventually(what: string, condition: () => boolean): Promise<void> {
-  await until(what, PATIENCE_MS, condition);
+  await until(what, TIMEOUT_MS, condition);
 }
 
 /** Runs enough event-loop iterations for loopback traffic to arrive. */
@@ -43,7 +43,7 @@ export class ManualTimers implements Timers {
     return () => this.pending.delete(timer);
   }
 
-  afterTurn(action: () => void): void {
+  afterIteration(action: () => void): void {
     setImmediate(action);
   }
 

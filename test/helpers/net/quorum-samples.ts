@@ -4,8 +4,8 @@ import { type AclList, OPEN_ACL_UNSAFE, Perms } from '../../../node/core/tree/ac
 import type { ZnodeRecord } from '../../../node/core/tree/table/znode.ts';
 import type { ZabMessage } from '../../../node/core/zab/messages.ts';
 import { makeZxid, type Zxid } from '../../../node/core/zxid.ts';
-import type { SnapshotSink } from '../../../node/jute/snapshot-body.ts';
-import type { SnapshotSource } from '../../../node/jute/snapshot-stream.ts';
+import type { SnapStreamSink } from '../../../node/jute/snapshot-body.ts';
+import type { SnapStreamSource } from '../../../node/jute/snapshot-stream.ts';
 
 export const SESSION = new SessionId(0x01000123, -5);
 const TXN = Buffer.from('a transaction, as bytes');
@@ -114,7 +114,7 @@ export const SESSIONS = [
 export function sourceOf(
   nodes: readonly ZnodeRecord[],
   zxid: Zxid,
-): SnapshotSource & {
+): SnapStreamSource & {
   closed: number;
 } {
   let at = 0;
@@ -135,7 +135,7 @@ export function sourceOf(
 }
 
 /** Records the sessions and znodes that it receives. */
-export class RecordingImage implements SnapshotSink {
+export class RecordingImage implements SnapStreamSink {
   readonly sessions: { id: SessionId; timeoutMs: number }[] = [];
   readonly nodes: ZnodeRecord[] = [];
   zxid: Zxid | null = null;

@@ -23,8 +23,8 @@ abstract class NetworkDevice implements RelayDevice {
     return this.output.isOn;
   }
 
-  get orders(): readonly boolean[] {
-    return this.output.orders;
+  get commands(): readonly boolean[] {
+    return this.output.commands;
   }
 
   get url(): string {
@@ -35,7 +35,7 @@ abstract class NetworkDevice implements RelayDevice {
     return this.broker === undefined ? undefined : TOPIC;
   }
 
-  async comeBack(): Promise<void> {
+  async reconnect(): Promise<void> {
     if (this.broker === undefined) {
       const server = http.createServer((request, response) => void this.serve(request, response));
       this.server = server;
@@ -50,16 +50,16 @@ abstract class NetworkDevice implements RelayDevice {
     this.client = client;
     client.on('message', (topic, payload, { retain }) => {
       if (retain) throw new Error(`a retained command: ${topic}`);
-      for (const [to, answer] of this.hear(topic, payload.toString())) client.publish(to, answer);
+      for (const [to, answer] of this.handleMessage(topic, payload.toString())) client.publish(to, answer);
     });
     await new Promise<void>((resolve) => client.once('connect', () => resolve()));
     await client.subscribeAsync(this.filter, { qos: 1 });
-    for (const [topic, payload] of this.past) {
+    for (const [topic, payload] of this.retained) {
       await client.publishAsync(topic, payload, { qos: 1, retain: true });
     }
   }
 
-  async leave(): Promise<void> {
+  async disconnect(): Promise<void> {
     this.server?.closeAllConnections();
     await new Promise((resolve) => this.server?.close(resolve) ?? resolve(null));
     await this.client?.endAsync(true);
@@ -69,14 +69,14 @@ abstract class NetworkDevice implements RelayDevice {
 
   async stop(): Promise<void> {
     this.output.stop();
-    await this.leave();
+    await this.disconnect();
   }
 
   protected abstract readonly filter: string;
   /** Earlier responses that the broker retains, if the device is configured to retain them. */
-  protected readonly past: readonly [string, string][] = [];
+  protected readonly retained: readonly [string, string][] = [];
   /** Returns the responses to a message, with their topics. */
-  protected abstract hear(topic: string, payload: string): [string, string][];
+  protected abstract handleMessage(topic: string, payload: string): [string, string][];
   protected abstract respond(request: http.IncomingMessage, body: string): HttpReply;
 
   private async serve(request: http.IncomingMessage, response: http.ServerResponse): Promise<void> {
@@ -96,7 +96,7 @@ interface HttpReply {
 
 export class Tasmota extends NetworkDevice {
   protected readonly filter = `cmnd/${TOPIC}/+`;
-  protected override readonly past: readonly [string, string][] = [
+  protected override readonly retained: readonly [string, string][] = [
     [`stat/${TOPIC}/RESULT`, '{"POWER":"ON"}'],
     [`stat/${TOPIC}/POWER1`, '{"POWER":"OFF"}'],
   ];
@@ -105,8 +105,8 @@ export class Tasmota extends NetworkDevice {
   readonly status = { PowerLock: '0', PowerOnState: 1 };
   password: string | undefined;
 
-  protected hear(topic: string, payload: string): [string, string][] {
-    const answer = this.obey(topic.split('/').at(-1) ?? '', payload);
+  protected handleMessage(topic: string, payload: string): [string, string][] {
+    const answer = this.execute(topic.split('/').at(-1) ?? '', payload);
     const noise: [string, string] = [`stat/${TOPIC}/RESULT`, '{"Dimmer":7}'];
     return [noise, [`stat/${TOPIC}/RESULT`, JSON.stringify(answer)], [`stat/${TOPIC}/POWER`, 'ON']];
   }
@@ -118,10 +118,10 @@ export class Tasmota extends NetworkDevice {
       return { json: { WARNING: 'Need user=<username>&password=<password>' } };
     }
     const [command = '', argument = ''] = (searchParams.get('cmnd') ?? '').split(' ');
-    return { json: this.obey(command, argument) };
+    return { json: this.execute(command, argument) };
   }
 
-  private obey(command: string, argument: string): unknown {
+  private execute(command: string, argument: string): unknown {
     if (command === 'Status') return { Status: this.status };
     if (command === 'TimedPower' && !this.isOld) return { TimedPower: 'Empty' };
     if (command === 'TimedPower1' && !this.isOld) {
@@ -143,9 +143,9 @@ export class Shelly extends NetworkDevice {
   throttles = 0;
   private issued = 0;
 
-  protected hear(_topic: string, payload: string): [string, string][] {
+  protected handleMessage(_topic: string, payload: string): [string, string][] {
     const { src } = JSON.parse(payload);
-    return [[`${src}/rpc`, JSON.stringify(this.obey(payload))]];
+    return [[`${src}/rpc`, JSON.stringify(this.execute(payload))]];
   }
 
   protected respond(request: http.IncomingMessage, body: string): HttpReply {
@@ -157,7 +157,7 @@ export class Shelly extends NetworkDevice {
       const challenge = `Digest qop="auth", realm="shelly-1", nonce="${nonce}", algorithm=SHA-256`;
       return { status: 401, challenge };
     }
-    return { json: this.obey(body) };
+    return { json: this.execute(body) };
   }
 
   private isLogin(header = ''): boolean {
@@ -173,7 +173,7 @@ export class Shelly extends NetworkDevice {
     return true;
   }
 
-  private obey(body: string): unknown {
+  private execute(body: string): unknown {
     const { id, method, params } = JSON.parse(body);
     if (params.id !== 0)
       return { id, error: { code: -105, message: 'Argument id, value 7 not found!' } };
@@ -191,7 +191,7 @@ export class Shelly extends NetworkDevice {
 export class Shelly1 extends NetworkDevice {
   protected readonly filter = 'none';
 
-  protected hear(): [string, string][] {
+  protected handleMessage(): [string, string][] {
     return [];
   }
 

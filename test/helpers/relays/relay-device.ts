@@ -4,24 +4,24 @@ export interface RelayDevice {
   /** Whether its output is currently on. */
   readonly isOn: boolean;
   /** The state after each executed command, including commands that changed nothing. */
-  readonly orders: readonly boolean[];
+  readonly commands: readonly boolean[];
   /** Disconnects the device from the network or its USB port. */
-  leave(): Promise<void>;
-  comeBack(): Promise<void>;
+  disconnect(): Promise<void>;
+  reconnect(): Promise<void>;
   stop(): Promise<void>;
 }
 
 /** An output with a timer that reverts its state. */
 export class TimedOutput {
   isOn = true;
-  readonly orders: boolean[] = [];
+  readonly commands: boolean[] = [];
   private timer: NodeJS.Timeout | undefined;
 
   set(isOn: boolean, forMs = 0): void {
     clearTimeout(this.timer);
     this.timer = undefined;
     this.isOn = isOn;
-    this.orders.push(isOn);
+    this.commands.push(isOn);
     if (forMs > 0) this.timer = setTimeout(() => this.goBack(!isOn), forMs);
   }
 

@@ -7,9 +7,9 @@ export type UsbKind = 'lcus' | 'numato' | 'devantech';
 export class UsbDevice implements RelayDevice {
   readonly cable = new SerialCable();
   /** The commands for the second relay, which the contract tests switch. */
-  readonly orders: boolean[] = [];
+  readonly commands: boolean[] = [];
   readonly states = [true, true, true, true];
-  private heard = Buffer.alloc(0);
+  private received = Buffer.alloc(0);
 
   static async start(kind: UsbKind): Promise<UsbDevice> {
     const device = new UsbDevice(kind);
@@ -18,10 +18,10 @@ export class UsbDevice implements RelayDevice {
   }
 
   private constructor(kind: UsbKind) {
-    const obey = { lcus: this.lcus, numato: this.numato, devantech: this.devantech }[kind];
+    const execute = { lcus: this.lcus, numato: this.numato, devantech: this.devantech }[kind];
     this.cable.onData = (bytes) => {
-      this.heard = Buffer.concat([this.heard, bytes]);
-      obey.call(this);
+      this.received = Buffer.concat([this.received, bytes]);
+      execute.call(this);
     };
   }
 
@@ -29,12 +29,12 @@ export class UsbDevice implements RelayDevice {
     return this.states[1] === true;
   }
 
-  leave(): Promise<void> {
-    this.heard = Buffer.alloc(0);
+  disconnect(): Promise<void> {
+    this.received = Buffer.alloc(0);
     return this.cable.pull();
   }
 
-  comeBack(): Promise<void> {
+  reconnect(): Promise<void> {
     return this.cable.plug();
   }
 
@@ -45,17 +45,17 @@ export class UsbDevice implements RelayDevice {
   private set(index: number, isOn: boolean): void {
     if (index >= this.states.length) return;
     this.states[index] = isOn;
-    if (index === 1) this.orders.push(isOn);
+    if (index === 1) this.commands.push(isOn);
   }
 
   private take(bytes: number): Buffer {
-    const taken = this.heard.subarray(0, bytes);
-    this.heard = this.heard.subarray(bytes);
+    const taken = this.received.subarray(0, bytes);
+    this.received = this.received.subarray(bytes);
     return taken;
   }
 
   private lcus(): void {
-    while (this.heard.length >= 4) {
+    while (this.received.length >= 4) {
       const [start = 0, relay = 0, operation = 0, sum] = this.take(4);
       const isRight = start === 0xa0 && sum === ((start + relay + operation) & 0xff);
       if (isRight) this.set(relay - 1, operation === 1);
@@ -63,7 +63,7 @@ export class UsbDevice implements RelayDevice {
   }
 
   private devantech(): void {
-    for (const byte of this.take(this.heard.length)) {
+    for (const byte of this.take(this.received.length)) {
       if (byte >= 0x65 && byte <= 0x6c) this.set(byte - 0x65, true);
       if (byte >= 0x6f && byte <= 0x76) this.set(byte - 0x6f, false);
       if (byte !== 0x5b) continue;
@@ -73,7 +73,7 @@ export class UsbDevice implements RelayDevice {
   }
 
   private numato(): void {
-    for (let end = this.heard.indexOf(13); end !== -1; end = this.heard.indexOf(13)) {
+    for (let end = this.received.indexOf(13); end !== -1; end = this.received.indexOf(13)) {
       const line = this.take(end + 1)
         .toString()
         .trim();

@@ -80,10 +80,10 @@ export class LeaderKiller {
     const { signal } = this.stopping;
     if (signal.aborted) return Promise.resolve(false);
     return new Promise((resolve) => {
-      const end = (goOn: boolean): void => {
+      const end = (shouldContinue: boolean): void => {
         clearTimeout(timer);
         signal.removeEventListener('abort', interrupted);
-        resolve(goOn);
+        resolve(shouldContinue);
       };
       const interrupted = (): void => end(false);
       const timer = setTimeout(() => end(true), Math.max(0, forMs));

@@ -17,7 +17,7 @@ import { OsDisk, writtenBytes } from '../../../node/log/os-disk.ts';
 import { systemClock } from '../../../node/net/system-clock.ts';
 import type { PeerRuntimeOptions } from '../../../node/runtime/peer-options.ts';
 import { PeerRuntime } from '../../../node/runtime/peer-runtime.ts';
-import type { InnerClients } from '../../../node/sessions/inner-clients.ts';
+import type { InProcessClients } from '../../../node/sessions/inner-clients.ts';
 import { eventually, RecordingLog } from '../net/ports.ts';
 import { claimPorts } from '../system/processes.ts';
 import { type ServerLine, serverLines } from './ensemble.ts';
@@ -40,7 +40,7 @@ export class LocalPeer {
   readonly clientPort: number;
   readonly log = new RecordingLog();
   readonly runtime: PeerRuntime;
-  private opened: InnerClients | null = null;
+  private opened: InProcessClients | null = null;
   /** Why it halted, if it did. */
   halted: string | null = null;
   private readonly lock: { release(): void };
@@ -81,14 +81,14 @@ export class LocalPeer {
     const words = new FourLetterService(server, runtime.clients.slices, this.log);
   }
 
-  get inner(): InnerClients {
+  get inner(): InProcessClients {
     if (this.opened === null) throw new Error(`peer ${this.sid} has not been started`);
     return this.opened;
   }
 
   async start(): Promise<void> {
     await this.runtime.start();
-    this.opened = await this.runtime.openInner();
+    this.opened = await this.runtime.openInProcessClients();
   }
 
   /** Idempotent. */

@@ -30,7 +30,7 @@ const OWN = '/zookeeper/config';
 const MARK = /^0x(?:8000000000000000|ff[0-9a-f]{14})$/;
 
 /** Converts stored znodes to the form that clients see. */
-export function asTold(znodes: PeerContent['znodes']): PeerContent['znodes'] {
+export function asSeenByClients(znodes: PeerContent['znodes']): PeerContent['znodes'] {
   return Object.fromEntries(
     Object.entries(znodes).map(([path, { ephemeralOwner, ...rest }]) => {
       return [
@@ -42,7 +42,7 @@ export function asTold(znodes: PeerContent['znodes']): PeerContent['znodes'] {
 }
 
 /** Reads all znodes through `client`. */
-export async function znodesBehind(client: ZooKeeperClient): Promise<PeerContent['znodes']> {
+export async function readZnodes(client: ZooKeeperClient): Promise<PeerContent['znodes']> {
   return plainZnodes((await readTree(client)).values());
 }
 

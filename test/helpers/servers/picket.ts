@@ -4,7 +4,7 @@ import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import { FORGETS_FAULTS } from '../boards/forgets-faults.ts';
-import { claimPorts, endWithUs, SOURCE_MAPS } from '../system/processes.ts';
+import { claimPorts, killOnExit, SOURCE_MAPS } from '../system/processes.ts';
 import { type EnsembleServer, ProcessEnsemble, type ProcessEnsembleOptions } from './ensemble.ts';
 
 /** The repository root, resolved from the compiled file in dist. */
@@ -32,7 +32,7 @@ export interface PicketOptions extends ProcessEnsembleOptions {
   /** Node.js flags; the default is SOURCE_MAPS. */
   readonly nodeFlags?: readonly string[];
   /** Creates the `initialize` file, so that a majority can start without the others. */
-  readonly areVouchedFor?: boolean;
+  readonly hasBootstrapMarker?: boolean;
   /** A command prefix for each server, such as `unshare` with its options. */
   readonly within?: (sid: number) => readonly string[];
   /** `ulimit -n` for the servers. */
@@ -81,7 +81,7 @@ export class PicketEnsemble extends ProcessEnsemble<PicketOptions> {
   }
 
   protected prepareServer({ sid }: EnsembleServer, dataDir: string): readonly string[] {
-    if (this.options.areVouchedFor === true) fs.writeFileSync(path.join(dataDir, 'initialize'), '');
+    if (this.options.hasBootstrapMarker === true) fs.writeFileSync(path.join(dataDir, 'initialize'), '');
     return this.options.configOf?.(sid) ?? [];
   }
 
@@ -98,7 +98,7 @@ export class PicketEnsemble extends ProcessEnsemble<PicketOptions> {
       env: { ...process.env, ...FORGETS_FAULTS, PICKET_LOG_LEVEL: 'info', ...this.options.env },
     });
     fs.closeSync(log);
-    endWithUs(child);
+    killOnExit(child);
     return child;
   }
 

@@ -69,10 +69,10 @@ export class LiveEnsemble {
   }
 
   /** Runs until the predicate holds for every board's tree. */
-  async untilTrees(areSo: (tree: DataTree) => boolean): Promise<void> {
+  async untilTrees(predicate: (tree: DataTree) => boolean): Promise<void> {
     const { boards } = this.ensemble;
     await this.runUntil(() =>
-      boards.every(({ peer }) => peer !== null && areSo(peer.replica.tree)),
+      boards.every(({ peer }) => peer !== null && predicate(peer.replica.tree)),
     );
   }
 

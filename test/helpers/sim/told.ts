@@ -24,7 +24,7 @@ export function zxidOf(counter: number): Zxid {
   return makeZxid(EPOCH, counter);
 }
 
-export class Told {
+export class HistoryBuilder {
   readonly scene: Scene;
   readonly agreement: Agreement;
   readonly history = new ClientHistory();

@@ -85,7 +85,7 @@ export class VirtualClock implements Clock {
     };
   }
 
-  afterTurn(action: () => void): void {
+  afterIteration(action: () => void): void {
     this.time.at(this.time.nowMs, action);
   }
 }

@@ -44,7 +44,7 @@ export class SimDisk implements Disk {
   /** If set, the next file flush fails and leaves the pages in this state. */
   flushFault: 'pages kept' | 'pages dropped' | null = null;
   /** The device accepts writes but does not store them, like a worn-out SD card. */
-  isForgetful = false;
+  dropsWrites = false;
   /** Called after each rename. */
   onRenamed: ((from: string, to: string) => void) | null = null;
   private readonly rotten = new SimRot();
@@ -173,13 +173,13 @@ export class SimDisk implements Disk {
    * shares memory with this disk, so the next write invalidates it.
    */
   durable(): SimDisk {
-    const lean = new SimDisk();
+    const view = new SimDisk();
     const inodes = new Map<Inode, Inode>();
     for (const [name, directory] of this.directories) {
-      lean.directories.set(name, directory.durable(inodes));
+      view.directories.set(name, directory.durable(inodes));
     }
     this.rotten.copy(inodes).heal();
-    return lean;
+    return view;
   }
 
   listSync(directory: string): string[] {
@@ -262,15 +262,15 @@ export class SimDisk implements Disk {
     this.submit(() => this.syncDirectorySync(directory), done);
   }
 
-  readMedium(path: string, offset: number, length: number, done: ReadDone): void {
+  readDirect(path: string, offset: number, length: number, done: ReadDone): void {
     this.submit(
-      () => this.readMediumSync(path, offset, length),
+      () => this.readDirectSync(path, offset, length),
       (error, bytes) => done(error, bytes ?? null),
     );
   }
 
-  readMediumSync(path: string, offset: number, length: number): Uint8Array {
-    return this.inode(path).onMedium(offset, length);
+  readDirectSync(path: string, offset: number, length: number): Uint8Array {
+    return this.inode(path).readStored(offset, length);
   }
 
   /** Does no I/O, so it completes synchronously and is not counted as an operation. */
@@ -324,7 +324,7 @@ export class SimDisk implements Disk {
   }
 
   /** The number of bytes by which the file may grow. */
-  roomFor({ size }: Inode): number {
+  growthLimit({ size }: Inode): number {
     if (this.isFull) return Math.ceil(size / SECTOR_BYTES) * SECTOR_BYTES - size;
     return this.freeBytesSync();
   }
@@ -338,7 +338,7 @@ export class SimDisk implements Disk {
       else inode.dropDirty();
       throw simError('EIO', path);
     }
-    if (this.isForgetful) inode.forgetDirty();
+    if (this.dropsWrites) inode.forgetDirty();
     else inode.sync();
     this.flushes += 1;
   }

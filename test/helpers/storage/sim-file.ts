@@ -51,7 +51,7 @@ export class SimFile implements DiskFile {
     this.disk.operate('write', () => {
       const bytes = Buffer.concat(buffers);
       const growth = Math.max(0, offset + bytes.length - this.inode.size);
-      const lacking = Math.max(0, growth - this.disk.roomFor(this.inode));
+      const lacking = Math.max(0, growth - this.disk.growthLimit(this.inode));
       // Like `writev`, write as much as fits.
       if (lacking < bytes.length)
         this.inode.write(bytes.subarray(0, -lacking || undefined), offset);

@@ -11,36 +11,36 @@ export type Change =
 export class SimDirectory {
   /** The entries visible to readers. */
   files = new Map<string, Inode>();
-  private medium = new Map<string, Inode>();
+  private stored = new Map<string, Inode>();
   private unsynced: Change[] = [];
 
   change(change: Change): void {
-    carryOut(this.files, change);
+    applyChange(this.files, change);
     this.unsynced.push(change);
   }
 
   sync(): void {
-    this.medium = new Map(this.files);
+    this.stored = new Map(this.files);
     this.unsynced = [];
   }
 
   /** Keeps a random subset of the changes since the last sync. */
   powerCut(prng: Prng): void {
-    for (const change of this.unsynced) if (prng.oneIn(2)) carryOut(this.medium, change);
-    this.files = new Map(this.medium);
+    for (const change of this.unsynced) if (prng.oneIn(2)) applyChange(this.stored, change);
+    this.files = new Map(this.stored);
     this.unsynced = [];
   }
 
   /** The state after a power loss that drops all unflushed changes: see Inode. */
   durable(inodes: Map<Inode, Inode>): SimDirectory {
-    const lean = new SimDirectory();
-    for (const [name, inode] of this.medium) {
+    const view = new SimDirectory();
+    for (const [name, inode] of this.stored) {
       const copy = inodes.get(inode) ?? inode.durable();
       inodes.set(inode, copy);
-      lean.medium.set(name, copy);
+      view.stored.set(name, copy);
     }
-    lean.files = new Map(lean.medium);
-    return lean;
+    view.files = new Map(view.stored);
+    return view;
   }
 
   clone(inodes: Map<Inode, Inode>): SimDirectory {
@@ -53,7 +53,7 @@ export class SimDirectory {
       new Map(Array.from(map, ([name, inode]) => [name, copyOf(inode)]));
     const copy = new SimDirectory();
     copy.files = copyMap(this.files);
-    copy.medium = copyMap(this.medium);
+    copy.stored = copyMap(this.stored);
     copy.unsynced = this.unsynced.map((change) =>
       change.type === 'unlink' ? change : { ...change, inode: copyOf(change.inode) },
     );
@@ -61,7 +61,7 @@ export class SimDirectory {
   }
 }
 
-function carryOut(files: Map<string, Inode>, change: Change): void {
+function applyChange(files: Map<string, Inode>, change: Change): void {
   switch (change.type) {
     case 'link':
       files.set(change.name, change.inode);
@@ -78,7 +78,7 @@ function carryOut(files: Map<string, Inode>, change: Change): void {
 
 export class Inode {
   private cache: Uint8Array = new Uint8Array();
-  private medium: Uint8Array = new Uint8Array();
+  private stored: Uint8Array = new Uint8Array();
   private dirty = new Set<number>();
   /** The intermediate contents of sectors written twice since the last flush. */
   private between = new Map<number, Uint8Array>();
@@ -112,10 +112,10 @@ export class Inode {
   }
 
   sync(): void {
-    if (this.dirty.size > 0 || this.medium.length !== this.cache.length) {
-      const medium = grown(this.medium, this.cache.length);
-      for (const sector of this.dirty) copySector(this.cache, medium, sector);
-      this.medium = medium;
+    if (this.dirty.size > 0 || this.stored.length !== this.cache.length) {
+      const stored = grown(this.stored, this.cache.length);
+      for (const sector of this.dirty) copySector(this.cache, stored, sector);
+      this.stored = stored;
     }
     this.settle();
   }
@@ -127,20 +127,20 @@ export class Inode {
 
   /** Discards the dirty pages, so that reads return the stored data. */
   dropDirty(): void {
-    this.cache = this.medium.slice();
+    this.cache = this.stored.slice();
     this.settle();
   }
 
   /** Corrupts the stored bytes. With `isCached`, the page cache keeps the old ones. */
   rot(offset: number, bytes: Uint8Array, isCached: boolean): void {
     this.own();
-    this.medium.set(bytes, offset);
+    this.stored.set(bytes, offset);
     if (!isCached) this.cache.set(bytes, offset);
   }
 
   /** Reads the stored bytes. */
-  onMedium(offset: number, length: number): Uint8Array {
-    return this.medium.slice(offset, offset + length);
+  readStored(offset: number, length: number): Uint8Array {
+    return this.stored.slice(offset, offset + length);
   }
 
   /** Reads the cached bytes. */
@@ -152,36 +152,36 @@ export class Inode {
     // Keep everything, nothing or a mixture. The size and the sectors survive independently.
     const mode = prng.below(4);
     const survives = (): boolean => mode === 0 || (mode !== 1 && prng.oneIn(2));
-    const growth = this.cache.length - this.medium.length;
-    let size = this.medium.length;
+    const growth = this.cache.length - this.stored.length;
+    let size = this.stored.length;
     if (this.dirty.size > 0 && growth > 0 && mode !== 1) {
       size += mode === 0 ? growth : prng.below(growth + 1);
     }
-    const medium = resized(this.medium, Math.max(size, this.medium.length));
+    const stored = resized(this.stored, Math.max(size, this.stored.length));
     for (const sector of this.dirty) {
       const earlier = this.between.get(sector);
-      if (survives()) copySector(this.cache, medium, sector);
+      if (survives()) copySector(this.cache, stored, sector);
       else if (earlier !== undefined && mode !== 1 && prng.oneIn(2)) {
         const start = sector * SECTOR_BYTES;
-        if (start < medium.length) medium.set(earlier.subarray(0, medium.length - start), start);
+        if (start < stored.length) stored.set(earlier.subarray(0, stored.length - start), start);
       }
     }
-    this.medium = medium;
-    this.cache = medium.slice();
+    this.stored = stored;
+    this.cache = stored.slice();
     this.settle();
   }
 
   replace(content: Uint8Array): void {
     // The slice of a Buffer is not a copy.
     this.cache = new Uint8Array(content);
-    this.medium = new Uint8Array(content);
+    this.stored = new Uint8Array(content);
     this.settle();
   }
 
   clone(): Inode {
     const copy = new Inode();
     copy.cache = this.cache.slice();
-    copy.medium = this.medium.slice();
+    copy.stored = this.stored.slice();
     copy.dirty = new Set(this.dirty);
     copy.between = new Map(this.between);
     return copy;
@@ -192,18 +192,18 @@ export class Inode {
    * the next write invalidates it.
    */
   durable(): Inode {
-    const lean = new Inode();
-    lean.cache = this.medium;
-    lean.medium = this.medium;
-    lean.isBorrowed = true;
-    return lean;
+    const view = new Inode();
+    view.cache = this.stored;
+    view.stored = this.stored;
+    view.isBorrowed = true;
+    return view;
   }
 
   private own(): void {
     if (!this.isBorrowed) return;
     this.isBorrowed = false;
     this.cache = this.cache.slice();
-    this.medium = this.medium.slice();
+    this.stored = this.stored.slice();
   }
 
   private settle(): void {
@@ -225,9 +225,9 @@ function copySector(from: Uint8Array, to: Uint8Array, sector: number): void {
 /** Grows the array to `length`, with spare capacity because a journal is written in small steps. */
 function grown(bytes: Uint8Array, length: number): Uint8Array {
   if (length <= bytes.length) return bytes;
-  const room = bytes.buffer.byteLength - bytes.byteOffset;
+  const capacity = bytes.buffer.byteLength - bytes.byteOffset;
   // The spare capacity was never written, so it reads as zeros.
-  if (length <= room) return new Uint8Array(bytes.buffer, bytes.byteOffset, length);
+  if (length <= capacity) return new Uint8Array(bytes.buffer, bytes.byteOffset, length);
   const copy = new Uint8Array(2 * length).subarray(0, length);
   copy.set(bytes);
   return copy;

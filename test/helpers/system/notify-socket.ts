@@ -17,24 +17,24 @@ while (defined recv(S, $message, 4096, 0)) { print "$message\\n" }`;
 
 /** Why the socket is unavailable, or undefined. */
 export function notifyMissing(): string | undefined {
-  const isThere = ['systemd-notify', 'perl'].every((it) => {
+  const isInstalled = ['systemd-notify', 'perl'].every((it) => {
     return spawnSync(it, ['--version'], { stdio: 'ignore' }).status === 0;
   });
-  return isThere ? undefined : 'needs systemd-notify and perl';
+  return isInstalled ? undefined : 'needs systemd-notify and perl';
 }
 
 export class NotifySocket {
-  readonly heard: Program;
+  readonly listener: Program;
   private readonly directory = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-notify-'));
 
   static async listen(): Promise<NotifySocket> {
     const socket = new NotifySocket();
-    await socket.heard.waitFor(/listening/);
+    await socket.listener.waitFor(/listening/);
     return socket;
   }
 
   private constructor() {
-    this.heard = new Program('perl', ['-e', LISTENER, this.address]);
+    this.listener = new Program('perl', ['-e', LISTENER, this.address]);
   }
 
   private get address(): string {
@@ -47,7 +47,7 @@ export class NotifySocket {
   }
 
   async close(): Promise<void> {
-    await this.heard.stop();
+    await this.listener.stop();
     fs.rmSync(this.directory, { recursive: true, force: true });
   }
 }

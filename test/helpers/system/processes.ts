@@ -36,7 +36,7 @@ const started = new Set<ChildProcess>();
 const claims = new Set<string>();
 
 /** Kills every program started here that is still running, for example after a failed test. */
-export function endAll(): void {
+export function killAll(): void {
   for (const child of started) signalGroup(child, 'SIGKILL');
 }
 
@@ -51,18 +51,18 @@ function signalGroup(child: ChildProcess, signal: NodeJS.Signals): void {
 }
 
 process.on('exit', () => {
-  endAll();
+  killAll();
   for (const file of claims) fs.rmSync(file, { force: true });
 });
 for (const signal of ['SIGINT', 'SIGTERM'] as const) {
   process.once(signal, () => {
-    endAll();
+    killAll();
     process.exit(1);
   });
 }
 
 /** Kills `child` when this process exits. */
-export function endWithUs(child: ChildProcess): void {
+export function killOnExit(child: ChildProcess): void {
   started.add(child);
   child.once('exit', () => started.delete(child));
 }
@@ -87,7 +87,7 @@ export class Program {
       env: { ...process.env, ...options.env },
       ...(options.cwd === undefined ? {} : { cwd: options.cwd }),
     });
-    endWithUs(this.child);
+    killOnExit(this.child);
     for (const stream of [this.child.stdout, this.child.stderr]) {
       stream.setEncoding('utf8').on('data', (chunk: string) => {
         this.text += chunk;
@@ -131,11 +131,11 @@ export class Program {
     return new Promise((resolve, reject) => {
       const finish = (outcome: RegExpExecArray | string): void => {
         clearTimeout(timer);
-        this.watchers.delete(look);
+        this.watchers.delete(check);
         if (typeof outcome !== 'string') resolve(outcome);
         else reject(new Error(`${this.name}: ${outcome} ${pattern}; it printed:\n${this.text}`));
       };
-      const look = (): void => {
+      const check = (): void => {
         const match = pattern.exec(this.text.slice(this.consumed));
         if (match !== null) {
           this.consumed += match.index + match[0].length;
@@ -145,8 +145,8 @@ export class Program {
         }
       };
       const timer = setTimeout(() => finish(`did not print within ${timeoutMs} ms`), timeoutMs);
-      this.watchers.add(look);
-      look();
+      this.watchers.add(check);
+      check();
     });
   }
 
@@ -168,7 +168,7 @@ export class Program {
   }
 
   private wake(): void {
-    for (const look of [...this.watchers]) look();
+    for (const check of [...this.watchers]) check();
   }
 }
 

@@ -87,7 +87,7 @@ export class LeaderBench {
         },
         sync: () => assert.fail(),
         send: (_link, message) => this.sent.push(message),
-        cutOff: () => assert.fail(),
+        disconnect: () => assert.fail(),
         resign: () => assert.fail(),
       },
       clients: { syncDone: () => undefined, revalidated: () => undefined },
@@ -113,8 +113,8 @@ export class LeaderBench {
   /** Whether a session can be resumed on learner `sid`. */
   revalidates(sid: number, session: SessionId, timeoutMs: number): boolean {
     this.service?.fromLearner(sid, sid, { type: 'revalidate', session, timeoutMs });
-    const answer = this.sent.at(-1);
-    return answer?.type === 'revalidated' && answer.isValid;
+    const response = this.sent.at(-1);
+    return response?.type === 'revalidated' && response.isValid;
   }
 
   private last(): Proposed {

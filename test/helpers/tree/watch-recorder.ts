@@ -11,14 +11,14 @@ export const NAME_OF = Object.fromEntries(
   Object.entries(WatchEventType).map(([name, type]) => [type, name]),
 );
 
-export class Recorder implements Watcher {
-  readonly heard: string[] = [];
+export class WatchRecorder implements Watcher {
+  readonly events: string[] = [];
   /** The ACL passed with each event. */
-  readonly lists: (AclList | null)[] = [];
+  readonly acls: (AclList | null)[] = [];
 
   deliver(type: WatchEventType, path: string, zxid: number, acl: AclList | null): void {
-    this.heard.push(`${NAME_OF[type]} ${path} ${zxid}`);
-    this.lists.push(acl);
+    this.events.push(`${NAME_OF[type]} ${path} ${zxid}`);
+    this.acls.push(acl);
   }
 }
 
@@ -27,5 +27,5 @@ export function setUp(...paths: readonly string[]) {
   for (const path of paths) driver.write(create(path));
   const watches = new WatchTable();
   driver.tree.listener = watches;
-  return { driver, watches, client: new Recorder(), next: driver.tree.lastZxid + 1 };
+  return { driver, watches, client: new WatchRecorder(), next: driver.tree.lastZxid + 1 };
 }

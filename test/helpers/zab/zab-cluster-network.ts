@@ -12,11 +12,11 @@ import type { ClusterNode } from './zab-cluster-node.ts';
 
 interface Link {
   readonly id: number;
-  readonly dialler: number;
+  readonly dialer: number;
   readonly acceptor: number;
   isOpen: boolean;
   /** The time of the last delivery in each direction, to keep packets in order. */
-  readonly lastAtMs: { toAcceptor: number; toDialler: number };
+  readonly lastAtMs: { toAcceptor: number; toDialer: number };
 }
 
 export interface NetworkHost {
@@ -39,7 +39,7 @@ export class ClusterNetwork {
   cut(a: number, b: number): void {
     this.cuts.add(pair(a, b));
     for (const link of this.links.values()) {
-      if (pair(link.dialler, link.acceptor) === pair(a, b)) this.break(link, 'partition');
+      if (pair(link.dialer, link.acceptor) === pair(a, b)) this.break(link, 'partition');
     }
   }
 
@@ -53,7 +53,7 @@ export class ClusterNetwork {
 
   breakAllOf(sid: number): void {
     for (const link of this.links.values()) {
-      if (link.dialler === sid || link.acceptor === sid) this.break(link, 'crashed');
+      if (link.dialer === sid || link.acceptor === sid) this.break(link, 'crashed');
     }
   }
 
@@ -77,10 +77,10 @@ export class ClusterNetwork {
       const { nowMs } = this.host.time;
       const link: Link = {
         id: this.nextLink,
-        dialler: node.sid,
+        dialer: node.sid,
         acceptor: sid,
         isOpen: true,
-        lastAtMs: { toAcceptor: nowMs, toDialler: nowMs },
+        lastAtMs: { toAcceptor: nowMs, toDialer: nowMs },
       };
       this.nextLink += 1;
       this.links.set(link.id, link);
@@ -92,9 +92,9 @@ export class ClusterNetwork {
   send(node: ClusterNode, id: number, message: ZabMessage): void {
     const link = this.links.get(id);
     if (link === undefined || !link.isOpen) return;
-    const isDialler = link.dialler === node.sid;
-    const direction = isDialler ? 'toAcceptor' : 'toDialler';
-    const target = this.host.node(isDialler ? link.acceptor : link.dialler);
+    const isDialer = link.dialer === node.sid;
+    const direction = isDialer ? 'toAcceptor' : 'toDialer';
+    const target = this.host.node(isDialer ? link.acceptor : link.dialer);
     const atMs = Math.max(link.lastAtMs[direction], this.host.time.nowMs + this.delay());
     link.lastAtMs[direction] = atMs;
     this.host.time.at(atMs, () => {
@@ -120,7 +120,7 @@ export class ClusterNetwork {
     if (!link.isOpen) return;
     link.isOpen = false;
     this.links.delete(link.id);
-    for (const sid of [link.dialler, link.acceptor]) {
+    for (const sid of [link.dialer, link.acceptor]) {
       if (sid === by) continue;
       const node = this.host.node(sid);
       this.later(node, 0, 30, () => {

@@ -25,7 +25,7 @@ export interface ClusterOptions {
   readonly observers?: number;
   readonly journals?: ReadonlyMap<number, readonly JournalRecord[]>;
   /** Peers that run an earlier version, which neither stores nor checks voter lists. */
-  readonly early?: ReadonlySet<number>;
+  readonly legacy?: ReadonlySet<number>;
   /** Replaces the majority rule, to demonstrate how other rules fail. */
   readonly containsQuorum?: (sids: ReadonlySet<number>) => boolean;
 }
@@ -82,10 +82,10 @@ export class ZabCluster {
     this.note(`${sid} recovers ${describe(node.tree)}, logged ${state.entries.length}`);
     const voters = node.voters === null ? {} : { voters: node.voters };
     const known = node.lastKnown === null ? {} : { participants: node.lastKnown, observers: 0 };
-    const isEarly = this.options.early?.has(sid) === true;
+    const isLegacy = this.options.legacy?.has(sid) === true;
     const config = {
       ...zabConfig({ ...this.options, sid, ...voters, ...known }),
-      ...(isEarly ? { isStandalone: true } : {}),
+      ...(isLegacy ? { isStandalone: true } : {}),
       ...(node.usesIds ? { newEnsembleId: `${sid}.${node.incarnation}` } : {}),
     };
     const ensemble = node.usesIds ? node.ensemble : null;
@@ -178,13 +178,13 @@ export class ZabCluster {
     );
   }
 
-  private input(node: ClusterNode, said: Input): void {
+  private input(node: ClusterNode, received: Input): void {
     if (node.peer === null) return;
-    const input = this.options.early?.has(node.sid) === true ? withoutLists(said) : said;
+    const input = this.options.legacy?.has(node.sid) === true ? withoutLists(received) : received;
     const { peer, incarnation } = node;
     const outputs = peer.step(this.nowMs, input);
     for (const output of outputs) {
-      if (node.incarnation === incarnation) this.carryOut(node, output);
+      if (node.incarnation === incarnation) this.execute(node, output);
     }
     const deadline = peer.deadlineMs;
     if (deadline === Number.POSITIVE_INFINITY) return;
@@ -193,7 +193,7 @@ export class ZabCluster {
     });
   }
 
-  private carryOut(node: ClusterNode, output: Output): void {
+  private execute(node: ClusterNode, output: Output): void {
     switch (output.type) {
       case 'notify':
         return this.network.notify(node, output.to, output.notification);

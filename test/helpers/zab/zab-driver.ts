@@ -80,7 +80,7 @@ export class PeerDriver {
     return this;
   }
 
-  hear(from: number, notification: Partial<Notification>): string[] {
+  receiveVote(from: number, notification: Partial<Notification>): string[] {
     return this.step({ type: 'notification', from, notification: vote(notification) });
   }
 
@@ -125,7 +125,7 @@ export class PeerDriver {
     const mine = { leader: this.sid, zxid: history.last, peerEpoch: history.currentEpoch };
     const outputs: string[] = [];
     for (let sid = 1; sid <= this.participants; sid += 1) {
-      if (sid !== this.sid) outputs.push(...this.hear(sid, mine));
+      if (sid !== this.sid) outputs.push(...this.receiveVote(sid, mine));
     }
     assert.equal(this.peer.state, PeerState.leading);
     return outputs;
@@ -169,8 +169,8 @@ export class LearnerDriver extends PeerDriver {
     if (!this.hasStarted) this.start();
     const { history } = this.peer;
     const formed = { leader: 2, zxid: history.last, peerEpoch: history.currentEpoch };
-    this.hear(3, { ...formed, state: PeerState.following });
-    const outputs = this.hear(2, { ...formed, state: PeerState.leading });
+    this.receiveVote(3, { ...formed, state: PeerState.following });
+    const outputs = this.receiveVote(2, { ...formed, state: PeerState.leading });
     assert.equal(this.peer.leaderSid, 2);
     return outputs;
   }
@@ -180,7 +180,7 @@ export class LearnerDriver extends PeerDriver {
   }
 
   /** Delivers messages from the leader in order. Returns the outputs of the last one. */
-  said(...messages: readonly ZabMessage[]): string[] {
+  receive(...messages: readonly ZabMessage[]): string[] {
     let outputs: string[] = [];
     for (const message of messages) outputs = this.message(5, message);
     return outputs;
@@ -190,7 +190,7 @@ export class LearnerDriver extends PeerDriver {
   promised(epoch: number, trailer: Trailer = {}): string[] {
     this.follow();
     this.connect();
-    this.said({ ...leaderInfo(epoch), ...trailer });
+    this.receive({ ...leaderInfo(epoch), ...trailer });
     return this.durable();
   }
 
@@ -198,9 +198,9 @@ export class LearnerDriver extends PeerDriver {
   serving(epoch: number, trailer: Trailer = {}): string[] {
     this.promised(epoch, trailer);
     const zxid = this.peer.history.last;
-    this.said({ type: 'diff', zxid }, newLeader(epoch));
+    this.receive({ type: 'diff', zxid }, newLeader(epoch));
     this.durable();
-    const outputs = this.said({ type: 'upToDate' });
+    const outputs = this.receive({ type: 'upToDate' });
     assert.equal(this.peer.isServing, true);
     return outputs;
   }
@@ -215,7 +215,7 @@ export function leaderInfo(epoch: number) {
 }
 
 /** Parses `DIFF 1.6`, `TRUNC 1.6`, `PROPOSAL 1.6`, `COMMIT 1.6`, `INFORM 1.6` or `SNAP 1.6`. */
-export function say(text: string): ZabMessage {
+export function leaderMessage(text: string): ZabMessage {
   const [type = '', at = ''] = text.toLowerCase().split(' ');
   const zxid = parseZxid(at);
   switch (type) {

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import type { JournalRecord } from '../../../node/core/zab/journal-record.ts';
 import type { ZabMessage } from '../../../node/core/zab/messages.ts';
 import { COUNTER_MAX, makeZxid } from '../../../node/core/zxid.ts';
-import { newLeader, say } from './zab-driver.ts';
+import { newLeader, leaderMessage } from './zab-driver.ts';
 import { ZabLab } from './zab-lab.ts';
 import { expectThat, sidsOf } from './zab-lab-expectations.ts';
 import { entries, entriesText, journalText, parseZxid } from './zab-text.ts';
@@ -46,8 +46,8 @@ const COMMANDS: Readonly<Record<string, Command>> = {
     assert.ok(leading && epoch);
     Object.assign(leading, { lastProposed: makeZxid(epoch, COUNTER_MAX) });
   },
-  resign: (lab, rest) => lab.ask(Number(rest), 'resign'),
-  replace: (lab, rest) => lab.ask(Number(rest), 'handOver'),
+  resign: (lab, rest) => lab.requestStepDown(Number(rest), 'resign'),
+  replace: (lab, rest) => lab.requestStepDown(Number(rest), 'handOver'),
   forge,
   show,
   expect: expectThat,
@@ -134,7 +134,7 @@ function messageOf(text: string): ZabMessage {
   if (word === 'UPTODATE') return { type: 'upToDate' };
   if (word === 'NEWLEADER') return newLeader(Number(rest));
   if (word === 'ACK') return { type: 'ack', zxid: parseZxid(rest) };
-  return say(text);
+  return leaderMessage(text);
 }
 
 function show(lab: ZabLab): void {

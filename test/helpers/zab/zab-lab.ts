@@ -35,7 +35,7 @@ interface Event {
 
 interface Link {
   readonly id: number;
-  readonly dialler: number;
+  readonly dialer: number;
   readonly acceptor: number;
 }
 
@@ -87,7 +87,7 @@ export class ZabLab {
     node.incarnation += 1;
     const state = node.recover();
     const logged = entriesText(state.entries);
-    this.say(`${sid} starts with [${entriesText(node.tree)}] applied, [${logged}] logged`);
+    this.traceEvent(`${sid} starts with [${entriesText(node.tree)}] applied, [${logged}] logged`);
     const config = zabConfig({ ...this.options, sid });
     node.peer = new ZabPeer(config, state, { remembered: [voterListOf(config.verifier)] });
     node.role = 'looking';
@@ -102,7 +102,7 @@ export class ZabLab {
     node.role = 'looking';
     this.queue = this.queue.filter(({ channel }) => !isOwn(channel, sid));
     for (const link of [...this.links.values()]) {
-      if (link.dialler === sid || link.acceptor === sid) this.end(link, 'reset', sid);
+      if (link.dialer === sid || link.acceptor === sid) this.end(link, 'reset', sid);
     }
   }
 
@@ -111,7 +111,7 @@ export class ZabLab {
     for (const sid of this.nodes.keys()) this.sides.set(sid, -sid);
     for (const [side, sids] of groups.entries()) for (const sid of sids) this.sides.set(sid, side);
     for (const link of [...this.links.values()]) {
-      if (this.isCut(link.dialler, link.acceptor)) this.end(link, 'partition');
+      if (this.isCut(link.dialer, link.acceptor)) this.end(link, 'partition');
     }
     this.queue = this.queue.filter(({ channel }) => {
       const match = /^votes (\d+)->(\d+)$/.exec(channel);
@@ -126,7 +126,7 @@ export class ZabLab {
   /** Resets the connections between two peers. */
   reset(a: number, b: number): void {
     for (const link of [...this.links.values()]) {
-      if (pairOf(link) === pairOf({ dialler: a, acceptor: b })) this.end(link, 'reset');
+      if (pairOf(link) === pairOf({ dialer: a, acceptor: b })) this.end(link, 'reset');
     }
   }
 
@@ -141,7 +141,7 @@ export class ZabLab {
 
   /** Drops the queued events of a channel. */
   drop(channel: string): void {
-    for (const event of this.queue) if (event.channel === channel) this.say(`lost ${event.text}`);
+    for (const event of this.queue) if (event.channel === channel) this.traceEvent(`lost ${event.text}`);
     this.queue = this.queue.filter((event) => event.channel !== channel);
   }
 
@@ -161,7 +161,7 @@ export class ZabLab {
     });
     const [event] = index === -1 ? [] : this.queue.splice(index, 1);
     if (event === undefined) return false;
-    if (event.text !== '') this.say(event.text);
+    if (event.text !== '') this.traceEvent(event.text);
     event.run();
     return true;
   }
@@ -187,21 +187,21 @@ export class ZabLab {
     assert.equal(node.role, 'leading', `peer ${sid} does not lead`);
     const zxid = node.peer?.nextZxid() ?? null;
     // The epoch is exhausted: resign, as the runtime does.
-    if (zxid === null) return this.ask(sid, 'resign');
+    if (zxid === null) return this.requestStepDown(sid, 'resign');
     this.input(node, { type: 'propose', zxid, txn: new TextEncoder().encode(text) });
   }
 
   /** Injects a packet that `from` never sent, on the newest link between the two peers. */
   forge(from: number, to: number, message: ZabMessage): void {
-    const pair = pairOf({ dialler: from, acceptor: to });
+    const pair = pairOf({ dialer: from, acceptor: to });
     const link = [...this.links.values()].reverse().find((it) => pairOf(it) === pair);
     assert.ok(link, `there is no link ${from}->${to}`);
-    this.say(`${from}->${to} forged ${messageText(message)}`);
+    this.traceEvent(`${from}->${to} forged ${messageText(message)}`);
     this.input(this.node(to), { type: 'message', link: link.id, message });
   }
 
   /** Requests that the peer give up leadership. */
-  ask(sid: number, type: 'resign' | 'handOver'): void {
+  requestStepDown(sid: number, type: 'resign' | 'handOver'): void {
     this.input(this.node(sid), { type, reason: 'asked to', untilMs: this.nowMs });
   }
 
@@ -216,13 +216,13 @@ export class ZabLab {
     if (peer === null) return;
     const before = peer.state;
     const outputs = peer.step(this.nowMs, input);
-    if (peer.state !== before) this.came(node.sid, `is ${STATES[peer.state]}`);
+    if (peer.state !== before) this.traceEffect(node.sid, `is ${STATES[peer.state]}`);
     for (const output of outputs) {
-      if (node.incarnation === incarnation) this.carryOut(node, output);
+      if (node.incarnation === incarnation) this.execute(node, output);
     }
   }
 
-  private carryOut(node: ClusterNode, output: Output): void {
+  private execute(node: ClusterNode, output: Output): void {
     const { sid } = node;
     const broken = brokenRule(node, output, this.nodes.values(), (sids) => this.isQuorum(sids));
     if (broken !== null) this.brokenRules.push(`${sid}: ${broken}`);
@@ -244,22 +244,22 @@ export class ZabLab {
       case 'close': {
         const link = this.links.get(output.link);
         if (link === undefined) return;
-        this.came(sid, `closes the link ${link.dialler}->${link.acceptor}: ${output.reason}`);
+        this.traceEffect(sid, `closes the link ${link.dialer}->${link.acceptor}: ${output.reason}`);
         return this.end(link, 'closed', sid);
       }
       case 'log':
         return;
       case 'fromLearner':
         if (output.message.type === 'ping') return;
-        return this.came(sid, outputText(output));
+        return this.traceEffect(sid, outputText(output));
       default:
-        this.came(sid, outputText(output));
-        return this.keep(node, output);
+        this.traceEffect(sid, outputText(output));
+        return this.executeLocally(node, output);
     }
   }
 
   /** Handles the outputs that are local to the board. */
-  private keep(node: ClusterNode, output: Output): void {
+  private executeLocally(node: ClusterNode, output: Output): void {
     const { sid } = node;
     switch (output.type) {
       case 'append':
@@ -304,12 +304,12 @@ export class ZabLab {
     else if (entryText(fixed.entry) !== entryText(entry)) {
       const where = `where ${fixed.by} applied ${entryText(fixed.entry)}`;
       this.violations.push(`${node.sid} applied ${entryText(entry)} ${where}`);
-      this.came(node.sid, `TWO HISTORIES: ${this.violations.at(-1)}`);
+      this.traceEffect(node.sid, `TWO HISTORIES: ${this.violations.at(-1)}`);
     }
     node.tree.push(entry);
     if (node.role !== 'leading') return;
     this.acknowledged.push(entry);
-    this.came(node.sid, `acknowledges ${entryText(entry)} to its client`);
+    this.traceEffect(node.sid, `acknowledges ${entryText(entry)} to its client`);
   }
 
   private flush(node: ClusterNode): void {
@@ -330,11 +330,11 @@ export class ZabLab {
   private dial(node: ClusterNode, to: number, attempt: number): void {
     const target = this.node(to);
     if (target.peer === null || target.halted !== null || this.isCut(node.sid, to)) {
-      this.came(node.sid, 'is refused');
+      this.traceEffect(node.sid, 'is refused');
       this.input(node, { type: 'dialFailed', attempt, reason: 'refused' });
       return;
     }
-    const link: Link = { id: this.nextLink, dialler: node.sid, acceptor: to };
+    const link: Link = { id: this.nextLink, dialer: node.sid, acceptor: to };
     this.nextLink += 1;
     this.links.set(link.id, link);
     this.input(target, { type: 'linkAccepted', link: link.id });
@@ -344,7 +344,7 @@ export class ZabLab {
   private send(node: ClusterNode, id: number, message: ZabMessage): void {
     const link = this.links.get(id);
     if (link === undefined) return;
-    const to = link.dialler === node.sid ? link.acceptor : link.dialler;
+    const to = link.dialer === node.sid ? link.acceptor : link.dialer;
     const channel = `${node.sid}->${to}`;
     // Pings would clutter the trace.
     const text = message.type === 'ping' ? '' : `${channel} ${messageText(message)}`;
@@ -362,11 +362,11 @@ export class ZabLab {
   private end(link: Link, reason: string, by = -1): void {
     this.links.delete(link.id);
     for (const event of this.queue) {
-      if (event.link === link.id && event.text !== '') this.say(`lost ${event.text}`);
+      if (event.link === link.id && event.text !== '') this.traceEvent(`lost ${event.text}`);
     }
     this.queue = this.queue.filter((event) => event.link !== link.id);
-    for (const sid of [link.dialler, link.acceptor]) {
-      const other = sid === link.dialler ? link.acceptor : link.dialler;
+    for (const sid of [link.dialer, link.acceptor]) {
+      const other = sid === link.dialer ? link.acceptor : link.dialer;
       if (sid === by) continue;
       this.enqueue(`end ${sid}`, `${sid} loses the link to ${other}`, () => {
         this.input(this.node(sid), { type: 'linkDown', link: link.id, reason });
@@ -391,11 +391,11 @@ export class ZabLab {
     return this.sides.size > 0 && this.sides.get(a) !== this.sides.get(b);
   }
 
-  private say(text: string): void {
+  private traceEvent(text: string): void {
     this.trace.push(text);
   }
 
-  private came(sid: number, text: string): void {
+  private traceEffect(sid: number, text: string): void {
     this.trace.push(`    ${sid} ${text}`);
   }
 }
@@ -404,8 +404,8 @@ function deadlineOf(node: ClusterNode | undefined): number {
   return node?.peer?.deadlineMs ?? Number.POSITIVE_INFINITY;
 }
 
-function pairOf({ dialler, acceptor }: Pick<Link, 'dialler' | 'acceptor'>): string {
-  return dialler < acceptor ? `${dialler}-${acceptor}` : `${acceptor}-${dialler}`;
+function pairOf({ dialer, acceptor }: Pick<Link, 'dialer' | 'acceptor'>): string {
+  return dialer < acceptor ? `${dialer}-${acceptor}` : `${acceptor}-${dialer}`;
 }
 
 /** Whether a crash of the board drops the event: its local work, and traffic to or from it. */

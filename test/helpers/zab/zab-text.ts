@@ -92,16 +92,16 @@ export function recordText(record: JournalRecord): string {
 /** Formats a journal, abbreviating consecutive transactions. */
 export function journalText(records: readonly JournalRecord[]): string {
   const words: string[] = [];
-  let run: HistoryEntry[] = [];
+  let batch: HistoryEntry[] = [];
   for (const record of records) {
-    if (record.type === 'txn') run.push(record);
+    if (record.type === 'txn') batch.push(record);
     else {
-      if (run.length > 0) words.push(entriesText(run));
-      run = [];
+      if (batch.length > 0) words.push(entriesText(batch));
+      batch = [];
       words.push(recordText(record));
     }
   }
-  if (run.length > 0) words.push(entriesText(run));
+  if (batch.length > 0) words.push(entriesText(batch));
   return words.join(', ');
 }
 

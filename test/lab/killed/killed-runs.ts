@@ -17,9 +17,9 @@ export interface Subject {
   readonly flags: () => readonly string[];
   /** A short scenario. */
   readonly steps: readonly string[];
-  /** A fault that would outlive the lab process. `hasStruck` detects that it is active. */
+  /** A fault that would outlive the lab process. `isFaultActive` detects that it is active. */
   readonly lasting: string;
-  readonly hasStruck: (scratch: Scratch) => boolean;
+  readonly isFaultActive: (scratch: Scratch) => boolean;
   /** The output of the guardian or `picket lab clean` when it repairs that fault. */
   readonly repairText?: RegExp;
   /** Additional checks after the cleanup. */
@@ -35,7 +35,7 @@ export function localSubject(kind: 'processes' | 'virtual'): Subject {
       'cut board 3 from the others for 300ms',
     ],
     lasting: 'freeze board 1',
-    hasStruck: (scratch) => {
+    isFaultActive: (scratch) => {
       return /^T/m.test(attempt('ps', '-o', 'stat=', '-p', [...scratch.processes().keys()].join()));
     },
   };
@@ -130,9 +130,9 @@ class Trial {
   }
 
   private async inFault(time: string): Promise<Program> {
-    const { lasting, steps, hasStruck } = this.subject;
+    const { lasting, steps, isFaultActive } = this.subject;
     const lab = this.start([`${lasting} for ${time}`, ...steps]);
-    await until(lasting, WAIT_MS, () => hasStruck(this.scratch)).catch(async () => {
+    await until(lasting, WAIT_MS, () => isFaultActive(this.scratch)).catch(async () => {
       await lab.stop();
       assert.fail(lab.output);
     });

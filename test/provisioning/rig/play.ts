@@ -52,7 +52,7 @@ export function startPlay(
   const program = new Program('ansible-playbook', ['-i', inventory, ...args, playbook], { env });
   program.write(input);
   program.closeInput();
-  const lines = onLine === undefined ? undefined : tellLines(program, onLine);
+  const lines = onLine === undefined ? undefined : forwardLines(program, onLine);
   const done = Promise.all([program.ended, lines]).then(([{ code }]) => {
     const { output } = program;
     const recap = [...output.matchAll(/ : ok=\d+ +changed=(\d+)/g)];
@@ -61,7 +61,7 @@ export function startPlay(
   return { done, kill: () => void program.stop() };
 }
 
-async function tellLines(program: Program, onLine: (line: string) => void): Promise<void> {
+async function forwardLines(program: Program, onLine: (line: string) => void): Promise<void> {
   for (;;) {
     // waitFor rejects once the program has exited and no line is left.
     const match = await program.waitFor(/^([^\n]*)\n/, SILENCE_MAX_MS).catch(() => undefined);

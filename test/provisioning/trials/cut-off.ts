@@ -17,7 +17,7 @@ test('the next run completes the installation', async (t) => {
     await t.test(task, async () => {
       await Promise.all(site.rig.boards.map((board) => board.newCard()));
       let begun = 0;
-      await site.cutOffSite(() => begun++ === place);
+      await site.interruptSite(() => begun++ === place);
       // One board also loses its unflushed data. On the others, the task keeps running.
       await site.rig.board(3).cutPower();
       await site.rig.board(3).powerOn();

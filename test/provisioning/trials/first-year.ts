@@ -24,7 +24,7 @@ test('an inventory without boards is refused', async (t) => {
 
 test('site.yml completes runs that were interrupted at three points', async () => {
   for (const place of ['cluster.base :', 'Copy the package', 'Install and start']) {
-    const { code, output } = await site.cutOffSite((task) => task.includes(place));
+    const { code, output } = await site.interruptSite((task) => task.includes(place));
     assert.equal(code, null, output);
     await site.blackout();
   }
@@ -57,7 +57,7 @@ test('upgrade.yml restarts the leader last and drops connections only on the res
   const leader = await site.leader();
   const seen = await Load.during(site, async (load) => {
     await site.play('upgrade');
-    assert.deepEqual([site.turns.length, site.turns.at(-1)?.name], [3, leader.name]);
+    assert.deepEqual([site.takenDown.length, site.takenDown.at(-1)?.name], [3, leader.name]);
     assert.deepEqual(load.strayLosses, []);
   });
   t.diagnostic(seen);

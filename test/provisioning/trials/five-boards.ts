@@ -62,7 +62,7 @@ test('no playbook fills a disk', async () => {
   await leave(200);
   await site.refuses(/board2 has \d+ MiB free/, 'upgrade');
   await leave(100);
-  const { output } = await site.begin('backup', ['--limit', 'board2']).done;
+  const { output } = await site.startPlay('backup', ['--limit', 'board2']).done;
   assert.match(output, /needs \d+ MiB to make a backup/);
   await board.sh('rm /filler');
 });

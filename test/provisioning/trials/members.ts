@@ -12,9 +12,9 @@ const boards = (...numbers: number[]) => numbers.map((number) => site.rig.board(
 
 async function assertVoters(list: string, ...numbers: number[]): Promise<void> {
   for (const { address } of boards(...numbers)) {
-    const said = JSON.parse(await fourLetter(2181, 'brds', 3000, address));
-    assert.deepEqual([said.voters.own, said.voters.remembered], [list, [list]]);
-    assert.deepEqual([said.boards.length, said.hasVote], [numbers.length, true]);
+    const view = JSON.parse(await fourLetter(2181, 'brds', 3000, address));
+    assert.deepEqual([view.voters.own, view.voters.remembered], [list, [list]]);
+    assert.deepEqual([view.boards.length, view.hasVote], [numbers.length, true]);
   }
 }
 
@@ -63,13 +63,13 @@ test('a server is replaced by a new SD card, then by another board, without othe
     site.list([1, 2, 3]);
     await site.rig.board(3).newCard();
     await site.play('site');
-    assert.deepEqual(site.turns, []);
+    assert.deepEqual(site.takenDown, []);
     await site.rig.board(3).cutPower();
     site.list([1, 2, 4]);
     await site.refuses(/Give a new board the picket_id of the lost server 3/, 'reconfigure');
     site.list([1, 2, 4], { 4: 'picket_id=3' });
     await site.play('reconfigure');
-    assert.deepEqual(site.turns, []);
+    assert.deepEqual(site.takenDown, []);
   };
   await Load.during(site, replace, boards(1, 2));
   await assertVoters('1:2:3', 1, 2, 4);

@@ -14,7 +14,7 @@ import { readFile } from '../../tidy/source-files.ts';
 import type { Board } from '../rig/board.ts';
 import { Rig } from '../rig/rig.ts';
 import { quoted } from '../rig/ssh.ts';
-import { comesToPrint, logComesToSay, propertyOf, statusBecomes } from '../service.ts';
+import { waitForOutput, waitForLog, propertyOf, waitForStatus } from '../service.ts';
 
 const CONFIG = '/etc/picket/zoo.cfg';
 const DATA = '/var/lib/picket';
@@ -59,14 +59,14 @@ function inAnEnsemble(boards: readonly Board[]): void {
     const leader = await settledLeader();
     const pid = await propertyOf(leader, 'MainPID');
     await leader.sh('systemctl kill --kill-whom=main -s USR2 picket');
-    await statusBecomes(leader, /^Following server (\d) \(board\1\.local\)$/);
+    await waitForStatus(leader, /^Following server (\d) \(board\1\.local\)$/);
     assert.equal(await propertyOf(leader, 'MainPID'), pid);
   });
 
   it('waits for its board to recover after SIGPWR, without failing the service', async () => {
     await settledLeader();
     await first.sh('systemctl kill --signal=SIGPWR picket');
-    await statusBecomes(first, /^Not voting; waiting for the board to recover: SIGPWR/);
+    await waitForStatus(first, /^Not voting; waiting for the board to recover: SIGPWR/);
     assert.doesNotMatch(await first.sh('journalctl -u picket'), /Failed with|cannot notify/);
     await first.sh('picket board --clear');
   });
@@ -80,7 +80,7 @@ function inAnEnsemble(boards: readonly Board[]): void {
     // ssh may lose its connection before the command returns.
     await leader.sh('systemctl reboot').catch(() => undefined);
     const other = rig.board((leader.number % boards.length) + 1);
-    await statusBecomes(other, new RegExp(`^(Leading|Following server [^${leader.number}])`));
+    await waitForStatus(other, new RegExp(`^(Leading|Following server [^${leader.number}])`));
     await settledLeader();
     const log = await leader.sh('journalctl -b -1 -o cat -n 20 -u picket -u cable');
     assert.match(log, /this server is stopping[\s\S]*Stopped picket\.service[\s\S]*Stopped cable/);
@@ -89,13 +89,13 @@ function inAnEnsemble(boards: readonly Board[]): void {
   it('starts without its address or a quorum, and reports what it is waiting for', async () => {
     await Promise.all(boards.map((board) => board.sh('systemctl stop picket')));
     await first.sh('sed -i /board1.local/d /etc/hosts; systemctl start picket');
-    await statusBecomes(first, /^Waiting to open a port: the name board1.local is not known/);
+    await waitForStatus(first, /^Waiting to open a port: the name board1.local is not known/);
     await first.sh(`echo ${rig.board(4).address} board1.local >>/etc/hosts`);
     // More starts than systemd allows by default.
     await first.sh('for start in 1 2 3 4 5; do systemctl restart picket; done');
-    await statusBecomes(first, /^Waiting to open a port: .*not an address of this machine/);
+    await waitForStatus(first, /^Waiting to open a port: .*not an address of this machine/);
     await first.sh(`sed -i '$c ${first.address} board1.local' /etc/hosts`);
-    await statusBecomes(first, /^Looking for a leader; 1 of 3 .*missing: server 2 .*, server 3 /);
+    await waitForStatus(first, /^Looking for a leader; 1 of 3 .*missing: server 2 .*, server 3 /);
     assert.match(await first.sh('systemctl show -p NRestarts picket'), /^NRestarts=0$/m);
   });
 }
@@ -103,8 +103,8 @@ function inAnEnsemble(boards: readonly Board[]): void {
 function onOneBoard(board: Board): void {
   async function assertStaysDown(exitCode: number, reason: string): Promise<void> {
     await board.sh('systemctl restart picket || true');
-    await comesToPrint(board, 'systemctl is-failed picket', /^failed$/);
-    await statusBecomes(board, new RegExp(`^Exited with code ${exitCode}: .*${reason}`));
+    await waitForOutput(board, 'systemctl is-failed picket', /^failed$/);
+    await waitForStatus(board, new RegExp(`^Exited with code ${exitCode}: .*${reason}`));
   }
 
   it('installs alongside ZooKeeper despite stale locks, and starts nothing', async () => {
@@ -125,7 +125,7 @@ function onOneBoard(board: Board): void {
 
   it('serves clients, including zkCli.sh, and sees the rest of the disk read-only', async () => {
     await board.sh('systemctl enable --now picket; /usr/lib/picket/bin/zkCli.sh create /kept yes');
-    await statusBecomes(board, /^Serving standalone$/);
+    await waitForStatus(board, /^Serving standalone$/);
     assert.match(await board.sh('/usr/lib/picket/bin/zkServer.sh status'), /Mode: standalone/);
     const pid = await propertyOf(board, 'MainPID');
     await assert.rejects(board.sh(`touch /proc/${pid}/root/srv/file`), /Read-only file system/);
@@ -136,7 +136,7 @@ function onOneBoard(board: Board): void {
     assert.match(output, /Picket was not restarted/);
     assert.match(await board.sh(SRVR), /picket-0\.0\.1/);
     await board.sh(`grep maxCnxns=7 ${CONFIG}; systemctl try-restart picket picket-host`);
-    await comesToPrint(board, SRVR, new RegExp(`picket-${packageVersion()}`));
+    await waitForOutput(board, SRVR, new RegExp(`picket-${packageVersion()}`));
   });
 
   it('lets the watchdog restart a hung server', async () => {
@@ -145,16 +145,16 @@ function onOneBoard(board: Board): void {
     await board.sh(`mkdir ${dropIns}; printf '[Service]\\nWatchdogSec=2\\n' >${dropIns}/short.conf
       systemctl daemon-reload; systemctl restart picket
       systemctl kill --kill-whom=main -s STOP picket`);
-    await logComesToSay(board, 'picket', /Watchdog timeout[\s\S]*picket is up/);
+    await waitForLog(board, 'picket', /Watchdog timeout[\s\S]*picket is up/);
     await board.sh(`rm -r ${dropIns}; systemctl daemon-reload; systemctl restart picket`);
   });
 
   it('lets the host agent open a serial port and kill a hung server', async () => {
     await board.sh(`systemd-run python3 -c ${quoted(SERIAL_LINE)}
       echo picket.supervisor.port=/dev/serial0 >>${CONFIG}; systemctl enable --now picket-host`);
-    await logComesToSay(board, 'picket-host', /serial port open/);
+    await waitForLog(board, 'picket-host', /serial port open/);
     await board.sh('systemctl kill --kill-whom=main -s STOP picket');
-    await logComesToSay(board, 'picket', /result 'signal'[\s\S]*picket is up/);
+    await waitForLog(board, 'picket', /result 'signal'[\s\S]*picket is up/);
   });
 
   it('stops on removal and keeps the data for the next installation', async () => {
@@ -166,7 +166,7 @@ function onOneBoard(board: Board): void {
   it('reports a data directory that no drop-in allows', async () => {
     await board.sh(`install -d -o picket /srv/other; echo dataDir=/srv/other >>${CONFIG}
       systemctl restart picket || true`);
-    await statusBecomes(board, /^Exited with code 3: .*\/srv\/other/);
+    await waitForStatus(board, /^Exited with code 3: .*\/srv\/other/);
     await board.sh(`sed -i '$d' ${CONFIG}`);
   });
 

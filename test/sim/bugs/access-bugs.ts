@@ -16,11 +16,11 @@ export const ACCESS_BUGS: readonly Bug[] = [
     name: 'delete-asks-the-wrong-znode',
     what: 'delete checks the ACL of the znode instead of its parent',
     file: 'core/request/prepare',
-    from: `if (!scope.may(parent.acl, Perms.delete))
+    from: `if (!scope.isAllowed(parent.acl, Perms.delete))
         return errorTxn(ErrorCode.noAuth);
     const node = overlay.get(path);`,
     to: `const node = overlay.get(path);
-    if (node !== null && !scope.may(node.acl, Perms.delete)) return errorTxn(ErrorCode.noAuth);`,
+    if (node !== null && !scope.isAllowed(node.acl, Perms.delete)) return errorTxn(ErrorCode.noAuth);`,
     narrow: calm,
     seedsMax: 10,
   },

@@ -28,7 +28,7 @@ export const AMNESIA_BUGS: readonly Bug[] = [
     name: 'amnesiac-elects-and-promises',
     what: 'a server without a vote takes part in elections and epoch quorums',
     file: 'core/zab/context',
-    from: 'return this.history.hasVote || this.believesNew;',
+    from: 'return this.history.hasVote || this.assumesFirstStart;',
     to: 'return true;',
     also: { file: 'core/zab/amnesia', from: 'if (hasVote)', to: '' },
     narrow: emptyCard,

@@ -7,26 +7,26 @@ import type { Bug } from './bug.ts';
 import { DISK_BUGS } from './disk-bugs.ts';
 import { DIVERGENCE_BUGS } from './divergence-bugs.ts';
 import { ELECTION_BUGS } from './election-bugs.ts';
-import { HAND_OVER_BUGS } from './hand-over-bugs.ts';
-import { HOST_BUGS } from './host-bugs.ts';
+import { TRANSFER_BUGS } from './hand-over-bugs.ts';
+import { HOST_AGENT_BUGS } from './host-bugs.ts';
 import { IDENTITY_BUGS } from './identity-bugs.ts';
-import { LAST_WORDS_BUGS } from './last-words-bugs.ts';
+import { DYING_GASP_BUGS } from './last-words-bugs.ts';
 import { LINK_BUGS } from './link-bugs.ts';
 import { MEMBERS_BUGS } from './members-bugs.ts';
 import { REQUEST_BUGS } from './request-bugs.ts';
-import { RETURN_BUGS } from './return-bugs.ts';
+import { RECONNECT_BUGS } from './return-bugs.ts';
 import { SIGNAL_BUGS } from './signal-bugs.ts';
-import { SYNCHRONISATION_BUGS } from './synchronisation-bugs.ts';
+import { SYNCHRONIZATION_BUGS } from './synchronisation-bugs.ts';
 import { TRANSIENT_BUGS } from './transient-bugs.ts';
 
 export const BUGS: readonly Bug[] = [
   ...ELECTION_BUGS,
-  ...SYNCHRONISATION_BUGS,
+  ...SYNCHRONIZATION_BUGS,
   ...BROADCAST_BUGS,
   ...DISK_BUGS,
-  ...HAND_OVER_BUGS,
-  ...LAST_WORDS_BUGS,
-  ...HOST_BUGS,
+  ...TRANSFER_BUGS,
+  ...DYING_GASP_BUGS,
+  ...HOST_AGENT_BUGS,
   ...SIGNAL_BUGS,
   ...REQUEST_BUGS,
   ...DIVERGENCE_BUGS,
@@ -36,6 +36,6 @@ export const BUGS: readonly Bug[] = [
   ...IDENTITY_BUGS,
   ...TRANSIENT_BUGS,
   ...ACCESS_BUGS,
-  ...RETURN_BUGS,
+  ...RECONNECT_BUGS,
   ...BRIDGE_BUGS,
 ];

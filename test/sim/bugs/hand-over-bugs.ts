@@ -11,7 +11,7 @@ function onRequest({ seed, durationMs }: Plan): Plan {
   return { ...plan, faults };
 }
 
-export const HAND_OVER_BUGS: readonly Bug[] = [
+export const TRANSFER_BUGS: readonly Bug[] = [
   {
     name: 'successor-lacks-something',
     what: 'a leadership transfer does not check that the histories are complete',

@@ -34,7 +34,7 @@ const heldUp = (plan: Plan): Plan =>
     { kind: 'host', target: 1, how: 'hangs', atMs: 1200, forMs: 12_000 },
   ]);
 
-export const HOST_BUGS: readonly Bug[] = [
+export const HOST_AGENT_BUGS: readonly Bug[] = [
   {
     name: 'next-run-announced-for-a-late-fall',
     what: 'a late power-loss report causes a dying gasp for the next incarnation',
@@ -57,8 +57,8 @@ export const HOST_BUGS: readonly Bug[] = [
     name: 'busy-peer-killed',
     what: 'a server is killed after one second without a response',
     file: '../firmware-host/host/peer-judge',
-    from: 'const SILENT_MS = 10_000;',
-    to: 'const SILENT_MS = 1000;',
+    from: 'const HANG_TIMEOUT_MS = 10_000;',
+    to: 'const HANG_TIMEOUT_MS = 1000;',
     narrow: watched,
     seedsMax: 10,
   },
@@ -66,7 +66,7 @@ export const HOST_BUGS: readonly Bug[] = [
     name: 'held-up-host-judges',
     what: 'a host agent that was stalled treats unread responses as a timeout',
     file: '../firmware-host/host/peer-judge',
-    from: 'if (wasHeldUp || EXCUSES',
+    from: 'if (wasStalled || EXCUSES',
     to: 'if (EXCUSES',
     narrow: heldUp,
     seedsMax: 10,

@@ -37,7 +37,7 @@ export async function hunt(bug: Bug): Promise<Find | null> {
     pool.close();
     mutant.remove();
   }
-  if (find !== null) await expectInnocence(bug, seed - 1);
+  if (find !== null) await expectPassWithoutBug(bug, seed - 1);
   return find;
 }
 
@@ -69,7 +69,7 @@ function planFor(bug: Bug, seed: number): Plan {
 }
 
 /** The same plan must pass without the bug. */
-async function expectInnocence(bug: Bug, seed: number): Promise<void> {
+async function expectPassWithoutBug(bug: Bug, seed: number): Promise<void> {
   const { violation } = await verdictOf(planFor(bug, seed), 0);
   if (violation !== null) {
     throw new Error(`seed ${seed} fails without the bug "${bug.name}", too: ${violation.text}`);

@@ -7,9 +7,9 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
-import { Promised } from '../../../node/lab/promises/catalogue.ts';
-import { ToClients } from '../../../node/lab/promises/to-clients.ts';
-import type { JudgedPromise, RunRecord } from '../../../node/lab/record.ts';
+import { Guarantee } from '../../../node/lab/promises/catalogue.ts';
+import { ClientGuarantee } from '../../../node/lab/promises/to-clients.ts';
+import type { GuaranteeResult, RunRecord } from '../../../node/lab/record.ts';
 import { REPO_DIR } from '../../helpers/servers/picket.ts';
 import { BUGS } from './bugs.ts';
 import { makeMutant } from './mutant.ts';
@@ -23,18 +23,18 @@ type Hunt = readonly [
 ];
 
 const HUNTS: readonly Hunt[] = [
-  ['applied-when-proposed', 'split-brain', Promised.minority, 2],
-  ['quorum-minus-one', 'split-brain', Promised.minority, 3],
-  ['silent-leader-followed-for-ever', 'frozen-leader', Promised.newLeader, 2],
-  ['leader-without-touch-goes-on', 'one-way-cut', Promised.recovery, 2],
-  ['requests-prepared-against-the-past', 'leader-unplugged', Promised.noCrash, 3],
-  ['failed-multi-leaves-traces', 'leader-killed', Promised.noCrash, 3],
-  ['write-found-and-asked-for-again', 'leader-killed', ToClients.doneOnce, 15],
-  ['change-while-away-not-told', 'bad-day', ToClients.watches, 8],
-  ['children-while-away-not-told', 'bad-day', ToClients.watches, 20],
-  ['truncation-omitted', 'split-brain', Promised.sameData, 3],
-  ['applied-wrongly-on-one-peer', 'rolling-restart', Promised.noCrash, 3],
-  ['never-flushed', 'all-at-once', Promised.powerCut, 2, 'virtual'],
+  ['applied-when-proposed', 'split-brain', Guarantee.minority, 2],
+  ['quorum-minus-one', 'split-brain', Guarantee.minority, 3],
+  ['silent-leader-followed-for-ever', 'frozen-leader', Guarantee.newLeader, 2],
+  ['leader-without-touch-goes-on', 'one-way-cut', Guarantee.recovery, 2],
+  ['requests-prepared-against-the-past', 'leader-unplugged', Guarantee.noCrash, 3],
+  ['failed-multi-leaves-traces', 'leader-killed', Guarantee.noCrash, 3],
+  ['write-found-and-asked-for-again', 'leader-killed', ClientGuarantee.appliedOnce, 15],
+  ['change-while-away-not-told', 'bad-day', ClientGuarantee.watches, 8],
+  ['children-while-away-not-told', 'bad-day', ClientGuarantee.watches, 20],
+  ['truncation-omitted', 'split-brain', Guarantee.sameData, 3],
+  ['applied-wrongly-on-one-peer', 'rolling-restart', Guarantee.noCrash, 3],
+  ['never-flushed', 'all-at-once', Guarantee.powerCut, 2, 'virtual'],
 ];
 
 const scratch = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-bugs-'));
@@ -63,9 +63,9 @@ function outcomeOf(hunt: Hunt): string[] {
       const { judged, summary } = run(mutant.main, hunt, seed);
       missed.push(`${summary} It is ${judged?.verdict}: ${judged?.evidence[0]}`);
       if (judged?.verdict !== 'broken') continue;
-      const sound = run(path.join(REPO_DIR, 'dist/node/cli/main.js'), hunt, seed);
-      if (sound.judged?.verdict !== 'held')
-        return failed('NOT HELD without the bug', sound.summary);
+      const control = run(path.join(REPO_DIR, 'dist/node/cli/main.js'), hunt, seed);
+      if (control.judged?.verdict !== 'held')
+        return failed('NOT HELD without the bug', control.summary);
       return [`run ${seed} of ${runsMax} breaks "${promise}"`, ...judged.evidence];
     }
     return failed(`NOT FOUND by "${promise}"`, ...missed);
@@ -78,7 +78,7 @@ function run(
   main: string,
   [, scenario, promise, , boards]: Hunt,
   seed: number,
-): { judged: JudgedPromise | undefined; summary: string } {
+): { judged: GuaranteeResult | undefined; summary: string } {
   const flags = ['--boards', boards ?? 'processes', '--seed', `${seed}`, '--patience', '20s'];
   const { stdout, stderr } = spawnSync(
     process.execPath,

@@ -1,14 +1,14 @@
 /** Bugs in handling a dying gasp, which must never affect quorums. */
-import { lastWordsPlanOf } from '../host-plans.ts';
+import { dyingGaspPlanOf } from '../host-plans.ts';
 import type { Plan } from '../plan.ts';
 import type { Bug } from './bug.ts';
 
 /** Even seeds combine false dying gasps with all other faults. */
-const lying = ({ seed, durationMs }: Plan): Plan => lastWordsPlanOf(2 * seed, durationMs);
+const falseGasps = ({ seed, durationMs }: Plan): Plan => dyingGaspPlanOf(2 * seed, durationMs);
 /** Odd seeds have only false dying gasps and fail-stops. */
-const onlyLying = ({ seed, durationMs }: Plan): Plan => lastWordsPlanOf(2 * seed + 1, durationMs);
+const onlyFalseGasps = ({ seed, durationMs }: Plan): Plan => dyingGaspPlanOf(2 * seed + 1, durationMs);
 
-export const LAST_WORDS_BUGS: readonly Bug[] = [
+export const DYING_GASP_BUGS: readonly Bug[] = [
   {
     name: 'announced-peer-leaves-the-quorum',
     what: 'a dying gasp shrinks the quorum size until the server is seen again',
@@ -22,7 +22,7 @@ export const LAST_WORDS_BUGS: readonly Bug[] = [
       '            const left = all.filter((it) => !ended.has(it) || !this.lost.has(it));\n' +
       '            return all.filter((it) => sids.has(it)).length * 2 > left.length;\n' +
       '        };\n        if (this.learner?.leader === sid)',
-    narrow: lying,
+    narrow: falseGasps,
     seedsMax: 20,
   },
   {
@@ -36,7 +36,7 @@ export const LAST_WORDS_BUGS: readonly Bug[] = [
       '        if (this.learner?.leader === sid)\n' +
       '            verifier.containsQuorum = (sids) => isQuorum(new Set([...sids, sid]));\n' +
       '        if (this.learner?.leader === sid)',
-    narrow: lying,
+    narrow: falseGasps,
     seedsMax: 20,
   },
   {
@@ -48,7 +48,7 @@ export const LAST_WORDS_BUGS: readonly Bug[] = [
       'this.lose(sid);\n        const hear = this.notification.bind(this);\n' +
       '        this.notification = (from, it) => (from === sid ? undefined : hear(from, it));\n' +
       '        if (this.learner?.leader === sid)',
-    narrow: onlyLying,
+    narrow: onlyFalseGasps,
     seedsMax: 20,
   },
   {

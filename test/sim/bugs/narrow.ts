@@ -3,11 +3,11 @@ import { type Plan, planOf, type Target, type TimedFault } from '../plan.ts';
 
 /** Resizes the ensemble and drops faults for boards that no longer exist. */
 export function withBoards(plan: Plan, participants: number, observers: number): Plan {
-  const isThere = (sid: Target): boolean => sid === 'leader' || sid <= participants + observers;
+  const exists = (sid: Target): boolean => sid === 'leader' || sid <= participants + observers;
   const faults = plan.faults.filter(
     (fault) =>
-      isThere('target' in fault ? fault.target : 'leader') &&
-      isThere('other' in fault ? fault.other : 'leader'),
+      exists('target' in fault ? fault.target : 'leader') &&
+      exists('other' in fault ? fault.other : 'leader'),
   );
   return { ...plan, participants, observers, faults };
 }
@@ -32,9 +32,9 @@ export function changing(plan: Plan): Plan {
   const { seed } = plan;
   const faults: TimedFault[] = [];
   for (let atMs = 1500 + 10 * seed; atMs < SHORT_MS; atMs += 900) {
-    const isAsked = faults.length % 2 === 0;
+    const isTransfer = faults.length % 2 === 0;
     const forMs = 600;
-    if (isAsked) faults.push({ kind: 'handOver', target: 'leader', atMs, forMs });
+    if (isTransfer) faults.push({ kind: 'handOver', target: 'leader', atMs, forMs });
     else faults.push({ kind: 'fell', how: 'kill', atMs, forMs });
   }
   return { ...busy(plan), faults };

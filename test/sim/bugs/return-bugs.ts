@@ -2,7 +2,7 @@
 import type { Bug } from './bug.ts';
 import { changing, moving } from './narrow.ts';
 
-export const RETURN_BUGS: readonly Bug[] = [
+export const RECONNECT_BUGS: readonly Bug[] = [
   {
     name: 'change-while-away-not-told',
     what: 'a restored watch does not fire for a change that the client missed',
@@ -54,7 +54,7 @@ export const RETURN_BUGS: readonly Bug[] = [
     file: 'sessions/client-service',
     from: 'if (isAwaited)\n            session.complete(header.cxid, header.zxid, result);',
     to:
-      'if (isAwaited && !(this.pause.isOn && header.cxid % 4 === 0))\n            ' +
+      'if (isAwaited && !(this.pause.isActive && header.cxid % 4 === 0))\n            ' +
       'session.complete(header.cxid, header.zxid, result); else if (isAwaited) {}',
     narrow: changing,
     seedsMax: 40,

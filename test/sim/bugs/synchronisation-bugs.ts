@@ -1,7 +1,7 @@
 /** Bugs in learner synchronization, between ACKEPOCH and UPTODATE. */
 import type { Bug } from './bug.ts';
 
-export const SYNCHRONISATION_BUGS: readonly Bug[] = [
+export const SYNCHRONIZATION_BUGS: readonly Bug[] = [
   {
     name: 'difference-by-numbers',
     what: "a learner gets a DIFF if its zxid is merely in the log's range (ZOOKEEPER-1154)",

@@ -44,7 +44,7 @@ export class WorkerPool {
     const child = this.spawn();
     try {
       for (let plan = next(); plan !== null; plan = next()) {
-        done(plan, await ask(child, { plan, linesMax: this.options.linesMax }));
+        done(plan, await runJob(child, { plan, linesMax: this.options.linesMax }));
       }
     } finally {
       child.kill('SIGKILL');
@@ -59,7 +59,7 @@ export class WorkerPool {
   }
 }
 
-function ask(child: ChildProcess, job: Job): Promise<Verdict> {
+function runJob(child: ChildProcess, job: Job): Promise<Verdict> {
   return new Promise((resolve, reject) => {
     const fail = (what: string): void => {
       stop();

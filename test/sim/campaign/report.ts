@@ -1,5 +1,5 @@
 /** A campaign's totals, for the progress line, the summary and `--json`. */
-import { SIGHTINGS } from '../checkers/sightings.ts';
+import { COVERAGE_EVENTS } from '../checkers/sightings.ts';
 import type { Plan } from '../plan.ts';
 import type { Verdict } from './verdict.ts';
 
@@ -16,7 +16,7 @@ export class CampaignReport {
   committed = 0;
   readonly faults = new Map<string, number>();
   /** Includes zero counts, which show what was not tested. */
-  readonly sightings = new Map<string, number>(SIGHTINGS.map((name) => [name, 0]));
+  readonly sightings = new Map<string, number>(COVERAGE_EVENTS.map((name) => [name, 0]));
   readonly failures: Failure[] = [];
   private readonly startMs: number;
 

@@ -93,7 +93,7 @@ class Shrinker {
 
   /** Keeps the smaller plan if it violates the same rule. */
   private async accept(smaller: Plan): Promise<boolean> {
-    if (this.isOver || !facesItsBoards(smaller)) return false;
+    if (this.isOver || !hasValidTargets(smaller)) return false;
     const { violation } = await this.options.judge(smaller);
     if (violation?.rule !== this.rule) return false;
     this.best = smaller;
@@ -102,7 +102,7 @@ class Shrinker {
 }
 
 /** Whether every fault targets a board that exists in the plan. */
-function facesItsBoards({ participants, observers, faults }: Plan): boolean {
+function hasValidTargets({ participants, observers, faults }: Plan): boolean {
   const boards = participants + observers;
   return faults.every((fault) => {
     const named = [

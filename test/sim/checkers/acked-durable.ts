@@ -68,11 +68,11 @@ function isMajority(holders: readonly SimBoard[], list: readonly number[]): bool
 
 /** Includes SD cards that have since been removed. */
 function hasHeld(board: SimBoard, zxid: Zxid): boolean {
-  return [board.medium, ...board.lostMedia].some((drive) => holdsOnMedium(board, zxid, drive));
+  return [board.drive, ...board.removedDrives].some((drive) => holdsOnDisk(board, zxid, drive));
 }
 
 /** Whether the board would recover the transaction from flushed data alone. */
-export function holdsOnMedium(board: SimBoard, zxid: Zxid, drive = board.medium): boolean {
+export function holdsOnDisk(board: SimBoard, zxid: Zxid, drive = board.drive): boolean {
   const { config } = board;
   const disk = drive.disk.durable();
   try {

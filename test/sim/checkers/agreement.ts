@@ -20,7 +20,7 @@ const RULE = 'agreement';
 export class Agreement implements Checker {
   /** Transactions that any server has applied, in order. */
   readonly committed: HistoryEntry[] = [];
-  private readonly places = new Map<Zxid, number>();
+  private readonly indexes = new Map<Zxid, number>();
   /** How many of them each board's current process has applied or recovered. */
   private readonly positions = new Map<number, number>();
   /** Boards whose tree ends with a transaction that no server has applied yet. */
@@ -33,8 +33,8 @@ export class Agreement implements Checker {
   }
 
   /** The index of a transaction in `committed`, or -1. */
-  placeOf(zxid: Zxid): number {
-    return this.places.get(zxid) ?? -1;
+  indexOfZxid(zxid: Zxid): number {
+    return this.indexes.get(zxid) ?? -1;
   }
 
   started(board: SimBoard): void {
@@ -46,7 +46,7 @@ export class Agreement implements Checker {
   }
 
   zabStepped(board: SimBoard, input: Input, outputs: readonly Output[]): void {
-    const proposals = input.type === 'propose' ? (input.run ?? [input]) : [];
+    const proposals = input.type === 'propose' ? (input.batch ?? [input]) : [];
     for (const { zxid, txn } of proposals) this.proposed.set(zxid, new Uint8Array(txn));
     if (!this.ahead.has(board.sid)) return;
     if (outputs.some(({ type }) => type === 'apply')) this.catchUp(board);
@@ -83,13 +83,13 @@ export class Agreement implements Checker {
       const text = `board ${board.sid} applies ${formatZxid(entry.zxid)} after ${formatZxid(last)}`;
       throw new Violation(RULE, text);
     }
-    this.places.set(entry.zxid, this.committed.length);
+    this.indexes.set(entry.zxid, this.committed.length);
     this.committed.push({ zxid: entry.zxid, txn: new Uint8Array(entry.txn) });
   }
 
   private locate({ sid, peer }: SimBoard): void {
     const zxid = peer?.replica.tree.lastZxid ?? 0;
-    const place = this.placeOf(zxid);
+    const place = this.indexOfZxid(zxid);
     this.positions.set(sid, place + 1);
     if (zxid !== 0 && place === -1) this.ahead.set(sid, zxid);
     else this.ahead.delete(sid);
@@ -104,7 +104,7 @@ export class Agreement implements Checker {
     const last = this.committed.at(-1)?.zxid ?? 0;
     // A leader has applied everything before its epoch.
     const first = epochOf(last) === epochOf(zxid) ? last + 1 : makeZxid(epochOf(zxid), 1);
-    for (let next = first; next <= zxid && this.placeOf(zxid) === -1; next += 1) {
+    for (let next = first; next <= zxid && this.indexOfZxid(zxid) === -1; next += 1) {
       const txn = this.proposed.get(next);
       if (txn === undefined) {
         const text = `serves a tree at ${formatZxid(zxid)}; no leader proposed ${formatZxid(next)}`;
@@ -112,10 +112,10 @@ export class Agreement implements Checker {
       }
       this.commit(board, { zxid: next, txn });
     }
-    if (this.placeOf(zxid) === -1) {
+    if (this.indexOfZxid(zxid) === -1) {
       const text = `serves a tree at ${formatZxid(zxid)}, which was never committed`;
       throw new Violation(RULE, `board ${sid} ${text}`);
     }
-    this.positions.set(sid, this.placeOf(zxid) + 1);
+    this.positions.set(sid, this.indexOfZxid(zxid) + 1);
   }
 }

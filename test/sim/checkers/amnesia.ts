@@ -18,14 +18,14 @@ export class Amnesia implements Checker {
   private readonly cards = new Map<SimBoard, unknown>();
 
   started(board: SimBoard): void {
-    const isNew = board.isCardEmpty && this.cards.get(board) !== board.medium;
-    this.cards.set(board, board.medium);
+    const isNew = board.isCardEmpty && this.cards.get(board) !== board.drive;
+    this.cards.set(board, board.drive);
     if (isNew || this.forgetful.has(board)) this.forgetful.set(board, null);
   }
 
   zabStepped(board: SimBoard, input: Input, outputs: readonly Output[]): void {
     if (!this.forgetful.has(board)) return;
-    if (input.type === 'message') this.heard(board, input.message);
+    if (input.type === 'message') this.onMessage(board, input.message);
     if (!this.forgetful.has(board)) return;
     for (const output of outputs) {
       if (output.type === 'role' && output.role === 'looking') this.forgetful.set(board, null);
@@ -37,7 +37,7 @@ export class Amnesia implements Checker {
     }
   }
 
-  private heard(board: SimBoard, message: Extract<Input, { type: 'message' }>['message']): void {
+  private onMessage(board: SimBoard, message: Extract<Input, { type: 'message' }>['message']): void {
     const since = this.forgetful.get(board) ?? null;
     const isServing = board.peer?.peer.isServing === true;
     if (message.type === 'proposal' && isServing && since === null) {

@@ -2,7 +2,7 @@
  * A host agent sends dying gasps only for incarnations that have exited, and never kills a server
  * that is healthy or merely busy.
  */
-import type { Run } from '../../../firmware-host/host/last-words.ts';
+import type { Incarnation } from '../../../firmware-host/host/last-words.ts';
 import { Violation } from '../../../node/lab/checkers/violation.ts';
 import type { SimBoard } from '../world/sim-board.ts';
 import type { Checker } from './checker.ts';
@@ -11,22 +11,22 @@ const RULE = 'announced';
 /** A server that is unresponsive for this long is hung. Allows for a slightly fast clock. */
 const HUNG_MS = 9950;
 
-interface KnownRun {
+interface KnownIncarnation {
   readonly board: SimBoard;
   readonly process: number;
 }
 
 export class Announced implements Checker {
   /** Every incarnation so far, by boot id. */
-  private readonly runs = new Map<string, KnownRun>();
+  private readonly incarnations = new Map<string, KnownIncarnation>();
 
   started(board: SimBoard): void {
-    const boot = board.peer?.board.runs.get(board.sid);
-    if (boot !== undefined) this.runs.set(boot, { board, process: board.host.processNumber });
+    const boot = board.peer?.board.incarnations.get(board.sid);
+    if (boot !== undefined) this.incarnations.set(boot, { board, process: board.host.processNumber });
   }
 
-  announced(by: SimBoard, { sid, boot }: Run): void {
-    const run = this.runs.get(boot);
+  announced(by: SimBoard, { sid, boot }: Incarnation): void {
+    const run = this.incarnations.get(boot);
     const what = `the host agent of board ${by.sid} sends a dying gasp for server ${sid}`;
     if (run?.board.sid !== sid)
       throw new Violation(RULE, `${what}, which had no incarnation ${boot}`);
@@ -36,8 +36,8 @@ export class Announced implements Checker {
 
   killedByHost({ sid, host }: SimBoard, reason: string): void {
     const state = host.stateOf(host.processNumber);
-    if (state === 'T' || host.heldUpMs >= HUNG_MS) return;
+    if (state === 'T' || host.unresponsiveMs >= HUNG_MS) return;
     const text = `server ${sid} is killed by its host agent (${reason}) in state ${state}`;
-    throw new Violation(RULE, `${text} for ${host.heldUpMs.toFixed(1)} ms`);
+    throw new Violation(RULE, `${text} for ${host.unresponsiveMs.toFixed(1)} ms`);
   }
 }

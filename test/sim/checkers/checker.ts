@@ -3,7 +3,7 @@
  * its rule is broken. Each rule has its own file.
  */
 
-import type { Run } from '../../../firmware-host/host/last-words.ts';
+import type { Incarnation } from '../../../firmware-host/host/last-words.ts';
 import type { HistoryEntry } from '../../../node/core/zab/history.ts';
 import type { Input } from '../../../node/core/zab/inputs.ts';
 import type { Output } from '../../../node/core/zab/outputs.ts';
@@ -11,7 +11,7 @@ import type { ClientHistory, Operation } from '../../../node/lab/clients/history
 import type { Applied } from '../../../node/replica/replica.ts';
 import type { SimEnsemble } from '../ensemble.ts';
 import type { Plan } from '../plan.ts';
-import type { SimHost } from '../world/host.ts';
+import type { SimMachine } from '../world/host.ts';
 import type { SimBoard } from '../world/sim-board.ts';
 import type { SimClient } from '../world/sim-client.ts';
 
@@ -35,9 +35,9 @@ export interface Checker {
   /** A process has reported that it is halting. */
   halted?(board: SimBoard): void;
   /** A process sends data to another one. */
-  sent?(host: SimHost, process: number): void;
+  sent?(host: SimMachine, process: number): void;
   /** A host agent is about to send a dying gasp for this incarnation. */
-  announced?(by: SimBoard, run: Run): void;
+  announced?(by: SimBoard, run: Incarnation): void;
   /** A host agent is about to kill its server. */
   killedByHost?(board: SimBoard, reason: string): void;
   /** A client has received a response. */

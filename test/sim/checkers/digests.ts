@@ -32,19 +32,19 @@ export class Digests implements Checker {
 
   started(board: SimBoard): void {
     this.last.set(board.sid, board);
-    this.look(board);
+    this.takeSample(board);
   }
 
   replaced(board: SimBoard): void {
-    this.look(board);
+    this.takeSample(board);
   }
 
   applied(board: SimBoard, { header }: Applied): void {
-    if (header.zxid % EVERY === 0) this.look(board);
+    if (header.zxid % EVERY === 0) this.takeSample(board);
   }
 
   finished(): void {
-    for (const board of this.last.values()) this.look(board);
+    for (const board of this.last.values()) this.takeSample(board);
     const tree = new DataTree();
     for (const entry of this.agreement.committed) {
       const { header, txn } = decodedOf(entry);
@@ -54,11 +54,11 @@ export class Digests implements Checker {
     }
   }
 
-  private look(board: SimBoard): void {
+  private takeSample(board: SimBoard): void {
     const tree = board.peer?.replica.tree;
     if (tree === undefined || tree.lastZxid === 0) return;
     // The divergence checker covers deliberately corrupted trees.
-    if (board.isTreeFalse) return;
+    if (board.isTreeCorrupted) return;
     const fingerprint = fingerprintOf(tree);
     const sample = this.samples.get(tree.lastZxid);
     if (sample === undefined) this.samples.set(tree.lastZxid, { sid: board.sid, fingerprint });

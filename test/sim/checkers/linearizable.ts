@@ -31,14 +31,14 @@ export interface RegisterOp {
 export const REGISTER: Spec<number, RegisterOp> = {
   initial: -1,
   step(state, op) {
-    const [err, next] = carryOut(state, op);
+    const [err, next] = execute(state, op);
     if (op.err !== null && op.err !== err) return null;
     if (op.newVersion !== null && op.newVersion !== next) return null;
     return next;
   },
 };
 
-function carryOut(state: number, { type, version }: RegisterOp): readonly [number, number] {
+function execute(state: number, { type, version }: RegisterOp): readonly [number, number] {
   if (type === 'create') return state === -1 ? [ErrorCode.ok, 0] : [ErrorCode.nodeExists, state];
   if (state === -1) return [ErrorCode.noNode, state];
   if (version !== -1 && version !== state) return [ErrorCode.badVersion, state];

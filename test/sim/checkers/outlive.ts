@@ -23,7 +23,7 @@ interface Suspicion {
   readonly process: number;
 }
 
-export class Outlive implements Checker {
+export class FailoverClients implements Checker {
   private readonly scene: Scene;
   private readonly agreement: Agreement;
   private readonly expectsNoLoss: boolean;

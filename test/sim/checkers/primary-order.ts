@@ -15,7 +15,7 @@ import type { Checker, Scene } from './checker.ts';
 
 const RULE = 'primary order';
 
-interface Reign {
+interface EpochLeader {
   readonly sid: number;
   /** A board that leads again has a new `Leader` object. */
   readonly leader: Leader;
@@ -24,7 +24,7 @@ interface Reign {
 export class PrimaryOrder implements Checker {
   private readonly scene: Scene;
   private readonly agreement: Agreement;
-  private readonly reigns = new Map<number, Reign>();
+  private readonly leaders = new Map<number, EpochLeader>();
   private readonly proposed = new Map<Zxid, Uint8Array>();
   /** The last transaction in each board's tree. */
   private readonly lasts = new Map<number, Zxid>();
@@ -43,19 +43,19 @@ export class PrimaryOrder implements Checker {
   }
 
   stepped(): void {
-    for (const board of this.scene.ensemble.boards) this.look(board);
+    for (const board of this.scene.ensemble.boards) this.checkLeader(board);
   }
 
   zabStepped(board: SimBoard, input: Input): void {
     if (input.type !== 'propose') return;
-    for (const record of input.run ?? [input]) this.proposes(board, record);
+    for (const record of input.batch ?? [input]) this.proposes(board, record);
   }
 
   private proposes(board: SimBoard, { zxid, txn }: HistoryEntry): void {
     const leader = board.peer?.peer.leading ?? null;
     // If the leader has stepped down, the proposal was never sent.
     if (leader === null || !leader.isServing) return;
-    this.look(board);
+    this.checkLeader(board);
     const epoch = epochOf(zxid);
     if (epoch !== leader.establishedEpoch) {
       this.fail(board, `proposes ${formatZxid(zxid)} in epoch ${leader.establishedEpoch}`);
@@ -82,14 +82,14 @@ export class PrimaryOrder implements Checker {
     }
   }
 
-  private look(board: SimBoard): void {
+  private checkLeader(board: SimBoard): void {
     const leader = board.peer?.peer.leading ?? null;
     if (leader === null || !leader.isServing) return;
     const epoch = leader.establishedEpoch;
-    const reign = this.reigns.get(epoch);
-    if (reign === undefined) this.reigns.set(epoch, { sid: board.sid, leader });
-    else if (reign.leader !== leader) {
-      this.fail(board, `leads in epoch ${epoch}, which had board ${reign.sid} as its leader`);
+    const known = this.leaders.get(epoch);
+    if (known === undefined) this.leaders.set(epoch, { sid: board.sid, leader });
+    else if (known.leader !== leader) {
+      this.fail(board, `leads in epoch ${epoch}, which had board ${known.sid} as its leader`);
     }
   }
 

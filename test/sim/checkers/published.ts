@@ -8,9 +8,9 @@
  */
 import type { AclList } from '../../../node/core/tree/acl/acl.ts';
 import { formatZxid, type Zxid } from '../../../node/core/zxid.ts';
-import { isAllowed, May } from '../../../node/lab/checkers/access-model.ts';
+import { isAllowed, AclBit } from '../../../node/lab/checkers/access-model.ts';
 import { Violation } from '../../../node/lab/checkers/violation.ts';
-import { NOBODY } from '../../../node/lab/clients/who.ts';
+import { ANONYMOUS } from '../../../node/lab/clients/who.ts';
 import type { Checker, Scene } from './checker.ts';
 import type { Results } from './results.ts';
 
@@ -157,7 +157,7 @@ export class Published implements Checker {
 }
 
 function isPublic(acl: AclList | undefined): boolean {
-  return acl === undefined || isAllowed(acl, May.read, NOBODY);
+  return acl === undefined || isAllowed(acl, AclBit.read, ANONYMOUS);
 }
 
 function groupsOf(changes: Results['changes']): Group[] {

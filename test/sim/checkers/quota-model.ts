@@ -30,7 +30,7 @@ export class QuotaModel {
     if (input.type !== 'propose') return;
     const zxid = board.peer?.replica.tree.lastZxid ?? 0;
     const before = Math.min(zxid, this.applied.get(board) ?? zxid);
-    for (const one of input.run ?? [input]) this.preparedAt.set(one.zxid, before);
+    for (const one of input.batch ?? [input]) this.preparedAt.set(one.zxid, before);
     this.applied.set(board, zxid);
   }
 

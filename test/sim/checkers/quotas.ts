@@ -20,23 +20,23 @@ export class QuotaCounts implements Checker {
   }
 
   started(board: SimBoard): void {
-    look(board);
+    checkCounts(board);
   }
 
   replaced(board: SimBoard): void {
-    look(board);
+    checkCounts(board);
   }
 
   applied(board: SimBoard, { header }: Applied): void {
-    if (header.zxid % EVERY === 0) look(board);
+    if (header.zxid % EVERY === 0) checkCounts(board);
   }
 
   finished(): void {
-    for (const board of this.scene.ensemble.boards) look(board);
+    for (const board of this.scene.ensemble.boards) checkCounts(board);
   }
 }
 
-function look({ sid, peer }: SimBoard): void {
+function checkCounts({ sid, peer }: SimBoard): void {
   const tree = peer?.replica.tree;
   for (const quota of tree?.get(ROOT)?.children() ?? []) {
     const limited = quota.path.slice(ROOT.length);

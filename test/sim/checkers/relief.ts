@@ -10,7 +10,7 @@ const RULE = 'relief';
 /** Time allowed for an election and synchronization. */
 const TICKS = 5;
 
-export class Relief implements Checker {
+export class GaspRecovery implements Checker {
   private readonly scene: Scene;
   private readonly isAlone: boolean;
   /** The last time that all boards served, a process started or a board was down. */
@@ -35,7 +35,7 @@ export class Relief implements Checker {
     const idle = ensemble.boards.filter(({ isServing }) => !isServing);
     const isExcused = idle.length === 0 || idle.some(({ isRunning }) => !isRunning);
     if (isExcused) this.excusedMs = nowMs;
-    const waitedMs = nowMs - Math.max(this.excusedMs, ensemble.falseWords.quietFromMs);
+    const waitedMs = nowMs - Math.max(this.excusedMs, ensemble.falseGasps.quietFromMs);
     if (waitedMs < TICKS * plan.tickTimeMs) return;
     const who = idle.map(({ sid }) => sid).join(', ');
     throw new Violation(RULE, `${who} not serving ${waitedMs} ms after the last false dying gasp`);

@@ -4,7 +4,7 @@
  */
 import { statOf } from '../../../node/core/tree/table/znode.ts';
 import type { Input } from '../../../node/core/zab/inputs.ts';
-import { Answers, differenceOf, isSame, RULE } from '../../../node/lab/checkers/answers.ts';
+import { ResponseChecker, differenceOf, isSame, RULE } from '../../../node/lab/checkers/answers.ts';
 import { checkClientOrder } from '../../../node/lab/checkers/client-order.ts';
 import { Violation } from '../../../node/lab/checkers/violation.ts';
 import { ZnodeModel } from '../../../node/lab/checkers/znode-model.ts';
@@ -13,7 +13,7 @@ import type { Agreement } from './agreement.ts';
 import type { Checker, Scene } from './checker.ts';
 import { QuotaModel } from './quota-model.ts';
 
-export class Results extends Answers implements Checker {
+export class Results extends ResponseChecker implements Checker {
   private readonly scene: Scene;
   private readonly quotas: QuotaModel;
 

@@ -2,7 +2,7 @@
  * Coverage counters. They check nothing themselves, but show that a passing campaign exercised the
  * interesting cases. A counter that stays at 0 is a gap in coverage.
  */
-import type { Run } from '../../../firmware-host/host/last-words.ts';
+import type { Incarnation } from '../../../firmware-host/host/last-words.ts';
 import { OpCode } from '../../../node/core/request/op-code.ts';
 import type { Output } from '../../../node/core/zab/outputs.ts';
 import { epochOf, type Zxid } from '../../../node/core/zxid.ts';
@@ -16,15 +16,15 @@ import type { Checker, Scene } from './checker.ts';
 import type { Published } from './published.ts';
 
 /** These occur only with host agents. */
-export const HOST_SIGHTINGS = [
+export const HOST_AGENT_EVENTS = [
   'stopped server killed by its host agent',
   'silent server killed by its host agent',
   'dying gasp from its own host agent',
   'dying gasp from another host agent',
 ] as const;
 
-export const SIGHTINGS = [
-  ...HOST_SIGHTINGS,
+export const COVERAGE_EVENTS = [
+  ...HOST_AGENT_EVENTS,
   'election',
   'leader 1',
   'leader 2',
@@ -84,10 +84,10 @@ export const SIGHTINGS = [
   'error -111',
   'error -125',
 ] as const;
-export type Sighting = (typeof SIGHTINGS)[number];
+export type CoverageEvent = (typeof COVERAGE_EVENTS)[number];
 
 /** Events that are detected by the prefix of a log line. */
-const LINES: readonly (readonly [string, Sighting])[] = [
+const LINES: readonly (readonly [string, CoverageEvent])[] = [
   ['warning: truncated a torn journal tail', 'torn tail'],
   ['wrote a snapshot', 'snapshot'],
   ['purges a segment', 'segment purged'],
@@ -104,10 +104,10 @@ const LINES: readonly (readonly [string, Sighting])[] = [
 
 const FROM_SNAPSHOT = /^recovered snapshot=0x[1-9a-f]/;
 
-const NAMES: ReadonlySet<string> = new Set(SIGHTINGS);
+const NAMES: ReadonlySet<string> = new Set(COVERAGE_EVENTS);
 
-export class Sightings implements Checker {
-  readonly counts = new Map<Sighting, number>();
+export class Coverage implements Checker {
+  readonly counts = new Map<CoverageEvent, number>();
   private readonly scene: Scene;
   private readonly agreement: Agreement;
   private readonly published: Published;
@@ -142,8 +142,8 @@ export class Sightings implements Checker {
   }
 
   zabStepped(board: SimBoard, _input: unknown, outputs: readonly Output[]): void {
-    const goes = outputs.some(({ type }) => type === 'role');
-    if (goes && outputs.some((it) => it.type === 'send' && it.message.type === 'succeed')) {
+    const changesRole = outputs.some(({ type }) => type === 'role');
+    if (changesRole && outputs.some((it) => it.type === 'send' && it.message.type === 'succeed')) {
       this.note('leadership transfer');
     }
     for (const output of outputs) {
@@ -162,7 +162,7 @@ export class Sightings implements Checker {
     }
   }
 
-  announced({ sid }: SimBoard, run: Run): void {
+  announced({ sid }: SimBoard, run: Incarnation): void {
     const by = sid === run.sid ? 'its own' : 'another';
     this.note(`dying gasp from ${by} host agent`);
   }
@@ -190,18 +190,18 @@ export class Sightings implements Checker {
     }
     this.countTransactions();
     this.countAnswers(history.operations);
-    this.countMeetings(history.operations);
+    this.countRaces(history.operations);
     this.note('multi published by two leaders', this.published.interrupted);
     const restored = history.events.filter(({ zxid }) => zxid === -1);
     this.note('event for restored watches', restored.length);
   }
 
-  private note(name: Sighting, times = 1): void {
+  private note(name: CoverageEvent, times = 1): void {
     if (times > 0) this.counts.set(name, (this.counts.get(name) ?? 0) + times);
   }
 
   /** Counts requests that raced with another operation. */
-  private countMeetings(operations: readonly Operation[]): void {
+  private countRaces(operations: readonly Operation[]): void {
     const epochs = new Map<string, number>();
     const deletions = [...this.deletedMs].map(([key, atMs]) => {
       const [path = '', zxid = ''] = key.split(' ');
@@ -225,15 +225,15 @@ export class Sightings implements Checker {
       epochs.set(key, epochOf(outcome.zxid));
       if (outcome.type !== 'error' || outcome.err !== -101 || !('flags' in request)) continue;
       const above = parentOf(request.path);
-      const isMeeting = deletions.some(
+      const isRace = deletions.some(
         ({ path, atMs, zxid }) => path === above && invokedMs < atMs && zxid < outcome.zxid,
       );
-      if (isMeeting) this.note('create under a znode being deleted');
+      if (isRace) this.note('create under a znode being deleted');
     }
   }
 
   private noteIfKnown(name: string): void {
-    if (isSighting(name)) this.note(name);
+    if (isCoverageEvent(name)) this.note(name);
   }
 
   private role({ sid }: SimBoard, role: string): void {
@@ -287,6 +287,6 @@ export class Sightings implements Checker {
   }
 }
 
-function isSighting(name: string): name is Sighting {
+function isCoverageEvent(name: string): name is CoverageEvent {
   return NAMES.has(name);
 }

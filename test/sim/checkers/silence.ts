@@ -4,7 +4,7 @@
  */
 
 import { Violation } from '../../../node/lab/checkers/violation.ts';
-import type { SimHost } from '../world/host.ts';
+import type { SimMachine } from '../world/host.ts';
 import type { SimBoard } from '../world/sim-board.ts';
 import type { Checker } from './checker.ts';
 
@@ -18,7 +18,7 @@ export class Silence implements Checker {
     this.halts.set(host.address, host.processNumber);
   }
 
-  sent({ address }: SimHost, process: number): void {
+  sent({ address }: SimMachine, process: number): void {
     if (this.halts.get(address) !== process) return;
     throw new Violation(RULE, `process ${process} of ${address} sends data after its halt`);
   }

@@ -39,7 +39,7 @@ export class Transients implements Checker {
   zabStepped(_board: SimBoard, input: Input): void {
     if (input.type !== 'propose') return;
     const { nowMs } = this.scene.ensemble.time;
-    for (const { zxid } of input.run ?? [input]) this.proposedMs.set(zxid, nowMs);
+    for (const { zxid } of input.batch ?? [input]) this.proposedMs.set(zxid, nowMs);
   }
 
   applied(_board: SimBoard, { header: { zxid }, txn }: Applied): void {
@@ -77,8 +77,8 @@ export class Transients implements Checker {
     for (const node of ensemble.leader?.peer?.replica.tree.all() ?? []) {
       const { path, numChildren, cversion, ephemeralOwner } = node;
       const kind = ownerKind(ephemeralOwner);
-      const mayGo = kind === 'ttl' || (kind === 'container' && cversion > 0);
-      if (!mayGo || numChildren > 0) continue;
+      const isDeletable = kind === 'ttl' || (kind === 'container' && cversion > 0);
+      if (!isDeletable || numChildren > 0) continue;
       throw new Violation(RULE, `${path} was not deleted in time`);
     }
   }

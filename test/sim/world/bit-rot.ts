@@ -36,7 +36,7 @@ export function rot(
   config: PeerConfig,
   { place, how, isCached }: RotOptions,
 ): string | null {
-  const places = placesOf(disk, config);
+  const places = eligibleFiles(disk, config);
   const found = places[Math.floor(place * 997) % places.length];
   if (found === undefined) return null;
   const { file, parts } = found;
@@ -65,7 +65,7 @@ function offsetAt(parts: readonly Part[], place: number): number {
   return (parts.at(-1)?.to ?? 1) - 1;
 }
 
-function placesOf(disk: SimDisk, { dataLogDir, dataDir, sid }: PeerConfig): Place[] {
+function eligibleFiles(disk: SimDisk, { dataLogDir, dataDir, sid }: PeerConfig): Place[] {
   const copy = disk.durable();
   const journal = path.join(dataLogDir, 'journal');
   const { seqs } = findJournal(copy, journal, sid);

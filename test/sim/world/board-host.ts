@@ -2,24 +2,24 @@
  * The host agent of a simulated board. It uses the product's hang detection, dying gasp logic and
  * supervisor link; only their inputs and actions are simulated.
  */
-import { LastWords, type Run } from '../../../firmware-host/host/last-words.ts';
-import { LOOK_MS, PeerJudge } from '../../../firmware-host/host/peer-judge.ts';
+import { IncarnationTracker, type Incarnation } from '../../../firmware-host/host/last-words.ts';
+import { HANG_POLL_MS, HangDetector } from '../../../firmware-host/host/peer-judge.ts';
 import type { PortSource } from '../../../firmware-host/serial/serial-line.ts';
 import { SupervisorLink } from '../../../firmware-host/serial/supervisor-link.ts';
 import type { Prng } from '../../../node/core/prng.ts';
-import { SimHost } from './host.ts';
+import { SimMachine } from './host.ts';
 import type { SimBoard } from './sim-board.ts';
 import { Crystal, SimClock } from './sim-clock.ts';
 import type { SimLog } from './sim-log.ts';
 
-export const HOST_TROUBLES = [
+export const HOST_AGENT_FAULTS = [
   'dies',
   'starts again',
   'hangs',
   'is slow',
   'hangs with its peer',
 ] as const;
-export type HostTrouble = (typeof HOST_TROUBLES)[number];
+export type HostAgentFault = (typeof HOST_AGENT_FAULTS)[number];
 
 const PING_MS = 1000;
 /** Maximum latency between two processes on one board. */
@@ -30,35 +30,35 @@ const DYING_MS_MAX = 5;
 const RESTARTS_MS = [0, 10, 300, 1000] as const;
 const SLOW_MS_MAX = 500;
 
-export interface BoardHostOptions {
+export interface SimHostAgentOptions {
   readonly board: SimBoard;
   readonly prng: Prng;
   readonly log: SimLog;
   /** Null if the board is not connected to the supervisor. */
   readonly ports: PortSource | null;
   /** Sends a dying gasp for the incarnation to all other servers. */
-  readonly announce: (run: Run, reason: string) => void;
+  readonly announce: (run: Incarnation, reason: string) => void;
   /** Called before this board's server is killed. */
   readonly onKill: (reason: string) => void;
 }
 
-export class BoardHost {
+export class SimHostAgent {
   /** The host agent's own process. */
-  private readonly own: SimHost;
-  private readonly options: BoardHostOptions;
+  private readonly own: SimMachine;
+  private readonly options: SimHostAgentOptions;
   private readonly crystal: Crystal;
   private clock: SimClock;
-  private judge = new PeerJudge();
-  private words = new LastWords();
+  private judge = new HangDetector();
+  private gasps = new IncarnationTracker();
   /** The number of the watched server process, or 0. */
   private watched = 0;
   /** Identifies the active slowdown fault. */
   private slowness: symbol | null = null;
 
-  constructor(options: BoardHostOptions) {
+  constructor(options: SimHostAgentOptions) {
     const { time, address } = options.board.host;
     this.options = options;
-    this.own = new SimHost(time, address);
+    this.own = new SimMachine(time, address);
     this.crystal = new Crystal(time, 1);
     this.clock = new SimClock(this.own, this.crystal, 0);
   }
@@ -69,10 +69,10 @@ export class BoardHost {
     log.note(board.sid, 'starts its host agent');
     this.own.startProcess();
     this.clock = new SimClock(this.own, this.crystal, 0);
-    this.judge = new PeerJudge();
-    this.words = new LastWords();
+    this.judge = new HangDetector();
+    this.gasps = new IncarnationTracker();
     this.watched = 0;
-    this.look();
+    this.poll();
     this.ping();
     if (ports === null) return;
     const link = new SupervisorLink({
@@ -81,7 +81,7 @@ export class BoardHost {
       timers: this.clock,
       log: log.of(board.sid),
       ports,
-      onFell: (fallen) => this.fell(fallen),
+      onPowerLoss: (fallen) => this.fell(fallen),
       onState: () => undefined,
     });
     link.start();
@@ -92,16 +92,16 @@ export class BoardHost {
   }
 
   /** Heals all faults. */
-  mend(): void {
+  heal(): void {
     this.slowness = null;
     this.own.thaw();
     this.start();
   }
 
   /** Returns the function that heals the fault. */
-  begin(trouble: HostTrouble): () => void {
+  begin(fault: HostAgentFault): () => void {
     const { board } = this.options;
-    switch (trouble) {
+    switch (fault) {
       case 'dies':
         this.end();
         return () => this.start();
@@ -129,7 +129,7 @@ export class BoardHost {
 
   /** The server pushes its state when it changes. */
   refresh(): void {
-    if (this.watched === this.options.board.host.processNumber) this.hearPeer();
+    if (this.watched === this.options.board.host.processNumber) this.receiveState();
   }
 
   private thawBoth(): void {
@@ -160,15 +160,15 @@ export class BoardHost {
     };
   }
 
-  private look(): void {
+  private poll(): void {
     const { host } = this.options.board;
     const state = host.stateOf(this.watched);
     if (state === null) this.gone();
     else {
-      const reason = this.judge.look(this.clock.nowMs(), state);
+      const reason = this.judge.poll(this.clock.nowMs(), state);
       if (reason !== null) this.kill(reason);
     }
-    this.clock.after(LOOK_MS, () => this.look());
+    this.clock.after(HANG_POLL_MS, () => this.poll());
   }
 
   private kill(reason: string): void {
@@ -187,40 +187,40 @@ export class BoardHost {
   private gone(): void {
     const { board, announce } = this.options;
     if (board.host.stateOf(this.watched) !== null) return;
-    const run = this.words.gone(`${this.watched}`);
+    const run = this.gasps.processExited(`${this.watched}`);
     if (run !== null) announce(run, 'its process has exited');
-    this.judge.excuse();
+    this.judge.suspend();
     this.watched = board.isRunning ? board.host.processNumber : 0;
-    if (this.watched !== 0) this.hearPeer();
+    if (this.watched !== 0) this.receiveState();
   }
 
   private fell(sid: number): void {
-    const run = this.words.fell(this.clock.nowMs(), sid);
+    const run = this.gasps.powerLost(this.clock.nowMs(), sid);
     if (run !== null) this.options.announce(run, 'its board lost power');
   }
 
   private ping(): void {
     this.clock.after(PING_MS, () => this.ping());
     if (this.watched === 0) return;
-    this.judge.asked(this.clock.nowMs());
-    this.hearPeer();
+    this.judge.pingSent(this.clock.nowMs());
+    this.receiveState();
   }
 
   /** The server sends its state as soon as it is scheduled. */
-  private hearPeer(): void {
+  private receiveState(): void {
     const { board, prng } = this.options;
     const { host, sid } = board;
     const { own, watched } = this;
     const reader = own.processNumber;
     const answer = (): void => {
       if (board.peer === null) return;
-      const { runs, view } = board.peer.board;
+      const { incarnations: runs, view } = board.peer.board;
       const names = { sid, runs: new Map(runs) };
       const hasLeader = view.leaderSid !== null;
       own.run(reader, () => {
         own.later(prng.below(LOCAL_MS_MAX * 16) / 16, () => {
-          this.words.told(this.clock.nowMs(), `${watched}`, names);
-          if (this.watched === watched) this.judge.heard(hasLeader);
+          this.gasps.record(this.clock.nowMs(), `${watched}`, names);
+          if (this.watched === watched) this.judge.messageReceived(hasLeader);
         });
       });
     };

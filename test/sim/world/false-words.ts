@@ -8,8 +8,8 @@ import type { VirtualTime } from '../../helpers/sim/virtual-time.ts';
 import { CLUSTER_KEY, type SimBoard } from './sim-board.ts';
 import type { Datagram, SimNetwork } from './sim-network.ts';
 
-export const LIES = ['forged', 'recorded', 'late', 'repeated', 'lost'] as const;
-export type Lie = (typeof LIES)[number];
+export const GASP_FAULTS = ['forged', 'recorded', 'late', 'repeated', 'lost'] as const;
+export type GaspFault = (typeof GASP_FAULTS)[number];
 
 const LATE_MAX_MS = 5000;
 const REPETITIONS = 6;
@@ -17,7 +17,7 @@ const REPETITIONS = 6;
 const PAUSE_MAX_MS = 300;
 const RECORDED_MAX = 200;
 
-export class FalseWords {
+export class FalseGasps {
   /** The time after which no false gasp sent so far can arrive. */
   quietFromMs = 0;
   private readonly time: VirtualTime;
@@ -26,7 +26,7 @@ export class FalseWords {
   private readonly boards: readonly SimBoard[];
   private readonly recorded: { readonly gasp: Gasp; readonly datagram: Datagram }[] = [];
   /** The active faults. */
-  private readonly lies = new Map<symbol, Lie>();
+  private readonly faults = new Map<symbol, GaspFault>();
 
   constructor(
     time: VirtualTime,
@@ -41,42 +41,42 @@ export class FalseWords {
   }
 
   /** Returns the function that heals the fault, or null if there is nothing to forge or replay. */
-  begin(lie: Lie, about: SimBoard): (() => void) | null {
-    if (lie === 'forged' && runOf(about) === undefined) return null;
-    if (lie === 'recorded' && this.ofEarlierRuns.length === 0) return null;
-    const key = Symbol(lie);
-    this.lies.set(key, lie);
+  begin(fault: GaspFault, about: SimBoard): (() => void) | null {
+    if (fault === 'forged' && bootIdOf(about) === undefined) return null;
+    if (fault === 'recorded' && this.ofEarlierIncarnations.length === 0) return null;
+    const key = Symbol(fault);
+    this.faults.set(key, fault);
     const repeat = (): void => {
-      if (!this.lies.has(key)) return;
-      if (lie === 'forged') this.forge(about);
-      else for (const datagram of this.ofEarlierRuns) this.send(datagram);
+      if (!this.faults.has(key)) return;
+      if (fault === 'forged') this.forge(about);
+      else for (const datagram of this.ofEarlierIncarnations) this.send(datagram);
       this.time.at(this.time.nowMs + 1 + this.prng.below(PAUSE_MAX_MS), repeat);
     };
-    if (lie === 'forged' || lie === 'recorded') repeat();
-    return () => this.lies.delete(key);
+    if (fault === 'forged' || fault === 'recorded') repeat();
+    return () => this.faults.delete(key);
   }
 
   /** Heals all faults. */
   end(): void {
-    this.lies.clear();
+    this.faults.clear();
   }
 
   /** The delay of each copy that is delivered. */
   private delaysOf(datagram: Datagram): readonly number[] {
     const gasp = decodeGasp(datagram.bytes, CLUSTER_KEY);
     if (gasp !== null) this.record({ gasp, datagram });
-    const lies = new Set(this.lies.values());
-    if (lies.has('lost')) return [];
+    const faults = new Set(this.faults.values());
+    if (faults.has('lost')) return [];
     const late = (): number => this.prng.below(LATE_MAX_MS);
-    const first = lies.has('late') ? late() : 0;
-    const again = lies.has('repeated') ? Array.from({ length: REPETITIONS }, late) : [];
+    const first = faults.has('late') ? late() : 0;
+    const again = faults.has('repeated') ? Array.from({ length: REPETITIONS }, late) : [];
     const delays = [first, ...again];
     this.quietAfter(Math.max(...delays));
     return delays;
   }
 
-  private get ofEarlierRuns(): readonly Datagram[] {
-    const now = new Map(this.boards.map((board) => [board.sid, runOf(board)]));
+  private get ofEarlierIncarnations(): readonly Datagram[] {
+    const now = new Map(this.boards.map((board) => [board.sid, bootIdOf(board)]));
     return this.recorded
       .filter(({ gasp }) => now.get(gasp.sid) !== gasp.boot)
       .map(({ datagram }) => datagram);
@@ -84,7 +84,7 @@ export class FalseWords {
 
   /** Sends some of the other servers a forged gasp for a server's current incarnation. */
   private forge(about: SimBoard): void {
-    const boot = runOf(about);
+    const boot = bootIdOf(about);
     if (boot === undefined) return;
     const { sid, host } = about;
     const bytes = encodeGasp({ sid, boot, reason: 'forged (simulated)' }, 0, CLUSTER_KEY);
@@ -103,18 +103,18 @@ export class FalseWords {
   }
 
   private quietAfter(delayMs: number): void {
-    const { delayMaxMs, lateMaxMs } = this.network.temper;
+    const { delayMaxMs, lateMaxMs } = this.network.settings;
     const arrivesMs = this.time.nowMs + delayMs + delayMaxMs + lateMaxMs;
     this.quietFromMs = Math.max(this.quietFromMs, arrivesMs);
   }
 
-  private record(words: { readonly gasp: Gasp; readonly datagram: Datagram }): void {
-    this.recorded.push(words);
+  private record(sent: { readonly gasp: Gasp; readonly datagram: Datagram }): void {
+    this.recorded.push(sent);
     if (this.recorded.length > RECORDED_MAX) this.recorded.shift();
   }
 }
 
 /** The boot id of the current incarnation; undefined while the server is down. */
-function runOf({ peer, sid }: SimBoard): string | undefined {
-  return peer?.board.runs.get(sid);
+function bootIdOf({ peer, sid }: SimBoard): string | undefined {
+  return peer?.board.incarnations.get(sid);
 }

@@ -5,7 +5,7 @@
  */
 import type { Timeline } from '../../helpers/sim/virtual-time.ts';
 
-export class SimHost {
+export class SimMachine {
   readonly address: string;
   readonly time: Timeline;
   isOn = true;
@@ -66,7 +66,7 @@ export class SimHost {
   }
 
   /** How long the process has been unresponsive. */
-  get heldUpMs(): number {
+  get unresponsiveMs(): number {
     return this.isFrozen ? this.time.nowMs - this.frozenAtMs : 0;
   }
 

@@ -1,37 +1,37 @@
 /** The host agents of all boards, and the supervisor, which is connected to two of them. */
-import type { Run } from '../../../firmware-host/host/last-words.ts';
+import type { Incarnation } from '../../../firmware-host/host/last-words.ts';
 import type { Prng } from '../../../node/core/prng.ts';
 import { encodeGasp } from '../../../node/net/peer/gasp-port.ts';
-import { BoardHost, type HostTrouble } from './board-host.ts';
-import { type CableTrouble, SerialCable } from './serial-cable.ts';
+import { SimHostAgent, type HostAgentFault } from './board-host.ts';
+import { type CableFault, SerialCable } from './serial-cable.ts';
 import { CLUSTER_KEY, type SimBoard } from './sim-board.ts';
 import type { SimLog } from './sim-log.ts';
 import type { SimNetwork } from './sim-network.ts';
-import { SimSupervisor, type SupervisorTrouble } from './sim-supervisor.ts';
+import { SimSupervisor, type SupervisorFault } from './sim-supervisor.ts';
 
 /** A datagram may get lost. */
 const COPIES = 3;
 /** Maximum delay from power-on until the host agent starts. */
 const START_MS_MAX = 800;
 
-export interface HostsOptions {
+export interface HostAgentsOptions {
   readonly boards: readonly SimBoard[];
   readonly network: SimNetwork;
   readonly prng: Prng;
   readonly log: SimLog;
 }
 
-export class Hosts {
+export class HostAgents {
   /** Called before a host agent sends a dying gasp. */
-  onAnnounced: ((by: SimBoard, run: Run) => void) | null = null;
+  onAnnounced: ((by: SimBoard, run: Incarnation) => void) | null = null;
   /** Called before a host agent kills its server. */
   onKill: ((board: SimBoard, reason: string) => void) | null = null;
-  private readonly options: HostsOptions;
-  private readonly hosts: readonly BoardHost[];
+  private readonly options: HostAgentsOptions;
+  private readonly hosts: readonly SimHostAgent[];
   private readonly cables: readonly SerialCable[];
   private readonly supervisor: SimSupervisor;
 
-  constructor(options: HostsOptions) {
+  constructor(options: HostAgentsOptions) {
     this.options = options;
     const { boards, prng } = options;
     const [first] = boards;
@@ -43,7 +43,7 @@ export class Hosts {
       time,
       prng,
       hasPower: (board) => boards[board - 1]?.host.isOn === true,
-      say: (bytes) => {
+      send: (bytes) => {
         for (const cable of cables) cable.toHost(bytes);
       },
     });
@@ -55,7 +55,7 @@ export class Hosts {
         time,
         prng,
         read: (action) => host.read(action),
-        hear: (bytes) => reader.push(bytes),
+        deliver: (bytes) => reader.push(bytes),
       });
       if (isWired) cables.push(cable);
       const host = this.newHost(board, isWired ? cable : null);
@@ -70,10 +70,10 @@ export class Hosts {
   }
 
   /** Heals all faults. */
-  mend(): void {
-    this.supervisor.mend();
-    for (const cable of this.cables) cable.mend();
-    for (const host of this.hosts) host.mend();
+  heal(): void {
+    this.supervisor.heal();
+    for (const cable of this.cables) cable.heal();
+    for (const host of this.hosts) host.heal();
   }
 
   /** Notifies the board's host agent of a state change. */
@@ -82,21 +82,21 @@ export class Hosts {
   }
 
   /** These return the function that heals the fault. */
-  troubleHost({ sid }: SimBoard, trouble: HostTrouble): () => void {
-    return this.hosts[sid - 1]?.begin(trouble) ?? (() => undefined);
+  injectAgentFault({ sid }: SimBoard, fault: HostAgentFault): () => void {
+    return this.hosts[sid - 1]?.begin(fault) ?? (() => undefined);
   }
 
-  troubleCable(index: number, trouble: CableTrouble): () => void {
-    return this.cables[index % this.cables.length]?.begin(trouble) ?? (() => undefined);
+  injectCableFault(index: number, fault: CableFault): () => void {
+    return this.cables[index % this.cables.length]?.begin(fault) ?? (() => undefined);
   }
 
-  troubleSupervisor(trouble: SupervisorTrouble): () => void {
-    return this.supervisor.begin(trouble);
+  injectSupervisorFault(fault: SupervisorFault): () => void {
+    return this.supervisor.begin(fault);
   }
 
-  private newHost(board: SimBoard, cable: SerialCable | null): BoardHost {
+  private newHost(board: SimBoard, cable: SerialCable | null): SimHostAgent {
     const { prng, log } = this.options;
-    return new BoardHost({
+    return new SimHostAgent({
       board,
       prng,
       log,
@@ -109,7 +109,7 @@ export class Hosts {
     });
   }
 
-  private announce(by: SimBoard, run: Run, reason: string): void {
+  private announce(by: SimBoard, run: Incarnation, reason: string): void {
     const { boards, network, log } = this.options;
     log.note(by.sid, `host agent sends a dying gasp for server ${run.sid}: ${reason}`);
     this.onAnnounced?.(by, run);
@@ -124,7 +124,7 @@ export class Hosts {
     }
   }
 
-  private powerChanged({ sid, host: { time } }: SimBoard, host: BoardHost, isOn: boolean): void {
+  private powerChanged({ sid, host: { time } }: SimBoard, host: SimHostAgent, isOn: boolean): void {
     if (isOn) {
       this.supervisor.powerReturned(sid);
       time.at(time.nowMs + this.options.prng.below(START_MS_MAX), () => host.start());

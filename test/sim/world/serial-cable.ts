@@ -7,8 +7,8 @@ import type { Port, PortSource } from '../../../firmware-host/serial/serial-line
 import type { Prng } from '../../../node/core/prng.ts';
 import type { Timeline } from '../../helpers/sim/virtual-time.ts';
 
-export const CABLE_TROUBLES = ['garbage', 'half frames', 'silence', 'pulled out'] as const;
-export type CableTrouble = (typeof CABLE_TROUBLES)[number];
+export const CABLE_FAULTS = ['garbage', 'half frames', 'silence', 'pulled out'] as const;
+export type CableFault = (typeof CABLE_FAULTS)[number];
 
 /** 115200 baud, ten bits per byte. */
 const BYTE_MS = 10 / 115.2;
@@ -22,12 +22,12 @@ export interface CableEnds {
   /** Runs `action` when the host agent's current process next reads. */
   readonly read: (action: () => void) => void;
   /** Delivers bytes to the supervisor. */
-  readonly hear: (bytes: Uint8Array) => void;
+  readonly deliver: (bytes: Uint8Array) => void;
 }
 
 export class SerialCable {
   private readonly ends: CableEnds;
-  private readonly troubles: CableTrouble[] = [];
+  private readonly faults: CableFault[] = [];
   private port: { readonly events: Parameters<PortSource['open']>[2] } | null = null;
   private kept: Uint8Array[] = [];
   private freeAtMs = 0;
@@ -60,20 +60,20 @@ export class SerialCable {
   }
 
   /** Returns the function that heals the fault. */
-  begin(trouble: CableTrouble): () => void {
-    this.troubles.push(trouble);
-    if (trouble === 'pulled out') {
+  begin(fault: CableFault): () => void {
+    this.faults.push(fault);
+    if (fault === 'pulled out') {
       const { port } = this;
       this.port = null;
       if (port !== null) this.ends.read(() => port.events.onClose('pulled out'));
     }
     return () => {
-      this.troubles.splice(this.troubles.indexOf(trouble), 1);
+      this.faults.splice(this.faults.indexOf(fault), 1);
     };
   }
 
-  mend(): void {
-    this.troubles.length = 0;
+  heal(): void {
+    this.faults.length = 0;
   }
 
   toHost(bytes: Uint8Array): void {
@@ -83,7 +83,7 @@ export class SerialCable {
       if (this.kept.length > KEPT_MAX) this.kept.shift();
       return;
     }
-    const arriving = this.worn(bytes);
+    const arriving = this.corrupted(bytes);
     this.freeAtMs = Math.max(time.nowMs, this.freeAtMs) + arriving.length * BYTE_MS;
     time.at(this.freeAtMs, () => {
       const { port } = this;
@@ -92,25 +92,25 @@ export class SerialCable {
   }
 
   private toSupervisor(bytes: Uint8Array): boolean {
-    const { time, hear } = this.ends;
-    const arriving = this.worn(bytes);
-    time.at(time.nowMs + arriving.length * BYTE_MS, () => hear(arriving));
+    const { time, deliver } = this.ends;
+    const arriving = this.corrupted(bytes);
+    time.at(time.nowMs + arriving.length * BYTE_MS, () => deliver(arriving));
     return true;
   }
 
   private get isOut(): boolean {
-    return this.troubles.includes('pulled out');
+    return this.faults.includes('pulled out');
   }
 
   /** Applies the active faults to `bytes`. */
-  private worn(bytes: Uint8Array): Uint8Array {
+  private corrupted(bytes: Uint8Array): Uint8Array {
     const { prng } = this.ends;
-    if (this.troubles.includes('silence')) return new Uint8Array(0);
+    if (this.faults.includes('silence')) return new Uint8Array(0);
     let arriving = bytes;
-    if (this.troubles.includes('half frames') && prng.oneIn(2)) {
+    if (this.faults.includes('half frames') && prng.oneIn(2)) {
       arriving = arriving.subarray(0, prng.below(arriving.length));
     }
-    if (!this.troubles.includes('garbage')) return arriving;
+    if (!this.faults.includes('garbage')) return arriving;
     const noise = prng.bytes(prng.below(GARBAGE_BYTES_MAX));
     const garbled = Uint8Array.from([...noise, ...arriving]);
     if (prng.oneIn(2)) garbled[prng.below(garbled.length)] = prng.below(256);

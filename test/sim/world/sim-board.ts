@@ -5,16 +5,16 @@
 
 import type { PeerConfig } from '../../../node/config/peer-config.ts';
 import type { Prng } from '../../../node/core/prng.ts';
-import type { WayBackTimes } from '../../../node/runtime/board/way-back.ts';
+import type { RejoinTimes } from '../../../node/runtime/board/way-back.ts';
 import type { PeerHooks, PeerRuntimeOptions } from '../../../node/runtime/peer-options.ts';
 import { PeerRuntime } from '../../../node/runtime/peer-runtime.ts';
-import { SetFaults } from '../../helpers/boards/set-board.ts';
+import { FakeFaultMemory } from '../../helpers/boards/set-board.ts';
 import type { VirtualTime } from '../../helpers/sim/virtual-time.ts';
 import { SimCrash, type SimDisk } from '../../helpers/storage/sim-disk.ts';
-import { SimHost } from './host.ts';
+import { SimMachine } from './host.ts';
 import { Crystal, SimClock } from './sim-clock.ts';
 import type { SimLog } from './sim-log.ts';
-import { type MediumTemper, SimMedium } from './sim-medium.ts';
+import { type DriveSettings, SimDrive } from './sim-medium.ts';
 import type { SimNetwork } from './sim-network.ts';
 import { SimSensors } from './sim-sensors.ts';
 
@@ -27,7 +27,7 @@ export interface BoardOptions {
   readonly prng: Prng;
   readonly config: PeerConfig;
   readonly limits: Pick<PeerRuntimeOptions, 'snapshotLogBytesMin' | 'historyWindow'>;
-  readonly medium: MediumTemper;
+  readonly drive: DriveSettings;
   readonly clockRate: number;
   /** Without a cluster key, dying gasps are sent only over the TCP links. */
   readonly isWithoutKey?: boolean;
@@ -45,11 +45,11 @@ export interface BoardOptions {
 export const CLUSTER_KEY = Buffer.from('the key of a simulated cluster');
 
 /** Short, so that a board rejoins within a run. */
-const WAY_BACK: WayBackTimes = {
-  calmMs: 2000,
-  blindMs: 10_000,
+const REJOIN_BACKOFF: RejoinTimes = {
+  stableMs: 2000,
+  noSensorWaitMs: 10_000,
   waitMaxMs: 120_000,
-  soundMs: 60_000,
+  relapseWindowMs: 60_000,
 };
 
 /** The service manager's restart delay. */
@@ -64,15 +64,15 @@ export interface Halted {
 
 export class SimBoard {
   readonly sid: number;
-  readonly host: SimHost;
+  readonly host: SimMachine;
   config: PeerConfig;
   /** The voters in its zoo.cfg; null means those of the plan. */
   voters: readonly number[] | null = null;
-  medium: SimMedium;
+  drive: SimDrive;
   /** The current SD card is a replacement that was empty when inserted. */
   isCardEmpty = false;
   /** Previous SD cards, as they were when removed. */
-  readonly lostMedia: SimMedium[] = [];
+  readonly removedDrives: SimDrive[] = [];
   clock: SimClock;
   peer: PeerRuntime | null = null;
   /** Why the last process halted; null if it was stopped externally. */
@@ -82,16 +82,16 @@ export class SimBoard {
   /** Its memory was corrupted at some point. */
   isCorrupted = false;
   /** Its tree is corrupted, and has not yet been replaced by a leader's snapshot. */
-  isTreeFalse = false;
+  isTreeCorrupted = false;
   readonly sensors: SimSensors;
   /** Cleared by a power cut. */
-  readonly faults: SetFaults;
+  readonly faults: FakeFaultMemory;
   /** Called when the board loses or regains power. */
   onPower: ((isOn: boolean) => void) | null = null;
   private readonly options: BoardOptions;
   private readonly crystal: Crystal;
   /** Its own card, while it runs with a foreign one. */
-  private ownMedium: SimMedium | null = null;
+  private ownDrive: SimDrive | null = null;
   private wallOffsetMs = 0;
   private isStopping = false;
   private startsAgain = false;
@@ -99,12 +99,12 @@ export class SimBoard {
   constructor(options: BoardOptions) {
     this.options = options;
     this.sensors = new SimSensors(options.time);
-    this.faults = new SetFaults(() => options.time.nowMs / 1000);
+    this.faults = new FakeFaultMemory(() => options.time.nowMs / 1000);
     this.sid = options.sid;
     this.config = options.config;
-    this.host = new SimHost(options.time, options.address);
+    this.host = new SimMachine(options.time, options.address);
     options.network.add(this.host);
-    this.medium = this.newMedium();
+    this.drive = this.newDrive();
     this.crystal = new Crystal(options.time, options.clockRate);
     this.clock = this.newClock();
   }
@@ -143,21 +143,21 @@ export class SimBoard {
       this.peer = new PeerRuntime({
         ...limits,
         config,
-        disk: this.medium.disk,
+        disk: this.drive.disk,
         clock: this.clock,
         network: network.of(this.host),
         newSeed: () => prng.next(),
         ...(this.options.isWithoutKey === true ? {} : { clusterKey: CLUSTER_KEY }),
         board: this.sensors,
         ...(this.options.remembersFaults === true
-          ? { faults: this.faults, wayBack: WAY_BACK }
+          ? { faults: this.faults, wayBack: REJOIN_BACKOFF }
           : {}),
         log: log.of(this.sid),
         fourLetterWords: new Set<string>(),
         hooks: {
           ...hooks,
           onTreeReplaced: () => {
-            this.isTreeFalse = false;
+            this.isTreeCorrupted = false;
             hooks.onTreeReplaced?.();
           },
           onFourLetterWord: () => undefined,
@@ -202,7 +202,7 @@ export class SimBoard {
     if (hadPower) this.onPower?.(false);
     this.options.network.powerLost(this.host);
     this.faults.clear();
-    this.medium.powerLost();
+    this.drive.powerLost();
   }
 
   /** Simulates SIGSTOP or, with `isBusy`, a process that runs but is unresponsive. */
@@ -242,7 +242,7 @@ export class SimBoard {
   /** Requests a leadership transfer. */
   handOver(): void {
     if (this.peer === null || this.host.frozen) return;
-    this.peer.handOver('asked (simulated)');
+    this.peer.transferLeadership('asked (simulated)');
   }
 
   /** Sets the CPU temperature. */
@@ -269,7 +269,7 @@ export class SimBoard {
     if (tree === undefined || node === undefined) return;
     this.options.log.note(this.sid, `has its tree corrupted (${how})`);
     this.isCorrupted = true;
-    this.isTreeFalse = true;
+    this.isTreeCorrupted = true;
     node.mtime += 64;
     if (how === 'apply') tree.digest.statChanged(node);
   }
@@ -288,12 +288,12 @@ export class SimBoard {
   }
 
   get hasForeignCard(): boolean {
-    return this.ownMedium !== null;
+    return this.ownDrive !== null;
   }
 
   /** Whether its settled ensemble id would survive a power cut. */
   get hasSettledId(): boolean {
-    const disk = this.medium.disk.durable();
+    const disk = this.drive.disk.durable();
     if (!disk.listSync('/data').includes('ensemble')) return false;
     return Buffer.from(disk.peek('/data/ensemble')).includes('state=settled');
   }
@@ -302,28 +302,28 @@ export class SimBoard {
   insertForeignCard(image: SimDisk): void {
     this.cutPower();
     this.options.log.note(this.sid, 'gets the card of another ensemble');
-    this.ownMedium = this.medium;
-    this.lostMedia.push(this.medium);
-    this.medium = this.newMedium();
-    this.medium.disk.restore(image);
+    this.ownDrive = this.drive;
+    this.removedDrives.push(this.drive);
+    this.drive = this.newDrive();
+    this.drive.disk.restore(image);
   }
 
   returnOwnCard(): void {
-    if (this.ownMedium === null) return;
+    if (this.ownDrive === null) return;
     this.cutPower();
     this.options.log.note(this.sid, 'gets its own card back');
-    this.lostMedia.pop();
-    this.medium = this.ownMedium;
-    this.ownMedium = null;
+    this.removedDrives.pop();
+    this.drive = this.ownDrive;
+    this.ownDrive = null;
   }
 
   /** Replaces the SD card with an empty one, or with an earlier `image`. */
   changeCard(image: SimDisk | null): void {
     this.options.log.note(this.sid, `gets ${image === null ? 'an empty' : 'an earlier'} card`);
-    this.lostMedia.push(this.medium);
+    this.removedDrives.push(this.drive);
     this.isCardEmpty = image === null;
-    this.medium = this.newMedium();
-    if (image !== null) this.medium.disk.restore(image);
+    this.drive = this.newDrive();
+    if (image !== null) this.drive.disk.restore(image);
   }
 
   /** Returns a stopped board with a copy of this SD card. No checker observes it. */
@@ -331,9 +331,9 @@ export class SimBoard {
     this.options.log.note(this.sid, `is copied to ${address}`);
     const unwatched = { onStarted: () => undefined, onHalted: () => undefined, hooks: () => ({}) };
     const copy = new SimBoard({ ...this.options, ...unwatched, config: this.config, address });
-    copy.medium.disk.restore(this.medium.disk.durable().clone());
+    copy.drive.disk.restore(this.drive.disk.durable().clone());
     // The copy's acknowledgments count for this sid.
-    this.lostMedia.push(copy.medium);
+    this.removedDrives.push(copy.drive);
     return copy;
   }
 
@@ -363,20 +363,20 @@ export class SimBoard {
     this.isStopping = false;
     this.host.endProcess();
     this.options.network.processEnded(this.host);
-    this.medium.processEnded();
+    this.drive.processEnded();
   }
 
   private newClock(): SimClock {
     return new SimClock(this.host, this.crystal, this.wallOffsetMs);
   }
 
-  private newMedium(): SimMedium {
-    const { sid, prng, medium: temper, log } = this.options;
-    const medium = new SimMedium(this.host, prng, temper);
-    medium.disk.onRenamed = (from, to) => {
+  private newDrive(): SimDrive {
+    const { sid, prng, drive: temper, log } = this.options;
+    const drive = new SimDrive(this.host, prng, temper);
+    drive.disk.onRenamed = (from, to) => {
       if (to.endsWith('.spare')) log.note(sid, 'purges a segment');
       if (from.endsWith('.spare')) log.note(sid, 'recycles a segment');
     };
-    return medium;
+    return drive;
   }
 }

@@ -22,13 +22,13 @@ const QUIET_MS = 500;
 const LIMITS = { cursorWaitMs: 200, sweepQuietMs: 200, cursorEveryChanges: 64 };
 
 /** A message listener; `by` is the sender's sid. */
-export type BrokerEar = (topic: string, payload: string, by: number) => void;
+export type BrokerListener = (topic: string, payload: string, by: number) => void;
 
 export class SimBroker {
   readonly retained = new Map<string, string>();
-  onPublished: BrokerEar | null = null;
+  onPublished: BrokerListener | null = null;
   /** Called when a bridge sends a message, whether or not it arrives. */
-  onSent: BrokerEar | null = null;
+  onSent: BrokerListener | null = null;
   /** Whether connections break at random; false once faults are healed. */
   breaks = true;
   private readonly links = new Set<SimLink>();
@@ -53,7 +53,7 @@ export class SimBroker {
       onRole: (role, _leader, epoch) => {
         bridge()?.setRole(role, epoch);
         if (role === 'leading') bridge()?.lead(epoch, lastZxid());
-        else bridge()?.unlead();
+        else bridge()?.stopLeading();
       },
       onChange: (kind, node, header) => {
         this.lastActiveMs = this.time.nowMs;
@@ -102,7 +102,7 @@ export class SimBroker {
     this.onPublished?.(topic, payload, by);
     if (isRetained && payload === '') this.retained.delete(topic);
     else if (isRetained) this.retained.set(topic, payload);
-    for (const link of this.links) link.hear(topic, payload, false);
+    for (const link of this.links) link.offer(topic, payload, false);
   }
 
   gone(link: SimLink): void {
@@ -144,12 +144,12 @@ class SimLink implements BrokerLink {
     this.prng = prng;
   }
 
-  get hasRoom(): boolean {
+  get hasCapacity(): boolean {
     return this.isUp && this.packets < BRIDGE_LIMITS.inFlightMax;
   }
 
   start(): void {
-    this.back(this.connection, () => {
+    this.atBoard(this.connection, () => {
       this.isUp = true;
       this.events.onUp();
     });
@@ -160,23 +160,23 @@ class SimLink implements BrokerLink {
     this.broker.onSent?.(topic, payload, this.sid);
     this.packets += 1;
     const { connection } = this;
-    this.there(connection, () => {
+    this.atBroker(connection, () => {
       this.broker.take(topic, payload, isRetained, this.sid);
-      this.back(connection, () => {
+      this.atBoard(connection, () => {
         this.packets -= 1;
         onAck();
       });
     });
     if (this.prng.oneIn(BREAKS_ONE_IN) && this.broker.breaks)
-      this.back(connection, () => this.drop('broken'));
+      this.atBoard(connection, () => this.drop('broken'));
   }
 
   subscribe(filter: string, _qos: 0 | 1, onDone: () => void = () => undefined): void {
     const { connection } = this;
-    this.there(connection, () => {
+    this.atBroker(connection, () => {
       if (connection !== this.connection) return;
       this.filters.add(filter);
-      this.back(connection, onDone);
+      this.atBoard(connection, onDone);
       for (const [topic, payload] of this.broker.retained) {
         if (matches(filter, topic)) this.deliver(topic, payload, true);
       }
@@ -185,9 +185,9 @@ class SimLink implements BrokerLink {
 
   unsubscribe(filter: string, onDone: () => void = () => undefined): void {
     const { connection } = this;
-    this.there(connection, () => {
+    this.atBroker(connection, () => {
       this.filters.delete(filter);
-      this.back(connection, onDone);
+      this.atBoard(connection, onDone);
     });
   }
 
@@ -211,7 +211,7 @@ class SimLink implements BrokerLink {
   }
 
   /** Delivers a message if this link has subscribed to it. */
-  hear(topic: string, payload: string, isRetained: boolean): void {
+  offer(topic: string, payload: string, isRetained: boolean): void {
     if (!this.isAlive) this.broker.gone(this);
     else if ([...this.filters].some((filter) => matches(filter, topic))) {
       this.deliver(topic, payload, isRetained);
@@ -224,11 +224,11 @@ class SimLink implements BrokerLink {
 
   private deliver(topic: string, payload: string, isRetained: boolean): void {
     const bytes = Buffer.from(payload);
-    this.back(this.connection, () => this.events.onMessage(topic, bytes, isRetained));
+    this.atBoard(this.connection, () => this.events.onMessage(topic, bytes, isRetained));
   }
 
   /** Runs `action` at the broker, in order. It may still run after the connection has closed. */
-  private there(connection: number, action: () => void): void {
+  private atBroker(connection: number, action: () => void): void {
     this.lastArrivalMs = Math.max(this.lastArrivalMs, this.time.nowMs + this.delayMs());
     this.time.at(this.lastArrivalMs, () => {
       const hasEnded = !this.isAlive || connection !== this.connection;
@@ -238,7 +238,7 @@ class SimLink implements BrokerLink {
   }
 
   /** Runs `action` at the board, in order. */
-  private back(connection: number, action: () => void): void {
+  private atBoard(connection: number, action: () => void): void {
     this.lastAnswerMs = Math.max(this.lastAnswerMs, this.time.nowMs + this.delayMs());
     this.time.at(this.lastAnswerMs, () => {
       this.host.run(this.process, () => {

@@ -5,17 +5,17 @@ import {
 } from '../../../node/lab/clients/recording-client.ts';
 import type { Network } from '../../../node/net/network.ts';
 import type { Timeline } from '../../helpers/sim/virtual-time.ts';
-import { SimHost } from './host.ts';
+import { SimMachine } from './host.ts';
 
 const CLIENT_PORT = 2181;
 
 /** The part of the network that a client needs. */
 export interface ClientNetwork {
-  add(host: SimHost): void;
-  of(host: SimHost): Pick<Network, 'connect'>;
+  add(host: SimMachine): void;
+  of(host: SimMachine): Pick<Network, 'connect'>;
 }
 
-export interface SimClientOptions extends Omit<RecordingClientOptions, 'surroundings' | 'onIdle'> {
+export interface SimClientOptions extends Omit<RecordingClientOptions, 'environment' | 'onIdle'> {
   readonly time: Timeline;
   readonly network: ClientNetwork;
   /** The client may send another request. */
@@ -23,13 +23,13 @@ export interface SimClientOptions extends Omit<RecordingClientOptions, 'surround
 }
 
 export class SimClient extends RecordingClient {
-  readonly host: SimHost;
+  readonly host: SimMachine;
 
   constructor({ time, network, onIdle, ...options }: SimClientOptions) {
-    const host = new SimHost(time, options.address);
+    const host = new SimMachine(time, options.address);
     super({
       ...options,
-      surroundings: {
+      environment: {
         nowMs: () => time.nowMs,
         later: (delayMs, action) => host.later(delayMs, action),
         connect: (server) => network.of(host).connect({ host: server, port: CLIENT_PORT }),

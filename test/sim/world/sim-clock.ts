@@ -4,7 +4,7 @@
  */
 import type { Cancel, Clock } from '../../../node/core/clock.ts';
 import type { Timeline } from '../../helpers/sim/virtual-time.ts';
-import type { SimHost } from './host.ts';
+import type { SimMachine } from './host.ts';
 
 /** 2026-01-01 UTC, so that timestamps look realistic. */
 const WALL_START_MS = Date.UTC(2026, 0, 1);
@@ -15,39 +15,39 @@ const EARLY_MS = 1e-6;
 /** A board's oscillator, shared by all its processes. Its rate can change. */
 export class Crystal {
   private readonly time: Timeline;
-  private pace: number;
+  private currentRate: number;
   private countedMs = 0;
   private sinceMs: number;
 
   constructor(time: Timeline, rate: number) {
     this.time = time;
-    this.pace = rate;
+    this.currentRate = rate;
     this.sinceMs = time.nowMs;
   }
 
   /** Local seconds per simulated second: 1.0002 gains 200 ppm. */
   get rate(): number {
-    return this.pace;
+    return this.currentRate;
   }
 
   get nowMs(): number {
-    return this.countedMs + (this.time.nowMs - this.sinceMs) * this.pace;
+    return this.countedMs + (this.time.nowMs - this.sinceMs) * this.currentRate;
   }
 
   drift(rate: number): void {
     this.countedMs = this.nowMs;
     this.sinceMs = this.time.nowMs;
-    this.pace = rate;
+    this.currentRate = rate;
   }
 }
 
 export class SimClock implements Clock {
-  private readonly host: SimHost;
+  private readonly host: SimMachine;
   private readonly crystal: Crystal;
   private readonly startedAtMs: number;
   private wallOffsetMs: number;
 
-  constructor(host: SimHost, crystal: Crystal, wallOffsetMs: number) {
+  constructor(host: SimMachine, crystal: Crystal, wallOffsetMs: number) {
     this.host = host;
     this.crystal = crystal;
     this.startedAtMs = crystal.nowMs;
@@ -89,7 +89,7 @@ export class SimClock implements Clock {
     };
   }
 
-  afterTurn(action: () => void): void {
+  afterIteration(action: () => void): void {
     this.host.later(0, action);
   }
 }

@@ -4,29 +4,29 @@
  */
 import type { Prng } from '../../../node/core/prng.ts';
 import { SimDisk } from '../../helpers/storage/sim-disk.ts';
-import type { SimHost } from './host.ts';
+import type { SimMachine } from './host.ts';
 
-export interface MediumTemper {
+export interface DriveSettings {
   /** Maximum latency of an operation. */
   readonly latencyMaxMs: number;
   readonly capacityBytes: number;
 }
 
-export class SimMedium {
+export class SimDrive {
   readonly disk: SimDisk;
-  private readonly host: SimHost;
+  private readonly host: SimMachine;
   private readonly prng: Prng;
-  private readonly temper: MediumTemper;
+  private readonly settings: DriveSettings;
   /** No operation completes before this time. */
   private stalledUntilMs = 0;
   private busyUntilMs = 0;
 
-  constructor(host: SimHost, prng: Prng, temper: MediumTemper) {
+  constructor(host: SimMachine, prng: Prng, settings: DriveSettings) {
     this.host = host;
     this.prng = prng;
-    this.temper = temper;
+    this.settings = settings;
     this.disk = new SimDisk({
-      capacityBytes: temper.capacityBytes,
+      capacityBytes: settings.capacityBytes,
       onSubmit: () => this.submitted(),
     });
   }
@@ -50,7 +50,7 @@ export class SimMedium {
   }
 
   /** Heals all faults. */
-  calm(): void {
+  heal(): void {
     this.disk.clearFaults();
     this.stalledUntilMs = 0;
   }
@@ -69,7 +69,7 @@ export class SimMedium {
 
   private submitted(): void {
     const { nowMs } = this.host.time;
-    const latencyMs = this.prng.below(this.temper.latencyMaxMs * 16) / 16;
+    const latencyMs = this.prng.below(this.settings.latencyMaxMs * 16) / 16;
     this.busyUntilMs = Math.max(nowMs, this.busyUntilMs, this.stalledUntilMs) + latencyMs;
     // Freezing a process also freezes its I/O threads.
     this.host.later(this.busyUntilMs - nowMs, () => this.complete());

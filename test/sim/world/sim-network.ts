@@ -7,10 +7,10 @@ import { EventEmitter } from 'node:events';
 import type { Prng } from '../../../node/core/prng.ts';
 import type { DatagramPort, ListenAt, Network, Server, Socket } from '../../../node/net/network.ts';
 import type { VirtualTime } from '../../helpers/sim/virtual-time.ts';
-import type { SimHost } from './host.ts';
+import type { SimMachine } from './host.ts';
 import { SimSocket, type Wire } from './sim-socket.ts';
 
-export interface NetworkTemper {
+export interface NetworkSettings {
   /** Maximum delay of a normal packet. */
   readonly delayMaxMs: number;
   /** One packet in this many is late; 0 means none. */
@@ -24,14 +24,14 @@ const SYN_RETRY_MS = [1000, 2000, 4000, 8000];
 const UNREACHABLE_MS = 3000;
 const EPHEMERAL_PORT_MIN = 32_768;
 
-interface DatagramEar {
-  readonly host: SimHost;
-  readonly hear: (bytes: Uint8Array, from: string) => void;
+interface DatagramListener {
+  readonly host: SimMachine;
+  readonly receive: (bytes: Uint8Array, from: string) => void;
 }
 
 /** Only dying gasps use datagrams. */
 export interface Datagram {
-  readonly host: SimHost;
+  readonly host: SimMachine;
   /** The source address, for the receiver's log. */
   readonly from: string;
   readonly bytes: Uint8Array;
@@ -39,27 +39,27 @@ export interface Datagram {
 }
 
 interface Waiting {
-  readonly from: SimHost;
-  readonly to: SimHost;
+  readonly from: SimMachine;
+  readonly to: SimMachine;
   readonly action: () => void;
 }
 
 export class SimNetwork {
-  temper: NetworkTemper;
+  settings: NetworkSettings;
   /** Called whenever a process sends or dials, but not when it closes a connection. */
-  onSent: ((host: SimHost, process: number) => void) | null = null;
+  onSent: ((host: SimMachine, process: number) => void) | null = null;
   /** Returns the extra delay of each copy of a datagram to deliver. */
   delaysOf: ((datagram: Datagram) => readonly number[]) | null = null;
   private readonly time: VirtualTime;
   private readonly prng: Prng;
-  private readonly hosts = new Map<string, SimHost>();
+  private readonly hosts = new Map<string, SimMachine>();
   private readonly servers = new Map<string, SimServer>();
   private readonly sockets = new Set<SimSocket>();
   /** Cut links, as `from>to` addresses. */
   private readonly cuts = new Set<string>();
   private waiting: Waiting[] = [];
   /** Datagram listeners, by address and port. */
-  private readonly datagrams = new Map<string, DatagramEar>();
+  private readonly datagrams = new Map<string, DatagramListener>();
   private nextPort = EPHEMERAL_PORT_MIN;
   private readonly wire: Wire = {
     delayMs: () => this.delayMs(),
@@ -69,18 +69,18 @@ export class SimNetwork {
     sent: (host, process) => this.onSent?.(host, process),
   };
 
-  constructor(time: VirtualTime, prng: Prng, temper: NetworkTemper) {
+  constructor(time: VirtualTime, prng: Prng, settings: NetworkSettings) {
     this.time = time;
     this.prng = prng;
-    this.temper = temper;
+    this.settings = settings;
   }
 
-  add(host: SimHost): void {
+  add(host: SimMachine): void {
     this.hosts.set(host.address, host);
   }
 
   /** The network as seen by the host's current process. */
-  of(host: SimHost): Network {
+  of(host: SimMachine): Network {
     const process = host.processNumber;
     const isGone = (): boolean => !host.isRunning || host.processNumber !== process;
     return {
@@ -94,15 +94,15 @@ export class SimNetwork {
   }
 
   /** Cuts the link in one direction. */
-  cut(from: SimHost, to: SimHost): void {
+  cut(from: SimMachine, to: SimMachine): void {
     this.cuts.add(`${from.address}>${to.address}`);
   }
 
-  isCut(from: SimHost, to: SimHost): boolean {
+  isCut(from: SimMachine, to: SimMachine): boolean {
     return this.cuts.has(`${from.address}>${to.address}`);
   }
 
-  heal(from: SimHost, to: SimHost): void {
+  heal(from: SimMachine, to: SimMachine): void {
     this.cuts.delete(`${from.address}>${to.address}`);
     this.release();
   }
@@ -126,20 +126,20 @@ export class SimNetwork {
   }
 
   /** Silences existing connections, like a router that has lost its state. New ones work. */
-  silence(hosts: readonly SimHost[], port: number | null): void {
+  silence(hosts: readonly SimMachine[], port: number | null): void {
     for (const host of hosts) {
       for (const socket of this.socketsOf(host)) socket.silence(hosts, port);
     }
   }
 
   /** The host's process has exited or was killed. */
-  processEnded(host: SimHost): void {
+  processEnded(host: SimMachine): void {
     for (const socket of this.socketsOf(host)) socket.orphan();
     this.closeServers(host);
   }
 
   /** The host has lost its power. */
-  powerLost(host: SimHost): void {
+  powerLost(host: SimMachine): void {
     for (const socket of this.socketsOf(host)) socket.vanish();
     this.closeServers(host);
   }
@@ -155,39 +155,39 @@ export class SimNetwork {
       const target = this.hosts.get(to.host);
       if (target === undefined || !target.isOn || this.isCut(host, target)) return;
       if (this.prng.oneIn(20)) return;
-      this.datagrams.get(`${to.host}:${to.port}`)?.hear(bytes, from);
+      this.datagrams.get(`${to.host}:${to.port}`)?.receive(bytes, from);
     });
   }
 
   private async bindDatagrams(
-    host: SimHost,
+    host: SimMachine,
     port: number,
     onDatagram: (bytes: Uint8Array, from: string) => void,
   ): Promise<DatagramPort> {
     const key = `${host.address}:${port}`;
     if (this.datagrams.has(key)) throw systemError('EADDRINUSE');
     const process = host.processNumber;
-    const ear: DatagramEar = {
+    const listener: DatagramListener = {
       host,
-      hear: (bytes, from) => {
+      receive: (bytes, from) => {
         host.run(process, () => {
-          if (this.datagrams.get(key) === ear) onDatagram(bytes, from);
+          if (this.datagrams.get(key) === listener) onDatagram(bytes, from);
         });
       },
     };
-    this.datagrams.set(key, ear);
+    this.datagrams.set(key, listener);
     return {
       send: (bytes, to) => {
-        if (this.datagrams.get(key) !== ear) return;
+        if (this.datagrams.get(key) !== listener) return;
         this.sendDatagram({ host, from: key, bytes: Uint8Array.from(bytes), to });
       },
       close: () => {
-        if (this.datagrams.get(key) === ear) this.datagrams.delete(key);
+        if (this.datagrams.get(key) === listener) this.datagrams.delete(key);
       },
     };
   }
 
-  private connect(host: SimHost, to: { readonly host: string; readonly port: number }): Socket {
+  private connect(host: SimMachine, to: { readonly host: string; readonly port: number }): Socket {
     const socket = new SimSocket(host, this.wire, false);
     this.sockets.add(socket);
     this.onSent?.(host, socket.process);
@@ -242,7 +242,7 @@ export class SimNetwork {
     });
   }
 
-  private whenUp(from: SimHost, to: SimHost, action: () => void): void {
+  private whenUp(from: SimMachine, to: SimMachine, action: () => void): void {
     const isBehind = this.waiting.some((held) => held.from === from && held.to === to);
     if (isBehind || this.isCut(from, to)) this.waiting.push({ from, to, action });
     else action();
@@ -261,12 +261,12 @@ export class SimNetwork {
   }
 
   private delayMs(): number {
-    const { delayMaxMs, lateOneIn, lateMaxMs } = this.temper;
+    const { delayMaxMs, lateOneIn, lateMaxMs } = this.settings;
     if (lateOneIn > 0 && this.prng.oneIn(lateOneIn)) return this.prng.below(lateMaxMs * 16) / 16;
     return this.prng.below(delayMaxMs * 16) / 16;
   }
 
-  private socketsOf(host: SimHost): SimSocket[] {
+  private socketsOf(host: SimMachine): SimSocket[] {
     const own: SimSocket[] = [];
     for (const socket of this.sockets) {
       if (socket.destroyed) this.sockets.delete(socket);
@@ -275,14 +275,14 @@ export class SimNetwork {
     return own;
   }
 
-  private closeServers(host: SimHost): void {
+  private closeServers(host: SimMachine): void {
     for (const [key, server] of this.servers) if (server.host === host) this.servers.delete(key);
-    for (const [key, ear] of this.datagrams) if (ear.host === host) this.datagrams.delete(key);
+    for (const [key, listener] of this.datagrams) if (listener.host === host) this.datagrams.delete(key);
   }
 }
 
 class SimServer extends EventEmitter implements Server {
-  readonly host: SimHost;
+  readonly host: SimMachine;
   readonly allowHalfOpen: boolean;
   readonly onConnection: (socket: Socket) => void;
   /** A promise may continue in a killed process; it must not take the next process's port. */
@@ -294,7 +294,7 @@ class SimServer extends EventEmitter implements Server {
   private onClosed: (() => void) | null = null;
 
   constructor(
-    host: SimHost,
+    host: SimMachine,
     isGone: () => boolean,
     servers: Map<string, SimServer>,
     allowHalfOpen: boolean,

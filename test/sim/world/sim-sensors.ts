@@ -2,15 +2,15 @@
 import { statusOf } from '../../../firmware-host/host/senses/ups-readings.ts';
 import { boardModelOf } from '../../../firmware-host/signals/board-model.ts';
 import { FaultPolicy } from '../../../firmware-host/signals/fault-policy.ts';
-import { USUAL_RULES } from '../../../firmware-host/signals/fault-rules.ts';
+import { DEFAULT_FAULT_RULES } from '../../../firmware-host/signals/fault-rules.ts';
 import type { BoardState, SignalName } from '../../../firmware-host/signals/signal.ts';
 import { unknown } from '../../../firmware-host/signals/sources/source.ts';
-import { SetBoard } from '../../helpers/boards/set-board.ts';
+import { FakeBoardSource } from '../../helpers/boards/set-board.ts';
 import type { VirtualTime } from '../../helpers/sim/virtual-time.ts';
 
 export const ROOM_CELSIUS = 50;
 
-export class SimSensors extends SetBoard {
+export class SimSensors extends FakeBoardSource {
   celsius = ROOM_CELSIUS;
   isVoltageLow = false;
   /** The UPS status in Network UPS Tools format; null if there is no UPS. */
@@ -44,7 +44,7 @@ export class SimSensors extends SetBoard {
     return this.read().critical === undefined;
   }
 
-  override async look(): Promise<BoardState> {
+  override async poll(): Promise<BoardState> {
     return this.read();
   }
 
@@ -56,19 +56,19 @@ export class SimSensors extends SetBoard {
     this.reads('voltage', this.isVoltageLow ? 1 : 0);
     let reason: string | null = null;
     if (ups !== null) {
-      const { mains, end } = statusOf(ups.status);
+      const { mains, alarmReason: end } = statusOf(ups.status);
       readings.set('mains', mains);
       this.reads('battery', ups.percent, `${ups.percent} %`);
       reason = end;
     }
     this.alarms = reason === null ? 0 : this.alarms + 1;
     const alarm = reason === null ? undefined : { reason, count: this.alarms };
-    const findings = [...this.findings, ...policy.judge(time.nowMs, readings, alarm)];
+    const findings = [...this.findings, ...policy.evaluate(time.nowMs, readings, alarm)];
     return { readings: new Map(readings), findings, critical: policy.critical(time.nowMs) };
   }
 }
 
 function newPolicy(): FaultPolicy {
   const model = boardModelOf('Raspberry Pi 4 Model B Rev 1.4');
-  return new FaultPolicy({ model, rules: USUAL_RULES, criticalCelsius: 110 });
+  return new FaultPolicy({ model, rules: DEFAULT_FAULT_RULES, criticalCelsius: 110 });
 }

@@ -6,7 +6,7 @@
  */
 import { EventEmitter } from 'node:events';
 import type { Socket } from '../../../node/net/network.ts';
-import type { SimHost } from './host.ts';
+import type { SimMachine } from './host.ts';
 
 /** Bytes that the kernels buffer before a write must wait. */
 export const WINDOW_BYTES = 64 * 1024;
@@ -16,13 +16,13 @@ export interface Wire {
   /** The minimum latency of a packet sent now. */
   delayMs(): number;
   /** Runs `action` when the link from one machine to the other is up: now, or when it heals. */
-  whenUp(from: SimHost, to: SimHost, action: () => void): void;
+  whenUp(from: SimMachine, to: SimMachine, action: () => void): void;
   /** The offset at which to split a chunk of this length; 0 for no split. */
   splitAt(length: number): number;
   /** Whether destroying a socket loses its in-flight data. */
   cutsTail(): boolean;
   /** A process on the host has handed bytes to its kernel. */
-  sent(host: SimHost, process: number): void;
+  sent(host: SimMachine, process: number): void;
 }
 
 type Piece = { readonly bytes: Buffer } | { readonly isEnd: true };
@@ -30,7 +30,7 @@ type Piece = { readonly bytes: Buffer } | { readonly isEnd: true };
 export class SimSocket extends EventEmitter implements Socket {
   remoteAddress: string | undefined;
   remotePort: number | undefined;
-  readonly host: SimHost;
+  readonly host: SimMachine;
   readonly process: number;
   private readonly wire: Wire;
   private readonly allowHalfOpen: boolean;
@@ -57,7 +57,7 @@ export class SimSocket extends EventEmitter implements Socket {
   private readonly onGone: () => void;
 
   constructor(
-    host: SimHost,
+    host: SimMachine,
     wire: Wire,
     allowHalfOpen: boolean,
     onGone: () => void = () => undefined,
@@ -143,7 +143,7 @@ export class SimSocket extends EventEmitter implements Socket {
   }
 
   /** Silences both directions if the other end is on one of `hosts`, and on `port` if given. */
-  silence(hosts: readonly SimHost[], port: number | null): void {
+  silence(hosts: readonly SimMachine[], port: number | null): void {
     const { peer } = this;
     if (peer === null || !hosts.includes(peer.host)) return;
     if (port !== null && this.remotePort !== port) return;

@@ -7,8 +7,8 @@ import { BOARDS_MAX, decodeItems, encodeItems } from '../../../firmware-host/ser
 import type { Prng } from '../../../node/core/prng.ts';
 import type { Timeline } from '../../helpers/sim/virtual-time.ts';
 
-export const SUPERVISOR_TROUBLES = ['resets', 'is silent', 'is late'] as const;
-export type SupervisorTrouble = (typeof SUPERVISOR_TROUBLES)[number];
+export const SUPERVISOR_FAULTS = ['resets', 'is silent', 'is late'] as const;
+export type SupervisorFault = (typeof SUPERVISOR_FAULTS)[number];
 
 const VERSION = 1;
 const HELLO = 1;
@@ -34,7 +34,7 @@ export interface SupervisorWires {
   /** Whether the board has power. */
   readonly hasPower: (board: number) => boolean;
   /** Sends to all connected host agents. */
-  readonly say: (bytes: Uint8Array) => void;
+  readonly send: (bytes: Uint8Array) => void;
 }
 
 export class SimSupervisor {
@@ -59,17 +59,17 @@ export class SimSupervisor {
     this.states = Array.from({ length: BOARDS_MAX }, () => UNSEEN);
     for (let board = 1; board <= BOARDS_MAX; board += 1) this.powerReturned(board);
     const { boot } = this;
-    const tell = (): void => {
+    const sendStatus = (): void => {
       if (this.boot !== boot) return;
       this.status(0, 0);
-      time.at(time.nowMs + STATUS_MS, tell);
+      time.at(time.nowMs + STATUS_MS, sendStatus);
     };
-    tell();
+    sendStatus();
   }
 
   /** Returns the function that heals the fault. */
-  begin(trouble: SupervisorTrouble): () => void {
-    switch (trouble) {
+  begin(fault: SupervisorFault): () => void {
+    switch (fault) {
       case 'resets':
         this.boot = 0;
         return () => this.start();
@@ -86,7 +86,7 @@ export class SimSupervisor {
     }
   }
 
-  mend(): void {
+  heal(): void {
     this.silences = 0;
     this.lateMs = 0;
     if (this.boot === 0) this.start();
@@ -108,7 +108,7 @@ export class SimSupervisor {
       this.states[board - 1] = FALLEN;
       const { boot, now } = this;
       for (let count = 0; count < COPIES; count += 1) {
-        this.say([VERSION, FELL, boot, count, board, now]);
+        this.send([VERSION, FELL, boot, count, board, now]);
       }
     });
   }
@@ -125,14 +125,14 @@ export class SimSupervisor {
 
   private status(to: number, seq: number): void {
     const boards = this.states.flatMap((state) => [state, state === POWERED ? 5000 : 0, 0]);
-    this.say([VERSION, STATUS, to, seq, this.boot, this.now, 0, ...boards]);
+    this.send([VERSION, STATUS, to, seq, this.boot, this.now, 0, ...boards]);
   }
 
-  private say(items: readonly number[]): void {
+  private send(items: readonly number[]): void {
     if (this.boot === 0 || this.silences > 0) return;
     const frame = encodeFrame(encodeItems(items));
-    if (this.lateMs === 0) this.wires.say(frame);
-    else this.later(this.lateMs, () => this.wires.say(frame));
+    if (this.lateMs === 0) this.wires.send(frame);
+    else this.later(this.lateMs, () => this.wires.send(frame));
   }
 
   /** Schedules an action, which is dropped if the supervisor resets first. */

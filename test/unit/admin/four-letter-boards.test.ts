@@ -4,7 +4,7 @@ import { describe, it } from 'node:test';
 import type { ServerView } from '../../../node/admin/view/view-types.ts';
 import { boardsView as viewFor } from '../../../node/admin/words/boards.ts';
 import {
-  answerFourLetterWord,
+  runFourLetterWord,
   fourLetterWhitelist,
 } from '../../../node/admin/words/four-letter.ts';
 import { loadConfig } from '../../../node/config/load-config.ts';
@@ -18,7 +18,7 @@ const MEMBERS = { own: '1:2:3', differing: new Map([[2, '1:2']]), remembered: ['
 function answer(word: string, view: ServerView, allowed: readonly string[] = []): string {
   const whitelist = fourLetterWhitelist(allowed);
   const server = { view: () => view, control: new RecordingControl(), whitelist };
-  const text = answerFourLetterWord(word, new Uint8Array(0), server);
+  const text = runFourLetterWord(word, new Uint8Array(0), server);
   assert.ok(typeof text === 'string');
   return text;
 }

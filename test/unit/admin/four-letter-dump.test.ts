@@ -8,12 +8,12 @@ import fs from 'node:fs';
 import { describe, it } from 'node:test';
 import type { ServerView } from '../../../node/admin/view/view-types.ts';
 import {
-  answerFourLetterWord,
+  runFourLetterWord,
   fourLetterWhitelist,
 } from '../../../node/admin/words/four-letter.ts';
 import { SessionId } from '../../../node/core/session-id.ts';
 import {
-  asker,
+  fourLetterConnection,
   client,
   FOLLOWER,
   LEADER,
@@ -51,7 +51,7 @@ function ask(
   argument: Uint8Array = NOTHING,
 ): string | null {
   const server = { view: () => view, control, whitelist: ALL };
-  const answer = answerFourLetterWord(word, argument, server);
+  const answer = runFourLetterWord(word, argument, server);
   return typeof answer === 'string' || answer === null ? answer : [...answer].join('');
 }
 
@@ -77,7 +77,7 @@ function watched(base: ServerView, id: SessionId): ServerView {
 
 function connections(id: SessionId, port: number, askerPort: number, expiresAtMs: number) {
   const own = client(port, 6, { session: { ...LEADER_SESSION, id }, expiresAtMs });
-  return [own, { ...asker(askerPort), expiresAtMs }];
+  return [own, { ...fourLetterConnection(askerPort), expiresAtMs }];
 }
 
 const [S1, S2, S3] = [0x100004ccd770000n, 0x200004ccdad0000n, 0x300004ccd880000n].map(session);
@@ -185,7 +185,7 @@ describe('crst and srst', () => {
     const control = new RecordingControl();
     assert.equal(ask('crst', LEADER, control), captured('leader', 'crst'));
     assert.equal(ask('srst', LEADER, control), captured('leader', 'srst'));
-    assert.deepEqual(control.asked, ['resetConnections', 'resetStatistics']);
+    assert.deepEqual(control.calls, ['resetConnections', 'resetStatistics']);
   });
 });
 
@@ -221,6 +221,6 @@ describe('a server that is not serving', () => {
     }
     assert.equal(ask('hash', view, control), NOT_SERVING);
     assert.equal(ask('gtmk', view, control), '306');
-    assert.deepEqual(control.asked, []);
+    assert.deepEqual(control.calls, []);
   });
 });

@@ -8,7 +8,7 @@ import { describe, it } from 'node:test';
 import type { ServerView, SummaryView } from '../../../node/admin/view/view-types.ts';
 import { processEnvironment } from '../../../node/admin/words/environment.ts';
 import {
-  answerFourLetterWord,
+  runFourLetterWord,
   FOUR_LETTER_WORDS,
   fourLetterWhitelist,
   unknownWordsWarning,
@@ -16,7 +16,7 @@ import {
 import { formatDouble } from '../../../node/admin/words/mntr.ts';
 import {
   APACHE_VERSION,
-  asker,
+  fourLetterConnection,
   client,
   FOLLOWER,
   LEADER,
@@ -43,7 +43,7 @@ const NOTHING = new Uint8Array(0);
 
 function answer(word: string, view: ServerView, whitelist = ALL): string {
   const server = { view: () => view, control: new RecordingControl(), whitelist };
-  const text = answerFourLetterWord(word, NOTHING, server);
+  const text = runFourLetterWord(word, NOTHING, server);
   assert.ok(text !== null, `${word} is answered`);
   return typeof text === 'string' ? text : [...text].join('');
 }
@@ -51,7 +51,7 @@ function answer(word: string, view: ServerView, whitelist = ALL): string {
 describe('srvr and stat', () => {
   it('match ZooKeeper exactly on a leader', () => {
     assert.equal(answer('srvr', LEADER), captured('leader', 'srvr'));
-    const connections = [client(50066, 6, {}), asker(50094)];
+    const connections = [client(50066, 6, {}), fourLetterConnection(50094)];
     const later = { ...LEADER, connections, packetsReceived: 11, packetsSent: 10 };
     assert.equal(answer('stat', later), captured('leader', 'stat'));
   });
@@ -86,7 +86,7 @@ describe('cons', () => {
   it('matches ZooKeeper exactly', () => {
     const session = LEADER_SESSION;
     const established = { session, establishedMs: 1_795_522_666_817 };
-    const connections = [client(50066, 6, established), asker(50120)];
+    const connections = [client(50066, 6, established), fourLetterConnection(50120)];
     assert.equal(answer('cons', { ...LEADER, connections }), captured('leader', 'cons'));
   });
 
@@ -98,8 +98,8 @@ describe('cons', () => {
 
   it('shows IPv4 as IPv4 and IPv6 in brackets', () => {
     const connections = [
-      { ...asker(1), remoteAddress: '::ffff:10.0.0.7' },
-      { ...asker(2), remoteAddress: 'fe80::1' },
+      { ...fourLetterConnection(1), remoteAddress: '::ffff:10.0.0.7' },
+      { ...fourLetterConnection(2), remoteAddress: 'fe80::1' },
     ];
     const text = answer('cons', { ...LEADER, connections });
     assert.match(text, /^ \/10\.0\.0\.7:1\[0\].*\n \/\[fe80::1\]:2\[0\]/);

@@ -26,7 +26,7 @@ async function serve(view: () => ServerView, hasProcessMetrics = false) {
 
 function summaryOf(...values: number[]): Summary {
   const summary = new Summary();
-  for (const value of values) summary.note(value);
+  for (const value of values) summary.record(value);
   return summary;
 }
 

@@ -46,7 +46,7 @@ function setTime(name: string, timeMs: number): void {
 }
 
 /** Sets up the files as they are after an election that no write followed. */
-function passQuietly(epoch: number): void {
+function enterEpochWithoutWrites(epoch: number): void {
   fs.writeFileSync(file('currentEpoch'), String(epoch));
   for (const name of fs.readdirSync(fixture.files)) setTime(name, TIME_MS);
   setTime('currentEpoch', TIME_MS + 60_000);
@@ -97,12 +97,12 @@ describe('a missing log', () => {
     const log = path.basename(fixture.logFile);
     const later = /log ends at 0x100000001, but .*currentEpoch shows .* reached epoch 2/;
     await refused('log', later);
-    passQuietly(2);
+    enterEpochWithoutWrites(2);
     assert.equal((await restore()).currentEpoch, 2);
     // A later log was created in the directory and is now missing.
     setTime('.', TIME_MS + 120_000);
     await refused('log', later);
-    passQuietly(2);
+    enterEpochWithoutWrites(2);
     // The timestamp shows that this is a copy, which may be incomplete.
     setTime(log, TIME_MS + 50_000);
     await refused('log', later);
@@ -112,7 +112,7 @@ describe('a missing log', () => {
     fixture.remove();
     fixture = new ApacheFixture(false);
     fixture.writeAt(makeZxid(1, 1), create('/a'));
-    passQuietly(2);
+    enterEpochWithoutWrites(2);
     await refused('log', /epoch 2/);
     assert.equal((await restore({ dataLogDir: fixture.dataDir })).currentEpoch, 2);
   });

@@ -164,12 +164,12 @@ describe('restoring a ZooKeeper data directory', () => {
 
   it('refuses a digest mismatch unless digests are ignored', async () => {
     fixture.write(create('/a'));
-    const stranger = new ApacheFixture();
+    const other = new ApacheFixture();
     try {
-      stranger.write(create('/b', 'not what the others have'));
-      fs.copyFileSync(stranger.snapshot(), path.join(fixture.files, 'snapshot.1'));
+      other.write(create('/b', 'not what the others have'));
+      fs.copyFileSync(other.snapshot(), path.join(fixture.files, 'snapshot.1'));
     } finally {
-      stranger.remove();
+      other.remove();
     }
     fixture.write(create('/c'));
     await assert.rejects(

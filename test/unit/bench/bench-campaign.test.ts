@@ -16,7 +16,7 @@ function open(clock: VirtualClock, events: LoadEvents, error: string | null): Lo
       clock.after(1, () => {
         events.done(count, dueMs, error);
         events.free(count);
-        events.turnOver();
+        events.batchDone();
       });
     },
     flush: () => undefined,
@@ -84,7 +84,7 @@ it('a failing kind of server loses only its own figures', async () => {
     tests: new Set(['start', 'write-64x16', 'read', 'latency']),
     rounds: 2,
     seconds: 0.004,
-    say: (line) => visits.push(/^round (\d of 2: \w+)$/.exec(line)?.[1] ?? ''),
+    log: (line) => visits.push(/^round (\d of 2: \w+)$/.exec(line)?.[1] ?? ''),
     onRound: (soFar) => rounds.push(structuredClone(soFar)),
   }).run();
 

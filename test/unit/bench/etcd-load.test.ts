@@ -61,7 +61,7 @@ describe('the etcd load client', () => {
           if (answers.size === requests.length) client.close().then(resolve, reject);
         },
         free: () => undefined,
-        turnOver: () => client.flush(),
+        batchDone: () => client.flush(),
         lost: reject,
       });
     });

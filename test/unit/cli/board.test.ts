@@ -4,8 +4,8 @@ import { spawnSync } from 'node:child_process';
 import fs from 'node:fs';
 import path from 'node:path';
 import { afterEach, describe, it } from 'node:test';
-import { USUAL_RULES } from '../../../firmware-host/signals/fault-rules.ts';
-import { type Asked, askBoard, type BoardLook } from '../../../node/cli/board/board-look.ts';
+import { DEFAULT_FAULT_RULES } from '../../../firmware-host/signals/fault-rules.ts';
+import { type InspectionOptions, inspectBoard, type BoardInspection } from '../../../node/cli/board/board-look.ts';
 import { boardLines } from '../../../node/cli/board/board-text.ts';
 import { policyLines } from '../../../node/cli/board/policy-lines.ts';
 import { type BoardKind, BoardTree, UPS } from '../../helpers/boards/board-tree.ts';
@@ -24,14 +24,14 @@ function made(kind: BoardKind): BoardTree {
   return tree;
 }
 
-function ask({ root, device }: BoardTree, asked: Partial<Asked> = {}): Promise<BoardLook> {
-  return askBoard({ rules: USUAL_RULES, directory: '/', root, device, ...asked });
+function inspect({ root, device }: BoardTree, options: Partial<InspectionOptions> = {}): Promise<BoardInspection> {
+  return inspectBoard({ rules: DEFAULT_FAULT_RULES, directory: '/', root, device, ...options });
 }
 
 describe('picket board', () => {
   it("prints the board's health first, then its signals", async () => {
     const tree = made('pi4');
-    const [first, , , heat, voltage, input] = boardLines(await ask(tree));
+    const [first, , , heat, voltage, input] = boardLines(await inspect(tree));
     assert.equal(first, 'this Raspberry Pi 4 is healthy: no known faults');
     assert.deepEqual(
       [heat, voltage, input],
@@ -42,7 +42,7 @@ describe('picket board', () => {
       ],
     );
     tree.heat(83);
-    const hot = await ask(tree);
+    const hot = await inspect(tree);
     assert.equal(hot.health, 'degraded');
     assert.deepEqual(boardLines(hot).slice(0, 3), [
       'this Raspberry Pi 4 is degraded:',
@@ -50,33 +50,33 @@ describe('picket board', () => {
       '  if this persists, the server transfers leadership, holds snapshots',
     ]);
     tree.heat(106);
-    assert.equal((await ask(tree)).health, 'failed');
+    assert.equal((await inspect(tree)).health, 'failed');
   });
 
   it('reports a nearly empty UPS regardless of its charge, but not a calibration', async (t) => {
     const service = await UpsServer.start({ 'ups.status': 'OB LB', 'battery.charge': '31' });
     t.after(() => service.stop());
     const supplies = { ups: service.ups, mainsLost: undefined };
-    assert.equal((await ask(made('pi4'), { supplies })).health, 'failed');
+    assert.equal((await inspect(made('pi4'), { supplies })).health, 'failed');
     service.variables = { 'ups.status': 'OB DISCHRG LB CAL', 'battery.charge': '9' };
-    assert.equal((await ask(made('pi4'), { supplies })).health, 'sound');
+    assert.equal((await inspect(made('pi4'), { supplies })).health, 'sound');
   });
 
   it('notes that the wear of an eMMC dates from the last boot', async () => {
-    assert.match(boardLines(await ask(made('cm4'))).join('\n'), /% used \(as of the last boot\)/);
+    assert.match(boardLines(await inspect(made('cm4'))).join('\n'), /% used \(as of the last boot\)/);
   });
 
   it('reports a board with a read-only journal disk as unhealthy', async () => {
     const tree = made('pi4');
     tree.put('proc/fs/ext4/mmcblk0p2/options', 'rw\nemergency_ro');
-    const report = await ask(tree);
+    const report = await inspect(tree);
     assert.equal(report.health, 'failed');
     assert.match(boardLines(report).join('\n'), /read-only: a server exits with code 21/);
   });
 
   it('marks actions that need a host agent, and reads the UPS service', async () => {
     const run = async (): Promise<string> => 'throttled=0x50005';
-    const report = await ask(made('pi4'), { run });
+    const report = await inspect(made('pi4'), { run });
     const [first, second, third] = boardLines(report);
     assert.deepEqual(
       [first, second, third],
@@ -88,7 +88,7 @@ describe('picket board', () => {
     );
     const service = await UpsServer.start({ 'ups.status': 'OB DISCHRG', 'battery.charge': '64' });
     const supplies = { ups: service.ups, mainsLost: undefined };
-    const { signals, findings } = await ask(made('pi4'), { supplies });
+    const { signals, findings } = await inspect(made('pi4'), { supplies });
     await service.stop();
     assert.deepEqual(
       [signals.mains, signals.battery],
@@ -106,7 +106,7 @@ describe('picket board', () => {
   it('never reports a PC as unhealthy, whatever its signals', async () => {
     const tree = made('pc');
     tree.put('proc/pressure/memory', 'full avg10=90.00 avg60=90.00 avg300=90.00 total=1');
-    const report = await ask(tree);
+    const report = await inspect(tree);
     assert.deepEqual([report.health, report.findings.length], ['sound', 1]);
   });
 
@@ -114,7 +114,7 @@ describe('picket board', () => {
     const tree = made('pc');
     tree.put('sys/class/net/enp3s0/operstate', 'up\u001b[2J');
     assert.ok(
-      !boardLines(await ask(tree))
+      !boardLines(await inspect(tree))
         .join('')
         .includes('\u001b'),
     );
@@ -148,7 +148,7 @@ describe('picket board', () => {
 });
 
 describe('the fault policy table', () => {
-  const lines = ({ root, device }: BoardTree, rules = USUAL_RULES): Promise<string[]> =>
+  const lines = ({ root, device }: BoardTree, rules = DEFAULT_FAULT_RULES): Promise<string[]> =>
     policyLines({ rules, root, device });
 
   it('lists the signals that the board has', async () => {
@@ -174,7 +174,7 @@ describe('the fault policy table', () => {
     const supplies = { ups: undefined, mainsLost: { offset: 6, isLostWhenHigh: true } };
     const { root, device } = made('pi5');
     assert.equal(
-      (await policyLines({ rules: USUAL_RULES, root, device, supplies })).at(-1),
+      (await policyLines({ rules: DEFAULT_FAULT_RULES, root, device, supplies })).at(-1),
       'a host agent (picket host) adds: inputVoltage, throttling, mains',
     );
   });
@@ -184,7 +184,7 @@ describe('the fault policy table', () => {
       ['heat', 'degrade'],
       ['voltage', 'off'],
     ] as const);
-    const table = await lines(made('pi4'), { ...USUAL_RULES, most });
+    const table = await lines(made('pi4'), { ...DEFAULT_FAULT_RULES, most });
     assert.equal(table.filter((line) => /heat|voltage/.test(line)).length, 1);
   });
 

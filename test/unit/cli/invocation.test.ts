@@ -3,7 +3,7 @@ import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import { after, test } from 'node:test';
-import { asTyped, ownCommand } from '../../../node/cli/invocation.ts';
+import { withOwnCommand, ownCommand } from '../../../node/cli/invocation.ts';
 
 const root = fs.realpathSync(fs.mkdtempSync(path.join(os.tmpdir(), 'picket-command-')));
 after(() => fs.rmSync(root, { recursive: true, force: true }));
@@ -59,9 +59,9 @@ test('uses the quoted path of the program in a clone', () => {
 test('rewrites the commands in a text and leaves other words unchanged', () => {
   const own = ownCommand();
   assert.equal(
-    asTyped('`picket check FILE` says; picket import A'),
+    withOwnCommand('`picket check FILE` says; picket import A'),
     `\`${own} check FILE\` says; ${own} import A`,
   );
   const other = 'picket is up; /var/lib/picket server; picket-zk up';
-  assert.equal(asTyped(other), other);
+  assert.equal(withOwnCommand(other), other);
 });

@@ -52,7 +52,7 @@ class FakeClient implements LoadClient {
       this.outstanding -= count;
       this.events.done(count, dueMs, this.error);
       this.events.free(count);
-      this.events.turnOver();
+      this.events.batchDone();
     });
   }
 

@@ -31,7 +31,7 @@ describe('requests of the load generator', () => {
       ready: () => undefined,
       replies: () => undefined,
       event: () => undefined,
-      turnOver: () => undefined,
+      batchDone: () => undefined,
       lost: () => undefined,
     });
     connection = await server.connection();

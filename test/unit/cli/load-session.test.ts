@@ -27,38 +27,38 @@ describe('a session under load', () => {
   let session: LoadSession;
   let connection: FakeConnection;
   /** The events since the test last checked. */
-  let told: unknown[];
+  let events: unknown[];
   /** Resolves after the next chunk is processed, or when the connection is lost. */
-  let turn: () => Promise<void>;
+  let nextChunk: () => Promise<void>;
 
   beforeEach(async () => {
     server = await FakeZooKeeper.start();
     const [host] = parseConnectString(server.address).hosts;
     assert.ok(host !== undefined);
-    told = [];
+    events = [];
     let wake = (): void => undefined;
-    turn = () => {
+    nextChunk = () => {
       return new Promise((resolve) => {
         wake = resolve;
       });
     };
     session = new LoadSession(host, {
-      ready: () => told.push('ready'),
-      replies: (...reply) => told.push(reply),
-      event: (bytes, end) => told.push(bytes.toString('latin1', end - 5, end)),
-      turnOver: () => wake(),
+      ready: () => events.push('ready'),
+      replies: (...reply) => events.push(reply),
+      event: (bytes, end) => events.push(bytes.toString('latin1', end - 5, end)),
+      batchDone: () => wake(),
       lost: (reason) => {
-        told.push(reason.message);
+        events.push(reason.message);
         wake();
       },
     });
     connection = await server.connection();
     connection.accept(30_000);
     const sync = await connection.next();
-    const over = turn();
+    const over = nextChunk();
     connection.reply(sync.xid);
     await over;
-    assert.deepEqual(told.splice(0), ['ready']);
+    assert.deepEqual(events.splice(0), ['ready']);
   });
 
   afterEach(async () => {
@@ -66,7 +66,7 @@ describe('a session under load', () => {
   });
 
   async function arrives(bytes: Uint8Array): Promise<void> {
-    const over = turn();
+    const over = nextChunk();
     connection.send((writer) => writer.raw(bytes));
     await over;
   }
@@ -93,14 +93,14 @@ describe('a session under load', () => {
       length = bytes.length;
       await arrives(bytes.subarray(0, cut));
       await arrives(bytes.subarray(cut));
-      const [one, two] = [told.shift(), told[0]];
+      const [one, two] = [events.shift(), events[0]];
       // Two consecutive replies are reported together unless they arrive in separate chunks.
       if (JSON.stringify(one) === '[1,7,null]') {
         assert.deepEqual(two, [1, 7, null], `cut at ${cut}`);
-        told.shift();
+        events.shift();
       } else assert.deepEqual(one, [2, 7, null], `cut at ${cut}`);
       const rest = ['/a/17', [1, 8, 'NoNode'], [1, 8, null]];
-      assert.deepEqual(told.splice(0), rest, `cut at ${cut}`);
+      assert.deepEqual(events.splice(0), rest, `cut at ${cut}`);
     }
   });
 
@@ -112,11 +112,11 @@ describe('a session under load', () => {
     writeHeaderReply(writer, xid, 1, 0);
     writeHeaderReply(writer, xid, 1, 0);
     await arrives(writer.take());
-    assert.deepEqual(told, [`received reply ${xid}, expected ${xid + 1}`]);
+    assert.deepEqual(events, [`received reply ${xid}, expected ${xid + 1}`]);
   });
 
   it('closes the connection on a frame with an invalid length', async () => {
     await arrives(Buffer.from([0xff, 0xff, 0xff, 0xff, ...new Uint8Array(20)]));
-    assert.deepEqual(told, ['Len error -1']);
+    assert.deepEqual(events, ['Len error -1']);
   });
 });

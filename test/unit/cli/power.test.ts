@@ -6,7 +6,7 @@ import os from 'node:os';
 import path from 'node:path';
 import process from 'node:process';
 import { afterEach, beforeEach, describe, it } from 'node:test';
-import { plainOrder } from '../../../firmware-host/host/power/orders.ts';
+import { plainCommand } from '../../../firmware-host/host/power/orders.ts';
 import { isUnderSudo, repeatCommand } from '../../../node/cli/power/power-command.ts';
 
 const CLI = path.join(import.meta.dirname, '../../../node/cli');
@@ -57,10 +57,10 @@ describe('picket power', () => {
     for (const name of ['key', 'myid', 'zoo.cfg']) {
       // Unreadable for the owner too, because these tests may not run as root.
       fs.chmodSync(path.join(directory, name), 0);
-      const said = run('--input-type=module', '-e', code, config);
+      const result = run('--input-type=module', '-e', code, config);
       const file = path.join(directory, name);
       const text = `picket power: permission denied for ${file}; try again with sudo\n`;
-      assert.deepEqual(said, { code: 36, text });
+      assert.deepEqual(result, { code: 36, text });
       fs.chmodSync(file, 0o644);
     }
   });
@@ -77,7 +77,7 @@ describe('picket power', () => {
   });
 
   it('repeats a refused command as it was typed', () => {
-    const order = { ...plainOrder('off', 2), forMs: 600_000, isNow: true };
+    const order = { ...plainCommand('off', 2), forMs: 600_000, isNow: true };
     const plain = repeatCommand(order, 6881, { configFile: undefined, isSudo: false });
     assert.equal(plain, 'picket power off 2 --for 600s --now --anyway 6881');
     const other = repeatCommand(order, 6881, { configFile: '/my files/a', isSudo: true });

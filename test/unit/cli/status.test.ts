@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { decodeBoards } from '../../../node/cli/status/boards-answer.ts';
 import type { BoardStatus, EnsembleStatus } from '../../../node/cli/status/ensemble-status.ts';
-import { isPlainAnswer, plainLines } from '../../../node/cli/status/plain-answer.ts';
+import { isSrvrResponse, srvrStatusLines } from '../../../node/cli/status/plain-answer.ts';
 import { statusLines } from '../../../node/cli/status/status-text.ts';
 import type { BoardView } from '../../../node/core/boards/board-report.ts';
 import { durationText } from '../../../node/core/boards/board-words.ts';
@@ -14,7 +14,7 @@ import { board, boardsView, ensemble } from '../../helpers/boards/board-views.ts
 
 const MINUTE_MS = 60_000;
 
-function told(sid: number, more: Partial<BoardStatus> = {}): BoardStatus {
+function boardStatus(sid: number, more: Partial<BoardStatus> = {}): BoardStatus {
   const { sinceMs, ...known } = board(sid, { host: `board${sid}.local` });
   return { ...known, forMs: sinceMs, ...more };
 }
@@ -25,7 +25,7 @@ function status(more: Partial<EnsembleStatus> = {}): EnsembleStatus {
     toldBySid: 1,
     leaderSid: 2,
     mayFail: 1,
-    boards: [told(1), told(2, { role: 'leading' }), told(3)],
+    boards: [boardStatus(1), boardStatus(2, { role: 'leading' }), boardStatus(3)],
     hasGroups: false,
     domains: { lethal: [], shared: [] },
     voters: { own: '1:2:3', others: [], remembered: ['1:2:3'] },
@@ -45,7 +45,7 @@ describe('picket status output', () => {
       /server 3 has different voters in its zoo.cfg: 1, 2, not 1, 2, 3 at server 1/,
     );
     assert.doesNotMatch(serving, /last served/);
-    const boards = [told(1, { role: 'looking' }), told(2), told(3)];
+    const boards = [boardStatus(1, { role: 'looking' }), boardStatus(2), boardStatus(3)];
     const looking = statusLines(status({ voters, boards, leaderSid: null }), 1).join(' ');
     assert.match(
       looking,
@@ -76,7 +76,7 @@ describe('picket status output', () => {
 
   it('includes hardware details on request', () => {
     const facts = { model: 'Raspberry Pi 5', disk: `/ 58 GB (29 free)${', /data'.repeat(12)}` };
-    const boards = [told(1, { facts }), told(2, { role: 'leading' }), told(3, { ...DEAD })];
+    const boards = [boardStatus(1, { facts }), boardStatus(2, { role: 'leading' }), boardStatus(3, { ...DEAD })];
     const asked = status({
       boards: boards.map((it, i) => (i < 2 ? it : { ...it, role: 'offline' })),
     });
@@ -97,11 +97,11 @@ describe('picket status output', () => {
     const reason =
       'the processor was at 86 °C, over its limit of 80 °C, and it is this board that…';
     const boards = [
-      told(1, { health: 'degraded', reason, forMs: 12 * MINUTE_MS, celsius: 86.4, behind: 7 }),
-      told(2, { role: 'leading' }),
-      told(3, { ...DEAD, role: 'offline', health: 'failed', reason: 'no power', forMs: 9000 }),
-      told(4, { ...DEAD, role: 'offline', forMs: 50 * 60 * MINUTE_MS }),
-      told(5, { ...DEAD, role: 'observing', isObserver: true }),
+      boardStatus(1, { health: 'degraded', reason, forMs: 12 * MINUTE_MS, celsius: 86.4, behind: 7 }),
+      boardStatus(2, { role: 'leading' }),
+      boardStatus(3, { ...DEAD, role: 'offline', health: 'failed', reason: 'no power', forMs: 9000 }),
+      boardStatus(4, { ...DEAD, role: 'offline', forMs: 50 * 60 * MINUTE_MS }),
+      boardStatus(5, { ...DEAD, role: 'observing', isObserver: true }),
     ];
     const remedy = 'move server 2 to power=c';
     const domains = { lethal: [{ domain: 'power=a', sids: [1, 2], remedy }], shared: ['site=x'] };
@@ -134,7 +134,7 @@ describe('picket status output', () => {
 
   it('fits in 80 columns, even with long names', () => {
     const host = 'a-board-with-a-long-name.in-some-domain.example.org';
-    const boards = [1, 2, 3].map((sid) => told(sid, { host, role: null, reason: 'x'.repeat(200) }));
+    const boards = [1, 2, 3].map((sid) => boardStatus(sid, { host, role: null, reason: 'x'.repeat(200) }));
     const lines = statusLines(status({ boards: boards.map((it) => ({ ...it, health: null })) }), 1);
     assert.deepEqual(
       lines.filter((line) => line.length > 80),
@@ -151,7 +151,7 @@ describe('picket status output', () => {
   ] as const) {
     it(`explains what an election needs when there is no leader: ${roles}`, () => {
       const boards = roles.split(' ').map((role, i) => {
-        return told(i + 1, { role: role as BoardStatus['role'] });
+        return boardStatus(i + 1, { role: role as BoardStatus['role'] });
       });
       const none = { state: 'noQuorum', leaderSid: null, mayFail: null } as const;
       const text = (more = {}): string => {
@@ -228,13 +228,13 @@ describe('a server without brds', () => {
   ] as const) {
     it(`is identified by its srvr response: ${first.slice(0, 40)}`, () => {
       const lines = [first, 'Mode: follower'];
-      assert.equal(isPlainAnswer(lines), true);
-      assert.match(plainLines('h:1', lines)[0] ?? '', text);
+      assert.equal(isSrvrResponse(lines), true);
+      assert.match(srvrStatusLines('h:1', lines)[0] ?? '', text);
     });
   }
 
   it('is distinguished from other programs', () => {
-    assert.equal(isPlainAnswer(['HTTP/1.1 400 Bad Request']), false);
-    assert.equal(isPlainAnswer(['']), false);
+    assert.equal(isSrvrResponse(['HTTP/1.1 400 Bad Request']), false);
+    assert.equal(isSrvrResponse(['']), false);
   });
 });

@@ -62,17 +62,17 @@ test('existing data is never overwritten, and a failure leaves no files', async 
   assert.deepEqual(fs.readdirSync(dataDir, { recursive: true }), before);
 });
 
-const FOR_EVER = 'await new Promise((resolve) => setInterval(resolve, 2 ** 31 - 1))';
+const FOREVER = 'await new Promise((resolve) => setInterval(resolve, 2 ** 31 - 1))';
 
 /** Starts staging into `dataDir` in a child process, which then runs the code `next`. */
 async function interrupted(next: string): Promise<Program> {
   const staging = new URL('../../../node/cli/storage/staging.js', import.meta.url);
   const code = `
     import fs from 'node:fs';
-    import { publishWhole, unfinishedIn } from ${JSON.stringify(staging)};
+    import { stageAndPublish, stagingDirectoryOf } from ${JSON.stringify(staging)};
     const dataDir = ${JSON.stringify(dataDir)};
-    await publishWhole([dataDir + '/snapshots', dataDir + '/journal'], async () => {
-      for (const name of ['snapshots', 'journal']) fs.mkdirSync(unfinishedIn(dataDir) + '/' + name);
+    await stageAndPublish([dataDir + '/snapshots', dataDir + '/journal'], async () => {
+      for (const name of ['snapshots', 'journal']) fs.mkdirSync(stagingDirectoryOf(dataDir) + '/' + name);
       console.log('writing');
       ${next};
     });`;
@@ -83,11 +83,11 @@ async function interrupted(next: string): Promise<Program> {
 
 test('an interruption leaves no files, and the next import cleans up after a kill', async () => {
   for (const signal of ['SIGINT', 'SIGTERM'] as const) {
-    const program = await interrupted(FOR_EVER);
+    const program = await interrupted(FOREVER);
     assert.equal((await program.stop(signal)).signal, signal);
     assert.deepEqual(contents(), []);
   }
-  const killed = await interrupted(FOR_EVER);
+  const killed = await interrupted(FOREVER);
   await assert.rejects(write(), DataDirLockedError);
   await killed.stop('SIGKILL');
   assert.deepEqual(contents(), ['picket.lock', 'picket.unfinished']);
@@ -151,7 +151,7 @@ test('the data of a running or diverged server is not read', async () => {
   assert.throws(read, /diverged from that of its quorum/);
   quarantine.open();
   assert.throws(read, /diverged from that of its quorum/);
-  quarantine.resynchronised();
+  quarantine.markResynchronized();
   read();
 });
 

@@ -14,7 +14,7 @@ import { parseFlags } from '../../../node/cli/shell/flags.ts';
 import { hexDumpLines } from '../../../node/cli/shell/hex-dump.ts';
 import { parseCliOptions } from '../../../node/cli/shell/options.ts';
 import { longListWarning } from '../../../node/cli/shell/read-commands.ts';
-import { parseRoom, treeReason, watchReason } from '../../../node/cli/shell/room.ts';
+import { parseMemoryUsage, treeReason, watchReason } from '../../../node/cli/shell/room.ts';
 import { statLines } from '../../../node/cli/shell/stat-text.ts';
 import { splitWords } from '../../../node/cli/shell/words.ts';
 import { ZooKeeperError } from '../../../node/client/client-error.ts';
@@ -260,17 +260,17 @@ test('a child list that is too large for Java clients causes a warning with the 
 });
 
 test('a full tree is explained with the enforcing server, the usage and the key to raise', () => {
-  const answer = roomText({ ...LEADER, room: { ...LEADER.room, treeBytes: 2 * 1024 * 1024 } });
-  const room = parseRoom(answer, 'a:1');
+  const answer = roomText({ ...LEADER, memory: { ...LEADER.memory, treeBytes: 2 * 1024 * 1024 } });
+  const room = parseMemoryUsage(answer, 'a:1');
   assert.ok(room !== null);
   const reason = treeReason(room);
   assert.match(reason, /full: the leader, server 3 at 127\.0\.0\.1, rejects/);
   assert.match(reason, / uses 2\.0 MiB of 1\.9 MiB; .*picket\.tree\.bytesMax/);
   assert.match(watchReason(room, 'a:1'), /200 bytes of 400 bytes at a:1, and one .* 200 bytes/);
-  const follower = parseRoom(roomText(FOLLOWER), 'a:1');
+  const follower = parseMemoryUsage(roomText(FOLLOWER), 'a:1');
   assert.ok(follower !== null);
   assert.doesNotMatch(treeReason(follower), / of 1\.9 MiB/, 'its own limit does not count');
   for (const other of ['', 'This ZooKeeper instance is not currently serving requests\n']) {
-    assert.equal(parseRoom(other, 'a:1'), null);
+    assert.equal(parseMemoryUsage(other, 'a:1'), null);
   }
 });

@@ -4,7 +4,7 @@ import os from 'node:os';
 import path from 'node:path';
 import { test } from 'node:test';
 import { loginOf } from '../../../node/cli/up/login.ts';
-import { howItEnded } from '../../../node/cli/up/messages.ts';
+import { describeExit } from '../../../node/cli/up/messages.ts';
 import { makePlan, zooCfg } from '../../../node/cli/up/plan.ts';
 import { loadConfigFile } from '../../../node/config/load-config.ts';
 
@@ -62,10 +62,10 @@ test('the server reads the generated configuration without warnings, in any dire
 });
 
 test('describes how a process exited', () => {
-  assert.equal(howItEnded({ code: null, signal: 'SIGKILL' }), 'was killed by SIGKILL');
+  assert.equal(describeExit({ code: null, signal: 'SIGKILL' }), 'was killed by SIGKILL');
   assert.match(
-    howItEnded({ code: 22, signal: null }),
+    describeExit({ code: 22, signal: null }),
     /exited with code 22 \(another process is using/,
   );
-  assert.equal(howItEnded({ code: 99, signal: null }), 'exited with code 99');
+  assert.equal(describeExit({ code: 99, signal: null }), 'exited with code 99');
 });

@@ -5,7 +5,7 @@ import net from 'node:net';
 import { test } from 'node:test';
 import type { PeerProcess } from '../../../node/cli/up/peer-process.ts';
 import type { UpPlan } from '../../../node/cli/up/plan.ts';
-import { Watch } from '../../../node/cli/up/watch.ts';
+import { EnsembleMonitor } from '../../../node/cli/up/watch.ts';
 
 test('distinguishes a server without a quorum from an unresponsive one', async (t) => {
   let answer = 'This ZooKeeper instance is not currently serving requests\n';
@@ -16,7 +16,7 @@ test('distinguishes a server without a quorum from an unresponsive one', async (
   const child = { peer, isRunning: false, ended: new Promise(() => undefined) } as PeerProcess;
   const lines: string[] = [];
   const stop = new AbortController();
-  await new Watch({ peers: [peer] } as unknown as UpPlan, [child], 1, (line) => {
+  await new EnsembleMonitor({ peers: [peer] } as unknown as UpPlan, [child], 1, (line) => {
     answer = '';
     if (lines.push(line) === 2) stop.abort();
   }).run(stop.signal);

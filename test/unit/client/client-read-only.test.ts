@@ -113,15 +113,15 @@ const HOSTS = parseConnectString('a:1,b:2').hosts;
 
 function searching(answers: readonly boolean[]) {
   const timers = new ManualTimers();
-  const asked: string[] = [];
+  const probed: string[] = [];
   const found: HostPort[] = [];
   const left = [...answers];
   const search = new ReadWriteSearch({
     hosts: HOSTS,
     onFound: (host) => found.push(host),
     after: (delayMs, action) => timers.after(delayMs, action),
-    ask: async ({ host }) => {
-      asked.push(host);
+    probe: async ({ host }) => {
+      probed.push(host);
       return left.shift() ?? false;
     },
   });
@@ -130,28 +130,28 @@ function searching(answers: readonly boolean[]) {
     timers.advance(ms);
     await new Promise((next) => setImmediate(next));
   };
-  return { search, timers, asked, found, pass };
+  return { search, timers, asked: probed, found, pass };
 }
 
 test('the search probes the servers in turn, with exponential backoff', async () => {
-  const { search, timers, asked, found, pass } = searching([]);
+  const { search, timers, asked: probed, found, pass } = searching([]);
   search.start();
   let pauseMs = 100;
   for (let i = 1; i <= 12; i += 1) {
     await pass(pauseMs - 1);
-    assert.equal(asked.length, i - 1, `no probe before ${pauseMs} ms`);
+    assert.equal(probed.length, i - 1, `no probe before ${pauseMs} ms`);
     await pass(1);
-    assert.equal(asked.length, i);
+    assert.equal(probed.length, i);
     pauseMs = Math.min(pauseMs * 2, 60_000);
   }
-  assert.deepEqual(asked.slice(0, 4), ['a', 'b', 'a', 'b']);
+  assert.deepEqual(probed.slice(0, 4), ['a', 'b', 'a', 'b']);
   assert.deepEqual(found, []);
   search.stop();
   assert.equal(timers.pendingCount, 0);
 });
 
 test('the search stops at the first read-write server and can be restarted', async () => {
-  const { search, timers, asked, found, pass } = searching([false, true, true]);
+  const { search, timers, asked: probed, found, pass } = searching([false, true, true]);
   search.start();
   await pass(100);
   await pass(200);
@@ -159,7 +159,7 @@ test('the search stops at the first read-write server and can be restarted', asy
   assert.equal(timers.pendingCount, 0);
   search.start();
   await pass(100);
-  assert.deepEqual(asked, ['a', 'b', 'a']);
+  assert.deepEqual(probed, ['a', 'b', 'a']);
   assert.deepEqual(found, [HOSTS[1], HOSTS[0]]);
 });
 

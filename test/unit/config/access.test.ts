@@ -19,7 +19,7 @@ function load(lines: string, base = STANDALONE): LoadedConfig {
 }
 
 /** The warnings for `lines`, which must be accepted. */
-function said(lines: string, base = STANDALONE): string {
+function warningsOf(lines: string, base = STANDALONE): string {
   return load(lines, base).warnings.join('\n');
 }
 
@@ -203,22 +203,22 @@ describe('unsupported protection', () => {
     for (const lines of open) for (const base of [STANDALONE, ENSEMBLE]) load(lines, base);
     // A standalone server has no server-to-server traffic.
     for (const key of ['sslQuorum', 'quorum.auth.learnerRequireSasl']) {
-      assert.match(said(`${key}=true`), /has no effect on a standalone server/);
+      assert.match(warningsOf(`${key}=true`), /has no effect on a standalone server/);
     }
   });
 
   it('is explained for each provider', () => {
     const own = 'authProvider.1=org.apache.zookeeper.server.auth.';
-    assert.equal(said(`${own}IPAuthenticationProvider`), '');
-    assert.match(said(`${own}SASLAuthenticationProvider`), /sasl ACLs match no client/);
-    assert.match(said(`${own}X509AuthenticationProvider`), /x509 ACLs match no client/);
+    assert.equal(warningsOf(`${own}IPAuthenticationProvider`), '');
+    assert.match(warningsOf(`${own}SASLAuthenticationProvider`), /sasl ACLs match no client/);
+    assert.match(warningsOf(`${own}X509AuthenticationProvider`), /x509 ACLs match no client/);
     assert.match(
-      said(`${own}EnsembleAuthenticationProvider`),
+      warningsOf(`${own}EnsembleAuthenticationProvider`),
       /specify an ensemble name are rejected/,
     );
-    assert.match(said('authProvider.ldap=org.example.Ldap'), /does not support custom providers/);
+    assert.match(warningsOf('authProvider.ldap=org.example.Ldap'), /does not support custom providers/);
     assert.match(
-      said('enforce.auth.schemes=sasl'),
+      warningsOf('enforce.auth.schemes=sasl'),
       /no effect without enforce\.auth\.enabled=true/,
     );
   });

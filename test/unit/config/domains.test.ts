@@ -20,8 +20,8 @@ describe('picket.domain.N', () => {
       'picket.domain.2 = power=ups2,site=lisbon,rack=b',
       'picket.domain.3=site=Évora,rack=c 1,power=3×12V',
     ]);
-    const said = [...config.domains].map(([sid, names]) => [sid, Object.fromEntries(names)]);
-    assert.deepEqual(said, [
+    const parsed = [...config.domains].map(([sid, names]) => [sid, Object.fromEntries(names)]);
+    assert.deepEqual(parsed, [
       [1, { site: 'lisbon', rack: 'a', power: 'ups1' }],
       [2, { site: 'lisbon', rack: 'b', power: 'ups2' }],
       [3, { site: 'Évora', rack: 'c 1', power: '3×12V' }],

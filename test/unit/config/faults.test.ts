@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { boardModelOf } from '../../../firmware-host/signals/board-model.ts';
 import { FaultPolicy } from '../../../firmware-host/signals/fault-policy.ts';
-import { USUAL_RULES } from '../../../firmware-host/signals/fault-rules.ts';
+import { DEFAULT_FAULT_RULES } from '../../../firmware-host/signals/fault-rules.ts';
 import { ConfigError } from '../../../node/config/config-error.ts';
 import { type LoadedConfig, loadConfig } from '../../../node/config/load-config.ts';
 
@@ -24,7 +24,7 @@ function problems(...lines: string[]): string[] {
 
 describe('picket.fault', () => {
   it('uses the defaults if no key is set', () => {
-    assert.deepEqual(load().config.faults, USUAL_RULES);
+    assert.deepEqual(load().config.faults, DEFAULT_FAULT_RULES);
   });
 
   it('changes or disables the action of a signal, and changes its limit', () => {

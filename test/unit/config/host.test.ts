@@ -17,8 +17,8 @@ test('the host agent has a default port, and shuts down its board with systemd',
 
 test('trial mode has no poweroff command unless one is configured', () => {
   assert.deepEqual(hostOf('picket.trial=true').poweroff, []);
-  const told = hostOf('picket.trial=true', 'picket.host.poweroff=true');
-  assert.deepEqual(told.poweroff, ['true']);
+  const configured = hostOf('picket.trial=true', 'picket.host.poweroff=true');
+  assert.deepEqual(configured.poweroff, ['true']);
 });
 
 test('a port without a cluster key causes a warning', () => {

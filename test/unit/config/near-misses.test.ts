@@ -61,7 +61,7 @@ describe('is accepted without a warning:', () => {
 });
 
 describe('causes one warning:', () => {
-  for (const [line, says] of [
+  for (const [line, expected] of [
     ['dataDir=/var/lib/picket # SSD', /a trailing comment.*is \/var\/lib\/picket # SSD/],
     ['dataDir=C:\\zookeeper\\data', /is a Windows path/],
     ['dataDir=~/data', /only a shell expands ~/],
@@ -84,13 +84,13 @@ describe('causes one warning:', () => {
     it(JSON.stringify(line), () => {
       const { errors, warnings } = read(line);
       assert.deepEqual([errors, warnings.length], [[], 1]);
-      assert.match(warnings.join(), new RegExp(`^z:1: .*${says.source}`));
+      assert.match(warnings.join(), new RegExp(`^z:1: .*${expected.source}`));
     });
   }
 });
 
 describe('causes one error, on the right line:', () => {
-  for (const [line, says] of [
+  for (const [line, expected] of [
     ['server.0=a:2888:3888 # first', /a trailing comment/],
     ['server.0=a:2888\ngroup.1=0:1:2\npicket.domain.0=rack=a', /election port is missing/],
     ['server.0=<host name>:2888:3888', /<host name> is an unexpanded template/],
@@ -105,7 +105,7 @@ describe('causes one error, on the right line:', () => {
     it(JSON.stringify(line), () => {
       const { errors, warnings } = read(line);
       assert.deepEqual([errors.length, warnings], [1, []]);
-      assert.match(errors.join(), new RegExp(`^z:1: .*${says.source}`));
+      assert.match(errors.join(), new RegExp(`^z:1: .*${expected.source}`));
     });
   }
 });

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { parseProperties } from '../../../node/config/properties.ts';
-import { decodeWritten } from '../../../node/config/written-text.ts';
+import { decodeText } from '../../../node/config/written-text.ts';
 
 function read(text: string): Array<[string, string, number]> {
   const { entries, problems } = parseProperties(text);
@@ -99,7 +99,7 @@ describe('java.util.Properties syntax', () => {
 
 describe('encoding', () => {
   it('is UTF-8 if the bytes are valid UTF-8, otherwise Latin-1', () => {
-    assert.equal(decodeWritten(Buffer.from('d=/größe', 'utf8')).text, 'd=/größe');
-    assert.equal(decodeWritten(Buffer.from('d=/größe', 'latin1')).text, 'd=/größe');
+    assert.equal(decodeText(Buffer.from('d=/größe', 'utf8')).text, 'd=/größe');
+    assert.equal(decodeText(Buffer.from('d=/größe', 'latin1')).text, 'd=/größe');
   });
 });

@@ -7,7 +7,7 @@ import { after, test } from 'node:test';
 import { readClusterKey } from '../../../node/config/cluster-key.ts';
 import { loadConfigFile } from '../../../node/config/load-config.ts';
 import { CLUSTER_KEY, MQTT_PASSWORD, readSecret } from '../../../node/config/secret-file.ts';
-import { readWrittenFile } from '../../../node/config/written-text.ts';
+import { readTextFile } from '../../../node/config/written-text.ts';
 import { decodeGasp, encodeGasp } from '../../../node/net/peer/gasp-port.ts';
 import { savedForms } from '../../helpers/commands/saved-forms.ts';
 
@@ -39,9 +39,9 @@ test('UTF-8 lines that a shell appended to a UTF-16 file are read', () => {
     const saved = savedForms('a=1\n').get(form) ?? assert.fail();
     for (const added of ['b=2\n', 'b=ü\n', '\n']) {
       const file = write('mixed', Buffer.concat([saved, Buffer.from(added)]));
-      assert.equal(readWrittenFile(file).text, `a=1\n${added}`, form);
+      assert.equal(readTextFile(file).text, `a=1\n${added}`, form);
     }
-    assert.equal(readWrittenFile(write('pure', savedForms('a=乂上').get(form))).text, 'a=乂上');
+    assert.equal(readTextFile(write('pure', savedForms('a=乂上').get(form))).text, 'a=乂上');
   }
 });
 
@@ -88,7 +88,7 @@ test('accepts a dying gasp signed with the key as version 0.1.0 reads it from th
 
 test('a secret keeps its dashes and quotes, with a warning that does not reveal it', () => {
   for (const secret of ['open–sesame', '"sesame"', 'sesame # broker', '{\\rtf1 sesame']) {
-    const { text, doubt = 'sesame' } = readSecret(write('pw', secret), MQTT_PASSWORD);
+    const { text, warning: doubt = 'sesame' } = readSecret(write('pw', secret), MQTT_PASSWORD);
     assert.equal(text, secret);
     assert.doesNotMatch(doubt, /sesame/);
   }
@@ -99,5 +99,5 @@ test('a file that is not plain text is rejected with the reason', () => {
   assert.throws(() => loadConfigFile(write('a.cfg', '\n<!DOCTYPE html>')), /a web page/);
   assert.throws(() => loadConfigFile(write('b.cfg.txt').slice(0, -4)), /cfg\.txt does; rename/);
   assert.throws(() => loadConfigFile(directory), /is a directory/);
-  assert.throws(() => readWrittenFile(write('long', 'abc'), 2), /larger than 2 bytes/);
+  assert.throws(() => readTextFile(write('long', 'abc'), 2), /larger than 2 bytes/);
 });

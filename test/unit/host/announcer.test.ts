@@ -15,7 +15,7 @@ const RUNS = new Map([
 ]);
 
 describe("the host agent's announcer", () => {
-  const heard: string[] = [];
+  const received: string[] = [];
   let sockets: dgram.Socket[];
   let servers: ServerSpec[];
   let timers: ManualTimers;
@@ -23,7 +23,7 @@ describe("the host agent's announcer", () => {
   let announcer: Announcer;
 
   beforeEach(async () => {
-    heard.length = 0;
+    received.length = 0;
     timers = new ManualTimers();
     log = new RecordingLog();
     sockets = [];
@@ -31,7 +31,7 @@ describe("the host agent's announcer", () => {
     for (const sid of [1, 2, 3]) {
       const socket = dgram.createSocket('udp4', (bytes) => {
         const gasp = decodeGasp(bytes, KEY);
-        heard.push(`${sid} receives ${gasp?.boot}: ${gasp?.reason}`);
+        received.push(`${sid} receives ${gasp?.boot}: ${gasp?.reason}`);
       });
       await new Promise<void>((resolve) => socket.bind(0, '127.0.0.1', resolve));
       sockets.push(socket);
@@ -49,15 +49,15 @@ describe("the host agent's announcer", () => {
     const config = { sid: 1, servers };
     announcer = new Announcer({ config, clusterKey, network: systemNetwork, timers, log });
     await announcer.start();
-    announcer.told('p1', { sid: 1, runs: RUNS });
+    announcer.recordIncarnations('p1', { sid: 1, runs: RUNS });
   }
 
   it("sends the local server's dying gasp three times to every other server", async () => {
     await start(KEY);
     announcer.processDied('p1', 'it hung');
-    await eventually('six datagrams', () => heard.length === 6);
+    await eventually('six datagrams', () => received.length === 6);
     assert.deepEqual(
-      new Set(heard),
+      new Set(received),
       new Set([2, 3].map((sid) => `${sid} receives run of 1: it hung`)),
     );
   });
@@ -65,16 +65,16 @@ describe("the host agent's announcer", () => {
   it('is accepted by servers that read the key file with its byte-order mark', async () => {
     await start(Object.assign(Buffer.from('the key without the mark'), { verbatim: KEY }));
     announcer.processDied('p1', 'it hung');
-    await eventually('the dying gasp', () => heard.includes('2 receives run of 1: it hung'));
+    await eventually('the dying gasp', () => received.includes('2 receives run of 1: it hung'));
   });
 
   it('also notifies the local server when another board loses power', async () => {
     await start(KEY);
     timers.advance(10_000);
     announcer.boardDied(2, 'no power');
-    await eventually('six datagrams', () => heard.length === 6);
+    await eventually('six datagrams', () => received.length === 6);
     assert.deepEqual(
-      new Set(heard),
+      new Set(received),
       new Set([1, 3].map((sid) => `${sid} receives run of 2: no power`)),
     );
     announcer.boardDied(1, 'no power');
@@ -86,6 +86,6 @@ describe("the host agent's announcer", () => {
     announcer.processDied('p1', 'it hung');
     assert.equal(log.count(/cannot send dying gasps: set picket\.cluster\.keyFile/), 1);
     assert.equal(log.count(/no dying gasp was sent for server 1 \(it hung\)/), 1);
-    assert.equal(heard.length, 0);
+    assert.equal(received.length, 0);
   });
 });

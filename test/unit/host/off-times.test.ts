@@ -5,7 +5,7 @@ import os from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, it } from 'node:test';
 import { OffTimes } from '../../../firmware-host/host/power/off-times.ts';
-import { Refusals } from '../../../firmware-host/host/power/refusals.ts';
+import { Confirmations } from '../../../firmware-host/host/power/refusals.ts';
 import { ManualTimers, RecordingLog, turns } from '../../helpers/net/ports.ts';
 import { VirtualClock } from '../../helpers/sim/virtual-time.ts';
 
@@ -14,19 +14,19 @@ const MINUTE_MS = 60_000;
 describe('off timers', () => {
   let directory = '';
   let restored: number[] = [];
-  let isRelayThere = true;
+  let isRelayReachable = true;
 
   beforeEach(() => {
     directory = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-off-times-'));
     restored = [];
-    isRelayThere = true;
+    isRelayReachable = true;
   });
 
   afterEach(() => fs.rmSync(directory, { recursive: true, force: true }));
 
   function timesAt(clock: VirtualClock): OffTimes {
     const restore = async (sid: number): Promise<void> => {
-      if (!isRelayThere) throw new Error('the relay does not respond');
+      if (!isRelayReachable) throw new Error('the relay does not respond');
       restored.push(sid);
     };
     return new OffTimes({ directory, clock, log: new RecordingLog(), restore });
@@ -40,7 +40,7 @@ describe('off timers', () => {
   it('expire on time, not before', async () => {
     const clock = new VirtualClock();
     const times = timesAt(clock);
-    times.note(2, 10 * MINUTE_MS, false);
+    times.record(2, 10 * MINUTE_MS, false);
     await pass(clock, 4 * MINUTE_MS);
     assert.deepEqual(times.of(2), { offForMs: 4 * MINUTE_MS, returnsInMs: 6 * MINUTE_MS });
     await pass(clock, 6 * MINUTE_MS - 1);
@@ -50,7 +50,7 @@ describe('off timers', () => {
   });
 
   it('resume after a restart, counting the elapsed time', async () => {
-    timesAt(new VirtualClock()).note(0, 10 * MINUTE_MS, false);
+    timesAt(new VirtualClock()).record(0, 10 * MINUTE_MS, false);
     const clock = new VirtualClock(7 * MINUTE_MS);
     const times = timesAt(clock);
     times.start();
@@ -62,7 +62,7 @@ describe('off timers', () => {
   });
 
   it('never get longer when the clock has been reset', async () => {
-    timesAt(new VirtualClock(1e9)).note(2, 10 * MINUTE_MS, false);
+    timesAt(new VirtualClock(1e9)).record(2, 10 * MINUTE_MS, false);
     const clock = new VirtualClock(0);
     timesAt(clock).start();
     await pass(clock, 10 * MINUTE_MS);
@@ -72,11 +72,11 @@ describe('off timers', () => {
   it('retry until the relay responds', async () => {
     const clock = new VirtualClock();
     const times = timesAt(clock);
-    times.note(2, MINUTE_MS, false);
-    isRelayThere = false;
+    times.record(2, MINUTE_MS, false);
+    isRelayReachable = false;
     await pass(clock, 2 * MINUTE_MS);
     assert.notEqual(times.of(2), null);
-    isRelayThere = true;
+    isRelayReachable = true;
     await pass(clock, 5000);
     assert.deepEqual([restored, times.of(2)], [[2], null]);
   });
@@ -84,7 +84,7 @@ describe('off timers', () => {
   it('leave restoring the power to a device that has a timer', async () => {
     const clock = new VirtualClock();
     const times = timesAt(clock);
-    times.note(2, MINUTE_MS, true);
+    times.record(2, MINUTE_MS, true);
     await pass(clock, MINUTE_MS);
     assert.deepEqual([restored, times.of(2)], [[], null]);
   });
@@ -92,7 +92,7 @@ describe('off timers', () => {
   it('cannot be set if their file cannot be written', () => {
     const times = timesAt(new VirtualClock());
     fs.rmSync(directory, { recursive: true });
-    assert.throws(() => times.note(2, MINUTE_MS, false), /ENOENT/);
+    assert.throws(() => times.record(2, MINUTE_MS, false), /ENOENT/);
     assert.equal(times.of(2), null);
   });
 
@@ -106,23 +106,23 @@ describe('off timers', () => {
 
 describe('a confirmation number', () => {
   const timers = new ManualTimers();
-  const refusals = new Refusals(timers);
+  const confirmations = new Confirmations(timers);
 
   it('overrides once, for its board, within five minutes', () => {
-    const number = refusals.refuse(2);
-    refusals.refuse(3);
-    assert.equal(refusals.isOverridden(1, number), false);
-    assert.equal(refusals.isOverridden(2, number), true);
-    assert.equal(refusals.isOverridden(2, number), false);
-    const late = refusals.refuse(2);
+    const number = confirmations.issue(2);
+    confirmations.issue(3);
+    assert.equal(confirmations.isOverridden(1, number), false);
+    assert.equal(confirmations.isOverridden(2, number), true);
+    assert.equal(confirmations.isOverridden(2, number), false);
+    const late = confirmations.issue(2);
     timers.advance(5 * MINUTE_MS);
-    assert.equal(refusals.isOverridden(2, late), false);
+    assert.equal(confirmations.isOverridden(2, late), false);
   });
 
   it('is invalidated by one wrong guess, but not by a command without a number', () => {
-    const number = refusals.refuse(2);
-    assert.equal(refusals.isOverridden(2, null), false);
-    assert.equal(refusals.isOverridden(2, number + 1), false);
-    assert.equal(refusals.isOverridden(2, number), false);
+    const number = confirmations.issue(2);
+    assert.equal(confirmations.isOverridden(2, null), false);
+    assert.equal(confirmations.isOverridden(2, number + 1), false);
+    assert.equal(confirmations.isOverridden(2, number), false);
   });
 });

@@ -2,25 +2,25 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import {
-  decodeOrder,
-  decodeWord,
+  decodePowerCommand,
+  decodePowerMessage,
   OFF_MS_MAX,
   outcome,
-  plainOrder,
+  plainCommand,
 } from '../../../firmware-host/host/power/orders.ts';
-import { whyNot } from '../../../firmware-host/host/power/who-may.ts';
+import { denialReason } from '../../../firmware-host/host/power/who-may.ts';
 
 const OFF = { deed: 'off', sid: 2, forMs: 60_000, isNow: false, anyway: 4711 };
 
-function order(fields: object): object | null {
-  return decodeOrder(new Map(Object.entries(fields)));
+function decode(fields: object): object | null {
+  return decodePowerCommand(new Map(Object.entries(fields)));
 }
 
 describe('a power command', () => {
   it('decodes unchanged', () => {
-    assert.deepEqual(order(OFF), OFF);
-    assert.deepEqual(order(plainOrder('status')), plainOrder('status'));
-    assert.deepEqual(order(plainOrder('on', 0)), plainOrder('on', 0));
+    assert.deepEqual(decode(OFF), OFF);
+    assert.deepEqual(decode(plainCommand('status')), plainCommand('status'));
+    assert.deepEqual(decode(plainCommand('on', 0)), plainCommand('on', 0));
   });
 
   it('is rejected with an invalid board, off time or action', () => {
@@ -36,7 +36,7 @@ describe('a power command', () => {
       { forMs: Number.POSITIVE_INFINITY },
       { isNow: 'yes' },
     ]) {
-      assert.equal(order({ ...OFF, ...wrong }), null, JSON.stringify(wrong));
+      assert.equal(decode({ ...OFF, ...wrong }), null, JSON.stringify(wrong));
     }
   });
 });
@@ -47,22 +47,22 @@ describe("a host agent's response", () => {
       ['type', 'step'],
       ['text', 'off\u001b[2J\u202e'],
     ]);
-    assert.deepEqual(decodeWord(step), { type: 'step', text: 'off?[2J?' });
+    assert.deepEqual(decodePowerMessage(step), { type: 'step', text: 'off?[2J?' });
   });
 
   it('is rejected without a valid outcome', () => {
-    const words: readonly [string, unknown][] = [
+    const fields: readonly [string, unknown][] = [
       ['type', 'outcome'],
       ['outcome', { end: 'well' }],
     ];
-    assert.equal(decodeWord(new Map(words)), null);
-    assert.equal(decodeWord(new Map()), null);
+    assert.equal(decodePowerMessage(new Map(fields)), null);
+    assert.equal(decodePowerMessage(new Map()), null);
   });
 
   it('is busy only if it has the mark, which released host agents omit', () => {
     for (const mark of [{ isBusy: true }, { isBusy: 'yes' }, {}]) {
       const sent = { type: 'outcome', outcome: { end: 'failed', text: 'No.', ...mark } };
-      assert.deepEqual(decodeWord(new Map(Object.entries(sent))), {
+      assert.deepEqual(decodePowerMessage(new Map(Object.entries(sent))), {
         type: 'outcome',
         outcome: outcome('failed', 'No.', { isBusy: mark.isBusy === true }),
       });
@@ -76,18 +76,18 @@ describe('authorization', () => {
 
   it('allows a user to switch any board, but only the local one without a key', () => {
     const person = { asker: 'person', deed: 'off' } as const;
-    assert.equal(whyNot({ ...person, ...other, hasKey: true }), null);
-    assert.equal(whyNot({ ...person, ...own, hasKey: false }), null);
+    assert.equal(denialReason({ ...person, ...other, hasKey: true }), null);
+    assert.equal(denialReason({ ...person, ...own, hasKey: false }), null);
     assert.match(
-      whyNot({ ...person, ...other, hasKey: false }) ?? '',
+      denialReason({ ...person, ...other, hasKey: false }) ?? '',
       /cannot switch other boards/,
     );
   });
 
   it('allows only another host agent to request a shutdown, and only of this board', () => {
     const host = { asker: 'host', deed: 'shutDown', hasKey: true } as const;
-    assert.equal(whyNot({ ...host, ...own }), null);
-    assert.notEqual(whyNot({ ...host, ...other }), null);
-    assert.notEqual(whyNot({ ...host, ...own, asker: 'person' }), null);
+    assert.equal(denialReason({ ...host, ...own }), null);
+    assert.notEqual(denialReason({ ...host, ...other }), null);
+    assert.notEqual(denialReason({ ...host, ...own, asker: 'person' }), null);
   });
 });

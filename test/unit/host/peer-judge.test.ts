@@ -1,15 +1,15 @@
 /** When the host agent kills its server, and when it does not. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { LOOK_MS, PeerJudge } from '../../../firmware-host/host/peer-judge.ts';
+import { HANG_POLL_MS, HangDetector } from '../../../firmware-host/host/peer-judge.ts';
 
-const ASK_MS = 1000;
+const PING_MS = 1000;
 
 /** Simulates a host agent that polls on time and pings every second. */
 class Watch {
-  readonly judge = new PeerJudge();
+  readonly detector = new HangDetector();
   nowMs = 5000;
-  private askAtMs = 0;
+  private nextPingMs = 0;
 
   /** Returns when and why the server was declared hung, or null if it was not within `forMs`. */
   run(
@@ -19,13 +19,13 @@ class Watch {
   ): { afterMs: number; why: string } | null {
     const fromMs = this.nowMs;
     while (this.nowMs - fromMs < forMs) {
-      this.nowMs += LOOK_MS;
-      if (this.nowMs >= this.askAtMs) {
-        this.askAtMs = this.nowMs + ASK_MS;
-        this.judge.asked(this.nowMs);
-        if (answer !== 'silent') this.judge.heard(answer === 'has leader');
+      this.nowMs += HANG_POLL_MS;
+      if (this.nowMs >= this.nextPingMs) {
+        this.nextPingMs = this.nowMs + PING_MS;
+        this.detector.pingSent(this.nowMs);
+        if (answer !== 'silent') this.detector.messageReceived(answer === 'has leader');
       }
-      const why = this.judge.look(this.nowMs, state);
+      const why = this.detector.poll(this.nowMs, state);
       if (why !== null) return { afterMs: this.nowMs - fromMs, why };
     }
     return null;
@@ -69,7 +69,7 @@ describe('hang detection', () => {
   it('exempts a server that is shutting down', () => {
     const watch = new Watch();
     watch.run(5000, 'S', 'has leader');
-    watch.judge.excuse();
+    watch.detector.suspend();
     assert.equal(watch.run(60_000, 'S', 'silent'), null);
   });
 
@@ -77,9 +77,9 @@ describe('hang detection', () => {
     const watch = new Watch();
     watch.run(5000, 'S', 'has leader');
     watch.run(5000, 'S', 'silent');
-    assert.equal(watch.judge.look(watch.nowMs + LOOK_MS, 'T'), null);
+    assert.equal(watch.detector.poll(watch.nowMs + HANG_POLL_MS, 'T'), null);
     watch.nowMs += 3_600_000;
-    assert.equal(watch.judge.look(watch.nowMs, 'T'), null, 'both were stopped');
+    assert.equal(watch.detector.poll(watch.nowMs, 'T'), null, 'both were stopped');
     assert.equal(watch.run(9500, 'S', 'silent'), null, 'responses may still be unread');
     assert.notEqual(watch.run(1000, 'S', 'silent'), null);
   });
@@ -87,8 +87,8 @@ describe('hang detection', () => {
   it('ignores a stop that is over by the next poll', () => {
     const watch = new Watch();
     for (let i = 0; i < 100; i += 1) {
-      assert.equal(watch.run(LOOK_MS, 'T', 'silent'), null);
-      assert.equal(watch.run(LOOK_MS, 'S', 'has leader'), null);
+      assert.equal(watch.run(HANG_POLL_MS, 'T', 'silent'), null);
+      assert.equal(watch.run(HANG_POLL_MS, 'S', 'has leader'), null);
     }
   });
 });

@@ -4,8 +4,8 @@ import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import { describe, it } from 'node:test';
-import { Host } from '../../../firmware-host/host/host.ts';
-import type { HostContext, OwnPeer } from '../../../firmware-host/host/part.ts';
+import { HostAgent } from '../../../firmware-host/host/host.ts';
+import type { HostContext, LocalServer } from '../../../firmware-host/host/part.ts';
 import { findMachine } from '../../../firmware-host/host/power/machine.ts';
 import { shutDown } from '../../../firmware-host/host/power/shut-down.ts';
 import { loadConfig } from '../../../node/config/load-config.ts';
@@ -25,10 +25,10 @@ async function shutDownWith(
   if (poweroff !== undefined) lines.push(`picket.host.poweroff=${poweroff}`);
   const { config } = loadConfig(lines.join('\n'), { file: 'zoo.cfg', readText: () => undefined });
   let stops = 0;
-  const peer: OwnPeer = {
+  const peer: LocalServer = {
     word: null,
-    tell: () => undefined,
-    startAgain: () => isOurs,
+    send: () => undefined,
+    restart: () => isOurs,
     powerFails: () => undefined,
     stop: async () => {
       stops += 1;
@@ -68,7 +68,7 @@ describe('shutting the board down', () => {
     const lines = [`dataDir=${directory}`, 'picket.trial=true', 'picket.host.poweroff=false'];
     const { config } = loadConfig(lines.join('\n'), { file: 'zoo.cfg' });
     const contexts: HostContext[] = [];
-    const host = new Host({
+    const host = new HostAgent({
       config,
       clusterKey: undefined,
       clock: systemClock,

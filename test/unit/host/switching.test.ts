@@ -7,21 +7,21 @@ import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, it } from 'node:test';
-import type { OwnPeer } from '../../../firmware-host/host/part.ts';
-import { Desk } from '../../../firmware-host/host/power/desk.ts';
-import type { Sight } from '../../../firmware-host/host/power/ensemble.ts';
+import type { LocalServer } from '../../../firmware-host/host/part.ts';
+import { PowerDispatcher } from '../../../firmware-host/host/power/desk.ts';
+import type { BoardProbeResult } from '../../../firmware-host/host/power/ensemble.ts';
 import { OffTimes } from '../../../firmware-host/host/power/off-times.ts';
 import {
-  type Deed,
-  type Order,
-  type Outcome,
+  type PowerAction,
+  type PowerCommand,
+  type PowerOutcome,
   outcome,
-  plainOrder,
+  plainCommand,
 } from '../../../firmware-host/host/power/orders.ts';
-import { OtherHosts } from '../../../firmware-host/host/power/other-hosts.ts';
-import { Refusals } from '../../../firmware-host/host/power/refusals.ts';
+import { RemoteAgents } from '../../../firmware-host/host/power/other-hosts.ts';
+import { Confirmations } from '../../../firmware-host/host/power/refusals.ts';
 import { RelayBank } from '../../../firmware-host/host/power/relay-bank.ts';
-import { PACES, pause } from '../../../firmware-host/host/power/workbench.ts';
+import { POWER_TIMEOUTS, pause } from '../../../firmware-host/host/power/workbench.ts';
 import type { Relay } from '../../../firmware-host/relays/relay.ts';
 import { loadConfig } from '../../../node/config/load-config.ts';
 import { RecordingLog, turns } from '../../helpers/net/ports.ts';
@@ -39,7 +39,7 @@ const KEY = Buffer.from('the key of these boards');
 class SwitchedBoard {
   readonly clock = new VirtualClock();
   /** When the relay was switched, and how. */
-  readonly told: (readonly [number, 'on' | 'off'])[] = [];
+  readonly switches: (readonly [number, 'on' | 'off'])[] = [];
   run = 1;
   /** How long it keeps responding after a shutdown request. */
   haltsAfterMs = 3000;
@@ -51,10 +51,10 @@ class SwitchedBoard {
   private bootedMs = 0;
   /** When the other servers notice the outage, unless the board is back by then. */
   private missedMs = 0;
-  private readonly isExchanged: boolean;
+  private readonly isInverted: boolean;
 
-  constructor(isExchanged = false) {
-    this.isExchanged = isExchanged;
+  constructor(isInverted = false) {
+    this.isInverted = isInverted;
   }
 
   readonly relay: Relay = {
@@ -84,19 +84,19 @@ class SwitchedBoard {
     return this.hasPower && this.clock.nowMs() < haltMs;
   }
 
-  get orders(): string[] {
-    return this.told.map(([, to]) => to);
+  get commands(): string[] {
+    return this.switches.map(([, to]) => to);
   }
 
-  look(): Sight {
+  probe(): BoardProbeResult {
     const nowMs = this.clock.nowMs();
     const answers = this.hasPower && nowMs >= this.bootedMs && this.shutDownMs === null;
-    return { answers, isAtWork: answers || nowMs < this.missedMs, away: [] };
+    return { answers, isOnline: answers || nowMs < this.missedMs, offline: [] };
   }
 
   private switch(to: 'on' | 'off'): void {
-    this.told.push([this.clock.nowMs(), to]);
-    this.power((to === 'on') !== this.isExchanged);
+    this.switches.push([this.clock.nowMs(), to]);
+    this.power((to === 'on') !== this.isInverted);
   }
 }
 
@@ -109,50 +109,50 @@ describe('switching a board', () => {
 
   afterEach(() => fs.rmSync(directory, { recursive: true }));
 
-  function deskFor(board: SwitchedBoard): Desk {
+  function dispatcherFor(board: SwitchedBoard): PowerDispatcher {
     const { clock, relay } = board;
     const log = new RecordingLog();
     const text = `dataDir=${directory}\npicket.trial=true`;
     const { config } = loadConfig(text, { file: 'zoo.cfg', readText: () => undefined });
-    const peer: OwnPeer = {
+    const peer: LocalServer = {
       word: null,
-      tell: () => undefined,
+      send: () => undefined,
       powerFails: () => undefined,
       stop: async () => undefined,
-      startAgain: () => false,
+      restart: () => false,
     };
     const context = { config, clock, log, clusterKey: KEY, peer };
     const restore = (): Promise<void> => relay.on();
-    const others = new OtherHosts({ sid: 1, key: KEY, places: new Map(), timers: clock });
-    others.ask = async () => {
+    const others = new RemoteAgents({ sid: 1, key: KEY, addresses: new Map(), timers: clock });
+    others.request = async () => {
       board.shutDownMs = clock.nowMs();
       return outcome('done', 'Board 2 is shutting down.');
     };
-    return new Desk(context, {
+    return new PowerDispatcher(context, {
       ownSid: 1,
       clock,
       relays: new RelayBank(new Map([[2, async () => relay]])),
       times: new OffTimes({ directory, clock, log, restore }),
-      refusals: new Refusals(clock),
+      confirmations: new Confirmations(clock),
       ensemble: {
-        maySpare: async () => ({ isSpare: true, text: 'Yes.' }),
-        lookAt: async () => board.look(),
+        checkSpare: async () => ({ isSpare: true, text: 'Yes.' }),
+        probe: async () => board.probe(),
       },
       others,
       findMachine: async () => ({ answers: async () => board.isUp }),
       brokerOn: async () => board.broker,
-      runOf: () => `run ${board.run}`,
-      paces: PACES,
+      incarnationOf: () => `run ${board.run}`,
+      timeouts: POWER_TIMEOUTS,
     });
   }
 
   /** Starts a command. `end` advances time until it completes. */
-  function begin(desk: Desk, board: SwitchedBoard, deed: Deed, more: Partial<Order> = {}) {
-    const ends: Outcome[] = [];
+  function start(dispatcher: PowerDispatcher, board: SwitchedBoard, deed: PowerAction, more: Partial<PowerCommand> = {}) {
+    const ends: PowerOutcome[] = [];
     const lines: string[] = [];
-    const asked = { ...plainOrder(deed, 2), forMs: 600_000, ...more };
-    void desk.carryOut(asked, 'person', (line) => lines.push(line)).then((end) => ends.push(end));
-    const end = async (): Promise<Outcome> => {
+    const asked = { ...plainCommand(deed, 2), forMs: 600_000, ...more };
+    void dispatcher.execute(asked, 'person', (line) => lines.push(line)).then((end) => ends.push(end));
+    const end = async (): Promise<PowerOutcome> => {
       await pass(board, 300_000, () => ends.length > 0);
       assert.ok(ends[0] !== undefined, 'the command did not complete');
       return ends[0];
@@ -161,15 +161,15 @@ describe('switching a board', () => {
   }
 
   async function pass({ clock }: SwitchedBoard, ms: number, isOver = () => false): Promise<void> {
-    for (let goneMs = 0; goneMs < ms && !isOver(); goneMs += STEP_MS) {
+    for (let elapsedMs = 0; elapsedMs < ms && !isOver(); elapsedMs += STEP_MS) {
       await turns(2);
       clock.time.runFor(STEP_MS);
     }
   }
 
   /** Runs a command with `--now` to completion. */
-  function order(deed: Deed, forMs: number, board: SwitchedBoard): Promise<Outcome> {
-    return begin(deskFor(board), board, deed, { forMs, isNow: true }).end();
+  function order(deed: PowerAction, forMs: number, board: SwitchedBoard): Promise<PowerOutcome> {
+    return start(dispatcherFor(board), board, deed, { forMs, isNow: true }).end();
   }
 
   it('does not blame the wiring if the board is back before the others notice', async () => {
@@ -195,7 +195,7 @@ describe('switching a board', () => {
     assert.match(text, /contact is inverted/);
     board.clock.time.runFor(60_000);
     assert.deepEqual(
-      board.told.map(([, to]) => to),
+      board.switches.map(([, to]) => to),
       ['off'],
     );
     assert.equal(board.run, 1);
@@ -205,35 +205,35 @@ describe('switching a board', () => {
     const board = new SwitchedBoard();
     const { end, text } = await order('cycle', 5000, board);
     assert.equal(end, 'done', text);
-    const [[cutMs = 0] = [], [backMs = 0] = []] = board.told;
+    const [[cutMs = 0] = [], [backMs = 0] = []] = board.switches;
     assert.ok(backMs - cutMs >= 5000 && backMs - cutMs < 5500, `off for ${backMs - cutMs} ms`);
   });
 
   it('retries the cut of a halted board', async () => {
     const board = new SwitchedBoard();
     board.refusesUntilMs = 25_000;
-    const { end, text } = await begin(deskFor(board), board, 'off').end();
+    const { end, text } = await start(dispatcherFor(board), board, 'off').end();
     assert.equal(end, 'done', text);
-    assert.deepEqual(board.orders, ['off']);
+    assert.deepEqual(board.commands, ['off']);
   });
 
   it('reports a board that stays halted, with a command that starts it', async () => {
     const board = new SwitchedBoard();
-    const desk = deskFor(board);
+    const dispatcher = dispatcherFor(board);
     board.refusesUntilMs = 100_000;
-    const { end, text } = await begin(desk, board, 'off').end();
+    const { end, text } = await start(dispatcher, board, 'off').end();
     assert.equal(end, 'failed');
     assert.match(text, /^Board 2 is halted\. .*it is busy.*`picket power cycle 2 --now`/);
     board.refusesUntilMs = 0;
-    assert.equal((await begin(desk, board, 'cycle', CYCLE_NOW).end()).end, 'done');
+    assert.equal((await start(dispatcher, board, 'cycle', CYCLE_NOW).end()).end, 'done');
     assert.equal(board.run, 2);
   });
 
   it('cuts the power of a board that halts just before the time limit', async () => {
     const board = new SwitchedBoard();
-    board.haltsAfterMs = PACES.downMsMax - 2000;
-    await begin(deskFor(board), board, 'off').end();
-    assert.deepEqual(board.orders, ['off']);
+    board.haltsAfterMs = POWER_TIMEOUTS.downMsMax - 2000;
+    await start(dispatcherFor(board), board, 'off').end();
+    assert.deepEqual(board.commands, ['off']);
   });
 
   it('does not shut down a board whose relay would refuse, or depends on that board', async () => {
@@ -244,58 +244,58 @@ describe('switching a board', () => {
       [locked, /^Board 2 was not shut down: it is locked/],
       [hosting, /^Board 2 was not shut down: .* mqtt:\/\/board2, which runs on that board/],
     ] as const) {
-      assert.match((await begin(deskFor(board), board, 'off').end()).text, why);
-      assert.deepEqual([board.shutDownMs, board.orders], [null, []]);
+      assert.match((await start(dispatcherFor(board), board, 'off').end()).text, why);
+      assert.deepEqual([board.shutDownMs, board.commands], [null, []]);
     }
   });
 
   it('reports progress while a board keeps responding, and lets `on` cancel', async () => {
     const board = new SwitchedBoard();
-    const desk = deskFor(board);
+    const dispatcher = dispatcherFor(board);
     board.haltsAfterMs = Number.POSITIVE_INFINITY;
-    const off = begin(desk, board, 'off');
+    const off = start(dispatcher, board, 'off');
     await pass(board, 25_000);
     const progress = off.lines.filter((line) => /To cancel, run `picket power on 2`/.test(line));
     assert.equal(progress.length, 2, off.lines.join('\n'));
-    assert.match((await begin(desk, board, 'off').end()).text, /being switched.* To cancel/);
-    assert.equal((await begin(desk, board, 'on').end()).end, 'done');
+    assert.match((await start(dispatcher, board, 'off').end()).text, /being switched.* To cancel/);
+    assert.equal((await start(dispatcher, board, 'on').end()).end, 'done');
     assert.match((await off.end()).text, /^Canceled: the power was not cut\. .* cycle 2 --now/);
     assert.ok(board.clock.nowMs() < 30_000);
     await pass(board, 1000);
     board.clock.time.runFor(3_600_000);
-    assert.deepEqual(board.orders, []);
+    assert.deepEqual(board.commands, []);
   });
 
   it('restarts a board that has already halted when `on` cancels', async () => {
     const board = new SwitchedBoard();
-    const desk = deskFor(board);
-    begin(desk, board, 'off');
+    const dispatcher = dispatcherFor(board);
+    start(dispatcher, board, 'off');
     await pass(board, 5000);
-    const { end, text } = await begin(desk, board, 'on').end();
+    const { end, text } = await start(dispatcher, board, 'on').end();
     assert.equal(end, 'done', text);
-    assert.deepEqual([board.orders, board.run], [['off', 'on'], 2]);
+    assert.deepEqual([board.commands, board.run], [['off', 'on'], 2]);
   });
 
   it('lets `on` end a long cycle, but not before the board was off for five seconds', async () => {
     const board = new SwitchedBoard();
-    const desk = deskFor(board);
-    board.look = () => ({ answers: board.isUp, isAtWork: board.isUp, away: [] });
-    const cycle = begin(desk, board, 'cycle', { forMs: 3_600_000, isNow: true });
+    const dispatcher = dispatcherFor(board);
+    board.probe = () => ({ answers: board.isUp, isOnline: board.isUp, offline: [] });
+    const cycle = start(dispatcher, board, 'cycle', { forMs: 3_600_000, isNow: true });
     await pass(board, 1000);
-    assert.equal((await begin(desk, board, 'on').end()).end, 'done');
+    assert.equal((await start(dispatcher, board, 'on').end()).end, 'done');
     assert.match((await cycle.end()).text, /^Canceled/);
-    const [[cutMs = 0] = [], [backMs = 0] = []] = board.told;
+    const [[cutMs = 0] = [], [backMs = 0] = []] = board.switches;
     assert.ok(backMs - cutMs >= 5000 && backMs - cutMs < 6000, `off for ${backMs - cutMs} ms`);
   });
 
   it('reports progress while a server does not start, and lets `--now` take over', async () => {
     const board = new SwitchedBoard();
-    const desk = deskFor(board);
+    const dispatcher = dispatcherFor(board);
     board.shutDownMs = 0;
-    const on = begin(desk, board, 'on');
+    const on = start(dispatcher, board, 'on');
     await pass(board, 15_000);
     assert.match(on.lines.join('\n'), /^After 10 s: waiting for server 2 to start/m);
-    assert.equal((await begin(desk, board, 'cycle', CYCLE_NOW).end()).end, 'done');
+    assert.equal((await start(dispatcher, board, 'cycle', CYCLE_NOW).end()).end, 'done');
     assert.match((await on.end()).text, /^Canceled/);
   });
 });

@@ -11,9 +11,9 @@ import { HttpPort, type HttpPortOptions } from '../../../node/http/http-port.ts'
 import { HttpService } from '../../../node/http/http-service.ts';
 import type { HttpLimits } from '../../../node/http/limits.ts';
 import { Logins } from '../../../node/http/logins.ts';
-import { OwnNames } from '../../../node/http/own-names.ts';
+import { OriginGuard } from '../../../node/http/own-names.ts';
 import { digestOf } from '../../../node/sessions/authentication.ts';
-import { ask, type HttpCall, loggedIn, open, SUPER_LOGIN } from '../../helpers/admin/admin-port.ts';
+import { httpRequest, type HttpCall, loggedIn, open, SUPER_LOGIN } from '../../helpers/admin/admin-port.ts';
 import { eventually, ManualTimers, RawSocket, RecordingLog } from '../../helpers/net/ports.ts';
 import { until } from '../../helpers/system/processes.ts';
 
@@ -29,7 +29,7 @@ async function start(
   const log = new RecordingLog();
   const timers = new ManualTimers();
   const streams = new Set<EventStream>();
-  const answer = async (exchange: Exchange): Promise<void> => {
+  const handle = async (exchange: Exchange): Promise<void> => {
     if (exchange.path === '/slow') await once(exchange.request.socket, 'timeout');
     if (exchange.path === '/bug') throw new Error('a secret');
     if (exchange.path === '/gone') throw new ZooKeeperError(ErrorCode.noNode, '/gone');
@@ -39,16 +39,16 @@ async function start(
     streams.add(stream);
     stream.onClose(() => streams.delete(stream));
   };
-  const site = { answer, isForPrograms: (path: string) => path === '/probe' };
+  const site = { handle: handle, isApiPath: (path: string) => path === '/probe' };
   const config = { digestAlgorithm: 'sha1', superDigest: digestOf(SUPER_LOGIN, 'sha1') };
   const logins = new Logins({ config, timers, isNamed: (id) => id === digestOf(ANA, 'sha1') });
-  const names = new OwnNames(['board1.home.arpa', 'example.org'], ['Home.test']);
+  const names = new OriginGuard(['board1.home.arpa', 'example.org'], ['Home.test']);
   const load = async () => new HttpService({ site, logins, names, log, limits });
   const http = new HttpPort({ connectionsMax: 64, open: load, log, ...options });
   t.after(() => http.close());
   const { port } = await http.listen({ host: '127.0.0.1', port: 0, purpose: '', setting: '', log });
-  const status = async (call: HttpCall, path = '/') => (await ask(port, path, call)).status;
-  const json = async (call: HttpCall, path = '/') => JSON.parse((await ask(port, path, call)).text);
+  const status = async (call: HttpCall, path = '/') => (await httpRequest(port, path, call)).status;
+  const json = async (call: HttpCall, path = '/') => JSON.parse((await httpRequest(port, path, call)).text);
   return { port, log, timers, streams, status, json };
 }
 
@@ -70,7 +70,7 @@ describe('the caller of an HTTP port', () => {
       assert.deepEqual((await json(call)).auth, [{ scheme: 'digest', auth: ANA }]);
     }
     for (const call of [loggedIn('ana:typo'), { headers: { authorization: 'x509' } }]) {
-      const { status, headers } = await ask(port, '/', call);
+      const { status, headers } = await httpRequest(port, '/', call);
       assert.deepEqual([status, headers['www-authenticate']], [401, undefined]);
     }
   });
@@ -104,7 +104,7 @@ describe('the caller of an HTTP port', () => {
     const { port, json } = await start(t);
     const headers = { host: 'other.test', accept: 'text/html, */*' };
     const { error } = await json({ headers });
-    const shown = await ask(port, '/', { headers: { ...headers, 'accept-language': 'en' } });
+    const shown = await httpRequest(port, '/', { headers: { ...headers, 'accept-language': 'en' } });
     assert.deepEqual([shown.status, shown.text], [421, `${error}\n`]);
     assert.equal(shown.headers['content-type'], 'text/plain; charset=utf-8');
   });
@@ -142,7 +142,7 @@ describe('an HTTP port', () => {
   it('returns an error message, and keeps internal details in the log', async (t) => {
     const { port, status, log } = await start(t);
     assert.equal(await status({}, '/gone'), 404);
-    const { text, headers } = await ask(port, '/bug', { headers: { 'x-ingress-path': '/a' } });
+    const { text, headers } = await httpRequest(port, '/bug', { headers: { 'x-ingress-path': '/a' } });
     assert.match(text, /^\{"error":"The request failed; see this server's log/);
     assert.match(String(headers['content-security-policy']), /frame-ancestors 'none'$/);
     assert.equal(log.count(/^error/), 1);

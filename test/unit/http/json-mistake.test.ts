@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { jsonMistake } from '../../../node/http/json-mistake.ts';
+import { jsonSyntaxError } from '../../../node/http/json-mistake.ts';
 
 test('reports the cause and position of a syntax error', () => {
-  const mistakes: [string, RegExp][] = [
+  const cases: [string, RegExp][] = [
     ['{"a":1,}', /^line 1, column 7: remove the trailing comma$/],
     ['{"a":[1,\r\n 2,\r\n]}', /^line 2, column 3: remove the trailing comma$/],
     ['{"a":"http://x" // mine\n}', /^line 1, column 17: remove the comment$/],
@@ -29,7 +29,7 @@ test('reports the cause and position of a syntax error', () => {
     ['{}{}', /column 3: remove the text after/],
     ['['.repeat(1_000_000), /ends before the closing ]/],
   ];
-  for (const [text, cause] of mistakes) assert.match(jsonMistake(text) ?? '', cause);
+  for (const [text, cause] of cases) assert.match(jsonSyntaxError(text) ?? '', cause);
 });
 
 test('finds an error exactly when JSON.parse throws', () => {
@@ -41,7 +41,7 @@ test('finds an error exactly when JSON.parse throws', () => {
     } catch {
       isValid = false;
     }
-    assert.equal(jsonMistake(text) === null, isValid, text);
+    assert.equal(jsonSyntaxError(text) === null, isValid, text);
     if (more > 0) for (const piece of pieces) check(text + piece, more - 1);
   };
   for (const start of ['', '{"a":', '[{"a":1', '{"a":[]']) check(start, 3);

@@ -9,7 +9,7 @@ import {
   encodeConnectRequest,
   encodeConnectResponse,
 } from '../../../node/jute/connect.ts';
-import { assertCutsRefused, assertLongerRead, hex } from '../../helpers/net/jute.ts';
+import { assertExactLengthRequired, assertTrailingBytesIgnored, hex } from '../../helpers/net/jute.ts';
 
 /** What kazoo and the Java client send for a new session. */
 const NEW_SESSION = hex(`0000002d 00000000 0000000000000000 00002710 0000000000000000
@@ -54,7 +54,7 @@ describe('connect', () => {
 
   it('rejects a request truncated anywhere except before readOnly', () => {
     const frame = encodeConnectRequest(REQUEST).subarray(4);
-    assertLongerRead(frame, decodeConnectRequest, [44]);
+    assertTrailingBytesIgnored(frame, decodeConnectRequest, [44]);
     const cut = decodeConnectRequest(frame.subarray(0, 44));
     assert.deepEqual(cut, { ...REQUEST, readOnly: false, hasReadOnly: false });
   });
@@ -74,7 +74,7 @@ describe('connect', () => {
            00000010 000102030405060708090a0b0c0d0e0f 00`),
     );
     assert.deepEqual(decodeConnectResponse(frame.subarray(4)), response);
-    assertCutsRefused(frame.subarray(4), decodeConnectResponse, [36]);
+    assertExactLengthRequired(frame.subarray(4), decodeConnectResponse, [36]);
     const old = { ...response, hasReadOnly: false };
     assert.equal(encodeConnectResponse(old).readInt32BE(), 36);
     assert.deepEqual(decodeConnectResponse(encodeConnectResponse(old).subarray(4)), old);

@@ -18,7 +18,7 @@ import {
   writeStrings,
 } from '../../../node/jute/records.ts';
 import { JuteWriter } from '../../../node/jute/writer.ts';
-import { assertCutsRefused, hex } from '../../helpers/net/jute.ts';
+import { assertExactLengthRequired, hex } from '../../helpers/net/jute.ts';
 
 function written(write: (writer: JuteWriter) => void): Buffer {
   const writer = new JuteWriter(1);
@@ -210,11 +210,11 @@ describe('jute records', () => {
       readAclList(reader);
       reader.finish('list');
     };
-    assertCutsRefused(
+    assertExactLengthRequired(
       written((w) => writeAclList(w, OPEN_ACL_UNSAFE)),
       decodeAcl,
     );
-    assertCutsRefused(
+    assertExactLengthRequired(
       written((w) => writeAclList(w, [{ perms: 1, id: { scheme: 'ip', id: '::1' } }])),
       decodeAcl,
     );

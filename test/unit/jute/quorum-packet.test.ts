@@ -9,7 +9,7 @@ import {
   encodeMessage,
 } from '../../../node/jute/quorum-packet.ts';
 import { JuteWriter } from '../../../node/jute/writer.ts';
-import { assertCutsRefused, assertFuzzContained, hex } from '../../helpers/net/jute.ts';
+import { assertExactLengthRequired, assertFuzzContained, hex } from '../../helpers/net/jute.ts';
 import { FROM_LEADER, FROM_LEARNER } from '../../helpers/net/quorum-samples.ts';
 
 function encode(message: ZabMessage): Buffer {
@@ -27,7 +27,7 @@ for (const { name, messages, decode } of DIRECTIONS) {
   });
 
   test(`truncated, padded or corrupted packets from ${name} are rejected`, () => {
-    for (const message of messages) assertCutsRefused(encode(message), decode);
+    for (const message of messages) assertExactLengthRequired(encode(message), decode);
     const counts = assertFuzzContained(new Prng(11), 5000, messages.map(encode), decode);
     assert.ok(counts.decoded > 100 && counts.refused > 100, JSON.stringify(counts));
   });

@@ -128,7 +128,7 @@ test('a znode holds no more memory than its data', () => {
 });
 
 test('an ACL that is missing from the map denies all access', () => {
-  const stranger: AclList = [];
+  const denyAll: AclList = [];
   const nodes = [znode('/'), znode('/a', { acl: READ_ACL })];
   const bytes = snapshotBytes(nodes);
   // The only id in the map is 1; the znode's reference to it becomes 2.
@@ -137,7 +137,7 @@ test('an ACL that is missing from the map denies all access', () => {
   bytes.writeInt32BE(2, at + 4);
   const [snap] = messagesOf([bytes]);
   assert.ok(snap?.type === 'snap' && snap.image instanceof RecordingImage);
-  assert.deepEqual(snap.image.nodes[1]?.acl, stranger);
+  assert.deepEqual(snap.image.nodes[1]?.acl, denyAll);
 });
 
 test('the tree is passed to the sink while it arrives', () => {

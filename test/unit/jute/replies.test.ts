@@ -8,7 +8,7 @@ import { JuteReader } from '../../../node/jute/reader.ts';
 import * as replies from '../../../node/jute/replies.ts';
 import * as decoder from '../../../node/jute/reply-decoder.ts';
 import { JuteWriter } from '../../../node/jute/writer.ts';
-import { assertCutsRefused, childNames, hex } from '../../helpers/net/jute.ts';
+import { assertExactLengthRequired, childNames, hex } from '../../helpers/net/jute.ts';
 import { ACL, MULTI_RESULTS, STAT } from '../../helpers/net/jute-samples.ts';
 import { create, TreeDriver } from '../../helpers/tree/tree-driver.ts';
 
@@ -30,7 +30,7 @@ function assertReply<T>(frame: Buffer, decode: (reader: JuteReader) => T, expect
   const reader = new JuteReader(frame);
   assert.deepEqual(decoder.decodeReplyHeader(reader), { xid: 9, zxid: ZXID, err: 0 });
   assert.deepEqual(decode(reader), expected);
-  assertCutsRefused(frame, (bytes) => {
+  assertExactLengthRequired(frame, (bytes) => {
     const cut = new JuteReader(bytes);
     decoder.decodeReplyHeader(cut);
     decode(cut);

@@ -13,7 +13,7 @@ import {
   isClientOpCode,
 } from '../../../node/jute/requests.ts';
 import { JuteWriter } from '../../../node/jute/writer.ts';
-import { assertLongerRead, hex } from '../../helpers/net/jute.ts';
+import { assertTrailingBytesIgnored, hex } from '../../helpers/net/jute.ts';
 import { MULTI, REQUESTS } from '../../helpers/net/jute-samples.ts';
 
 function encoded(request: Request): Buffer {
@@ -102,7 +102,7 @@ describe('requests', () => {
 
   it('rejects every truncation and ignores trailing bytes', () => {
     for (const request of REQUESTS) {
-      assertLongerRead(encoded(request), (bytes) => decoded(request.type, bytes));
+      assertTrailingBytesIgnored(encoded(request), (bytes) => decoded(request.type, bytes));
     }
   });
 

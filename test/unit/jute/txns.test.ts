@@ -6,7 +6,7 @@ import type { Txn } from '../../../node/core/tree/txn.ts';
 import { JuteError } from '../../../node/jute/errors.ts';
 import { decodeTxn, decodeTxnHeader, encodeTxn, txnHeaderType } from '../../../node/jute/txns.ts';
 import { JuteWriter } from '../../../node/jute/writer.ts';
-import { assertCutsRefused, hex } from '../../helpers/net/jute.ts';
+import { assertExactLengthRequired, hex } from '../../helpers/net/jute.ts';
 import { FAILED_MULTI, HEADER, TXNS } from '../../helpers/net/jute-samples.ts';
 
 const HEADER_HEX = '01020304fffffffa 0000002a 0000000700000009 0000018bcfe56800';
@@ -105,7 +105,7 @@ describe('transactions', () => {
   it('rejects every truncation, except for layouts that may end early', () => {
     for (const txn of TXNS) {
       const bytes = encoded(txn);
-      assertCutsRefused(bytes, decodeTxn, earlyEnds(txn, bytes));
+      assertExactLengthRequired(bytes, decodeTxn, earlyEnds(txn, bytes));
     }
   });
 });

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { JudgedPromise, RunEvent, TimedRequest, Verdict } from '../../../node/lab/record.ts';
-import { answersOf } from '../../../node/lab/report/answers.ts';
+import type { GuaranteeResult, RunEvent, TimedRequest, Verdict } from '../../../node/lab/record.ts';
+import { summaryAnswersOf } from '../../../node/lab/report/answers.ts';
 import { htmlReport } from '../../../node/lab/report/html-report.ts';
 import { clientWaits, latenciesOf, writeGaps } from '../../../node/lab/report/waits.ts';
 import { Recorder } from '../../../node/lab/run/recorder.ts';
@@ -11,11 +11,11 @@ import { sampleRecord, write } from '../../helpers/lab/lab-record.ts';
 const unknown = { outcome: 'unknown' } as const;
 
 test('the report claims no data loss only if a guarantee about loss held', () => {
-  const promise = (verdict: Verdict, isAboutLoss = true): JudgedPromise => {
+  const promise = (verdict: Verdict, isAboutLoss = true): GuaranteeResult => {
     return { promise: 'p', expected: 'held', verdict, evidence: [], isAboutLoss };
   };
-  const lost = (...promises: JudgedPromise[]): string | undefined =>
-    answersOf({ ...sampleRecord(), promises })[2]?.headline;
+  const lost = (...promises: GuaranteeResult[]): string | undefined =>
+    summaryAnswersOf({ ...sampleRecord(), promises })[2]?.headline;
   assert.equal(lost(promise('held')), 'No');
   assert.equal(lost(promise('held'), { ...promise('broken'), expected: 'broken' }), 'Yes');
   assert.equal(lost(promise('held'), promise('not tried')), 'This run is inconclusive');
@@ -33,12 +33,12 @@ test('a request in flight at the end of the run counts, and its client is named'
   recorder.request('client 9', 'write');
   nowMs += 2900;
   const record = { ...sampleRecord(), events: [], requests: recorder.unanswered() };
-  assert.equal(answersOf(record)[3]?.headline, 'Up to 2.9 s (client 9)');
+  assert.equal(summaryAnswersOf(record)[3]?.headline, 'Up to 2.9 s (client 9)');
 });
 
 test('concurrent leaders are reported', () => {
   const events = sampleRecord().events.filter(({ atMs }) => atMs !== 4000);
-  const [, led] = answersOf({ ...sampleRecord(), events });
+  const [, led] = summaryAnswersOf({ ...sampleRecord(), events });
   assert.equal(led?.headline, 'Board 3, then board 2; two leaders for 3.0 s');
 });
 
@@ -48,7 +48,7 @@ test('an old leader polled just after the new one is not a concurrent leader', (
     { atMs: 5000, type: 'board', board: 1, state: 'leading' },
     { atMs: 5100, type: 'board', board: 3, state: 'following' },
   ];
-  const [, led] = answersOf({ ...sampleRecord(), events });
+  const [, led] = summaryAnswersOf({ ...sampleRecord(), events });
   assert.deepEqual(led?.details, ['1.0 s to 5.0 s: board 3', '5.0 s to 10.0 s: board 1']);
 });
 
@@ -60,8 +60,8 @@ test('a gap spans two completed writes, while a client is waiting', () => {
   assert.deepEqual(writeGaps(failover), [{ atMs: 10, endMs: 910 }]);
   const never = [write(0, 10), write(20, 4000, unknown)];
   assert.deepEqual(writeGaps(never), [{ atMs: 20, endMs: 4020 }]);
-  const othersGoOn = [write(50, 10), write(130, 10), write(0, 200)];
-  assert.deepEqual(writeGaps(othersGoOn), []);
+  const othersContinue = [write(50, 10), write(130, 10), write(0, 200)];
+  assert.deepEqual(writeGaps(othersContinue), []);
 });
 
 test('lost requests and the following disconnection form one wait', () => {
@@ -95,40 +95,40 @@ test('the report of a long run stays small, and that of an empty run has no inva
 });
 
 /** Each term is a board, the start and end of its leadership, and its epoch. */
-function whoLed(...terms: [number, number, number, number?][]): string | undefined {
+function leaderAnswer(...terms: [number, number, number, number?][]): string | undefined {
   const events = terms.flatMap(([board, atMs, endMs, epoch]): RunEvent[] => [
     { type: 'board', board, atMs, state: 'leading', ...(epoch === undefined ? {} : { epoch }) },
     { type: 'board', board, atMs: endMs, state: 'silent' },
   ]);
   events.sort((a, b) => a.atMs - b.atMs);
-  return answersOf({ ...sampleRecord(), events })[1]?.headline;
+  return summaryAnswersOf({ ...sampleRecord(), events })[1]?.headline;
 }
 
 test('a deposed leader that resumes is not the next leader', () => {
   assert.equal(
-    whoLed([3, 0, 2000, 1], [2, 2500, 9000, 2], [3, 5000, 5200]),
+    leaderAnswer([3, 0, 2000, 1], [2, 2500, 9000, 2], [3, 5000, 5200]),
     'Board 3, then board 2',
   );
   assert.equal(
-    whoLed([3, 0, 2000, 1], [2, 2500, 5400, 2], [3, 5000, 9000, 3]),
+    leaderAnswer([3, 0, 2000, 1], [2, 2500, 5400, 2], [3, 5000, 9000, 3]),
     'Board 3, then board 2, then board 3',
   );
 });
 
 test('leaders of a split ensemble are listed together, with their longest overlap', () => {
   assert.equal(
-    whoLed([3, 0, 5000], [5, 100, 5400], [4, 6000, 9000]),
+    leaderAnswer([3, 0, 5000], [5, 100, 5400], [4, 6000, 9000]),
     'Boards 3 and 5, then board 4; two leaders for 4.9 s',
   );
   assert.equal(
-    whoLed([3, 0, 9000], [5, 1000, 2000], [4, 3000, 8000]),
+    leaderAnswer([3, 0, 9000], [5, 1000, 2000], [4, 3000, 8000]),
     'Boards 3, 5 and 4; two leaders for 5.0 s',
   );
 });
 
 test('idle time after a slow read or a lost write is not a wait', () => {
   const waited = (requests: TimedRequest[], events: RunEvent[] = []) => {
-    const { headline, details } = answersOf({ ...sampleRecord(), events, requests })[3] ?? {};
+    const { headline, details } = summaryAnswersOf({ ...sampleRecord(), events, requests })[3] ?? {};
     return [headline, details?.find((line) => line.startsWith('All writes'))];
   };
   const expected = ['Up to 600 ms (client 1)', 'All writes stalled for 600 ms, at 0.0 s.'];
@@ -145,11 +145,11 @@ test('idle time after a slow read or a lost write is not a wait', () => {
 test('the longest wait in the headline matches one bar in the timeline', () => {
   const record = { ...sampleRecord(), events: [], requests: [write(0, 3100), write(50, 3500)] };
   assert.deepEqual(clientWaits(record, 'client 1'), [{ atMs: 50, endMs: 3550 }]);
-  assert.equal(answersOf(record)[3]?.headline, 'Up to 3.5 s (client 1)');
+  assert.equal(summaryAnswersOf(record)[3]?.headline, 'Up to 3.5 s (client 1)');
 });
 
 test('a fault that is injected twice is counted twice', () => {
   const fault = { type: 'fault', boards: [1], label: 'no power', text: '' } as const;
   const events = [1, 2].map((id) => ({ ...fault, id, atMs: 1000 * id }));
-  assert.equal(answersOf({ ...sampleRecord(), events })[0]?.headline, 'Board 1: no power, twice');
+  assert.equal(summaryAnswersOf({ ...sampleRecord(), events })[0]?.headline, 'Board 1: no power, twice');
 });

@@ -3,24 +3,24 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Prng } from '../../../node/core/prng.ts';
 import { PeerState } from '../../../node/core/zab/election/vote.ts';
-import type { OverheardVote } from '../../../node/lab/boards/boards.ts';
-import { judgeCounter } from '../../../node/lab/course/election.ts';
+import type { CapturedVote } from '../../../node/lab/boards/boards.ts';
+import { checkCounter } from '../../../node/lab/course/election.ts';
 import type { ClockEvent } from '../../../node/lab/course/event-log.ts';
 import { campaignOf } from '../../../node/lab/course/oral-messages.ts';
 import {
-  judgeLiving,
-  judgeRenewals,
-  judgeSilent,
-  type LookUp,
+  checkLiveServices,
+  checkRenewals,
+  checkExpiry,
+  type Lookup,
 } from '../../../node/lab/course/registry-promises.ts';
-import { judgeReplicas } from '../../../node/lab/course/state-machine.ts';
-import { judgeMoves } from '../../../node/lab/course/vector.ts';
+import { checkReplicas } from '../../../node/lab/course/state-machine.ts';
+import { checkMoves } from '../../../node/lab/course/vector.ts';
 import type { Cell } from '../../../node/lab/course/vector-service.ts';
 import {
   type Ballot,
   diagramOf,
-  judgeChanges,
-  judgeWinner,
+  checkVoteChanges,
+  checkWinner,
 } from '../../../node/lab/course/votes.ts';
 
 test('generals always agree if and only if there are more than 3 per traitor', () => {
@@ -37,10 +37,10 @@ test('generals always agree if and only if there are more than 3 per traitor', (
 
 test('a vector move is lost if its version is missing or reused', () => {
   const at = (version: number): Cell[] => [{ path: '/vector/0', value: 1, version }];
-  assert.equal(judgeMoves([at(0), at(1)], at(2)).verdict, 'held');
-  assert.equal(judgeMoves([at(0), at(1)], at(1)).verdict, 'broken');
-  assert.equal(judgeMoves([at(0), at(0)], at(1)).verdict, 'broken');
-  assert.equal(judgeMoves([], at(0)).verdict, 'not tried');
+  assert.equal(checkMoves([at(0), at(1)], at(2)).verdict, 'held');
+  assert.equal(checkMoves([at(0), at(1)], at(1)).verdict, 'broken');
+  assert.equal(checkMoves([at(0), at(0)], at(1)).verdict, 'broken');
+  assert.equal(checkMoves([], at(0)).verdict, 'not tried');
 });
 
 test('the replica checker detects reordered, missing and repeated steps', () => {
@@ -48,7 +48,7 @@ test('the replica checker detects reordered, missing and repeated steps', () => 
     ticks.map((tick) => ({ clock: 1, tick, input: 'coin' }));
   const broken = (...all: number[][]): string[] => {
     const replicas = all.map((ticks) => ({ name: 'replica', steps: events(ticks) }));
-    const findings = judgeReplicas(replicas, { acknowledged: events([1, 2]), repetitions: 0 });
+    const findings = checkReplicas(replicas, { acknowledged: events([1, 2]), repetitions: 0 });
     return Object.keys(findings).filter((promise) => findings[promise]?.verdict !== 'held');
   };
   assert.deepEqual(broken([1, 2, 3], [1, 2]), []);
@@ -59,7 +59,7 @@ test('the replica checker detects reordered, missing and repeated steps', () => 
 
 /** `2>3:1` is a vote for board 1, from board 2 to board 3. Board 1 has zxid 6, the others 5. */
 function ballotOf(votes: string, winner: number): Ballot {
-  const heard = votes.split(' ').map((vote, atMs): OverheardVote => {
+  const heard = votes.split(' ').map((vote, atMs): CapturedVote => {
     const [from = 0, to = 0, leader = 0] = vote.split(/[>:]/).map(Number);
     const rest = { peerEpoch: 0, electionEpoch: 1, version: 2, config: '' };
     const notification = { ...rest, leader, zxid: leader === 1 ? 6 : 5, state: PeerState.looking };
@@ -70,7 +70,7 @@ function ballotOf(votes: string, winner: number): Ballot {
 
 test('the election checker detects a vote for an older history and a minority winner', () => {
   const verdicts = (votes: string, winner: number): string[] =>
-    [judgeWinner, judgeChanges].map((judge) => judge(ballotOf(votes, winner)).verdict);
+    [checkWinner, checkVoteChanges].map((judge) => judge(ballotOf(votes, winner)).verdict);
   assert.deepEqual(verdicts('2>1:2 1>2:1 2>1:1', 1), ['held', 'held']);
   assert.deepEqual(verdicts('3>2:3 2>3:3 1>2:1', 3), ['held', 'held'], 'board 1 came too late');
   assert.deepEqual(verdicts('1>3:1 3>1:3 1>3:3', 3), ['broken', 'broken']);
@@ -78,7 +78,7 @@ test('the election checker detects a vote for an older history and a minority wi
 });
 
 test('the election checker detects a counter that is behind or missing', () => {
-  const verdicts = [5, 4, 3, Number.NaN].map((found) => judgeCounter(4, found).verdict);
+  const verdicts = [5, 4, 3, Number.NaN].map((found) => checkCounter(4, found).verdict);
   assert.deepEqual(verdicts, ['held', 'held', 'broken', 'broken']);
 });
 
@@ -97,16 +97,16 @@ test('the election diagram explains each vote once', () => {
 
 test('the registry checker detects missing entries, stale entries and renewals that write', () => {
   const service = { name: 'pi1', ttlMs: 6000, silentMs: 1000 };
-  const saw = (atMs: number, ...names: string[]): LookUp => {
+  const saw = (atMs: number, ...names: string[]): Lookup => {
     return { board: 2, askedMs: atMs, answeredMs: atMs, names };
   };
-  assert.equal(judgeLiving([service], [saw(900, 'pi1'), saw(8000)]).verdict, 'held');
-  assert.equal(judgeLiving([service], [saw(900)]).verdict, 'broken');
+  assert.equal(checkLiveServices([service], [saw(900, 'pi1'), saw(8000)]).verdict, 'held');
+  assert.equal(checkLiveServices([service], [saw(900)]).verdict, 'broken');
   const late = [saw(8100, 'pi1'), saw(9000)];
-  assert.equal(judgeSilent(service, [saw(8000, 'pi1'), saw(9000)], 500, []).verdict, 'held');
-  assert.equal(judgeSilent(service, late, 500, [0]).verdict, 'broken');
-  assert.equal(judgeSilent(service, late, 500, [0, 3000]).verdict, 'held');
-  assert.equal(judgeSilent(service, [saw(2000, 'pi1')], 500, []).verdict, 'not tried');
-  assert.equal(judgeRenewals([{ renewals: 6, transactions: 0 }]).verdict, 'held');
-  assert.equal(judgeRenewals([{ renewals: 6, transactions: 6 }]).verdict, 'broken');
+  assert.equal(checkExpiry(service, [saw(8000, 'pi1'), saw(9000)], 500, []).verdict, 'held');
+  assert.equal(checkExpiry(service, late, 500, [0]).verdict, 'broken');
+  assert.equal(checkExpiry(service, late, 500, [0, 3000]).verdict, 'held');
+  assert.equal(checkExpiry(service, [saw(2000, 'pi1')], 500, []).verdict, 'not tried');
+  assert.equal(checkRenewals([{ renewals: 6, transactions: 0 }]).verdict, 'held');
+  assert.equal(checkRenewals([{ renewals: 6, transactions: 6 }]).verdict, 'broken');
 });

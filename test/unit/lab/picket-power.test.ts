@@ -5,11 +5,11 @@ import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import { type TestContext, test } from 'node:test';
-import type { OwnPeer } from '../../../firmware-host/host/part.ts';
-import type { Outcome } from '../../../firmware-host/host/power/orders.ts';
-import { PowerPart } from '../../../firmware-host/host/power/power-part.ts';
+import type { LocalServer } from '../../../firmware-host/host/part.ts';
+import type { PowerOutcome } from '../../../firmware-host/host/power/orders.ts';
+import { PowerControl } from '../../../firmware-host/host/power/power-part.ts';
 import type { Relay } from '../../../firmware-host/relays/relay.ts';
-import { type Action, runPower } from '../../../node/cli/power/power-command.ts';
+import { type PowerCliAction, runPower } from '../../../node/cli/power/power-command.ts';
 import { loadConfigFile } from '../../../node/config/load-config.ts';
 import { type Launch, picketPower } from '../../../node/lab/boards/real/picket-power.ts';
 import { systemClock } from '../../../node/net/system-clock.ts';
@@ -17,7 +17,7 @@ import { eventually, RecordingLog } from '../../helpers/net/ports.ts';
 import { claimPorts } from '../../helpers/system/processes.ts';
 
 /** Whether the lab runs the command again after this output of `picket power --json`. */
-async function isRetried(action: Action, refusal: object): Promise<boolean> {
+async function isRetried(action: PowerCliAction, refusal: object): Promise<boolean> {
   const scripts = ['echo "$0"; exit 36'];
   const launch: Launch = () => spawn('sh', ['-c', scripts.pop() ?? '', JSON.stringify(refusal)]);
   return (await picketPower(launch, 'zoo.cfg', action, '2')).problem === undefined;
@@ -31,22 +31,22 @@ async function startAgent(t: TestContext, sid: number, port: number, relays: Map
   const servers = [1, 2, 3].map((each) => `server.${each}=127.0.0.${each}:2888:3888`);
   fs.writeFileSync(file, [...lines, ...servers].join('\n'));
   fs.writeFileSync(path.join(dataDir, 'myid'), `${sid}\n`);
-  const peer: OwnPeer = {
+  const peer: LocalServer = {
     word: null,
-    tell: () => undefined,
+    send: () => undefined,
     powerFails: () => undefined,
     stop: async () => undefined,
-    startAgain: () => false,
+    restart: () => false,
   };
   const { config } = loadConfigFile(file);
   const clusterKey = Buffer.from('the key of these boards');
-  const agent = new PowerPart(
+  const agent = new PowerControl(
     { config, clock: systemClock, log: new RecordingLog(), clusterKey, peer },
     {
       relays: new Map([...relays].map(([board, relay]) => [board, async () => relay])),
       ensemble: {
-        maySpare: async () => ({ isSpare: false, text: 'No.' }),
-        lookAt: async () => ({ answers: true, isAtWork: true, away: [] }),
+        checkSpare: async () => ({ isSpare: false, text: 'No.' }),
+        probe: async () => ({ answers: true, isOnline: true, offline: [] }),
       },
     },
   );
@@ -55,7 +55,7 @@ async function startAgent(t: TestContext, sid: number, port: number, relays: Map
     await agent.stop();
     fs.rmSync(dataDir, { recursive: true });
   });
-  return async (action: Action, board: number): Promise<Outcome> => {
+  return async (action: PowerCliAction, board: number): Promise<PowerOutcome> => {
     let json = '';
     const print = (text: string): void => {
       json += text;

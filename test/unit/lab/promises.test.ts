@@ -8,23 +8,23 @@ import { sidsOf } from '../../../node/lab/boards/faults.ts';
 import { checkJournalsAgree, committedIn } from '../../../node/lab/checkers/journals.ts';
 import { ZnodeModel } from '../../../node/lab/checkers/znode-model.ts';
 import { differencesOf } from '../../../node/lab/promises/after-the-run.ts';
-import { Promised } from '../../../node/lab/promises/catalogue.ts';
+import { Guarantee } from '../../../node/lab/promises/catalogue.ts';
 import { conclude } from '../../../node/lab/promises/conclusion.ts';
 import {
-  isStillAwaited,
-  judgeFaults,
+  isGuaranteePending,
+  checkFaultGuarantees,
   type Observed,
 } from '../../../node/lab/promises/during-faults.ts';
-import { judgeClients, LEDGER, ToClients } from '../../../node/lab/promises/to-clients.ts';
+import { checkClientGuarantees, LEDGER, ClientGuarantee } from '../../../node/lab/promises/to-clients.ts';
 import type { RunEvent, TimedRequest, Verdict } from '../../../node/lab/record.ts';
 import type { Znodes } from '../../../node/lab/run/own-tree.ts';
-import type { MadeFault } from '../../../node/lab/run/scene.ts';
+import type { InjectedFault } from '../../../node/lab/run/scene.ts';
 import { parseScenario } from '../../../node/lab/scenario/read-scenario.ts';
-import type { Remains } from '../../../node/lab/workload.ts';
-import { Told, zxidOf } from '../../helpers/sim/told.ts';
+import type { FinalState } from '../../../node/lab/workload.ts';
+import { HistoryBuilder, zxidOf } from '../../helpers/sim/told.ts';
 
 const PAUSE = 'writes pause for at most 1s';
-const CUT: MadeFault = {
+const CUT: InjectedFault = {
   fault: { kind: 'partition', groups: [[3], [1, 2]] },
   sids: [3],
   text: 'A cut',
@@ -32,7 +32,7 @@ const CUT: MadeFault = {
   caveat: undefined,
   askedMs: 1000,
   fromMs: 1000,
-  certainMs: 1000,
+  confirmedMs: 1000,
   toMs: 5000,
 };
 
@@ -61,11 +61,11 @@ function observed(
 }
 
 function verdict(...run: Parameters<typeof observed>): Verdict | undefined {
-  return judgeFaults(observed(...run))[run[0]]?.verdict;
+  return checkFaultGuarantees(observed(...run))[run[0]]?.verdict;
 }
 
 /** Takes the ledger entries of each board. No journal is readable, as on real boards. */
-function remainsOf(...ledgers: string[][]): Remains {
+function finalStateOf(...ledgers: string[][]): FinalState {
   const stat = new ZnodeModel().statOf('/');
   assert.ok(stat);
   const treeOf = (ledger: string[]): Znodes =>
@@ -79,8 +79,8 @@ function remainsOf(...ledgers: string[][]): Remains {
 
 test('no guarantee is reported as held for an empty run', () => {
   const findings = {
-    ...judgeFaults({ ...observed(PAUSE, []), faults: [] }),
-    ...judgeClients(new Told().history, { ...remainsOf([]), committed: { value: [] } }),
+    ...checkFaultGuarantees({ ...observed(PAUSE, []), faults: [] }),
+    ...checkClientGuarantees(new HistoryBuilder().history, { ...finalStateOf([]), committed: { value: [] } }),
   };
   assert.deepEqual(
     Object.values(findings).map((it) => it.verdict),
@@ -90,28 +90,28 @@ test('no guarantee is reported as held for an empty run', () => {
 
 test('a write counts only if it is sent and acknowledged during the fault', () => {
   const around = [write(995, 3), write(2000, 3, 'unknown'), write(4995, 3)];
-  assert.equal(verdict(Promised.writesGoOn, around), 'broken');
-  assert.equal(verdict(Promised.writesGoOn, [write(2000, 1)]), 'held');
-  assert.equal(verdict(Promised.minority, around), 'held');
-  assert.equal(verdict(Promised.minority, [write(2000, 1)]), 'not tried');
-  assert.equal(verdict(Promised.minority, [write(2000, 3)]), 'broken');
+  assert.equal(verdict(Guarantee.writesContinue, around), 'broken');
+  assert.equal(verdict(Guarantee.writesContinue, [write(2000, 1)]), 'held');
+  assert.equal(verdict(Guarantee.minority, around), 'held');
+  assert.equal(verdict(Guarantee.minority, [write(2000, 1)]), 'not tried');
+  assert.equal(verdict(Guarantee.minority, [write(2000, 3)]), 'broken');
 });
 
 test('leader checks use board, time and epoch', () => {
-  assert.equal(verdict(Promised.newLeader, [leads(2000, 2, 2)]), 'held');
+  assert.equal(verdict(Guarantee.newLeader, [leads(2000, 2, 2)]), 'held');
   assert.equal(
-    verdict(Promised.newLeader, [leads(0, 1, 1), leads(2000, 3, 2), leads(6000, 2, 3)]),
+    verdict(Guarantee.newLeader, [leads(0, 1, 1), leads(2000, 3, 2), leads(6000, 2, 3)]),
     'broken',
   );
-  assert.equal(verdict(Promised.oneLeader, [leads(0, 3, 1), leads(2000, 2, 2)]), 'held');
-  assert.equal(verdict(Promised.oneLeader, [leads(0, 3, 1), leads(2000, 2, 1)]), 'broken');
+  assert.equal(verdict(Guarantee.oneLeader, [leads(0, 3, 1), leads(2000, 2, 2)]), 'held');
+  assert.equal(verdict(Guarantee.oneLeader, [leads(0, 3, 1), leads(2000, 2, 1)]), 'broken');
 });
 
 test('a board that led only between two pulled plugs is not a new leader', () => {
   const off: RunEvent = { type: 'board', state: 'off', atMs: 2500, board: 2 };
   const verdictOn = (...seen: RunEvent[]) => {
-    const run = { ...observed(Promised.newLeader, seen), faults: [{ ...CUT, certainMs: 3000 }] };
-    return judgeFaults(run)[Promised.newLeader]?.verdict;
+    const run = { ...observed(Guarantee.newLeader, seen), faults: [{ ...CUT, confirmedMs: 3000 }] };
+    return checkFaultGuarantees(run)[Guarantee.newLeader]?.verdict;
   };
   assert.deepEqual(
     [verdictOn(leads(2000, 2, 2)), verdictOn(leads(2000, 2, 2), off)],
@@ -120,14 +120,14 @@ test('a board that led only between two pulled plugs is not a new leader', () =>
 });
 
 test('a new leader is required after a cut from the majority, but not after a clock jump', () => {
-  const isDue = (...faults: MadeFault['fault'][]): boolean => {
+  const isDue = (...faults: InjectedFault['fault'][]): boolean => {
     const made = faults.map((fault) => {
       return { ...CUT, fault, sids: sidsOf(fault).slice(0, 1) };
     });
-    const run = { ...observed(Promised.newLeader, []), faults: made };
-    return judgeFaults(run)[Promised.newLeader]?.verdict === 'broken';
+    const run = { ...observed(Guarantee.newLeader, []), faults: made };
+    return checkFaultGuarantees(run)[Guarantee.newLeader]?.verdict === 'broken';
   };
-  const cut = (...groups: number[][]): MadeFault['fault'] => ({ kind: 'partition', groups });
+  const cut = (...groups: number[][]): InjectedFault['fault'] => ({ kind: 'partition', groups });
   assert.equal(isDue(cut([1, 2], [3])), true);
   assert.equal(isDue(cut([3, 2], [1])), false);
   assert.equal(isDue(cut([3], [1]), cut([3], [2])), true);
@@ -138,10 +138,10 @@ test('a new leader is required after a cut from the majority, but not after a cl
 });
 
 test('a slow machine extends a fault, and its stalls break no guarantee', () => {
-  for (const promise of [Promised.writesGoOn, Promised.newLeader]) {
-    assert.equal(isStillAwaited(observed(promise, []), CUT), true);
+  for (const promise of [Guarantee.writesContinue, Guarantee.newLeader]) {
+    assert.equal(isGuaranteePending(observed(promise, []), CUT), true);
     assert.equal(
-      isStillAwaited(observed(promise, [write(2000, 1), leads(2000, 2, 2)]), CUT),
+      isGuaranteePending(observed(promise, [write(2000, 1), leads(2000, 2, 2)]), CUT),
       false,
     );
   }
@@ -150,7 +150,7 @@ test('a slow machine extends a fault, and its stalls break no guarantee', () => 
     write(3000, 1),
     { type: 'client', client: 'c', state: 'expired', atMs: 3000 },
   ] as const;
-  for (const promise of [PAUSE, Promised.sessions])
+  for (const promise of [PAUSE, Guarantee.sessions])
     assert.deepEqual(
       [verdict(promise, seen), verdict(promise, seen, 2000)],
       ['broken', 'not tried'],
@@ -158,15 +158,15 @@ test('a slow machine extends a fault, and its stalls break no guarantee', () => 
 });
 
 test('without a journal, the trees reveal lost, replaced and duplicated writes', () => {
-  const told = new Told();
+  const told = new HistoryBuilder();
   told.answer(
     told.ask(told.session('c', 1), createRequest(OpCode.create2, `${LEDGER}/n`, 'a', {})),
     zxidOf(2),
     { path: `${LEDGER}/n0` },
   );
   const verdicts = (...ledgers: string[][]): string => {
-    const findings = judgeClients(told.history, remainsOf(...ledgers));
-    return [ToClients.nothingLost, ToClients.doneOnce, ToClients.answers]
+    const findings = checkClientGuarantees(told.history, finalStateOf(...ledgers));
+    return [ClientGuarantee.nothingLost, ClientGuarantee.appliedOnce, ClientGuarantee.answers]
       .map((it) => findings[it]?.verdict)
       .join();
   };
@@ -176,7 +176,7 @@ test('without a journal, the trees reveal lost, replaced and duplicated writes',
   assert.equal(verdicts(['a', 'a']), 'held,broken,not tried');
   assert.equal(verdicts(), 'not tried,not tried,not tried');
   assert.match(
-    differencesOf(remainsOf(['a'], ['a', 'b']).trees).join(),
+    differencesOf(finalStateOf(['a'], ['a', 'b']).trees).join(),
     /^\S+n1 is missing on board 1, but "b"/,
   );
 });
@@ -201,7 +201,7 @@ test("ZooKeeper's two forms of a failed multi count as the same transaction", ()
   const failure = { type: OpCode.error, err: -101 } as const;
   const compare = (...multis: (typeof deletion | typeof failure)[][]): void => {
     const journals = multis.map((txns) => {
-      const told = new Told();
+      const told = new HistoryBuilder();
       told.commit(told.session('c', 1), 1, { type: OpCode.multi, txns });
       return { base: 0, entries: told.agreement.committed };
     });
@@ -222,7 +222,7 @@ test('the outcome depends on expectations, findings and skipped steps', () => {
   ] as const;
   for (const [expected, found, obstacle, ...due] of cases) {
     const { promises, outcome } = conclude(
-      { promises: [{ promise: 'p', expected }] },
+      { guarantees: [{ promise: 'p', expected }] },
       { findings: { p: { verdict: found, evidence: [] } }, obstacle },
     );
     assert.deepEqual([promises[0]?.verdict, outcome], due);

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import net from 'node:net';
 import { test } from 'node:test';
 import type { Board } from '../../../node/lab/boards/boards.ts';
-import { takePulse } from '../../../node/lab/boards/real/pulse.ts';
+import { watchReachability } from '../../../node/lab/boards/real/pulse.ts';
 
 test('a board that drops one probe does not count as offline', async (t) => {
   let asked = 0;
@@ -14,5 +14,5 @@ test('a board that drops one probe does not count as offline', async (t) => {
   t.after(() => server.close());
   const { port } = server.address() as net.AddressInfo;
   const board = { client: { host: '127.0.0.1', port } } as Board;
-  assert.equal((await takePulse(board, () => true)).answers, true);
+  assert.equal((await watchReachability(board, () => true)).isUp, true);
 });

@@ -5,8 +5,8 @@ import os from 'node:os';
 import path from 'node:path';
 import { test } from 'node:test';
 import { Prng } from '../../../node/core/prng.ts';
-import { Promised } from '../../../node/lab/promises/catalogue.ts';
-import { ToClients } from '../../../node/lab/promises/to-clients.ts';
+import { Guarantee } from '../../../node/lab/promises/catalogue.ts';
+import { ClientGuarantee } from '../../../node/lab/promises/to-clients.ts';
 import { planOf, sizeOf } from '../../../node/lab/scenario/plan.ts';
 import {
   findScenario,
@@ -31,7 +31,7 @@ function faultStep(sentence: string): FaultStep {
   return step;
 }
 
-function mistakesIn(text: string): string[] {
+function errorsIn(text: string): string[] {
   try {
     parseScenario('f', text);
     return [];
@@ -58,9 +58,9 @@ test('a sentence is parsed into a fault and a duration', () => {
 
 test('targets resolve by role and rack, and random targets skip faulty boards', () => {
   const boards = [
-    { sid: 1, state: 'following', domains: { rack: 'a' }, isStruck: true },
-    { sid: 2, state: 'leading', domains: { rack: 'a' }, isStruck: false },
-    { sid: 3, state: 'following', domains: { rack: 'b' }, isStruck: false },
+    { sid: 1, state: 'following', domains: { rack: 'a' }, hasFault: true },
+    { sid: 2, state: 'leading', domains: { rack: 'a' }, hasFault: false },
+    { sid: 3, state: 'following', domains: { rack: 'b' }, hasFault: false },
   ] as const;
   const targets = {
     'the leader’s rack': [1, 2],
@@ -101,19 +101,19 @@ test('all errors in a file are reported together, each with line and remedy', ()
     ['  - wait: 2s', /takes no colon/],
     ['must hold: no write is lost', /did you mean "no acknowledged write is lost"/],
   ];
-  const found = mistakesIn(lines.map(([line]) => line).join('\n'));
+  const found = errorsIn(lines.map(([line]) => line).join('\n'));
   for (const [index, [, remedy]] of lines.entries()) {
     if (remedy)
       assert.match(found.shift() ?? '', new RegExp(`^f:${index + 1}: .*${remedy.source}`));
   }
   assert.deepEqual(found, []);
-  assert.match(mistakesIn('steps:\n\t- wait 1s').join(), /^f:2: .*indent with spaces/);
-  assert.match(mistakesIn('steps: kill that board').join(), /no earlier step specifies a board/);
+  assert.match(errorsIn('steps:\n\t- wait 1s').join(), /^f:2: .*indent with spaces/);
+  assert.match(errorsIn('steps: kill that board').join(), /no earlier step specifies a board/);
   assert.match(
-    mistakesIn('steps: {999 times: {999 times: wait 0s}}').join(),
+    errorsIn('steps: {999 times: {999 times: wait 0s}}').join(),
     /more than 1000 steps/,
   );
-  assert.match(mistakesIn('steps: {4 times: wait 8m}').join(), /more than 30 minutes/);
+  assert.match(errorsIn('steps: {4 times: wait 8m}').join(), /more than 30 minutes/);
 });
 
 test('boards and guarantees that do not fit the workload are errors', () => {
@@ -130,7 +130,7 @@ test('boards and guarantees that do not fit the workload are errors', () => {
   };
   for (const [text, remedy] of Object.entries(remedies))
     assert.match(
-      mistakesIn(`${text}\nsteps: wait 1s`).join(),
+      errorsIn(`${text}\nsteps: wait 1s`).join(),
       new RegExp(`^f:2: .*${remedy.source}`),
     );
 });
@@ -155,7 +155,7 @@ test('a corrupted file is either accepted or rejected with a line number', () =>
       text.slice(0, at) +
       prng.pick([...':-[{*&!"\n 0', ': ', '\n- ']) +
       text.slice(at + prng.below(9));
-    for (const line of mistakesIn(damaged)) assert.match(line, /^f:[1-9]\d*: /, damaged);
+    for (const line of errorsIn(damaged)) assert.match(line, /^f:[1-9]\d*: /, damaged);
   }
 });
 
@@ -178,8 +178,8 @@ test('a seed reproduces its plan, with durations in the specified ranges', () =>
 test('"the usual promises" excludes guarantees that a workload breaks on purpose', () => {
   for (const name of ['vector', 'generals']) {
     const steps = name === 'vector' ? 'steps: wait 1s' : '';
-    const { promises } = parseScenario('f', `workload: ${name}\n${steps}`);
-    for (const { promise, expected } of findScenario(BUNDLED, name).promises) {
+    const { guarantees: promises } = parseScenario('f', `workload: ${name}\n${steps}`);
+    for (const { promise, expected } of findScenario(BUNDLED, name).guarantees) {
       const isUsual = promises.some((it) => it.promise === promise);
       assert.equal(isUsual, expected === 'held', promise);
     }
@@ -188,8 +188,8 @@ test('"the usual promises" excludes guarantees that a workload breaks on purpose
 
 test('a scenario that unplugs a board also checks the power cut guarantee', () => {
   const has = (step: string): boolean =>
-    parseScenario('f', `steps: ${step}`).promises.some(
-      ({ promise }) => promise === Promised.powerCut,
+    parseScenario('f', `steps: ${step}`).guarantees.some(
+      ({ promise }) => promise === Guarantee.powerCut,
     );
   assert.deepEqual([has('unplug board 1'), has('kill board 1')], [true, false]);
 });
@@ -204,7 +204,7 @@ test('the manual lists every key, step, guarantee and scenario, and its examples
   assert.deepEqual(listed('step'), [...STEP_EXAMPLES].sort());
   assert.deepEqual(
     listed('guarantee'),
-    [...Object.values({ ...Promised, ...ToClients }), 'writes pause for at most 2s'].sort(),
+    [...Object.values({ ...Guarantee, ...ClientGuarantee }), 'writes pause for at most 2s'].sort(),
   );
   const examples = blocksOf(page)
     .filter(({ language }) => language === 'yaml')
@@ -213,7 +213,7 @@ test('the manual lists every key, step, guarantee and scenario, and its examples
   examples.push(
     JSON.stringify({ software, steps: listed('step'), 'must hold': listed('guarantee') }),
   );
-  assert.deepEqual(examples.flatMap(mistakesIn), []);
+  assert.deepEqual(examples.flatMap(errorsIn), []);
   const manual = pages()
     .map(({ text }) => text)
     .join();
@@ -223,7 +223,7 @@ test('the manual lists every key, step, guarantee and scenario, and its examples
 
 test('an unexpanded template is reported', () => {
   assert.match(
-    mistakesIn('boards: {{ n }}\nsteps: wait 1s').join(),
+    errorsIn('boards: {{ n }}\nsteps: wait 1s').join(),
     /^f:1: \{\{ n }} is a template/,
   );
 });

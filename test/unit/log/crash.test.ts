@@ -11,9 +11,9 @@ import { checkStable, recoverSmall, Workload } from '../../helpers/storage/log-w
 import { SimCrash, SimDisk } from '../../helpers/storage/sim-disk.ts';
 
 const STEPS = 60;
-const LIVES = 6;
+const SEEDS = 6;
 
-function live(seed: number, stopAt: number): { disk: SimDisk; workload: Workload } {
+function runWorkload(seed: number, stopAt: number): { disk: SimDisk; workload: Workload } {
   const disk = new SimDisk();
   if (stopAt > 0) disk.failAt(stopAt, { type: 'crash' });
   const workload = new Workload(disk, seed);
@@ -21,25 +21,25 @@ function live(seed: number, stopAt: number): { disk: SimDisk; workload: Workload
   return { disk, workload };
 }
 
-for (let life = 1; life <= LIVES; life += 1) {
-  test(`seed ${life}: power loss at any operation loses nothing acknowledged`, () => {
-    const { operations } = live(life, 0).disk;
+for (let seed = 1; seed <= SEEDS; seed += 1) {
+  test(`seed ${seed}: power loss at any operation loses nothing acknowledged`, () => {
+    const { operations } = runWorkload(seed, 0).disk;
     assert.ok(operations > 100, `${operations} operations`);
     for (let stopAt = 1; stopAt <= operations; stopAt += 1) {
-      const { disk, workload } = live(life, stopAt);
+      const { disk, workload } = runWorkload(seed, stopAt);
       assert.ok(disk.hasCrashed);
-      disk.powerCut(new Prng(life * 10_000 + stopAt));
+      disk.powerCut(new Prng(seed * 10_000 + stopAt));
       const recovered = recoverSmall(disk);
-      workload.check(recovered, `seed ${life}, operation ${stopAt}`);
+      workload.check(recovered, `seed ${seed}, operation ${stopAt}`);
       checkStable(disk, recovered, stopAt);
     }
   });
 }
 
 test('power loss at any operation of the recovery itself changes nothing', () => {
-  const { operations } = live(7, 0).disk;
+  const { operations } = runWorkload(7, 0).disk;
   for (let stopAt = 3; stopAt <= operations; stopAt += 5) {
-    const { disk, workload } = live(7, stopAt);
+    const { disk, workload } = runWorkload(7, stopAt);
     disk.powerCut(new Prng(stopAt));
     for (let inner = 1; ; inner += 1) {
       const copy = disk.clone();
@@ -54,9 +54,9 @@ test('power loss at any operation of the recovery itself changes nothing', () =>
 });
 
 test('a kill at any operation loses nothing, even if power loss follows', () => {
-  const { operations } = live(8, 0).disk;
+  const { operations } = runWorkload(8, 0).disk;
   for (let stopAt = 1; stopAt <= operations; stopAt += 1) {
-    const { disk, workload } = live(8, stopAt);
+    const { disk, workload } = runWorkload(8, stopAt);
     disk.kill();
     const recovered = recoverSmall(disk);
     workload.check(recovered, `operation ${stopAt}`);
@@ -67,25 +67,25 @@ test('a kill at any operation loses nothing, even if power loss follows', () => 
 test('the journal stays usable across many crashes', () => {
   const disk = new SimDisk();
   let expected: unknown = summary(recoverSmall(disk));
-  for (let life = 1; life <= 60; life += 1) {
+  for (let seed = 1; seed <= 60; seed += 1) {
     const recovered = recoverSmall(disk);
     assert.deepEqual(summary(recovered), expected);
     const last = recovered.txns.at(-1)?.zxid ?? 0;
-    const next = life % 5 === 0 ? makeZxid(epochOf(last) + 1, 1) : last + 1;
+    const next = seed % 5 === 0 ? makeZxid(epochOf(last) + 1, 1) : last + 1;
     appendNow({ disk, recovered }, [{ type: 'txn', zxid: next, txn: txnBytes(next) }], last);
     disk.kill();
     expected = summary(recoverSmall(disk));
-    disk.powerCut(new Prng(life));
+    disk.powerCut(new Prng(seed));
   }
 });
 
 for (const code of ['EIO', 'ENOSPC']) {
   test(`${code} at any journal, snapshot or purge operation loses nothing acknowledged`, () => {
-    for (const life of [10, 11, 12]) {
-      const first = live(life, 0).disk.operations;
+    for (const seed of [10, 11, 12]) {
+      const first = runWorkload(seed, 0).disk.operations;
       for (let failAt = 1; failAt <= first; failAt += 1) {
         const disk = new SimDisk();
-        const workload = new Workload(disk, life);
+        const workload = new Workload(disk, seed);
         disk.failAt(failAt, { type: 'error', code });
         try {
           workload.run(STEPS);
@@ -96,7 +96,7 @@ for (const code of ['EIO', 'ENOSPC']) {
         disk.clearFaults();
         disk.powerCut(new Prng(failAt));
         const recovered = recoverSmall(disk);
-        workload.check(recovered, `life ${life}, operation ${failAt}`);
+        workload.check(recovered, `life ${seed}, operation ${failAt}`);
         checkStable(disk, recovered, failAt);
       }
     }
@@ -104,7 +104,7 @@ for (const code of ['EIO', 'ENOSPC']) {
 }
 
 test('a flush that fails at any operation is never acknowledged', () => {
-  const { operations } = live(9, 0).disk;
+  const { operations } = runWorkload(9, 0).disk;
   for (let failAt = 8; failAt <= operations; failAt += 1) {
     const disk = new SimDisk();
     let failed = 0;

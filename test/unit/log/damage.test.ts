@@ -90,14 +90,14 @@ function spansOf(disk: SimDisk, path: string, next: string | undefined): Span[] 
   return [segment.headerRecord, ...records].map(({ offset, end }) => ({ from: offset, to: end }));
 }
 
-const whole = journal();
+const intact = journal();
 
 /** Recovers the journal with one file changed. Returns null if recovery reports damage. */
 function recoverChanged(path: string, change: (content: Buffer) => Uint8Array): Recovered | null {
-  const content = whole.disk.peek(path);
-  whole.disk.poke(path, change(Buffer.from(content)));
-  const disk = whole.disk.clone();
-  whole.disk.poke(path, content);
+  const content = intact.disk.peek(path);
+  intact.disk.poke(path, change(Buffer.from(content)));
+  const disk = intact.disk.clone();
+  intact.disk.poke(path, content);
   try {
     return recover(disk);
   } catch (error) {
@@ -110,25 +110,25 @@ function recoverChanged(path: string, change: (content: Buffer) => Uint8Array): 
  * Asserts that a change is reported as damage unless it touches only the last batch or no record.
  */
 function check(path: string, what: string, { from, to }: Span, recovered: Recovered | null): void {
-  const spans = whole.records.get(path) ?? [];
+  const spans = intact.records.get(path) ?? [];
   const touched = spans.filter((span) => span.from < to && from < span.to);
   const context = `${what} at ${from} of ${path}`;
-  const isLast = path === whole.paths.at(-1);
-  const isProven = touched.some((span) => !isLast || span.from < whole.lastBatch);
+  const isLast = path === intact.paths.at(-1);
+  const isProven = touched.some((span) => !isLast || span.from < intact.lastBatch);
   if (isProven) return assert.equal(recovered, null, `${context} goes unnoticed`);
   assert.ok(recovered !== null, context);
   const found = zxidsOf(recovered);
-  assert.deepEqual(found, whole.all.slice(0, found.length), context);
-  assert.ok(found.length >= whole.proven.length, `${context} loses what is proven`);
-  if (touched.length === 0) assert.equal(found.length, whole.all.length, context);
+  assert.deepEqual(found, intact.all.slice(0, found.length), context);
+  assert.ok(found.length >= intact.proven.length, `${context} loses what is proven`);
+  if (touched.length === 0) assert.equal(found.length, intact.all.length, context);
   assert.equal(recovered.promisedEpoch, 1);
 }
 
 /** Visits every byte of the records, and a sample of the other bytes. */
 function everyByte(body: (path: string, offset: number, length: number) => void): void {
-  for (const path of whole.paths) {
-    const { length } = whole.disk.peek(path);
-    const spans = whole.records.get(path) ?? [];
+  for (const path of intact.paths) {
+    const { length } = intact.disk.peek(path);
+    const spans = intact.records.get(path) ?? [];
     for (let offset = 0; offset < length; offset += 1) {
       const isRecord = spans.some(({ from, to }) => from <= offset && offset < to);
       if (isRecord || offset % 7 === 0) body(path, offset, length);
@@ -137,13 +137,13 @@ function everyByte(body: (path: string, offset: number, length: number) => void)
 }
 
 test('the test journal has the expected shape', () => {
-  assert.ok(whole.paths.length >= 3);
-  assert.equal(whole.all.length, whole.proven.length + 3);
+  assert.ok(intact.paths.length >= 3);
+  assert.equal(intact.all.length, intact.proven.length + 3);
   // Stale records from the file's previous use follow the last record.
-  const path = whole.paths.at(-1) ?? '';
-  const end = whole.records.get(path)?.at(-1)?.to ?? 0;
-  const behind = whole.disk.peek(path).subarray(end);
-  assert.ok(behind.filter((byte) => byte !== 0).length > 100);
+  const path = intact.paths.at(-1) ?? '';
+  const end = intact.records.get(path)?.at(-1)?.to ?? 0;
+  const stale = intact.disk.peek(path).subarray(end);
+  assert.ok(stale.filter((byte) => byte !== 0).length > 100);
 });
 
 for (const mask of [0x01, 0x80, 0xff]) {
@@ -162,13 +162,13 @@ for (const run of [1, 8, 64, 512]) {
   test(`any ${run} bytes zeroed never look like the end of the log`, () => {
     everyByte((path, from, length) => {
       const to = Math.min(from + run, length);
-      const before = Buffer.from(whole.disk.peek(path));
+      const before = Buffer.from(intact.disk.peek(path));
       const changed = [...before.subarray(from, to).keys()].filter((i) => before[from + i] !== 0);
       const [first, last] = [changed[0], changed.at(-1)];
       if (first === undefined || last === undefined) return;
       // A range that reaches into the last batch leaves no later batch to prove the previous one.
-      const isLast = path === whole.paths.at(-1);
-      if (isLast && from < whole.lastBatch && to > whole.lastBatch) return;
+      const isLast = path === intact.paths.at(-1);
+      if (isLast && from < intact.lastBatch && to > intact.lastBatch) return;
       const recovered = recoverChanged(path, (content) => content.fill(0, from, to));
       check(path, `${run} zeroed bytes`, { from: from + first, to: from + last + 1 }, recovered);
     });
@@ -176,8 +176,8 @@ for (const run of [1, 8, 64, 512]) {
 }
 
 test('a sealed segment truncated anywhere is damage', () => {
-  for (const path of whole.paths.slice(0, -1)) {
-    const end = whole.records.get(path)?.at(-1)?.to ?? 0;
+  for (const path of intact.paths.slice(0, -1)) {
+    const end = intact.records.get(path)?.at(-1)?.to ?? 0;
     for (let length = 0; length < end; length += 1) {
       assert.equal(
         recoverChanged(path, (content) => content.subarray(0, length)),
@@ -188,9 +188,9 @@ test('a sealed segment truncated anywhere is damage', () => {
 });
 
 test('a segment file that has shrunk is damage, wherever it ends', () => {
-  const path = whole.paths.at(-1) ?? '';
-  const { length } = whole.disk.peek(path);
-  for (const to of [whole.lastBatch, length - 1]) {
+  const path = intact.paths.at(-1) ?? '';
+  const { length } = intact.disk.peek(path);
+  for (const to of [intact.lastBatch, length - 1]) {
     assert.equal(
       recoverChanged(path, (content) => content.subarray(0, to)),
       null,
@@ -199,56 +199,56 @@ test('a segment file that has shrunk is damage, wherever it ends', () => {
 });
 
 test('a last batch that ends early is a torn tail', () => {
-  const path = whole.paths.at(-1) ?? '';
-  const end = whole.records.get(path)?.at(-1)?.to ?? 0;
-  for (let to = whole.lastBatch; to < end; to += 1) {
+  const path = intact.paths.at(-1) ?? '';
+  const end = intact.records.get(path)?.at(-1)?.to ?? 0;
+  for (let to = intact.lastBatch; to < end; to += 1) {
     const recovered = recoverChanged(path, (content) => content.fill(0, to));
     assert.ok(recovered !== null);
     // A tear is undetectable without a complete mark, or if only zeros were lost.
-    const isCut = whole.disk
+    const isCut = intact.disk
       .peek(path)
       .subarray(to, end)
       .some((byte) => byte !== 0);
-    assert.equal(recovered.tornBytesDropped > 0, isCut && to >= whole.lastBatch + MARK_BYTES);
+    assert.equal(recovered.tornBytesDropped > 0, isCut && to >= intact.lastBatch + MARK_BYTES);
     check(path, 'a cut', { from: to, to: end }, recovered);
   }
 });
 
 test('a missing segment is damage, unless a snapshot has made it unnecessary', () => {
-  const [first = '', ...others] = whole.paths;
+  const [first = '', ...others] = intact.paths;
   for (const path of others.slice(0, -1)) {
-    const disk = whole.disk.clone();
+    const disk = intact.disk.clone();
     disk.removeSync(path);
     assert.throws(() => recover(disk), JournalDamagedError, path);
   }
-  const disk = whole.disk.clone();
+  const disk = intact.disk.clone();
   disk.removeSync(first);
-  assert.deepEqual(zxidsOf(recover(disk)), whole.all);
-  const swapped = whole.disk.clone();
-  swapped.poke(whole.paths[1] ?? '', swapped.peek(first));
+  assert.deepEqual(zxidsOf(recover(disk)), intact.all);
+  const swapped = intact.disk.clone();
+  swapped.poke(intact.paths[1] ?? '', swapped.peek(first));
   assert.throws(() => recover(swapped), JournalDamagedError);
 });
 
 test('a batch whose sectors arrived in any order is a torn tail', () => {
-  const path = whole.paths.at(-1) ?? '';
-  const end = whole.records.get(path)?.at(-1)?.to ?? 0;
+  const path = intact.paths.at(-1) ?? '';
+  const end = intact.records.get(path)?.at(-1)?.to ?? 0;
   // Zero the first record after the last batch's mark; the others stay valid.
-  const hole = whole.lastBatch + 32;
+  const hole = intact.lastBatch + 32;
   const recovered = recoverChanged(path, (bytes) => bytes.fill(0, hole, hole + 40));
   assert.ok(recovered !== null);
-  assert.deepEqual(zxidsOf(recovered), whole.proven);
+  assert.deepEqual(zxidsOf(recovered), intact.proven);
   assert.equal(recovered.tornBytesDropped, end - hole);
   // Zero the mark too.
   const unmarked = recoverChanged(path, (bytes) => bytes.fill(0, hole - 32, hole + 40));
   assert.ok(unmarked !== null);
-  assert.deepEqual(zxidsOf(unmarked), whole.proven);
+  assert.deepEqual(zxidsOf(unmarked), intact.proven);
 });
 
 test('records that recovery copied are never a torn tail: they were flushed before the rename', () => {
-  const disk = whole.disk.clone();
+  const disk = intact.disk.clone();
   recover(disk);
   const path = segmentPaths(disk).at(-1) ?? '';
-  assert.ok(!whole.paths.includes(path));
+  assert.ok(!intact.paths.includes(path));
   const content = Buffer.from(disk.peek(path));
   const spans = spansOf(disk, path, undefined);
   assert.ok(spans.length > 5, 'header, mark, begin and tail');
@@ -282,22 +282,22 @@ test('reordered records are damage even though each checksum is valid', () => {
 });
 
 test('corruption in a batch is damage if even one record of a later torn batch survives', () => {
-  const path = whole.paths.at(-1) ?? '';
+  const path = intact.paths.at(-1) ?? '';
   const recovered = recoverChanged(path, (bytes) => {
-    bytes.fill(0, whole.lastBatch, whole.lastBatch + 100);
-    return bytes.fill(0, whole.lastBatch - 20, whole.lastBatch - 10);
+    bytes.fill(0, intact.lastBatch, intact.lastBatch + 100);
+    return bytes.fill(0, intact.lastBatch - 20, intact.lastBatch - 10);
   });
   assert.equal(recovered, null);
 });
 
 test('bytes after the end of a sealed segment are ignored', () => {
   // Anything torn there was dropped or copied; the seal defines the end of the segment.
-  const path = whole.paths[0] ?? '';
+  const path = intact.paths[0] ?? '';
   const recovered = recoverChanged(path, (content) =>
     Buffer.concat([content, Buffer.alloc(99, 7)]),
   );
   assert.ok(recovered !== null);
-  assert.deepEqual(zxidsOf(recovered), whole.all);
+  assert.deepEqual(zxidsOf(recovered), intact.all);
 });
 
 test('invalid records are rejected on append', () => {
@@ -314,8 +314,8 @@ test('invalid records are rejected on append', () => {
 });
 
 test('the error has the file, the offset, what was expected and the remedy', () => {
-  const disk = whole.disk.clone();
-  const path = whole.paths[1] ?? '';
+  const disk = intact.disk.clone();
+  const path = intact.paths[1] ?? '';
   const content = Buffer.from(disk.peek(path));
   content.writeUInt8(content.readUInt8(700) ^ 1, 700);
   disk.poke(path, content);

@@ -18,7 +18,7 @@ import { OsDisk } from '../../../node/log/os-disk.ts';
 import { exitCodeOf } from '../../../node/runtime/halt.ts';
 
 /** These tests need no lock retries. */
-const AT_ONCE = { patienceMs: 0 };
+const NO_RETRY = { timeoutMs: 0 };
 
 function inDirectory(body: (directory: string) => Promise<void> | void): () => Promise<void> {
   return async () => {
@@ -38,9 +38,9 @@ test(
     const opened = openDataDirs(dirs);
     assert.equal(opened.journalDirectory, path.join(directory, 'b/c/journal'));
     assert.equal(opened.snapshotDirectory, path.join(directory, 'a/snapshots'));
-    assert.throws(() => openDataDirs(dirs, AT_ONCE), DataDirLockedError);
+    assert.throws(() => openDataDirs(dirs, NO_RETRY), DataDirLockedError);
     const shared = { dataDir: path.join(directory, 'd'), dataLogDir: dirs.dataLogDir };
-    assert.throws(() => openDataDirs(shared, AT_ONCE), DataDirLockedError);
+    assert.throws(() => openDataDirs(shared, NO_RETRY), DataDirLockedError);
     opened.lock.release();
     opened.lock.release();
     assert.ok(!fs.existsSync(path.join(directory, 'd', LOCK_NAME)), 'a failure keeps no lock');
@@ -56,7 +56,7 @@ test(
     fs.mkdirSync(dirs.dataDir);
     fs.symlinkSync(dirs.dataDir, dirs.dataLogDir);
     const { lock } = openDataDirs(dirs);
-    assert.throws(() => openDataDirs(dirs, AT_ONCE), DataDirLockedError);
+    assert.throws(() => openDataDirs(dirs, NO_RETRY), DataDirLockedError);
     lock.release();
     assert.deepEqual(fs.readdirSync(dirs.dataDir), [KERNEL_LOCK_NAME]);
   }),
@@ -74,7 +74,7 @@ test(
     const [first, second] = places;
     assert.ok(first !== undefined && second !== undefined);
     const { lock } = openDataDirs(first);
-    assert.throws(() => openDataDirs(second, AT_ONCE), DataDirLockedError);
+    assert.throws(() => openDataDirs(second, NO_RETRY), DataDirLockedError);
     lock.release();
     openDataDirs(second).lock.release();
   }),

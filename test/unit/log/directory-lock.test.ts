@@ -20,11 +20,11 @@ const NAMESPACE = ['unshare', '-pf', '--mount-proc', '--kill-child'];
 const hasNamespaces = spawnSync('unshare', ['-pf', '--mount-proc', 'true']).status === 0;
 const skip = !hasNamespaces && 'this user may not create a pid namespace';
 
-const AT_ONCE = { patienceMs: 0 };
-const SLOWLY = { patienceMs: 60_000 };
+const NO_RETRY = { timeoutMs: 0 };
+const LONG_TIMEOUT = { timeoutMs: 60_000 };
 /** Long enough for a heavily loaded machine. */
 const BEAT_MS = 500;
-const BEATING = { ...AT_ONCE, beatMs: BEAT_MS };
+const BEATING = { ...NO_RETRY, beatMs: BEAT_MS };
 
 let directory: string;
 let programs: Program[];
@@ -39,40 +39,40 @@ afterEach(async () => {
   fs.rmSync(directory, { recursive: true, force: true });
 });
 
-interface Place {
+interface Environment {
   readonly inNamespace?: boolean;
   /** Hides the `flock` command. */
   readonly withoutFlock?: boolean;
 }
 
 /** Runs `code` in a child process that has imported the lock module. */
-function run(code: string, { inNamespace = false, withoutFlock = false }: Place = {}): Program {
+function run(code: string, { inNamespace = false, withoutFlock = false }: Environment = {}): Program {
   const text = `
     import { lockDirectory, lockOwner } from ${JSON.stringify(MODULE)};
     const directory = ${JSON.stringify(directory)};
     ${withoutFlock ? "process.env.PATH = '/nowhere';" : ''}
     ${code}`;
-  const words = [process.execPath, '--input-type=module', '-e', text];
-  if (inNamespace) words.unshift(...NAMESPACE);
-  const program = new Program(words[0] ?? '', words.slice(1));
+  const argv = [process.execPath, '--input-type=module', '-e', text];
+  if (inNamespace) argv.unshift(...NAMESPACE);
+  const program = new Program(argv[0] ?? '', argv.slice(1));
   programs.push(program);
   return program;
 }
 
 /** Starts a process that holds the lock until it is killed. */
-async function hold(place?: Place, options: LockOptions = AT_ONCE): Promise<Program> {
+async function hold(environment?: Environment, options: LockOptions = NO_RETRY): Promise<Program> {
   const program = run(
     `lockDirectory(directory, ${JSON.stringify(options)});
     console.log('locked');
     setInterval(() => {}, 1000);`,
-    place,
+    environment,
   );
   await program.waitFor(/locked/);
   return program;
 }
 
 /** Tries to lock from another process. Resolves to `locked` or the error message. */
-async function attempt(place?: Place, options: LockOptions = AT_ONCE): Promise<string> {
+async function attempt(environment?: Environment, options: LockOptions = NO_RETRY): Promise<string> {
   const program = run(
     `try {
       lockDirectory(directory, ${JSON.stringify(options)}).release();
@@ -80,7 +80,7 @@ async function attempt(place?: Place, options: LockOptions = AT_ONCE): Promise<s
     } catch (error) {
       console.log(error.name + ': ' + error.message);
     }`,
-    place,
+    environment,
   );
   return (await program.succeeded()).trim();
 }
@@ -96,17 +96,17 @@ describe('the directory lock', () => {
       const child = spawn('sleep', ['60'], { stdio: 'ignore', detached: true });
       console.log('child ' + child.pid);`);
     const [, child] = await owner.waitFor(/child (\d+)/);
-    const says = new RegExp(`^process ${owner.pid} is using`);
+    const expected = new RegExp(`^process ${owner.pid} is using`);
     assert.throws(
-      () => lockDirectory(directory, AT_ONCE),
-      (error) => error instanceof DataDirLockedError && says.test(error.message),
+      () => lockDirectory(directory, NO_RETRY),
+      (error) => error instanceof DataDirLockedError && expected.test(error.message),
     );
     assert.equal(lockOwner(directory), owner.pid);
     process.kill(owner.pid, 'SIGKILL');
     await owner.ended;
     process.kill(Number(child), 0);
     assert.equal(lockOwner(directory), undefined);
-    lockDirectory(directory, AT_ONCE).release();
+    lockDirectory(directory, NO_RETRY).release();
     process.kill(Number(child), 'SIGKILL');
     assert.deepEqual(fs.readdirSync(directory), [KERNEL_LOCK_NAME]);
   });
@@ -123,7 +123,7 @@ describe('the directory lock', () => {
         console.log('waits');
         return wait(...call);
       };
-      lockDirectory(directory, ${JSON.stringify(SLOWLY)});
+      lockDirectory(directory, ${JSON.stringify(LONG_TIMEOUT)});
       console.log('locked');`);
     await next.waitFor(/waits/);
     owner.write('go\n');
@@ -134,7 +134,7 @@ describe('the directory lock', () => {
     const inside = await hold({ inNamespace: true });
     const pid = lockOwner(directory);
     assert.ok(typeof pid === 'number' && pid !== 1, 'its pid in this namespace');
-    assert.throws(() => lockDirectory(directory, AT_ONCE), DataDirLockedError);
+    assert.throws(() => lockDirectory(directory, NO_RETRY), DataDirLockedError);
     const hidden =
       /^DataDirLockedError: a process in another container or on another board is using/;
     assert.match(await attempt({ inNamespace: true }), hidden);
@@ -142,8 +142,8 @@ describe('the directory lock', () => {
     assert.equal(await attempt({ inNamespace: true }), 'locked');
     const lock = lockDirectory(directory);
     assert.match(await attempt({ inNamespace: true }), hidden);
-    const asks = run('console.log(lockOwner(directory));', { inNamespace: true });
-    assert.equal((await asks.succeeded()).trim(), 'null');
+    const probe = run('console.log(lockOwner(directory));', { inNamespace: true });
+    assert.equal((await probe.succeeded()).trim(), 'null');
     lock.release();
   });
 
@@ -155,7 +155,7 @@ describe('the directory lock', () => {
       fs.copyFileSync(path.join(directory, name), path.join(copy, name));
     }
     assert.equal(lockOwner(copy), undefined);
-    lockDirectory(copy, AT_ONCE).release();
+    lockDirectory(copy, NO_RETRY).release();
     lock.release();
   });
 
@@ -165,7 +165,7 @@ describe('the directory lock', () => {
     });
     const lock = lockDirectory(directory);
     assert.deepEqual(fs.readdirSync(directory).sort(), [KERNEL_LOCK_NAME, LOCK_NAME]);
-    assert.throws(() => lockDirectory(directory, AT_ONCE), DataDirLockedError);
+    assert.throws(() => lockDirectory(directory, NO_RETRY), DataDirLockedError);
     lock.release();
     assert.deepEqual(fs.readdirSync(directory), [KERNEL_LOCK_NAME]);
   });
@@ -186,8 +186,8 @@ describe('a server of version 0.1.0', () => {
     const file = path.join(directory, LOCK_NAME);
     fs.writeFileSync(file, lineOf(peer.pid));
     assert.equal(lockOwner(directory), peer.pid);
-    const says = new RegExp(`process ${peer.pid} is using`);
-    assert.throws(() => lockDirectory(directory, AT_ONCE), says);
+    const expected = new RegExp(`process ${peer.pid} is using`);
+    assert.throws(() => lockDirectory(directory, NO_RETRY), expected);
     if (hasNamespaces) {
       const hidden = await attempt({ inNamespace: true });
       assert.match(
@@ -198,7 +198,7 @@ describe('a server of version 0.1.0', () => {
     assert.equal(fs.readFileSync(file, 'utf8'), lineOf(peer.pid));
     await peer.stop('SIGKILL');
     assert.equal(lockOwner(directory), undefined);
-    lockDirectory(directory, AT_ONCE).release();
+    lockDirectory(directory, NO_RETRY).release();
   });
 
   it('leaves a stale lock after a reboot, pid reuse or a partial write', () => {
@@ -206,7 +206,7 @@ describe('a server of version 0.1.0', () => {
     const stale = [`${pid} ${startTime} other-boot\n`, `${pid} 1 ${bootId}\n`, '', 'nonsense'];
     for (const content of stale) {
       fs.writeFileSync(path.join(directory, LOCK_NAME), content);
-      const lock = lockDirectory(directory, AT_ONCE);
+      const lock = lockDirectory(directory, NO_RETRY);
       const own = fs.readFileSync(path.join(directory, LOCK_NAME), 'utf8');
       assert.notEqual(own, content);
       lock.release();
@@ -227,11 +227,11 @@ describe('without a reliable kernel lock, locking', () => {
     Object.assign(process.env, { PATH: '/nowhere' });
     const owner = await hold({ withoutFlock: true });
     assert.equal(lockOwner(directory), owner.pid);
-    assert.throws(() => lockDirectory(directory, AT_ONCE), new RegExp(`process ${owner.pid} is`));
+    assert.throws(() => lockDirectory(directory, NO_RETRY), new RegExp(`process ${owner.pid} is`));
     await owner.stop('SIGKILL');
     const warnings: string[] = [];
     const warn = (message: string): unknown => warnings.push(message);
-    lockDirectory(directory, { ...AT_ONCE, warn }).release();
+    lockDirectory(directory, { ...NO_RETRY, warn }).release();
     assert.equal(warnings.length, 1);
     assert.match(warnings.join(), /there is no flock command/);
   });

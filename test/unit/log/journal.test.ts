@@ -5,7 +5,7 @@ import { makeZxid } from '../../../node/core/zxid.ts';
 import { DiskFullError } from '../../../node/log/errors.ts';
 import type { BatchReport } from '../../../node/log/journal/journal.ts';
 import { readJournal } from '../../../node/log/journal/journal-reader.ts';
-import { LOG_BYTES_MIN, ROOM_RATIO, snapshotIsDue } from '../../../node/log/snapshots/retention.ts';
+import { LOG_BYTES_MIN, ALLOCATION_RATIO, snapshotIsDue } from '../../../node/log/snapshots/retention.ts';
 import {
   appendNow,
   JOURNAL,
@@ -268,14 +268,14 @@ test('a snapshot from a leader that failed before UPTODATE may be replaced by an
 });
 
 test('a snapshot is due when the journal is large relative to the last snapshot', () => {
-  const written = (writtenBytes: number) => ({ writtenBytes, roomBytes: 0 });
+  const written = (writtenBytes: number) => ({ writtenBytes, allocatedBytes: 0 });
   assert.equal(snapshotIsDue(written(LOG_BYTES_MIN - 1), 0), false);
   assert.equal(snapshotIsDue(written(LOG_BYTES_MIN), 0), true);
   assert.equal(snapshotIsDue(written(LOG_BYTES_MIN), LOG_BYTES_MIN), false);
   assert.equal(snapshotIsDue(written(LOG_BYTES_MIN * 2), LOG_BYTES_MIN), true);
-  const room = (roomBytes: number) => ({ writtenBytes: 0, roomBytes });
-  assert.equal(snapshotIsDue(room(ROOM_RATIO * LOG_BYTES_MIN - 1), 0), false);
-  assert.equal(snapshotIsDue(room(ROOM_RATIO * LOG_BYTES_MIN), 0), true);
+  const allocated = (allocatedBytes: number) => ({ writtenBytes: 0, allocatedBytes: allocatedBytes });
+  assert.equal(snapshotIsDue(allocated(ALLOCATION_RATIO * LOG_BYTES_MIN - 1), 0), false);
+  assert.equal(snapshotIsDue(allocated(ALLOCATION_RATIO * LOG_BYTES_MIN), 0), true);
 });
 
 test('the snapshot trigger counts the bytes actually written, also after a restart', () => {
@@ -284,14 +284,14 @@ test('the snapshot trigger counts the bytes actually written, also after a resta
   const on = { disk, recovered: recover(disk, shape) };
   for (let i = 1; i <= 10; i += 1) appendNow(on, [txn(1, i)], makeZxid(1, i));
   const { sinceSnapshot } = on.recovered.journal;
-  assert.deepEqual(sinceSnapshot, { writtenBytes: 10 * 512, roomBytes: 4096 });
+  assert.deepEqual(sinceSnapshot, { writtenBytes: 10 * 512, allocatedBytes: 4096 });
   const again = recover(disk.clone(), shape).journal.sinceSnapshot;
   // Includes the batch and the segment that the first startup wrote.
-  assert.deepEqual(again, { writtenBytes: 11 * 512, roomBytes: 2 * 4096 });
+  assert.deepEqual(again, { writtenBytes: 11 * 512, allocatedBytes: 2 * 4096 });
   snapshotNow(on, makeZxid(1, 5));
-  assert.deepEqual(on.recovered.journal.sinceSnapshot, { writtenBytes: 512, roomBytes: 0 });
+  assert.deepEqual(on.recovered.journal.sinceSnapshot, { writtenBytes: 512, allocatedBytes: 0 });
   const last = recover(disk.clone(), shape).journal.sinceSnapshot;
-  assert.ok(last.writtenBytes <= 512 && last.roomBytes === 0);
+  assert.ok(last.writtenBytes <= 512 && last.allocatedBytes === 0);
 });
 
 test('a snapshot older than one from the leader has no effect', () => {
@@ -320,19 +320,19 @@ test('an abandoned journal stops writing and runs no callbacks', () => {
   for (const done of [0, 1]) {
     const disk = new SimDisk();
     const { journal } = recover(disk);
-    const told: number[] = [];
-    journal.append([txn(1, 1)], 0, () => told.push(1));
-    journal.append([txn(1, 2)], 0, () => told.push(2));
+    const acknowledged: number[] = [];
+    journal.append([txn(1, 1)], 0, () => acknowledged.push(1));
+    journal.append([txn(1, 2)], 0, () => acknowledged.push(2));
     for (let i = 0; i < done; i += 1) disk.runNext();
     journal.abandon();
     // Only operations that were already submitted may still run.
-    const asked = disk.pending;
+    const submitted = disk.pending;
     const before = disk.operations;
     disk.run();
-    journal.append([txn(1, 3)], 0, () => told.push(3));
+    journal.append([txn(1, 3)], 0, () => acknowledged.push(3));
     disk.run();
     // A durable write counts as two operations: the write and the flush.
-    assert.ok(disk.operations - before <= 2 * asked, `${disk.operations - before} after ${done}`);
-    assert.deepEqual(told, done === 0 ? [] : [1]);
+    assert.ok(disk.operations - before <= 2 * submitted, `${disk.operations - before} after ${done}`);
+    assert.deepEqual(acknowledged, done === 0 ? [] : [1]);
   }
 });

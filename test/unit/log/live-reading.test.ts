@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import { beforeEach, test } from 'node:test';
-import { settledReport } from '../../../node/cli/log/settled-report.ts';
+import { stableReport } from '../../../node/cli/log/settled-report.ts';
 import type { DataReport } from '../../../node/cli/log/verify.ts';
 import { makeZxid } from '../../../node/core/zxid.ts';
 import { JournalDamagedError } from '../../../node/log/errors.ts';
@@ -41,7 +41,7 @@ function write(count: number): void {
 }
 
 /** Purges all existing segments and reuses most of their files. */
-function turnOver(): void {
+function recycleAll(): void {
   for (let i = 0; i < 2; i += 1) {
     write(10);
     snapshotNow({ disk, recovered }, makeZxid(1, last));
@@ -80,7 +80,7 @@ test('segments purged during a read are reported as purged, not damaged', () => 
   for (const { seq, segment, seal } of readSegments(disk, JOURNAL)) {
     if (segment !== null) scanSegment(segment, seal);
     found.push([seq, segment !== null]);
-    if (found.length === 1) turnOver();
+    if (found.length === 1) recycleAll();
   }
   assert.ok(before.length > 3);
   assert.ok(seqsNow().every((seq) => !before.includes(seq)));
@@ -97,7 +97,7 @@ test('a file that is recycled while it is being read is treated as purged', () =
   disk.readFileSync = (name) => {
     if (name !== file) return readFileSync.call(disk, name);
     const opened = disk.openSync(name, 'read');
-    turnOver();
+    recycleAll();
     const bytes = Buffer.alloc(1024);
     opened.readSync(bytes, 0);
     return bytes;
@@ -112,7 +112,7 @@ test('a file that is recycled while it is being read is treated as purged', () =
 test('findJournal works while segments are being purged and created', () => {
   const before = segmentPaths(disk);
   for (const file of [before[1], before.at(-1)]) {
-    whenRead(file ?? '', turnOver);
+    whenRead(file ?? '', recycleAll);
     const { seqs } = findJournal(disk, JOURNAL, null);
     assert.deepEqual(seqs, seqsNow(), file);
   }
@@ -165,7 +165,7 @@ test('damage is reported only when two consecutive passes agree', () => {
     [[...moving, 'rot', 'rot'], 'rot'],
   ] as const) {
     const left = [...problems];
-    const report = settledReport(
+    const report = stableReport(
       () => reportOf(left.shift() ?? null),
       () => false,
     );
@@ -176,14 +176,14 @@ test('damage is reported only when two consecutive passes agree', () => {
   const failing = (): never => {
     throw gone;
   };
-  assert.throws(() => settledReport(failing, () => false), gone);
+  assert.throws(() => stableReport(failing, () => false), gone);
   let reading = 0;
   const busy = (): DataReport => {
     reading += 1;
     return reportOf(`segment ${reading}`);
   };
   assert.equal(
-    settledReport(busy, () => reading === 20),
+    stableReport(busy, () => reading === 20),
     null,
     'no stable result',
   );

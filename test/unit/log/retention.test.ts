@@ -13,7 +13,7 @@ function overhead(snapshotBytesAt: (logBytes: number) => number): number {
   let written = 0;
   for (let logMib = 1; logMib <= LOG_MIB; logMib += 1) {
     since += MIB;
-    if (!snapshotIsDue({ writtenBytes: since, roomBytes: 0 }, last)) continue;
+    if (!snapshotIsDue({ writtenBytes: since, allocatedBytes: 0 }, last)) continue;
     last = snapshotBytesAt(logMib * MIB);
     written += last;
     since = 0;

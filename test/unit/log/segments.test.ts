@@ -80,15 +80,15 @@ test('rolling to the next segment adds no flush to a waiting write', () => {
 test('a card that drops writes stops the server, at startup and later', () => {
   const disk = new SimDisk();
   recover(disk);
-  disk.isForgetful = true;
+  disk.dropsWrites = true;
   assert.throws(() => recover(disk), MediumForgetsError);
-  disk.isForgetful = false;
+  disk.dropsWrites = false;
   const failures: Error[] = [];
   const onFailed = (error: Error): void => {
     failures.push(error);
   };
   const { journal } = recover(disk, { segmentBytes: 1024, onFailed });
-  disk.isForgetful = true;
+  disk.dropsWrites = true;
   for (let i = 1; i <= 20; i += 1) {
     journal.append([txn(1, i)], 0, () => undefined);
     disk.run();

@@ -110,7 +110,7 @@ test("a snapshot waits for its throttle and aborts with the throttle's error", (
   const nodes = Array.from({ length: 5000 }, (_, i) => node(`/n${i}`, i));
   const waiting: ((error: Error | null) => void)[] = [];
   let result: Error | null = null;
-  const source = { ...sourceOf(ZXID, nodes), pace: (_: number, done: Done) => waiting.push(done) };
+  const source = { ...sourceOf(ZXID, nodes), throttle: (_: number, done: Done) => waiting.push(done) };
   writeSnapshot(disk, SNAPSHOTS, SID, source, (error) => {
     result = error;
   });
@@ -241,12 +241,12 @@ test('a snapshot abandoned while a slice is being deflated writes nothing more',
   const deflated: (() => void)[] = [];
   const deflate = disk.deflate.bind(disk);
   disk.deflate = (bytes, done) => deflated.push(() => deflate(bytes, done));
-  let isGivenUp = false;
-  const source = { ...sourceOf(ZXID, ODD_NODES), isGivenUp: () => isGivenUp };
+  let isAbandoned = false;
+  const source = { ...sourceOf(ZXID, ODD_NODES), isAbandoned: () => isAbandoned };
   writeSnapshot(disk, SNAPSHOTS, SID, source, () => assert.fail('unexpected callback'));
   disk.run();
   const { operations } = disk;
-  isGivenUp = true;
+  isAbandoned = true;
   assert.equal(deflated.length, 1);
   deflated[0]?.();
   disk.run();
@@ -259,12 +259,12 @@ test('a snapshot abandoned at any point is not published', () => {
   const operations = whole.operations;
   for (let until = 0; until < 20; until += 1) {
     const disk = newDisk();
-    let asked = 0;
-    const isGivenUp = (): boolean => {
-      asked += 1;
-      return asked > until;
+    let calls = 0;
+    const isAbandoned = (): boolean => {
+      calls += 1;
+      return calls > until;
     };
-    const result = write(disk, { ...sourceOf(ZXID, ODD_NODES), isGivenUp });
+    const result = write(disk, { ...sourceOf(ZXID, ODD_NODES), isAbandoned });
     if (result !== null) {
       assert.equal(disk.operations, operations, 'it was never abandoned');
       assert.ok(until > 2);

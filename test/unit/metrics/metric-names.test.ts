@@ -13,11 +13,11 @@ import type { ServerView } from '../../../node/admin/view/view-types.ts';
 import { mntrText } from '../../../node/admin/words/mntr.ts';
 import { MetricsRegistry } from '../../../node/metrics/metrics.ts';
 import { PortStats } from '../../../node/net/client/connection-stats.ts';
-import { BoardWatch } from '../../../node/runtime/board/board-watch.ts';
+import { BoardMonitor } from '../../../node/runtime/board/board-watch.ts';
 import { parseMntr } from '../../helpers/admin/four-letter.ts';
 import { LEADER } from '../../helpers/admin/server-view.ts';
 import { boardsView, ensemble } from '../../helpers/boards/board-views.ts';
-import { SetBoard } from '../../helpers/boards/set-board.ts';
+import { FakeBoardSource } from '../../helpers/boards/set-board.ts';
 import { ManualTimers, RecordingLog } from '../../helpers/net/ports.ts';
 import { codesIn, rowsOf } from '../../manual/pages.ts';
 
@@ -49,8 +49,8 @@ function kindsInManual(): Map<string, string> {
 /** A leader whose registry has a value for one key of each set. */
 function view(): ServerView {
   const metrics = new MetricsRegistry();
-  for (const set of Object.values(metrics.namespaces)) set.note('app', 1);
-  for (const set of Object.values(metrics.peers)) set.note('2', 1);
+  for (const set of Object.values(metrics.namespaces)) set.record('app', 1);
+  for (const set of Object.values(metrics.peers)) set.record('2', 1);
   return { ...LEADER, metrics: metricsView({ metrics, clientPort: { stats: new PortStats() } }) };
 }
 
@@ -66,25 +66,25 @@ async function boardGauges(): Promise<Pick<ServerView, 'flash' | 'board'>> {
     upSeconds: () => 86_400,
     ownBytes: () => 0,
   });
-  const source = new SetBoard();
+  const source = new FakeBoardSource();
   source.reads('heat', 50);
-  const board = new BoardWatch({
+  const board = new BoardMonitor({
     source,
     store: {
       holdSnapshots: () => undefined,
       releaseSnapshots: () => undefined,
-      isSpaceShort: false,
+      isLowOnSpace: false,
     },
-    boards: { tell: () => undefined, isAnyBetter: () => false },
+    boards: { setLocalState: () => undefined, isAnyBetter: () => false },
     timers,
     log,
     isObserver: false,
     isWaiting: () => false,
     isLeading: () => false,
     setDegraded: () => undefined,
-    handOver: () => undefined,
+    transferLeadership: () => undefined,
     halt: () => undefined,
-    onLooked: () => undefined,
+    onPolled: () => undefined,
   });
   await board.start();
   board.stop();

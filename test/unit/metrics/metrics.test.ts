@@ -11,13 +11,13 @@ import { create, remove, setData, TreeDriver } from '../../helpers/tree/tree-dri
 
 describe('peer metrics', () => {
   it('time the election, the synchronization and the total unavailability', () => {
-    const { metrics, observer } = setUp();
-    observer.output(role('looking'), 1000);
-    observer.stepped(PeerState.looking, 1000);
-    observer.stepped(PeerState.looking, 1100);
-    observer.stepped(PeerState.following, 1200.7);
-    observer.stepped(PeerState.following, 1300);
-    observer.output(role('following'), 1350);
+    const { metrics, peerMetrics } = setUp();
+    peerMetrics.output(role('looking'), 1000);
+    peerMetrics.stepped(PeerState.looking, 1000);
+    peerMetrics.stepped(PeerState.looking, 1100);
+    peerMetrics.stepped(PeerState.following, 1200.7);
+    peerMetrics.stepped(PeerState.following, 1300);
+    peerMetrics.output(role('following'), 1350);
     const { election_time, unavailable_time, follower_sync_time } = metrics.summaries;
     assert.deepEqual([election_time.count, election_time.sum], [1, 200]);
     assert.deepEqual([unavailable_time.count, unavailable_time.sum], [1, 350]);
@@ -27,11 +27,11 @@ describe('peer metrics', () => {
   });
 
   it('distinguish roles', () => {
-    const { metrics, observer } = setUp();
+    const { metrics, peerMetrics } = setUp();
     for (const name of ['leading', 'observing'] as const) {
-      observer.output(role('looking'), 0);
-      observer.stepped(name === 'leading' ? PeerState.leading : PeerState.observing, 10);
-      observer.output(role(name), 30);
+      peerMetrics.output(role('looking'), 0);
+      peerMetrics.stepped(name === 'leading' ? PeerState.leading : PeerState.observing, 10);
+      peerMetrics.output(role(name), 30);
     }
     assert.equal(metrics.summaries.leader_unavailable_time.sum, 30);
     assert.equal(metrics.summaries.observer_sync_time.sum, 20);
@@ -41,15 +41,15 @@ describe('peer metrics', () => {
   });
 
   it('count synchronizations by type, and the messages that a learner received', () => {
-    const { metrics, observer } = setUp();
-    observer.output({ type: 'sendSnapshot', link: 1 }, 0);
-    observer.output({ type: 'send', link: 1, message: { type: 'diff', zxid: 1 } }, 0);
-    observer.output({ type: 'send', link: 1, message: { type: 'trunc', zxid: 1 } }, 0);
-    observer.output({ type: 'send', link: 1, message: { type: 'upToDate' } }, 0);
-    observer.input(message({ type: 'proposal', zxid: 1, txn: new Uint8Array(1) }), 0);
-    observer.input(message({ type: 'commit', zxid: 1 }), 0);
-    observer.input(message({ type: 'inform', zxid: 2, txn: new Uint8Array(1) }), 0);
-    observer.input({ type: 'tick' }, 0);
+    const { metrics, peerMetrics } = setUp();
+    peerMetrics.output({ type: 'sendSnapshot', link: 1 }, 0);
+    peerMetrics.output({ type: 'send', link: 1, message: { type: 'diff', zxid: 1 } }, 0);
+    peerMetrics.output({ type: 'send', link: 1, message: { type: 'trunc', zxid: 1 } }, 0);
+    peerMetrics.output({ type: 'send', link: 1, message: { type: 'upToDate' } }, 0);
+    peerMetrics.input(message({ type: 'proposal', zxid: 1, txn: new Uint8Array(1) }), 0);
+    peerMetrics.input(message({ type: 'commit', zxid: 1 }), 0);
+    peerMetrics.input(message({ type: 'inform', zxid: 2, txn: new Uint8Array(1) }), 0);
+    peerMetrics.input({ type: 'tick' }, 0);
     assert.deepEqual(counted(metrics), {
       snap_count: 1,
       diff_count: 2,
@@ -59,9 +59,9 @@ describe('peer metrics', () => {
   });
 
   it('clamp a negative delay to zero', () => {
-    const { metrics, observer } = setUp();
-    observer.applied(-50, false, false);
-    observer.applied(30, true, false);
+    const { metrics, peerMetrics } = setUp();
+    peerMetrics.applied(-50, false, false);
+    peerMetrics.applied(30, true, false);
     const { propagation_latency, quorum_ack_latency } = metrics.detailed;
     assert.deepEqual([propagation_latency.count, propagation_latency.sum], [2, 30]);
     assert.deepEqual([quorum_ack_latency.count, quorum_ack_latency.sum], [1, 30]);
@@ -69,10 +69,10 @@ describe('peer metrics', () => {
   });
 
   it('are all reset together', () => {
-    const { metrics, observer } = setUp();
-    observer.output(role('looking'), 0);
-    observer.applied(1, true, false);
-    metrics.noteRead('/a', 1);
+    const { metrics, peerMetrics } = setUp();
+    peerMetrics.output(role('looking'), 0);
+    peerMetrics.applied(1, true, false);
+    metrics.recordRead('/a', 1);
     metrics.reset();
     assert.deepEqual(metrics, new MetricsRegistry());
   });
@@ -94,9 +94,9 @@ describe('port metrics', () => {
 describe('tree metrics', () => {
   it('count bytes per namespace as ZooKeeper does', () => {
     const metrics = new MetricsRegistry();
-    metrics.noteRead('/app', 1);
-    metrics.noteRead('/app/e1', 0);
-    metrics.noteRead('/', 1000);
+    metrics.recordRead('/app', 1);
+    metrics.recordRead('/app/e1', 0);
+    metrics.recordRead('/', 1000);
     const { read_per_namespace } = metrics.namespaces;
     assert.deepEqual([...read_per_namespace.byKey.keys()], ['app']);
     assert.equal(read_per_namespace.byKey.get('app')?.sum, 4 + 1 + 68 + 7 + 68);

@@ -33,33 +33,33 @@ function append(token: number, ...txns: (readonly [zxid: number, txn: Uint8Array
 
 describe('a proposal', () => {
   it("is timed on a learner from the leader's timestamp", () => {
-    const { metrics, clock, pass, observer } = setUp();
+    const { metrics, clock, pass: advance, peerMetrics } = setUp();
     const txn = txnAt({ wallMs: clock.wallMs() });
     // Transactions received during synchronization are old and are not timed.
-    observer.input(message({ type: 'proposal', zxid: 1, txn }), clock.nowMs());
-    observer.output(append(1, [1, txn]), 0);
-    observer.input({ type: 'durable', token: 1 }, clock.nowMs());
-    observer.output(role('following'), 0);
-    pass(7);
-    observer.input(message({ type: 'proposal', zxid: 2, txn }), clock.nowMs());
-    observer.output(append(2, [2, txn]), clock.nowMs());
-    pass(5);
-    observer.output(append(3, [3, txn]), clock.nowMs());
-    observer.output(append(4, [4, txn]), clock.nowMs());
-    observer.input({ type: 'durable', token: 2 }, clock.nowMs());
+    peerMetrics.input(message({ type: 'proposal', zxid: 1, txn }), clock.nowMs());
+    peerMetrics.output(append(1, [1, txn]), 0);
+    peerMetrics.input({ type: 'durable', token: 1 }, clock.nowMs());
+    peerMetrics.output(role('following'), 0);
+    advance(7);
+    peerMetrics.input(message({ type: 'proposal', zxid: 2, txn }), clock.nowMs());
+    peerMetrics.output(append(2, [2, txn]), clock.nowMs());
+    advance(5);
+    peerMetrics.output(append(3, [3, txn]), clock.nowMs());
+    peerMetrics.output(append(4, [4, txn]), clock.nowMs());
+    peerMetrics.input({ type: 'durable', token: 2 }, clock.nowMs());
     const { proposal_latency, proposal_ack_creation_latency } = metrics.detailed;
     assert.deepEqual(sumOf(proposal_latency), [1, 7]);
     assert.deepEqual(sumOf(proposal_ack_creation_latency), [1, 12]);
-    pass(8);
-    observer.input({ type: 'durable', token: 4 }, clock.nowMs());
+    advance(8);
+    peerMetrics.input({ type: 'durable', token: 4 }, clock.nowMs());
     assert.deepEqual(sumOf(proposal_ack_creation_latency), [3, 12 + 2 * 20]);
-    observer.applied(25, false, false);
+    peerMetrics.applied(25, false, false);
     assert.deepEqual(sumOf(metrics.detailed.commit_propagation_latency), [1, 25]);
     assert.deepEqual([...metrics.peers.ack_latency.byKey.keys()], []);
   });
 
   it('is timed on the leader until each peer has acknowledged it', () => {
-    const { metrics, clock, pass, observer } = setUp();
+    const { metrics, clock, pass: advance, peerMetrics } = setUp();
     const txn = txnAt({ wallMs: clock.wallMs() });
     const info = {
       isObserver: false,
@@ -67,17 +67,17 @@ describe('a proposal', () => {
       protocolVersion: 0x10000,
       configVersion: 0,
     };
-    observer.input(message({ type: 'learnerInfo', sid: 3, ...info }), clock.nowMs());
-    observer.output(role('leading'), 0);
-    observer.input({ type: 'propose', zxid: 5, txn }, clock.nowMs());
-    observer.output(append(1, [5, txn]), 0);
-    pass(4);
-    observer.input(message({ type: 'ack', zxid: 5 }), clock.nowMs());
-    pass(2);
-    observer.input({ type: 'durable', token: 1 }, clock.nowMs());
+    peerMetrics.input(message({ type: 'learnerInfo', sid: 3, ...info }), clock.nowMs());
+    peerMetrics.output(role('leading'), 0);
+    peerMetrics.input({ type: 'propose', zxid: 5, txn }, clock.nowMs());
+    peerMetrics.output(append(1, [5, txn]), 0);
+    advance(4);
+    peerMetrics.input(message({ type: 'ack', zxid: 5 }), clock.nowMs());
+    advance(2);
+    peerMetrics.input({ type: 'durable', token: 1 }, clock.nowMs());
     // This leader proposed neither zxid, although both map to ring slots.
-    observer.input(message({ type: 'ack', zxid: 5 + 4096 }), clock.nowMs());
-    observer.input(message({ type: 'ack', zxid: 2 ** 32 }), clock.nowMs());
+    peerMetrics.input(message({ type: 'ack', zxid: 5 + 4096 }), clock.nowMs());
+    peerMetrics.input(message({ type: 'ack', zxid: 2 ** 32 }), clock.nowMs());
     const { byKey } = metrics.peers.ack_latency;
     assert.deepEqual(
       [...byKey].map(([sid, summary]) => [sid, ...sumOf(summary)]),
@@ -86,30 +86,30 @@ describe('a proposal', () => {
         ['1', 1, 6],
       ],
     );
-    observer.input({ type: 'linkDown', link: 1, reason: '' }, clock.nowMs());
-    observer.input(message({ type: 'ack', zxid: 5 }), clock.nowMs());
+    peerMetrics.input({ type: 'linkDown', link: 1, reason: '' }, clock.nowMs());
+    peerMetrics.input(message({ type: 'ack', zxid: 5 }), clock.nowMs());
     assert.equal(byKey.get('3')?.count, 1);
   });
 
   it('counts concurrent learner synchronizations', () => {
-    const { metrics, clock, observer } = setUp();
+    const { metrics, clock, peerMetrics } = setUp();
     const { inflight_diff_count, inflight_snap_count } = metrics.summaries;
     const diffTo = (link: number) =>
-      observer.output({ type: 'send', link, message: { type: 'diff', zxid: 1 } }, 0);
+      peerMetrics.output({ type: 'send', link, message: { type: 'diff', zxid: 1 } }, 0);
     diffTo(1);
-    observer.output({ type: 'sendSnapshot', link: 2 }, 0);
+    peerMetrics.output({ type: 'sendSnapshot', link: 2 }, 0);
     diffTo(3);
     assert.deepEqual(sumOf(inflight_diff_count), [2, 1 + 2]);
     assert.deepEqual(sumOf(inflight_snap_count), [1, 1]);
-    observer.input(message({ type: 'ack', zxid: 2 ** 32 }), clock.nowMs());
-    observer.output({ type: 'close', link: 3, reason: '' }, 0);
+    peerMetrics.input(message({ type: 'ack', zxid: 2 ** 32 }), clock.nowMs());
+    peerMetrics.output({ type: 'close', link: 3, reason: '' }, 0);
     diffTo(4);
     assert.deepEqual(sumOf(inflight_diff_count), [3, 1 + 2 + 1]);
     assert.deepEqual(counted(metrics), { diff_count: 3, snap_count: 1 });
   });
 
   it('is timed in the queue and during preparation', () => {
-    const { metrics, clock, pass } = setUp();
+    const { metrics, clock, pass: advance } = setUp();
     const preparer = { pendingChanges: 0 };
     const meter = new PrepMeter(metrics, clock, preparer);
     const window = new ProposalWindow({ proposalBytesMax: 10, unproposedBytesMax: 100 }, meter);
@@ -123,7 +123,7 @@ describe('a proposal', () => {
       window.admit(null, 1, () => undefined),
       false,
     );
-    pass(30);
+    advance(30);
     window.applied(1);
     window.next();
     const { summaries, detailed, counters } = metrics;
@@ -131,13 +131,13 @@ describe('a proposal', () => {
     assert.deepEqual(sumOf(summaries.prep_processor_queue_size), [3, 0 + 0 + 1]);
     assert.deepEqual(sumOf(detailed.prep_processor_queue_time_ms), [2, 0 + 30]);
     let startMs = meter.nowMs();
-    pass(3);
+    advance(3);
     preparer.pendingChanges = 2;
     const madeMs = meter.made(startMs, false);
-    pass(2);
+    advance(2);
     meter.proposed(madeMs);
     startMs = meter.nowMs();
-    pass(5);
+    advance(5);
     meter.made(startMs, true);
     preparer.pendingChanges = 0;
     meter.applied();
@@ -153,20 +153,20 @@ describe('a proposal', () => {
 
 describe('a batch of commits', () => {
   it('is timed transaction by transaction', () => {
-    const { metrics, clock, pass, observer } = setUp();
+    const { metrics, clock, pass: advance, peerMetrics } = setUp();
     const entry = { zxid: 1, txn: new Uint8Array(1) };
     // A batch applied during synchronization is not timed.
-    observer.output({ type: 'apply', entries: [entry] }, 0);
-    observer.output(role('following'), 0);
-    const cameMs = clock.monotonicMs();
-    pass(2);
-    observer.output({ type: 'apply', entries: [entry, entry] }, cameMs);
+    peerMetrics.output({ type: 'apply', entries: [entry] }, 0);
+    peerMetrics.output(role('following'), 0);
+    const arrivedMs = clock.monotonicMs();
+    advance(2);
+    peerMetrics.output({ type: 'apply', entries: [entry, entry] }, arrivedMs);
     metrics.queues.drained = 1;
     metrics.queues.drainedReads = 4;
-    pass(10);
-    observer.applied(0, false, true);
-    pass(30);
-    observer.applied(0, false, false);
+    advance(10);
+    peerMetrics.applied(0, false, true);
+    advance(30);
+    peerMetrics.applied(0, false, false);
     const { summaries, detailed, counters } = metrics;
     assert.equal(counters.request_commit_queued, 2);
     assert.deepEqual(sumOf(summaries.commit_commit_proc_req_queued), [1, 2]);
@@ -259,10 +259,10 @@ describe('the pause monitor', () => {
     const clock = new VirtualClock();
     const pauses = new Summary();
     let lateMs = 0;
-    const end = watchPauses((ms) => pauses.note(ms), {
+    const end = watchPauses((ms) => pauses.record(ms), {
       nowMs: () => clock.nowMs() + lateMs,
       after: (delayMs, action) => clock.after(delayMs, action),
-      afterTurn: (action) => clock.afterTurn(action),
+      afterIteration: (action) => clock.afterIteration(action),
     });
     clock.time.runFor(500);
     assert.deepEqual(sumOf(pauses), [1, 0]);
@@ -305,7 +305,7 @@ describe('closing a link', () => {
         onActive: unexpected,
         onDirty: unexpected,
         onClosed: (closingMs) => closings.push(closingMs),
-        afterTurn: unexpected,
+        afterIteration: unexpected,
         nowMs: () => clock.nowMs(),
       });
       return [socket, link];

@@ -6,7 +6,7 @@ import { SizeStats, Summary, SummarySet } from '../../../node/metrics/summary.ts
 
 function summaryOf(values: readonly number[]): Summary {
   const summary = new Summary();
-  for (const value of values) summary.note(value);
+  for (const value of values) summary.record(value);
   return summary;
 }
 
@@ -57,8 +57,8 @@ describe('a summary', () => {
 
   it('bases its quantiles on recent values', () => {
     const summary = new Summary();
-    for (let i = 0; i < 100_000; i += 1) summary.note(1);
-    for (let i = 0; i < 50_000; i += 1) summary.note(20);
+    for (let i = 0; i < 100_000; i += 1) summary.record(1);
+    for (let i = 0; i < 50_000; i += 1) summary.record(20);
     assert.equal(summary.quantile(0.5), 20);
     assert.equal(summary.count, 150_000);
     assert.equal(summary.min, 1);
@@ -74,8 +74,8 @@ describe('a summary', () => {
 describe('a set of summaries', () => {
   it('has one per key, and one for all keys past the limit', () => {
     const set = new SummarySet();
-    for (let i = 0; i < LIMITS.metricKeysMax + 10; i += 1) set.note(`key${i}`, 1);
-    set.note('key0', 3);
+    for (let i = 0; i < LIMITS.metricKeysMax + 10; i += 1) set.record(`key${i}`, 1);
+    set.record('key0', 3);
     assert.equal(set.byKey.size, LIMITS.metricKeysMax + 1);
     assert.equal(set.byKey.get('key0')?.sum, 4);
     assert.equal(set.byKey.get('_others')?.count, 10);
@@ -86,7 +86,7 @@ describe('sizes', () => {
   it('are -1 before the first sample and after a reset', () => {
     const sizes = new SizeStats();
     assert.deepEqual({ ...sizes }, { last: -1, min: -1, max: -1 });
-    for (const bytes of [5, 0, 7, 6]) sizes.note(bytes);
+    for (const bytes of [5, 0, 7, 6]) sizes.record(bytes);
     assert.deepEqual({ ...sizes }, { last: 6, min: 0, max: 7 });
     sizes.reset();
     assert.deepEqual({ ...sizes }, { last: -1, min: -1, max: -1 });

@@ -2,13 +2,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { bridgesOf } from '../../../node/cli/mqtt/bridge-status.ts';
-import type { Answer } from '../../../node/cli/status/ask-server.ts';
+import type { StatusResponse } from '../../../node/cli/status/ask-server.ts';
 import { decodeBoards } from '../../../node/cli/status/boards-answer.ts';
 
 function stateUnder(version: string): string | undefined {
   const mqtt = { state: 'standby', reason: '', lag: 0, resyncs: 0 };
   const text = JSON.stringify({ askedSid: 1, timeMs: 1, boards: [{ sid: 1, host: 'pi1' }], mqtt });
-  const answers = new Map<number, Answer>([
+  const answers = new Map<number, StatusResponse>([
     [1, { kind: 'boards', boards: decodeBoards(text) ?? assert.fail() }],
     [2, { kind: 'plain', lines: [`Zookeeper version: ${version}`, 'Mode: leader'] }],
   ]);

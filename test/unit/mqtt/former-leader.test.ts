@@ -11,7 +11,7 @@ import { VirtualClock } from '../../helpers/sim/virtual-time.ts';
 const CURSOR = 'picket/cursor';
 
 /** Server 1 leads epoch 1 and has sent a change that the broker has not acknowledged yet. */
-class Bench {
+class Fixture {
   readonly sent: { topic: string; payload: string; onAck: () => void }[] = [];
   readonly clock = new VirtualClock();
   readonly bridge: MqttBridge;
@@ -21,7 +21,7 @@ class Bench {
     const tree = new FakeTree();
     const link: BrokerLink = {
       isUp: true,
-      hasRoom: true,
+      hasCapacity: true,
       start: () => undefined,
       publish: (topic, payload, _isRetained, onAck) => this.sent.push({ topic, payload, onAck }),
       subscribe: (_filter, _qos, onDone) => onDone?.(),
@@ -43,45 +43,45 @@ class Bench {
     });
     this.bridge.restart(tree.zxid);
     this.bridge.lead(1, tree.zxid);
-    this.hear(1, 1, true);
+    this.receiveCursor(1, 1, true);
     tree.observers.add(this.bridge);
     tree.create('/a', 'old');
     this.clock.time.runFor(1);
     assert.ok(this.sent.some(({ topic }) => topic === 'picket/state/a'));
   }
 
-  hear(epoch: number, sid: number, isRetained = false): void {
+  receiveCursor(epoch: number, sid: number, isRetained = false): void {
     const cursor = { zxid: makeZxid(epoch, 0), epoch, sid, isResyncing: false, appliesAcls: true };
     this.events?.onMessage(CURSOR, Buffer.from(encodeCursor(cursor)), isRetained);
   }
 
   /** The number of epoch 1 cursors sent after the change. */
-  get lastWords(): number {
+  get finalCursors(): number {
     const change = this.sent.findLastIndex(({ topic }) => topic === 'picket/event/a');
     return this.sent.slice(change + 1).filter(({ topic }) => topic === CURSOR).length;
   }
 }
 
 test('a deposed leader sends one cursor after its in-flight messages', () => {
-  const bench = new Bench();
-  assert.equal(bench.lastWords, 0);
-  bench.hear(2, 2);
-  bench.hear(2, 2);
-  assert.equal(bench.lastWords, 1);
+  const fixture = new Fixture();
+  assert.equal(fixture.finalCursors, 0);
+  fixture.receiveCursor(2, 2);
+  fixture.receiveCursor(2, 2);
+  assert.equal(fixture.finalCursors, 1);
 });
 
 test('it also does so if it stepped down before seeing the new leader', () => {
-  const bench = new Bench();
-  bench.bridge.unlead();
-  assert.equal(bench.lastWords, 0);
-  bench.hear(2, 2);
-  assert.equal(bench.lastWords, 1);
+  const fixture = new Fixture();
+  fixture.bridge.stopLeading();
+  assert.equal(fixture.finalCursors, 0);
+  fixture.receiveCursor(2, 2);
+  assert.equal(fixture.finalCursors, 1);
 });
 
 test('it sends none if the broker has acknowledged everything', () => {
-  const bench = new Bench();
-  bench.bridge.unlead();
-  for (const { onAck } of bench.sent) onAck();
-  bench.hear(2, 2);
-  assert.equal(bench.lastWords, 0);
+  const fixture = new Fixture();
+  fixture.bridge.stopLeading();
+  for (const { onAck } of fixture.sent) onAck();
+  fixture.receiveCursor(2, 2);
+  assert.equal(fixture.finalCursors, 0);
 });

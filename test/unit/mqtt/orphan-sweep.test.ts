@@ -9,7 +9,7 @@ import { quietLog } from '../../helpers/mqtt/mqtt.ts';
 import { VirtualClock } from '../../helpers/sim/virtual-time.ts';
 
 /** A broker that acknowledges immediately and sends nothing unprompted. */
-class Bench {
+class Fixture {
   readonly znodes = new Set<string>();
   readonly filters = new Set<string>();
   readonly clock = new VirtualClock();
@@ -43,8 +43,8 @@ class Bench {
     this.sweep.listNext();
   }
 
-  hear(path: string): void {
-    this.sweep.heard(
+  receiveState(path: string): void {
+    this.sweep.onMessage(
       `picket/state${path}`,
       Buffer.from(JSON.stringify({ path, czxid: '0x1' })),
       true,
@@ -53,45 +53,45 @@ class Bench {
 }
 
 test('clears the state of a deleted znode and keeps that of an existing one', () => {
-  const bench = new Bench();
-  bench.znodes.add('/b');
-  bench.hear('/a');
-  bench.hear('/b');
-  assert.equal(bench.sweep.takeOrphan(), 'picket/state/a');
-  assert.equal(bench.sweep.takeOrphan(), undefined);
+  const fixture = new Fixture();
+  fixture.znodes.add('/b');
+  fixture.receiveState('/a');
+  fixture.receiveState('/b');
+  assert.equal(fixture.sweep.takeOrphan(), 'picket/state/a');
+  assert.equal(fixture.sweep.takeOrphan(), undefined);
 });
 
 test('a znode that is recreated before its topic is cleared keeps its state', () => {
-  const bench = new Bench();
-  bench.hear('/a');
-  bench.hear('/c');
+  const fixture = new Fixture();
+  fixture.receiveState('/a');
+  fixture.receiveState('/c');
   // Its new state is published before the orphans are taken, so clearing would erase it.
-  bench.znodes.add('/a');
+  fixture.znodes.add('/a');
   assert.deepEqual(
-    [bench.sweep.takeOrphan(), bench.sweep.takeOrphan()],
+    [fixture.sweep.takeOrphan(), fixture.sweep.takeOrphan()],
     ['picket/state/c', undefined],
   );
 });
 
 test('ends once the broker is idle and no orphans remain', () => {
-  const bench = new Bench({ sweepQuietMs: 100 });
-  bench.clock.time.runFor(60);
-  bench.hear('/a');
-  bench.clock.time.runFor(150);
-  assert.equal(bench.sweep.isActive, true);
-  bench.sweep.takeOrphan();
-  bench.clock.time.runFor(150);
-  assert.deepEqual([bench.sweep.isActive, bench.filters.size], [false, 0]);
+  const fixture = new Fixture({ sweepQuietMs: 100 });
+  fixture.clock.time.runFor(60);
+  fixture.receiveState('/a');
+  fixture.clock.time.runFor(150);
+  assert.equal(fixture.sweep.isActive, true);
+  fixture.sweep.takeOrphan();
+  fixture.clock.time.runFor(150);
+  assert.deepEqual([fixture.sweep.isActive, fixture.filters.size], [false, 0]);
 });
 
 test('lists again if there are more orphans than its limit', () => {
-  const bench = new Bench({ sweepOrphansMax: 1, sweepQuietMs: 100 });
-  bench.hear('/a');
-  bench.hear('/b');
-  assert.equal(bench.sweep.takeOrphan(), 'picket/state/a');
-  bench.clock.time.runFor(150);
-  bench.sweep.listNext();
-  assert.deepEqual([bench.sweep.isActive, bench.filters.size], [true, 1]);
-  bench.hear('/b');
-  assert.equal(bench.sweep.takeOrphan(), 'picket/state/b');
+  const fixture = new Fixture({ sweepOrphansMax: 1, sweepQuietMs: 100 });
+  fixture.receiveState('/a');
+  fixture.receiveState('/b');
+  assert.equal(fixture.sweep.takeOrphan(), 'picket/state/a');
+  fixture.clock.time.runFor(150);
+  fixture.sweep.listNext();
+  assert.deepEqual([fixture.sweep.isActive, fixture.filters.size], [true, 1]);
+  fixture.receiveState('/b');
+  assert.equal(fixture.sweep.takeOrphan(), 'picket/state/b');
 });

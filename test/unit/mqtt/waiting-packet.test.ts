@@ -18,7 +18,7 @@ test('a message queued to be sent alone loses its data if the ACL is restricted'
       events = given;
       return {
         isUp: true,
-        hasRoom: true,
+        hasCapacity: true,
         publish: (_topic, payload, _isRetained, onAck) => sent.push({ payload, onAck }),
         subscribe: (_filter, _qos, onDone) => onDone?.(),
         ...{ start() {}, unsubscribe() {}, drop() {}, reconnect() {}, async stop() {} },

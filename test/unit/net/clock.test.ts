@@ -2,7 +2,7 @@ import { systemClock } from '../../../node/net/system-clock.ts';
 import { type ClockUnderTest, clockContract } from '../../contract/clock-contract.ts';
 import { eventually } from '../../helpers/net/ports.ts';
 import { VirtualClock, VirtualTime } from '../../helpers/sim/virtual-time.ts';
-import { SimHost } from '../../sim/world/host.ts';
+import { SimMachine } from '../../sim/world/host.ts';
 import { Crystal, SimClock } from '../../sim/world/sim-clock.ts';
 
 clockContract('real clock', () => ({ clock: systemClock, until: eventually }));
@@ -24,7 +24,7 @@ clockContract('virtual clock', () => {
 for (const rate of [1, 0.5, 1.1]) {
   clockContract(`simulated clock that runs ${rate} times as fast`, () => {
     const time = new VirtualTime();
-    const host = new SimHost(time, '10.0.0.1');
+    const host = new SimMachine(time, '10.0.0.1');
     host.startProcess();
     const clock = new SimClock(host, new Crystal(time, rate), 0);
     return { clock, until: until(time) };
@@ -33,7 +33,7 @@ for (const rate of [1, 0.5, 1.1]) {
 
 clockContract('simulated clock that changes its rate', () => {
   const time = new VirtualTime();
-  const host = new SimHost(time, '10.0.0.1');
+  const host = new SimMachine(time, '10.0.0.1');
   host.startProcess();
   const crystal = new Crystal(time, 1);
   const drift = (atMs: number): void =>

@@ -5,7 +5,7 @@ import { Prng } from '../../../node/core/prng.ts';
 import { decodeGasp, encodeGasp, type Gasp, GaspPort } from '../../../node/net/peer/gasp-port.ts';
 import { RecordingLog } from '../../helpers/net/ports.ts';
 import { VirtualTime } from '../../helpers/sim/virtual-time.ts';
-import { SimHost } from '../../sim/world/host.ts';
+import { SimMachine } from '../../sim/world/host.ts';
 import { Crystal, SimClock } from '../../sim/world/sim-clock.ts';
 import { SimNetwork } from '../../sim/world/sim-network.ts';
 
@@ -56,10 +56,10 @@ class Lan {
     lateMaxMs: 0,
   });
   readonly log = new RecordingLog();
-  readonly heard: Gasp[] = [];
+  readonly received: Gasp[] = [];
 
   async port(sid: number, key = KEY): Promise<GaspPort> {
-    const host = new SimHost(this.time, `10.0.0.${sid}`);
+    const host = new SimMachine(this.time, `10.0.0.${sid}`);
     host.startProcess();
     this.network.add(host);
     const others = [1, 2, 3].filter((other) => other !== sid);
@@ -73,7 +73,7 @@ class Lan {
       network: this.network.of(host),
       timers: new SimClock(host, new Crystal(this.time, 1), 0),
       log: this.log,
-      onGasp: (gasp) => this.heard.push(gasp),
+      onGasp: (gasp) => this.received.push(gasp),
     });
     await port.start();
     return port;
@@ -88,8 +88,8 @@ describe('the gasp port', () => {
     const dying = await lan.port(3);
     dying.announce('hot');
     lan.time.runFor(100);
-    assert.ok(lan.heard.length >= 2, 'of three copies to each of two');
-    for (const gasp of lan.heard) {
+    assert.ok(lan.received.length >= 2, 'of three copies to each of two');
+    for (const gasp of lan.received) {
       assert.deepEqual(gasp, { sid: 3, boot: 'boot 3', reason: 'hot' });
     }
   });
@@ -100,7 +100,7 @@ describe('the gasp port', () => {
     const stranger = await lan.port(3, Buffer.from('another key, of another cluster'));
     stranger.announce('hot');
     lan.time.runFor(100);
-    assert.deepEqual(lan.heard, []);
+    assert.deepEqual(lan.received, []);
     assert.deepEqual(lan.log.lines, [
       'warn: ignored a datagram from 10.0.0.3:3888: not a dying gasp signed with the cluster key',
     ]);
@@ -114,7 +114,7 @@ describe('the gasp port', () => {
     const dying = await lan.port(3, Object.assign(Buffer.from(KEY), { verbatim }));
     dying.announce('hot');
     lan.time.runFor(100);
-    assert.ok(lan.heard.length >= 2);
+    assert.ok(lan.received.length >= 2);
     assert.deepEqual(lan.log.lines, []);
   });
 
@@ -125,6 +125,6 @@ describe('the gasp port', () => {
     const dying = await lan.port(3);
     dying.announce('hot');
     lan.time.runFor(100);
-    assert.deepEqual(lan.heard, []);
+    assert.deepEqual(lan.received, []);
   });
 });

@@ -2,14 +2,14 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { boardFactsOf } from '../../../node/core/boards/board-facts.ts';
-import { decodeFromHost, type ToldReading } from '../../../node/net/local/host-messages.ts';
+import { decodeFromHost, type HostReading } from '../../../node/net/local/host-messages.ts';
 
-function readings(...items: readonly unknown[]): readonly ToldReading[] {
-  const word = decodeFromHost(
+function readings(...items: readonly unknown[]): readonly HostReading[] {
+  const message = decodeFromHost(
     new Map<string, unknown>(Object.entries({ readings: items, type: 'readings' })),
   );
-  assert.equal(word?.type, 'readings');
-  return word.readings;
+  assert.equal(message?.type, 'readings');
+  return message.readings;
 }
 
 describe('readings from the host agent', () => {
@@ -23,16 +23,16 @@ describe('readings from the host agent', () => {
   });
 
   it('never report mains loss because of a missing value', () => {
-    const there = { signal: 'mains', state: 'known', text: 'there' };
+    const present = { signal: 'mains', state: 'known', text: 'there' };
     const values = [undefined, null, '1', Number.NaN, Number.POSITIVE_INFINITY];
-    assert.deepEqual(readings(...values.map((value) => ({ ...there, value }))), []);
+    assert.deepEqual(readings(...values.map((value) => ({ ...present, value }))), []);
   });
 });
 
 describe('board facts', () => {
   it('are limited to a few short strings, whatever the input', () => {
-    const said = { model: 'm'.repeat(200), memory: 8, disk: '', network: 'eth0', colour: 'green' };
-    assert.deepEqual(boardFactsOf(said), { model: 'm'.repeat(120), network: 'eth0' });
+    const reported = { model: 'm'.repeat(200), memory: 8, disk: '', network: 'eth0', colour: 'green' };
+    assert.deepEqual(boardFactsOf(reported), { model: 'm'.repeat(120), network: 'eth0' });
     for (const nothing of [undefined, null, 'model', 5, []]) {
       assert.deepEqual(boardFactsOf(nothing), {});
     }

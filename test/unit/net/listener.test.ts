@@ -6,7 +6,7 @@ import net from 'node:net';
 import { type TestContext, test } from 'node:test';
 import { findListenAddress } from '../../../node/net/listen-address.ts';
 import { Listener, type ListenerOptions } from '../../../node/net/listener.ts';
-import { dial, LOOK_AGAIN_MS, type Names, systemNames } from '../../../node/net/names.ts';
+import { dial, RESOLVE_INTERVAL_MS, type Names, systemNames } from '../../../node/net/names.ts';
 import { bindUdp } from '../../../node/net/system-network.ts';
 import {
   eventually,
@@ -40,7 +40,7 @@ function bench(t: TestContext, more: Partial<ListenerOptions> = {}) {
   });
   t.after(() => void listener.close());
   const nextAttempt = async (): Promise<void> => {
-    timers.advance(LOOK_AGAIN_MS);
+    timers.advance(RESOLVE_INTERVAL_MS);
     await eventually('the attempt to finish', () => timers.pendingCount + failures.length > 0);
   };
   const address = (): unknown => Object(server.address()).address;
@@ -50,13 +50,13 @@ function bench(t: TestContext, more: Partial<ListenerOptions> = {}) {
 test('waits for a name and then for its address, with one warning', async (t) => {
   const { table, log, listener, nextAttempt, address } = bench(t);
   await listener.start();
-  assert.match(listener.waitsFor ?? '', /is not known/);
+  assert.match(listener.pendingReason ?? '', /is not known/);
   table[HOST] = ['127.0.0.9'];
   for (let count = 0; count < 5; count += 1) await nextAttempt();
-  assert.match(listener.waitsFor ?? '', /\(127\.0\.0\.9\) is not an address of this machine/);
+  assert.match(listener.pendingReason ?? '', /\(127\.0\.0\.9\) is not an address of this machine/);
   table[HOST] = ['127.0.0.9', '127.0.0.1'];
   await nextAttempt();
-  assert.deepEqual([address(), listener.waitsFor, log.count(/^warn/)], ['127.0.0.1', null, 1]);
+  assert.deepEqual([address(), listener.pendingReason, log.count(/^warn/)], ['127.0.0.1', null, 1]);
 });
 
 test('a port follows its name, keeps its connections, and survives a failed lookup', async (t) => {
@@ -69,7 +69,7 @@ test('a port follows its name, keeps its connections, and survives a failed look
   await eventually('the first echo', () => client.received.length === 1);
   delete table[HOST];
   await nextAttempt();
-  assert.deepEqual([address(), listener.waitsFor], ['127.0.0.1', null]);
+  assert.deepEqual([address(), listener.pendingReason], ['127.0.0.1', null]);
   table[HOST] = ['127.0.0.2'];
   await nextAttempt();
   assert.equal(address(), '127.0.0.2');
@@ -86,7 +86,7 @@ test('an unresponsive name server does not block startup, and a closed port stay
   const started = listener.start();
   timers.advance(2000);
   await started;
-  assert.match(listener.waitsFor ?? '', /name server has not responded/);
+  assert.match(listener.pendingReason ?? '', /name server has not responded/);
   await listener.close();
   answer(['127.0.0.1']);
   await new Promise(setImmediate);
@@ -131,7 +131,7 @@ test('the listen address chosen for a name', async () => {
     ['many', [], '10.0.0.2', '10.0.0.2'],
   ] as const) {
     const found = await findListenAddress(host, others, names, present);
-    assert.equal(found.isThere && found.address, expected, `${host} beside ${others}`);
+    assert.equal(found.isAvailable && found.address, expected, `${host} beside ${others}`);
   }
 });
 
@@ -142,7 +142,7 @@ test('datagrams follow a name, even to the other address family', { skip: noIpv6
     new ManualTimers(),
     { host: 'pi', port },
   ];
-  const heard = new Set<string>();
+  const received = new Set<string>();
   const sender = await bindUdp(
     { host: '127.0.0.1', port: 0 },
     [to],
@@ -152,13 +152,13 @@ test('datagrams follow a name, even to the other address family', { skip: noIpv6
   );
   t.after(() => sender.close());
   for (const host of ['127.0.0.1', '::1', '127.0.0.2']) {
-    const receiver = await bindUdp({ host, port }, [], () => heard.add(host));
+    const receiver = await bindUdp({ host, port }, [], () => received.add(host));
     t.after(() => receiver.close());
     if (!table.pi.includes(host)) table.pi = [host];
     await eventually(`a datagram at ${host}`, () => {
-      timers.advance(LOOK_AGAIN_MS);
+      timers.advance(RESOLVE_INTERVAL_MS);
       sender.send(Buffer.from('x'), to);
-      return heard.has(host);
+      return received.has(host);
     });
   }
 });

@@ -2,7 +2,7 @@ import { Prng } from '../../../node/core/prng.ts';
 import { datagramContract } from '../../contract/datagram-contract.ts';
 import { type NetworkUnderTest, networkContract } from '../../contract/network-contract.ts';
 import { VirtualTime } from '../../helpers/sim/virtual-time.ts';
-import { SimHost } from '../../sim/world/host.ts';
+import { SimMachine } from '../../sim/world/host.ts';
 import { SimNetwork } from '../../sim/world/sim-network.ts';
 
 const CALM_MS = 10_000;
@@ -11,10 +11,10 @@ const EVENTS_MAX = 100_000;
 
 function make(seed: number): NetworkUnderTest {
   const time = new VirtualTime();
-  const temper = { delayMaxMs: 5, lateOneIn: 10, lateMaxMs: 300 };
-  const network = new SimNetwork(time, new Prng(seed), temper);
+  const delays = { delayMaxMs: 5, lateOneIn: 10, lateMaxMs: 300 };
+  const network = new SimNetwork(time, new Prng(seed), delays);
   const [server, client] = ['10.0.0.1', '10.0.0.2'].map((address) => {
-    const host = new SimHost(time, address);
+    const host = new SimMachine(time, address);
     host.startProcess();
     network.add(host);
     return network.of(host);
@@ -32,7 +32,7 @@ function make(seed: number): NetworkUnderTest {
         if (isOver && !condition()) throw new Error(`never: ${what}`);
       }
     },
-    calm: async () => time.runFor(CALM_MS),
+    settle: async () => time.runFor(CALM_MS),
   };
 }
 

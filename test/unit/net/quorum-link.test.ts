@@ -25,28 +25,28 @@ function delivered(
   bytes: Uint8Array | readonly Uint8Array[],
   onMessage: (link: QuorumLink) => void = () => undefined,
 ): string[] {
-  const said: string[] = [];
+  const events: string[] = [];
   const unexpected = (): never => assert.fail('unexpected');
   const socket = new LateSocket();
   const stream = { from: 'leader', packetBytesMax: 1000, newImage: unexpected } as const;
   const limits = { outboundBytesMax: 1000, packetBytesMax: 1000 };
   new QuorumLink(1, socket, stream, limits, {
     onMessage: (from, message) => {
-      const run = message.type === 'proposal' ? message.run : undefined;
+      const run = message.type === 'proposal' ? message.batch : undefined;
       const zxids = run?.map(({ zxid }) => zxid) ?? ('zxid' in message ? [message.zxid] : []);
-      said.push(`${message.type} ${zxids.join(' ')}`);
+      events.push(`${message.type} ${zxids.join(' ')}`);
       onMessage(from);
     },
-    onFail: (_link, reason) => said.push(reason.replace(/:.*/, '')),
+    onFail: (_link, reason) => events.push(reason.replace(/:.*/, '')),
     onDown: () => undefined,
-    onActive: () => said.push('active'),
+    onActive: () => events.push('active'),
     onDirty: unexpected,
     onClosed: () => undefined,
-    afterTurn: unexpected,
+    afterIteration: unexpected,
     nowMs: () => 0,
   });
   for (const chunk of [bytes].flat()) socket.emit('data', Buffer.from(chunk));
-  return said;
+  return events;
 }
 
 function packets(...messages: readonly ZabMessage[]): Buffer {

@@ -12,16 +12,16 @@ test('an unhealthy process stops sending watchdog heartbeats', { skip }, async (
   const timers = new ManualTimers();
   const env = { ...process.env, ...socket.environment(3000) };
   const manager = ServiceManager.open(new RecordingLog(), env);
-  let isWell = true;
-  manager?.watch(timers, () => isWell);
-  await socket.heard.waitFor(/WATCHDOG=1/);
+  let isHealthy = true;
+  manager?.startWatchdog(timers, () => isHealthy);
+  await socket.listener.waitFor(/WATCHDOG=1/);
   timers.advance(1000);
-  await socket.heard.waitFor(/WATCHDOG=1/);
-  isWell = false;
+  await socket.listener.waitFor(/WATCHDOG=1/);
+  isHealthy = false;
   timers.advance(1000);
   manager?.stopping();
-  await socket.heard.waitFor(/STOPPING=1/);
-  assert.equal(socket.heard.output.split('WATCHDOG=1').length - 1, 2);
+  await socket.listener.waitFor(/STOPPING=1/);
+  assert.equal(socket.listener.output.split('WATCHDOG=1').length - 1, 2);
   assert.equal(timers.pendingCount, 0);
   await socket.close();
 });
@@ -44,12 +44,12 @@ test('a status is one short line, sent once, and the first exit reason is kept',
   const log = new RecordingLog();
   const manager = ServiceManager.open(log, { ...process.env, ...socket.environment(0) });
   for (const text of ['Leading', 'Leading', 'x'.repeat(5000)]) manager?.status(text);
-  manager?.ended(2, 'one mistake\nand another');
+  manager?.exited(2, 'one mistake\nand another');
   manager?.status('Looking for a leader');
   manager?.stopping();
   await manager?.close();
-  await socket.heard.waitFor(/STOPPING=1/);
-  assert.deepEqual(socket.heard.output.match(/(?<=^STATUS=).*/gm), [
+  await socket.listener.waitFor(/STOPPING=1/);
+  assert.deepEqual(socket.listener.output.match(/(?<=^STATUS=).*/gm), [
     'Leading',
     'x'.repeat(900),
     'Exited with code 2: one mistake and another',

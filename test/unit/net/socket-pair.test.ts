@@ -11,6 +11,6 @@ connectionContract('socket pair', () => {
     host: '10.0.0.1',
     clientHost: '10.0.0.1',
     until: eventually,
-    calm: () => turns(),
+    settle: () => turns(),
   };
 });

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { OpCode } from '../../../node/core/request/op-code.ts';
-import { TurnLine } from '../../../node/net/client/read-scheduler.ts';
+import { ReadScheduler } from '../../../node/net/client/read-scheduler.ts';
 import { ClientBench } from '../../helpers/clients/client-bench.ts';
 
 const FRAME_MS = 20;
@@ -9,11 +9,11 @@ const FRAME_MS = 20;
 /** Simulates connections whose frames take 20 ms each, and records the processing order. */
 class Bench {
   private nowMs = 0;
-  private afterTurn: (() => void)[] = [];
-  private readonly line = new TurnLine({
+  private afterIteration: (() => void)[] = [];
+  private readonly scheduler = new ReadScheduler({
     nowMs: () => this.nowMs,
     after: () => assert.fail('the scheduler uses no timers'),
-    afterTurn: (action) => this.afterTurn.push(action),
+    afterIteration: (action) => this.afterIteration.push(action),
   });
   private done = '';
 
@@ -22,7 +22,7 @@ class Bench {
     let left = frames;
     const deliver = () => {
       for (; left > 0; left -= 1) {
-        if (this.line.isLong) return this.line.join(deliver);
+        if (this.scheduler.mustDefer) return this.scheduler.defer(deliver);
         this.nowMs += FRAME_MS;
         this.done += name;
       }
@@ -32,10 +32,10 @@ class Bench {
 
   /** Completes the iteration, and returns the connections whose frames it processed. */
   end(): string {
-    const { done, afterTurn } = this;
+    const { done, afterIteration } = this;
     this.done = '';
-    this.afterTurn = [];
-    for (const action of afterTurn) action();
+    this.afterIteration = [];
+    for (const action of afterIteration) action();
     return done;
   }
 }
@@ -72,7 +72,7 @@ test("a client's slow requests continue in a later iteration", () => {
   const bench = slowBench();
   const caller = bench.caller();
   for (const xid of [1, 2, 3, 4, 5]) {
-    caller.ask(xid, { type: OpCode.exists, path: '/a', watch: false });
+    caller.send(xid, { type: OpCode.exists, path: '/a', watch: false });
   }
   assert.deepEqual(caller.replies(), ['1@2']);
   bench.clock.time.runFor(0);
@@ -83,12 +83,12 @@ test("a client's slow requests continue in a later iteration", () => {
 test('deferred requests are still processed after the client disconnects', () => {
   const bench = slowBench();
   const caller = bench.caller();
-  for (const xid of [1, 2]) caller.ask(xid, { type: OpCode.exists, path: '/a', watch: false });
+  for (const xid of [1, 2]) caller.send(xid, { type: OpCode.exists, path: '/a', watch: false });
   // The C client's zookeeper_close does not wait for the reply.
-  caller.ask(3, { type: OpCode.closeSession });
+  caller.send(3, { type: OpCode.closeSession });
   caller.socket.emit('end');
-  assert.deepEqual(bench.asked, [], 'the request is still deferred');
+  assert.deepEqual(bench.forwarded, [], 'the request is still deferred');
   bench.clock.time.runFor(0);
-  assert.deepEqual(bench.asked, [`3:${OpCode.closeSession}`]);
+  assert.deepEqual(bench.forwarded, [`3:${OpCode.closeSession}`]);
   assert.ok(!caller.isOpen);
 });

@@ -53,21 +53,21 @@ test('when overfull, it finds the learner with the most queued bytes and drops i
   const window = windowOf();
   window.proposed(1, 100);
   const kept: number[] = [];
-  for (const [asker, bytes] of [
+  for (const [origin, bytes] of [
     [null, 500],
     [1, 200],
     [2, 150],
     [1, 10],
     [2, 150],
   ] as const) {
-    window.admit(asker, bytes, () => kept.push(bytes));
+    window.admit(origin, bytes, () => kept.push(bytes));
   }
   assert.equal(window.isOverfull, true);
-  assert.equal(window.greediest(), 2);
+  assert.equal(window.heaviestLearner(), 2);
   window.drop(2);
   assert.equal(window.isOverfull, false);
   window.applied(1);
   for (let act = window.next(); act !== null; act = window.next()) act();
   assert.deepEqual(kept, [500, 200, 10]);
-  assert.equal(window.greediest(), undefined);
+  assert.equal(window.heaviestLearner(), undefined);
 });

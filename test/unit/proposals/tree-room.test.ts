@@ -7,7 +7,7 @@ import { ErrorCode } from '../../../node/core/request/error-code.ts';
 import { Preparer } from '../../../node/core/request/prepare.ts';
 import type { WriteRequest } from '../../../node/core/request/requests.ts';
 import { DataTree } from '../../../node/core/tree/data-tree.ts';
-import { TreeRoom } from '../../../node/proposals/tree-room.ts';
+import { TreeLimit } from '../../../node/proposals/tree-room.ts';
 import { VirtualClock } from '../../helpers/sim/virtual-time.ts';
 import { create, errOf, header, multi, remove, setData } from '../../helpers/tree/tree-driver.ts';
 
@@ -25,8 +25,8 @@ class Leader {
       this.warnings.push(message);
     };
     const log = { debug: ignore, info: ignore, warn, error: ignore };
-    const room = new TreeRoom(BYTES_MAX, this.clock, log);
-    this.preparer = new Preparer(this.tree, { skipAcl: true, isTreeFull: (t) => room.isFull(t) });
+    const limit = new TreeLimit(BYTES_MAX, this.clock, log);
+    this.preparer = new Preparer(this.tree, { skipAcl: true, isTreeFull: (t) => limit.isFull(t) });
   }
 
   write(request: WriteRequest): number {

@@ -48,7 +48,7 @@ it('a mark persists until the server is resynchronized, and the copy is kept', (
   disk.removeSync('/log/journal/1');
   assert.equal(new Quarantine({ disk, ...DIRS }).open(), true);
   assertCopied(disk);
-  next.resynchronised();
+  next.markResynchronized();
   assert.equal(new Quarantine({ disk, ...DIRS }).open(), false);
   assert.equal(read(disk, '/data/diverged/resynchronised'), 'it differs\n');
 });
@@ -58,7 +58,7 @@ it('a second divergence replaces the first', () => {
   const first = new Quarantine({ disk, ...DIRS });
   first.mark('once');
   first.open();
-  first.resynchronised();
+  first.markResynchronized();
   write(disk, '/log/journal', '3', 'more');
   disk.removeSync('/data/snapshots/2');
   const second = new Quarantine({ disk, ...DIRS });

@@ -88,7 +88,7 @@ test('a long journal yields the whole tree but only the newest transactions', ()
   assert.equal(found.outstanding, PENDING);
 });
 
-class Taken implements CommittedSink {
+class RecordingSink implements CommittedSink {
   begun: Zxid | null = null;
   readonly txns: string[] = [];
 
@@ -107,7 +107,7 @@ function textOf({ zxid, txn }: HistoryEntry): string {
 }
 
 test('the sink receives exactly the committed part of the history, after any crash', () => {
-  let handedOn = 0;
+  let delivered = 0;
   for (let seed = 1; seed <= 60; seed += 1) {
     const disk = new SimDisk();
     disk.failAt(100 + 10 * seed, { type: 'crash' });
@@ -119,13 +119,13 @@ test('the sink receives exactly the committed part of the history, after any cra
       return reading;
     };
     const { history } = read();
-    const taken = new Taken();
+    const taken = new RecordingSink();
     const rest = read(taken).history;
     const count = history.txns.filter(({ zxid }) => zxid <= history.committed).length;
     assert.equal(taken.begun, history.snapshotZxid);
     assert.deepEqual(taken.txns, history.txns.slice(0, count).map(textOf));
     assert.deepEqual(rest, { ...history, txns: history.txns.slice(count) });
-    handedOn += count;
+    delivered += count;
   }
-  assert.ok(handedOn > 100, `${handedOn} transactions`);
+  assert.ok(delivered > 100, `${delivered} transactions`);
 });

@@ -196,7 +196,7 @@ test("a leader's tree keeps the ages of known znodes, and new ones start at zero
 });
 
 test('a tree from another ensemble does not inherit ages', () => {
-  const stranger = (zxid: number): DataTree => {
+  const foreignTree = (zxid: number): DataTree => {
     const other = new TreeDriver();
     while (other.tree.lastZxid < zxid - 1) other.write(create(`/n${other.tree.lastZxid}`));
     const peer = new Peer();
@@ -207,7 +207,7 @@ test('a tree from another ensemble does not inherit ages', () => {
   const peer = new Peer();
   for (let i = 0; i < 10; i += 1) peer.lease(`/own${i}`);
   peer.serve(HOUR);
-  peer.take(stranger(5));
+  peer.take(foreignTree(5));
   assert.equal(peer.ages.ageOf(5), 0);
   peer.serve(SECOND);
   assert.equal(peer.ages.ageOf(peer.lease('/more')), 0, 'a reused zxid has no age');

@@ -1,22 +1,22 @@
 import assert from 'node:assert/strict';
 import { beforeEach, it } from 'node:test';
 import type { JournalRecord } from '../../../node/core/zab/journal-record.ts';
-import { TurnAppends } from '../../../node/replica/turn-appends.ts';
+import { AppendBatcher } from '../../../node/replica/turn-appends.ts';
 
 let appended: { records: readonly JournalRecord[]; committed: number; onDurable: () => void }[];
 let durable: number[];
-let turn: (() => void)[];
-let appends: TurnAppends;
+let deferred: (() => void)[];
+let appends: AppendBatcher;
 
 beforeEach(() => {
   appended = [];
   durable = [];
-  turn = [];
-  appends = new TurnAppends({
+  deferred = [];
+  appends = new AppendBatcher({
     journal: {
       append: (records, committed, onDurable) => appended.push({ records, committed, onDurable }),
     },
-    defer: (run) => turn.push(run),
+    defer: (run) => deferred.push(run),
     onDurable: (token) => durable.push(token),
   });
 });
@@ -30,14 +30,14 @@ function add(token: number, bytes = 10): JournalRecord {
 it('batches the transactions of one iteration and reports only the last token', () => {
   const records = [add(1), add(2), add(3)];
   assert.equal(appended.length, 0);
-  assert.equal(turn.length, 1);
-  turn.pop()?.();
+  assert.equal(deferred.length, 1);
+  deferred.pop()?.();
   assert.deepEqual(appended[0]?.records, records);
   assert.equal(appended[0]?.committed, 2);
   appended[0]?.onDurable();
   assert.deepEqual(durable, [3]);
   add(4);
-  assert.equal(turn.length, 1);
+  assert.equal(deferred.length, 1);
 });
 
 it('keeps the order and reports the token of every record that is not a transaction', () => {
@@ -46,7 +46,7 @@ it('keeps the order and reports the token of every record that is not a transact
   appends.add({ records: [{ type: 'promise', epoch: 2 }], committed: 0, token: 3 });
   add(4);
   add(5);
-  turn.pop()?.();
+  deferred.pop()?.();
   assert.deepEqual(
     appended.map(({ records }) => records.map(({ type }) => type)),
     [['txn', 'txn', 'promise', 'txn', 'txn']],

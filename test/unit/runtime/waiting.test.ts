@@ -2,13 +2,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ServerSpec } from '../../../node/config/peer-config.ts';
-import { FORGETFUL_ZXID, NO_VOTE, PeerState } from '../../../node/core/zab/election/vote.ts';
+import { AMNESIAC_ZXID, NO_VOTE, PeerState } from '../../../node/core/zab/election/vote.ts';
 import { MembershipMemory } from '../../../node/core/zab/membership-memory.ts';
 import { MajorityVerifier } from '../../../node/core/zab/quorum-verifier.ts';
 import { quotaWarner } from '../../../node/proposals/quota-warnings.ts';
 import { SlowFlushes } from '../../../node/runtime/waiting/slow-flushes.ts';
 import type { WaitingPeer } from '../../../node/runtime/waiting/wait-reason.ts';
-import { WaitWatch } from '../../../node/runtime/waiting/wait-watch.ts';
+import { WaitMonitor } from '../../../node/runtime/waiting/wait-watch.ts';
 import { RecordingLog } from '../../helpers/net/ports.ts';
 import { VirtualClock } from '../../helpers/sim/virtual-time.ts';
 
@@ -23,7 +23,7 @@ const NO_CONFLICT = { ensembleId: null, foreignServers: [], isOutvoted: false, r
 function waiting(more: Partial<WaitingPeer> = {}, remembered = '1:2:3', obstacle?: string) {
   const [clock, log, counts] = [new VirtualClock(), new RecordingLog(), { redials: 0 }];
   const members = new MembershipMemory(1, verifier, [remembered], () => 0);
-  const watch = new WaitWatch({
+  const watch = new WaitMonitor({
     config: {
       sid: 1,
       file: 'zoo.cfg',
@@ -38,22 +38,22 @@ function waiting(more: Partial<WaitingPeer> = {}, remembered = '1:2:3', obstacle
       verifier,
       members,
       leaderSid: -1,
-      believesNew: false,
+      assumesFirstStart: false,
       mayVote: true,
       ...NO_CONFLICT,
       ...more,
     },
-    heldBackBy: () => obstacle ?? null,
+    blockedBy: () => obstacle ?? null,
     redial: () => counts.redials++,
-    onLooked: () => undefined,
+    onPolled: () => undefined,
   });
   watch.begin();
-  const hear = (from: number, zxid = 1): string => {
+  const receiveVote = (from: number, zxid = 1): string => {
     const vote = { ...NO_VOTE, zxid, state: PeerState.looking, electionEpoch: 1 };
-    watch.hears({ type: 'notification', from, notification: { ...vote, version: 2, config: '' } });
+    watch.onInput({ type: 'notification', from, notification: { ...vote, version: 2, config: '' } });
     return watch.reason ?? '';
   };
-  return { watch, time: clock.time, log, counts, hear };
+  return { watch, time: clock.time, log, counts, receiveVote };
 }
 
 test('an isolated server warns after three seconds, then every ten minutes, and redials', () => {
@@ -77,33 +77,33 @@ test('a server without its address logs that it is not serving, even if a port h
 });
 
 test('a link that flaps for an hour produces twelve log lines', () => {
-  const { watch, time, log, hear } = waiting();
+  const { watch, time, log, receiveVote } = waiting();
   for (let count = 0; count < 1800; count += 1) {
-    hear(2);
+    receiveVote(2);
     time.runFor(1000);
-    watch.hears({ type: 'electionLink', sid: 2, isUp: false });
+    watch.onInput({ type: 'electionLink', sid: 2, isUp: false });
     time.runFor(1000);
   }
   assert.equal(log.lines.length, 12);
 });
 
 test('an unplugged server is reported missing, although its connection is open', () => {
-  const { watch, time, hear } = waiting();
-  hear(2);
+  const { watch, time, receiveVote } = waiting();
+  receiveVote(2);
   watch.end();
   time.runFor(5000);
   watch.begin();
-  assert.match(hear(3), /^2 of 3 .*missing: server 2 \(pi2\)$/);
+  assert.match(receiveVote(3), /^2 of 3 .*missing: server 2 \(pi2\)$/);
   time.runFor(90_000);
   assert.match(watch.reason ?? '', /^1 of 3/);
 });
 
 test('the reason explains why a reachable majority is not enough', () => {
-  assert.match(waiting({ believesNew: true }).hear(2), /new ensemble waits for all.*server 3/);
-  assert.match(waiting().hear(2, FORGETFUL_ZXID), /server 2 cannot vote/);
-  assert.match(waiting({ mayVote: false }).hear(2), /server 1 cannot vote/);
-  assert.match(waiting({}, '1:2:3:4:5').hear(2), /majority of the previous voters 1, 2, 3, 4, 5/);
-  assert.match(waiting({ leaderSid: 2 }).hear(2), /quorum port of leader 2/);
+  assert.match(waiting({ assumesFirstStart: true }).receiveVote(2), /new ensemble waits for all.*server 3/);
+  assert.match(waiting().receiveVote(2, AMNESIAC_ZXID), /server 2 cannot vote/);
+  assert.match(waiting({ mayVote: false }).receiveVote(2), /server 1 cannot vote/);
+  assert.match(waiting({}, '1:2:3:4:5').receiveVote(2), /majority of the previous voters 1, 2, 3, 4, 5/);
+  assert.match(waiting({ leaderSid: 2 }).receiveVote(2), /quorum port of leader 2/);
 });
 
 test('slow flushes are logged once a minute, much slower ones immediately, a hung one once', () => {

@@ -17,7 +17,7 @@ test('the host agent of server 0 skips sequence number 0, which marks a report',
     timers: new ManualTimers(),
     log: new RecordingLog(),
     ports: { open: async () => port, random: () => 65_535 / 65_536 },
-    onFell: () => undefined,
+    onPowerLoss: () => undefined,
     onState: () => undefined,
   });
   link.start();

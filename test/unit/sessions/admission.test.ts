@@ -26,7 +26,7 @@ test('a pending write with the same cxid as one of an earlier connection is ambi
     id: SESSION,
     pendingWrites: () => cxids.map((cxid) => ({ cxid, bytes: 10 })).values(),
   });
-  admission.orphanBegun(SESSION, 2, 10);
+  admission.orphanStarted(SESSION, 2, 10);
   assert.equal(admission.isAmbiguous(waitingFor(1, 2)), true);
   assert.equal(admission.isAmbiguous(waitingFor(1, 3)), false);
   assert.equal(admission.applied(SESSION, 2), true);

@@ -301,10 +301,10 @@ test('close settles if the server does not respond, and rejects in-flight reques
 test('close settles before and during the first connection', async () => {
   const idle = open();
   await idle.close();
-  const dialling = open();
-  const connecting = dialling.connect();
+  const dialing = open();
+  const connecting = dialing.connect();
   await server.connection();
-  await Promise.all([dialling.close(), rejectsWith(connecting, 'SessionExpired')]);
+  await Promise.all([dialing.close(), rejectsWith(connecting, 'SessionExpired')]);
 });
 
 test('without any server, requests and connect give up after a session timeout', async () => {

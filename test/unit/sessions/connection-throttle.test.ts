@@ -60,9 +60,9 @@ test('kinds of handshakes have weights', () => {
 });
 
 test('BLUE: the drop chance grows while the bucket stays empty', () => {
-  let dice = 0.5;
+  let random = 0.5;
   const rules = { ...RULES, tokens: 2, fillTimeMs: 1000, freezeTimeMs: 50, dropIncrease: 0.4 };
-  const throttle = new ConnectionThrottle(rules, 0, () => dice);
+  const throttle = new ConnectionThrottle(rules, 0, () => random);
   assert.equal(admitted(throttle, 2, 0), 2);
   assert.equal(throttle.dropChance, 0);
   throttle.admit('global', 51);
@@ -72,25 +72,25 @@ test('BLUE: the drop chance grows while the bucket stays empty', () => {
   assert.equal(throttle.dropChance, 0.4);
   throttle.admit('global', 152);
   assert.equal(throttle.dropChance, 0.8);
-  dice = 0.9;
+  random = 0.9;
   throttle.admit('global', 203);
   assert.equal(throttle.dropChance, 1);
-  dice = 0.99;
+  random = 0.99;
   assert.equal(throttle.admit('global', 2300), false, 'though there are tokens');
 });
 
 test('BLUE: the drop chance shrinks while the bucket is mostly full', () => {
-  let dice = 0.99;
+  let random = 0.99;
   const rules = {
     ...RULES,
     ...{ tokens: 4, fillTimeMs: 1000, fillCount: 4, freezeTimeMs: 10, dropIncrease: 0.5 },
     ...{ dropDecrease: 0.3, decreaseRatio: 0.5 },
   };
-  const throttle = new ConnectionThrottle(rules, 0, () => dice);
+  const throttle = new ConnectionThrottle(rules, 0, () => random);
   admitted(throttle, 4, 0);
   throttle.admit('global', 11);
   assert.equal(throttle.dropChance, 0.5);
-  dice = 0.1;
+  random = 0.1;
   assert.equal(throttle.admit('global', 2000), false);
   assert.ok(Math.abs(throttle.dropChance - 0.2) < 1e-9);
   throttle.admit('global', 2011);

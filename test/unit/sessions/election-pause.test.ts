@@ -9,7 +9,7 @@ import { CreateMode, type Request } from '../../../node/core/request/requests.ts
 import type { Txn } from '../../../node/core/tree/txn.ts';
 import { ClientBench, OPEN, TIMEOUT_MS } from '../../helpers/clients/client-bench.ts';
 
-const PATIENCE_MS = 3000;
+const PAUSE_MS = 3000;
 const SET: Request = { type: OpCode.setData, path: '/a', data: null, version: -1 };
 const SYNC: Request = { type: OpCode.sync, path: '/a' };
 const READ: Request = { type: OpCode.exists, path: '/a', watch: false };
@@ -18,15 +18,15 @@ const CLOSE: Request = { type: OpCode.closeSession };
 test('writes in the new history get replies, and the rest are resent in order', () => {
   const bench = new ClientBench();
   const caller = bench.caller();
-  for (const xid of [1, 2]) caller.ask(xid, SET);
-  caller.ask(3, SYNC);
-  caller.ask(4, SET);
-  caller.ask(5, READ);
+  for (const xid of [1, 2]) caller.send(xid, SET);
+  caller.send(3, SYNC);
+  caller.send(4, SET);
+  caller.send(5, READ);
   bench.lose();
   bench.found(caller, 1, 1);
   assert.deepEqual(caller.replies(), ['1@3']);
   bench.gain();
-  assert.deepEqual(bench.asked, ['2:5', 'sync 3', '4:5']);
+  assert.deepEqual(bench.forwarded, ['2:5', 'sync 3', '4:5']);
   bench.found(caller, 2, 2);
   bench.clients.syncDone();
   bench.found(caller, 4, 3);
@@ -37,18 +37,18 @@ test('writes in the new history get replies, and the rest are resent in order', 
 test('a write in flight during two leader failures is not sent to a third leader', () => {
   const bench = new ClientBench();
   const [caller, other, late] = [bench.caller(), bench.caller(), bench.caller()];
-  for (const one of [caller, other]) one.ask(1, SET);
+  for (const one of [caller, other]) one.send(1, SET);
   bench.lose();
   bench.gain();
-  assert.deepEqual(bench.asked, ['1:5', '1:5']);
+  assert.deepEqual(bench.forwarded, ['1:5', '1:5']);
   bench.found(other, 1, 1);
   // These two writes are first sent to the second leader.
-  other.ask(2, SET);
-  late.ask(1, SET);
+  other.send(2, SET);
+  late.send(1, SET);
   bench.lose();
   bench.gain();
   assert.deepEqual([caller.isOpen, other.isOpen, late.isOpen], [false, true, true]);
-  assert.deepEqual(bench.asked, ['2:5', '1:5']);
+  assert.deepEqual(bench.forwarded, ['2:5', '1:5']);
   assert.equal(bench.clients.outstanding, 2);
 });
 
@@ -61,7 +61,7 @@ test('a write from an earlier connection through another server completes no req
     const known = bench.replica.tree.lastZxid + 1;
     if (!isObserver) bench.lastLogged = known;
     const caller = bench.resume(before, isObserver ? known : undefined);
-    caller.ask(1, SET);
+    caller.send(1, SET);
     bench.found(caller, 1, 1);
     assert.deepEqual(caller.replies(), []);
     bench.found(caller, 1, 2);
@@ -72,11 +72,11 @@ test('a write from an earlier connection through another server completes no req
 test('a late proposal from the previous connection completes no request', () => {
   const bench = new ClientBench();
   const before = bench.caller();
-  before.ask(1, SET);
+  before.send(1, SET);
   before.socket.destroy();
   bench.clock.time.runFor(1);
   const caller = bench.resume(before);
-  caller.ask(1, SET);
+  caller.send(1, SET);
   bench.found(caller, 1, 1);
   assert.deepEqual(caller.replies(), []);
   bench.found(caller, 1, 2);
@@ -87,13 +87,13 @@ test('no replies are sent without a leader, and all are sent in order afterwards
   const bench = new ClientBench();
   const caller = bench.caller();
   bench.lose();
-  caller.ask(1, READ);
-  caller.ask(2, SET);
-  caller.ask(3, READ);
+  caller.send(1, READ);
+  caller.send(2, SET);
+  caller.send(3, READ);
   assert.deepEqual(caller.replies(), []);
   bench.gain();
   assert.deepEqual(caller.replies(), ['1@2']);
-  assert.deepEqual(bench.asked, ['2:5']);
+  assert.deepEqual(bench.forwarded, ['2:5']);
   bench.found(caller, 2, 1);
   assert.deepEqual(caller.replies(), ['2@3', '3@3']);
 });
@@ -101,65 +101,65 @@ test('no replies are sent without a leader, and all are sent in order afterwards
 test('a sync before a committed write completes, with the state before the write', () => {
   const bench = new ClientBench();
   const caller = bench.caller();
-  caller.ask(1, SYNC);
-  caller.ask(2, READ);
-  caller.ask(3, SET);
+  caller.send(1, SYNC);
+  caller.send(2, READ);
+  caller.send(3, SET);
   bench.lose();
   bench.found(caller, 3, 1);
   assert.deepEqual(caller.replies(), ['1@2', '2@2', '3@3']);
   bench.gain();
-  assert.deepEqual(bench.asked, []);
+  assert.deepEqual(bench.forwarded, []);
 });
 
 test('in the same epoch a sync is sent first, because proposals may still be in flight', () => {
   const bench = new ClientBench();
   const caller = bench.caller();
-  for (const xid of [1, 2]) caller.ask(xid, SET);
+  for (const xid of [1, 2]) caller.send(xid, SET);
   bench.lose();
   bench.gain(false);
-  assert.deepEqual(bench.asked, ['sync 0']);
+  assert.deepEqual(bench.forwarded, ['sync 0']);
   bench.found(caller, 1, 1);
   bench.clients.syncDone();
   bench.clock.time.runFor(0);
-  assert.deepEqual(bench.asked, ['sync 0', '2:5']);
+  assert.deepEqual(bench.forwarded, ['sync 0', '2:5']);
   assert.deepEqual(caller.replies(), ['1@3']);
 });
 
 test('connections close if the leader may still read from the lost link', () => {
   const bench = new ClientBench();
   const caller = bench.caller();
-  caller.ask(1, SET);
+  caller.send(1, SET);
   bench.lose();
   bench.gain(false, false);
-  assert.deepEqual([caller.isOpen, bench.asked], [false, []]);
+  assert.deepEqual([caller.isOpen, bench.forwarded], [false, []]);
   bench.caller();
 });
 
 test('connections close if a snapshot replaces the tree', () => {
   const bench = new ClientBench();
   const caller = bench.caller();
-  caller.ask(1, SET);
+  caller.send(1, SET);
   bench.lose();
   bench.clients.treeReplaced();
   bench.gain();
-  assert.deepEqual([caller.isOpen, bench.asked], [false, []]);
+  assert.deepEqual([caller.isOpen, bench.forwarded], [false, []]);
 });
 
 test('writes are not resent for a session that has moved to another server', () => {
   const bench = new ClientBench();
   const [mover, other] = [bench.caller(), bench.caller()];
-  for (const caller of [mover, other]) caller.ask(5, SET);
+  for (const caller of [mover, other]) caller.send(5, SET);
   bench.lose();
   bench.found(mover, 6, 1);
   bench.gain();
   assert.deepEqual([mover.isOpen, other.isOpen], [false, true]);
-  assert.deepEqual(bench.asked, ['5:5']);
+  assert.deepEqual(bench.forwarded, ['5:5']);
 });
 
 test('a closeSession is found in the history, resent, or caused by expiry', () => {
   const bench = new ClientBench();
   const [found, lost, expired] = [bench.caller(), bench.caller(), bench.caller()];
-  for (const caller of [found, lost]) caller.ask(1, CLOSE);
+  for (const caller of [found, lost]) caller.send(1, CLOSE);
   bench.lose();
   const end: Txn = { type: OpCode.closeSession, paths: [] };
   bench.apply(found.session, 1, end);
@@ -167,7 +167,7 @@ test('a closeSession is found in the history, resent, or caused by expiry', () =
   bench.gain();
   assert.deepEqual(found.replies(), ['1@5']);
   assert.equal(expired.isOpen, false);
-  assert.deepEqual(bench.asked, ['1:-11']);
+  assert.deepEqual(bench.forwarded, ['1:-11']);
   bench.apply(lost.session, 1, end);
   assert.deepEqual(lost.replies(), ['1@7']);
 });
@@ -175,11 +175,11 @@ test('a closeSession is found in the history, resent, or caused by expiry', () =
 test('writes are not resent for a client that has disconnected', () => {
   const bench = new ClientBench();
   const caller = bench.caller();
-  caller.ask(1, SET);
+  caller.send(1, SET);
   bench.lose();
   caller.socket.destroy();
   bench.gain();
-  assert.deepEqual(bench.asked, []);
+  assert.deepEqual(bench.forwarded, []);
   assert.equal(bench.clients.outstanding, 0);
 });
 
@@ -187,27 +187,27 @@ test("a disconnected client's closeSession is still sent", () => {
   const bench = new ClientBench();
   const caller = bench.caller();
   bench.lose();
-  for (const [at, request] of [READ, SET, CLOSE].entries()) caller.ask(at + 1, request);
+  for (const [at, request] of [READ, SET, CLOSE].entries()) caller.send(at + 1, request);
   caller.socket.emit('end');
   bench.gain();
-  assert.deepEqual(bench.asked, [`3:${OpCode.closeSession}`]);
+  assert.deepEqual(bench.forwarded, [`3:${OpCode.closeSession}`]);
 });
 
 test('a client that restarts its xids on a new connection gets no mismatched reply', () => {
   const bench = new ClientBench();
   const first = bench.caller();
-  first.ask(1, SET);
+  first.send(1, SET);
   first.socket.destroy();
   const again = bench.resume(first);
-  again.ask(1, SET);
+  again.send(1, SET);
   bench.found(first, 1, 1);
   assert.deepEqual(again.replies(), [], 'that write came from the previous connection');
   bench.found(first, 1, 2);
   assert.deepEqual(again.replies(), ['1@4']);
-  again.ask(2, SET);
+  again.send(2, SET);
   again.socket.destroy();
   const third = bench.resume(first);
-  third.ask(2, SET);
+  third.send(2, SET);
   bench.lose();
   assert.equal(third.isOpen, false, 'the history cannot distinguish the two writes');
 });
@@ -219,13 +219,13 @@ test('handshakes wait, and their session requests are resent', () => {
   found.hello();
   bench.lose();
   bench.sessionMade();
-  found.welcomed();
+  found.readConnectResponse();
   late.hello();
-  assert.deepEqual(bench.asked, []);
+  assert.deepEqual(bench.forwarded, []);
   bench.gain();
-  assert.deepEqual(bench.asked, ['0:-10', '0:-10']);
+  assert.deepEqual(bench.forwarded, ['0:-10', '0:-10']);
   bench.sessionMade();
-  lost.welcomed();
+  lost.readConnectResponse();
   assert.ok(late.isOpen);
 });
 
@@ -239,7 +239,7 @@ test('the pause times out for all clients, and earlier for one near its session 
   assert.deepEqual([idle.isOpen, fresh.isOpen], [true, true]);
   bench.clock.time.runFor(1);
   assert.deepEqual([idle.isOpen, fresh.isOpen], [false, true]);
-  bench.clock.time.runFor(PATIENCE_MS - 1001);
+  bench.clock.time.runFor(PAUSE_MS - 1001);
   assert.equal(fresh.isOpen, true);
   bench.clock.time.runFor(1);
   assert.equal(fresh.isOpen, false);
@@ -253,13 +253,13 @@ test('the pause times out for all clients, and earlier for one near its session 
 test('read-only mode disconnects clients that have a session', () => {
   const bench = new ClientBench();
   const caller = bench.caller();
-  caller.ask(1, SET);
+  caller.send(1, SET);
   bench.lose();
   const reader = bench.connect();
   reader.hello(true);
   bench.clients.beginReadOnly();
   assert.equal(caller.isOpen, false);
-  reader.welcomed();
+  reader.readConnectResponse();
   assert.ok(reader.isOpen);
 });
 
@@ -270,7 +270,7 @@ test('a lost upgrade of a local session is resent', () => {
   ]);
   const caller = bench.connect();
   caller.hello();
-  caller.welcomed();
+  caller.readConnectResponse();
   bench.clock.time.runFor(0);
   const ephemeral: Request = {
     type: OpCode.create,
@@ -280,10 +280,10 @@ test('a lost upgrade of a local session is resent', () => {
     flags: CreateMode.ephemeral,
     ttlMs: 0,
   };
-  caller.ask(1, ephemeral);
-  caller.ask(2, CLOSE);
-  assert.deepEqual(bench.asked, ['0:-10', '1:1', '2:-11']);
+  caller.send(1, ephemeral);
+  caller.send(2, CLOSE);
+  assert.deepEqual(bench.forwarded, ['0:-10', '1:1', '2:-11']);
   bench.lose();
   bench.gain();
-  assert.deepEqual(bench.asked, ['0:-10', '1:1', '2:-11']);
+  assert.deepEqual(bench.forwarded, ['0:-10', '1:1', '2:-11']);
 });

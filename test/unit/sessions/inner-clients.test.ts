@@ -3,11 +3,11 @@ import assert from 'node:assert/strict';
 import { afterEach, beforeEach, test } from 'node:test';
 import { hasCode } from '../../../node/client/client-error.ts';
 import { ErrorCode } from '../../../node/core/request/error-code.ts';
-import { connectWithin } from '../../../node/net/local/socket-pair.ts';
+import { connectInProcess } from '../../../node/net/local/socket-pair.ts';
 import {
   type Identity,
-  type InnerClient,
-  InnerClients,
+  type InProcessClient,
+  InProcessClients,
 } from '../../../node/sessions/inner-clients.ts';
 import { ManualTimers, turns } from '../../helpers/net/ports.ts';
 
@@ -24,7 +24,7 @@ class SilentPort {
     this.from.push(address);
     const { timers } = this;
     const options = { remoteAddress: address, remotePort: 0, allowHalfOpen: false, timers };
-    return connectWithin(options, (socket) => {
+    return connectInProcess(options, (socket) => {
       this.open += 1;
       socket.on('error', () => undefined);
       socket.on('close', () => {
@@ -34,7 +34,7 @@ class SilentPort {
     });
   }
 
-  refusalOf(): string | null {
+  refusalReason(): string | null {
     return this.refusal;
   }
 
@@ -42,11 +42,11 @@ class SilentPort {
 }
 
 let port: SilentPort;
-let inner: InnerClients;
+let inner: InProcessClients;
 
 beforeEach(() => {
   port = new SilentPort();
-  inner = new InnerClients({ port, clientsMax: MAX, timers: port.timers, isShutOut: () => false });
+  inner = new InProcessClients({ port, clientsMax: MAX, timers: port.timers, isRefused: () => false });
 });
 afterEach(() => inner.close());
 
@@ -60,7 +60,7 @@ function isThrottled(reason: RegExp): (error: unknown) => boolean {
 }
 
 /** Sends a request that never gets a reply. */
-function work(client: InnerClient): void {
+function work(client: InProcessClient): void {
   client.exists('/').catch(() => undefined);
 }
 

@@ -220,9 +220,9 @@ test("late writes of a closed global session are not mistaken for a local sessio
   tracker.setClosing(ELSEWHERE);
   assert.deepEqual(gate.check(ELSEWHERE, 2), EXPIRED);
   tracker.remove(ELSEWHERE);
-  gate.noteEnded(ELSEWHERE);
+  gate.recordClosed(ELSEWHERE);
   assert.deepEqual(gate.check(ELSEWHERE, 2), EXPIRED);
-  for (let lo = 0; lo < 20_000; lo += 1) gate.noteEnded(new SessionId(0x03000000, lo));
+  for (let lo = 0; lo < 20_000; lo += 1) gate.recordClosed(new SessionId(0x03000000, lo));
   assert.deepEqual(gate.check(ELSEWHERE, 2), LOCAL, 'their number is limited');
   assert.deepEqual(gate.check(new SessionId(0x03000000, 19_999), 2), EXPIRED);
 });

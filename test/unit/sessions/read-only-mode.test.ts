@@ -13,11 +13,11 @@ import { ManualTimers, RecordingLog } from '../../helpers/net/ports.ts';
 
 function modeOf(tickTimeMs: number, isTreeCommitted = true) {
   const timers = new ManualTimers();
-  const heard: string[] = [];
+  const calls: string[] = [];
   const clock = {
     nowMs: () => timers.nowMs(),
     after: (delayMs: number, action: () => void) => timers.after(delayMs, action),
-    afterTurn: (action: () => void) => timers.after(0, action),
+    afterIteration: (action: () => void) => timers.after(0, action),
     monotonicMs: () => timers.nowMs(),
     wallMs: () => timers.nowMs(),
   };
@@ -27,10 +27,10 @@ function modeOf(tickTimeMs: number, isTreeCommitted = true) {
     clock,
     log,
     isTreeCommitted: () => isTreeCommitted,
-    begin: () => heard.push('begin'),
-    end: () => heard.push('end'),
+    begin: () => calls.push('begin'),
+    end: () => calls.push('end'),
   });
-  return { mode, timers, heard, log };
+  return { mode, timers, heard: calls, log };
 }
 
 test('it starts after two seconds or a tick without a leader, and stops with the next', () => {
@@ -38,45 +38,45 @@ test('it starts after two seconds or a tick without a leader, and stops with the
     [500, 2000],
     [3000, 3000],
   ] as const) {
-    const { mode, timers, heard } = modeOf(tickTimeMs);
+    const { mode, timers, heard: calls } = modeOf(tickTimeMs);
     mode.stepped(true);
     timers.advance(graceMs - 1);
     mode.stepped(true);
-    assert.deepEqual(heard, []);
+    assert.deepEqual(calls, []);
     timers.advance(1);
-    assert.deepEqual(heard, ['begin']);
+    assert.deepEqual(calls, ['begin']);
     mode.stepped(true);
     mode.stepped(false);
     mode.stepped(false);
-    assert.deepEqual(heard, ['begin', 'end']);
+    assert.deepEqual(calls, ['begin', 'end']);
     assert.equal(timers.pendingCount, 0);
   }
 });
 
 test('an election that completes in time cancels the grace period', () => {
-  const { mode, timers, heard } = modeOf(2000);
+  const { mode, timers, heard: calls } = modeOf(2000);
   mode.stepped(true);
   timers.advance(1999);
   mode.stepped(false);
   timers.advance(5000);
   mode.stepped(true);
   timers.advance(1999);
-  assert.deepEqual(heard, []);
+  assert.deepEqual(calls, []);
   mode.leave();
   assert.equal(timers.pendingCount, 0);
   mode.stepped(true);
   timers.advance(2000);
-  assert.deepEqual(heard, ['begin']);
+  assert.deepEqual(calls, ['begin']);
 });
 
 test('a tree that may hold uncommitted data is not served', () => {
-  const { mode, timers, heard, log } = modeOf(2000, false);
+  const { mode, timers, heard: calls, log } = modeOf(2000, false);
   mode.stepped(true);
   timers.advance(2000);
   mode.stepped(true);
   timers.advance(10_000);
   mode.stepped(false);
-  assert.deepEqual(heard, []);
+  assert.deepEqual(calls, []);
   assert.equal(log.count(/may hold uncommitted data/), 1);
 });
 

@@ -9,7 +9,7 @@ import { JuteReader } from '../../../node/jute/reader.ts';
 import { decodeReplyHeader } from '../../../node/jute/reply-decoder.ts';
 import { JuteWriter } from '../../../node/jute/writer.ts';
 import { Replica } from '../../../node/replica/replica.ts';
-import { answerRead } from '../../../node/sessions/reads/read-request.ts';
+import { serveRead } from '../../../node/sessions/reads/read-request.ts';
 import { create, TreeDriver } from '../../helpers/tree/tree-driver.ts';
 
 function setUp() {
@@ -21,7 +21,7 @@ function setUp() {
   const reader = { replica, skipAcl: false, ids: [], session: NO_SESSION, watcher, onWatchesFull };
   const replyTo = (request: ReadRequest): JuteReader => {
     const writer = new JuteWriter();
-    answerRead(reader, 1, request, writer);
+    serveRead(reader, 1, request, writer);
     return new JuteReader(writer.take(), 4);
   };
   const errOf = (request: ReadRequest): number => decodeReplyHeader(replyTo(request)).err;

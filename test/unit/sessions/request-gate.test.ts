@@ -8,7 +8,7 @@ import { NO_THROTTLE, RequestGate } from '../../../node/sessions/limits/request-
 
 interface Client {
   readonly name: string;
-  isGone: boolean;
+  isDisconnected: boolean;
   readonly timeoutMs: number;
 }
 
@@ -19,7 +19,7 @@ const THROTTLED: ThrottleRules = { ...NO_THROTTLE, maxRequests: 2 };
 const BUSY = { requests: 2, bytes: 0 };
 
 function client(name = 'a'): Client {
-  return { name, isGone: false, timeoutMs: 5000 };
+  return { name, isDisconnected: false, timeoutMs: 5000 };
 }
 
 function gateOf(rules: ThrottleRules = NO_THROTTLE): RequestGate<Client> {
@@ -84,7 +84,7 @@ test('a request from a closed connection is dropped, regardless of load', () => 
   const gone = client();
   gate.admit(request(gone), BUSY);
   gate.admit(request(gone, OpCode.closeSession), BUSY);
-  gone.isGone = true;
+  gone.isDisconnected = true;
   assert.equal(gate.next(BUSY, 0)?.verdict, 'drop');
   // closeSession must run even after its connection has closed.
   assert.equal(gate.next(BUSY, 0), null);

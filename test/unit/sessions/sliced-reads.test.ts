@@ -16,7 +16,7 @@ import { Xid } from '../../../node/jute/xids.ts';
 import { type Caller, ClientBench, OPEN } from '../../helpers/clients/client-bench.ts';
 
 /** More names than two event-loop iterations can write. */
-const MANY = LIMITS.turnUnitsMax * 2 + 10;
+const MANY = LIMITS.iterationUnitsMax * 2 + 10;
 const EXISTS_A = { type: OpCode.exists, path: '/a', watch: false } as const;
 
 interface Reply extends ReplyHeader {
@@ -59,7 +59,7 @@ function frames(caller: Caller): Reply[] {
 /** Runs one event-loop iteration. */
 function turn({ clock }: ClientBench): void {
   let isOver = false;
-  clock.afterTurn(() => {
+  clock.afterIteration(() => {
     isOver = true;
   });
   while (!isOver) clock.time.runNext(clock.nowMs());
@@ -82,8 +82,8 @@ function strings(reader: JuteReader): string[] {
 test('a long list takes several iterations, during which other clients are served', () => {
   const bench = withChildren(MANY);
   const [lister, other] = [bench.caller(), bench.caller()];
-  lister.ask(1, { type: OpCode.getChildren, path: '/list', watch: false });
-  other.ask(1, EXISTS_A);
+  lister.send(1, { type: OpCode.getChildren, path: '/list', watch: false });
+  other.send(1, EXISTS_A);
   assert.equal(frames(other).length, 1);
   const { turns, replies } = awaitReplies(bench, lister);
   assert.ok(turns >= 3, `the list took ${turns} iterations`);
@@ -97,13 +97,13 @@ test('a long list shows the state at its zxid, and later events follow the reply
   for (const path of ['/b', '/c']) create(bench, path);
   for (const path of ['/b', '/c']) remove(bench, path);
   const { lastZxid } = bench.replica.tree;
-  caller.ask(1, { type: OpCode.getChildren2, path: '/list', watch: true });
+  caller.send(1, { type: OpCode.getChildren2, path: '/list', watch: true });
   turn(bench);
   create(bench, '/list/new');
   create(bench, '/list/gone');
   remove(bench, '/list/gone');
   // Delete a child that is already encoded, the last one, and the next one, whose row is reused.
-  for (const i of [0, MANY - 1, LIMITS.turnUnitsMax]) remove(bench, `/list/${i}`);
+  for (const i of [0, MANY - 1, LIMITS.iterationUnitsMax]) remove(bench, `/list/${i}`);
   create(bench, '/elsewhere');
   create(bench, '/list/0');
   const { replies } = awaitReplies(bench, caller);
@@ -120,7 +120,7 @@ test('concurrent reads of the same children get the same list', () => {
   const bench = withChildren(MANY);
   const callers = [bench.caller(), bench.caller()] as const;
   for (const caller of callers) {
-    caller.ask(1, { type: OpCode.getChildren, path: '/list', watch: false });
+    caller.send(1, { type: OpCode.getChildren, path: '/list', watch: false });
   }
   const lists = callers.map((caller) => awaitReplies(bench, caller).replies[0]);
   const [first, second] = lists.map((list) => list && strings(list.body));
@@ -132,7 +132,7 @@ test('a long list pauses its session, and a later write does not overtake it', (
   const bench = withChildren(MANY);
   const caller = bench.caller();
   const before = bench.replica.tree.lastZxid;
-  caller.ask(1, { type: OpCode.getChildren, path: '/list', watch: false });
+  caller.send(1, { type: OpCode.getChildren, path: '/list', watch: false });
   assert.deepEqual(caller.replies(), []);
   assert.equal(caller.connection.isReading, false);
   // Simulate a request that was queued before the list started.
@@ -145,12 +145,12 @@ test('a long list pauses its session, and a later write does not overtake it', (
 test("a disconnected client's last write is forwarded, although its list is unfinished", () => {
   const bench = withChildren(MANY);
   const caller = bench.caller();
-  caller.ask(1, { type: OpCode.getChildren, path: '/list', watch: false });
+  caller.send(1, { type: OpCode.getChildren, path: '/list', watch: false });
   turn(bench);
   const session = bench.clients.sessionOf(caller.connection);
   caller.connection.close('it has gone');
   session?.frame(deletion(2));
-  assert.deepEqual(bench.asked, [`2:${OpCode.delete}`]);
+  assert.deepEqual(bench.forwarded, [`2:${OpCode.delete}`]);
   turn(bench);
   assert.equal(bench.clients.slices.length, 0);
 });
@@ -163,7 +163,7 @@ test('a multiRead with thousands of operations sees one state', () => {
     path: i % 2 === 0 ? '/list' : '/gone',
     watch: false,
   }));
-  caller.ask(1, { type: OpCode.multiRead, ops });
+  caller.send(1, { type: OpCode.multiRead, ops });
   turn(bench);
   assert.deepEqual(caller.replies(), []);
   remove(bench, '/list/3');
@@ -182,9 +182,9 @@ test('a multiRead with thousands of operations sees one state', () => {
 test('getEphemerals sees one state and returns only paths with the prefix', () => {
   const bench = new ClientBench();
   const caller = bench.caller();
-  const count = LIMITS.turnUnitsMax / 2;
+  const count = LIMITS.iterationUnitsMax / 2;
   for (let i = 0; i < count; i += 1) create(bench, `/e${i}`, caller.session);
-  caller.ask(1, { type: OpCode.getEphemerals, prefix: '/e1' });
+  caller.send(1, { type: OpCode.getEphemerals, prefix: '/e1' });
   turn(bench);
   remove(bench, '/e1');
   remove(bench, `/e${count - 1}`);
@@ -204,7 +204,7 @@ test('setWatches with thousands of paths sets or fires every watch', () => {
   const caller = bench.caller();
   const paths = Array.from({ length: 5000 }, (_, i) => `/w${i}`);
   const none: string[] = [];
-  caller.ask(Xid.setWatches, {
+  caller.send(Xid.setWatches, {
     type: OpCode.setWatches,
     relativeZxid: bench.replica.tree.lastZxid,
     dataWatches: none,

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { OpCode } from '../../../node/core/request/op-code.ts';
 import { SessionId } from '../../../node/core/session-id.ts';
-import { FlushLine } from '../../../node/net/client/flush-scheduler.ts';
+import { FlushScheduler } from '../../../node/net/client/flush-scheduler.ts';
 import { type SlicedJob, SlicedWork } from '../../../node/sessions/sliced-work.ts';
 import { VirtualClock } from '../../helpers/sim/virtual-time.ts';
 import { LeaderBench } from '../../helpers/tree/leader-bench.ts';
@@ -13,7 +13,7 @@ const UNITS = 100;
 /** Runs one event-loop iteration. */
 function turn(clock: VirtualClock): void {
   let isOver = false;
-  clock.afterTurn(() => {
+  clock.afterIteration(() => {
     isOver = true;
   });
   while (!isOver) clock.time.runNext(clock.nowMs());
@@ -82,9 +82,9 @@ test('only jobs that must not see a transaction are finished before it', () => {
 
 test('a fan-out to thousands of clients is flushed over several iterations', () => {
   const clock = new VirtualClock();
-  const line = new FlushLine(clock);
+  const scheduler = new FlushScheduler(clock);
   const sent: string[] = [];
-  const add = (name: string): void => line.add({ flush: () => sent.push(name) });
+  const add = (name: string): void => scheduler.add({ flush: () => sent.push(name) });
   for (let i = 0; i < 1000; i += 1) add(`watcher ${i}`);
   turn(clock);
   assert.ok(sent.length <= 300, `${sent.length} in one iteration`);

@@ -1,8 +1,8 @@
 /** The readings of each kind of board, and the findings that result over time. */
 import assert from 'node:assert/strict';
 import { afterEach, describe, it } from 'node:test';
-import { Board, type BoardOptions, LOOK_EVERY_MS } from '../../../firmware-host/signals/board.ts';
-import { USUAL_RULES } from '../../../firmware-host/signals/fault-rules.ts';
+import { BoardSensors, type BoardSensorsOptions, SENSOR_POLL_MS } from '../../../firmware-host/signals/board.ts';
+import { DEFAULT_FAULT_RULES } from '../../../firmware-host/signals/fault-rules.ts';
 import type { BoardState, SignalName } from '../../../firmware-host/signals/signal.ts';
 import { HostReadings } from '../../../firmware-host/signals/sources/host-readings.ts';
 import { type BoardKind, BoardTree, POE_HAT, UPS } from '../../helpers/boards/board-tree.ts';
@@ -21,16 +21,16 @@ class Watched {
   readonly timers = new ManualTimers();
   readonly tree: BoardTree;
   wallAheadMs = NOW_MS;
-  private opened: Board | undefined;
+  private opened: BoardSensors | undefined;
 
   constructor(kind: BoardKind) {
     this.tree = new BoardTree(kind);
     trees.push(this.tree);
   }
 
-  async open(options: Partial<BoardOptions> = {}): Promise<Board> {
-    this.opened = await Board.open({
-      rules: USUAL_RULES,
+  async open(options: Partial<BoardSensorsOptions> = {}): Promise<BoardSensors> {
+    this.opened = await BoardSensors.open({
+      rules: DEFAULT_FAULT_RULES,
       timers: this.timers,
       root: this.tree.root,
       device: this.tree.device,
@@ -40,26 +40,26 @@ class Watched {
     return this.opened;
   }
 
-  async look(afterMs = LOOK_EVERY_MS): Promise<BoardState> {
+  async poll(afterMs = SENSOR_POLL_MS): Promise<BoardState> {
     this.timers.advance(afterMs);
     const board = this.opened ?? (await this.open());
-    return await board.look();
+    return await board.poll();
   }
 
   /** Rereads all sensors and returns a signal's display text. */
-  async says(signal: SignalName): Promise<string> {
-    const reading = (await this.look(60_000)).readings.get(signal);
+  async readingText(signal: SignalName): Promise<string> {
+    const reading = (await this.poll(60_000)).readings.get(signal);
     assert.ok(reading !== undefined);
     return reading.state === 'known' ? reading.text : reading.state;
   }
 }
 
 /** Returns each signal's `text`, or the reason why it has none. */
-async function told(kind: BoardKind, extra = {}, options = {}): Promise<Record<string, string>> {
+async function readingTexts(kind: BoardKind, extra = {}, options = {}): Promise<Record<string, string>> {
   const watched = new Watched(kind);
   watched.tree.putAll(extra);
   await watched.open(options);
-  const { readings } = await watched.look();
+  const { readings } = await watched.poll();
   return Object.fromEntries(
     [...readings].map(([signal, it]) => [signal, it.state === 'known' ? it.text : it.why]),
   );
@@ -86,27 +86,27 @@ const BARE = {
 
 describe('board readings', () => {
   it('on a Raspberry Pi 3 and 4', async () => {
-    assert.deepEqual(await told('pi3'), { heat: '52 °C', ...BARE });
-    assert.deepEqual(await told('pi4'), { heat: '48 °C', ...BARE });
+    assert.deepEqual(await readingTexts('pi3'), { heat: '52 °C', ...BARE });
+    assert.deepEqual(await readingTexts('pi4'), { heat: '48 °C', ...BARE });
   });
 
   it('on a Raspberry Pi 5, whose input voltage needs a subprocess', async () => {
     const expected = { heat: '55 °C', ...BARE, inputVoltage: NO_PROGRAM };
-    assert.deepEqual(await told('pi5'), expected);
+    assert.deepEqual(await readingTexts('pi5'), expected);
   });
 
   it('on a Zero 2 W, which has no undervoltage detector', async () => {
     const voltage = 'this model has no undervoltage detector';
-    assert.deepEqual(await told('zero2w'), { heat: '44 °C', ...BARE, voltage, link: 'wlan0 up' });
+    assert.deepEqual(await readingTexts('zero2w'), { heat: '44 °C', ...BARE, voltage, link: 'wlan0 up' });
   });
 
   it('on a Compute Module, whose eMMC reports its wear', async () => {
     const wear = 'mmcblk0, up to 30 % used';
-    assert.deepEqual(await told('cm4'), { heat: '50 °C', ...BARE, wear, link: 'eth0 up' });
+    assert.deepEqual(await readingTexts('cm4'), { heat: '50 °C', ...BARE, wear, link: 'eth0 up' });
   });
 
   it('on a PC, whose mouse battery is not a UPS', async () => {
-    assert.deepEqual(await told('pc'), {
+    assert.deepEqual(await readingTexts('pc'), {
       ...BARE,
       heat: 'the kernel does not report a processor temperature',
       voltage: 'the kernel reports no undervoltage detector',
@@ -120,7 +120,7 @@ describe('board readings', () => {
   });
 
   it('in a container, where the board model is not visible', async () => {
-    assert.deepEqual(await told('container'), {
+    assert.deepEqual(await readingTexts('container'), {
       ...BARE,
       heat: '48 °C',
       inputVoltage: 'this is not a Raspberry Pi 5',
@@ -132,7 +132,7 @@ describe('board readings', () => {
   });
 
   it('with a UPS and a PoE+ HAT', async () => {
-    const { battery, mains, poe } = await told('pi4', { ...UPS, ...POE_HAT });
+    const { battery, mains, poe } = await readingTexts('pi4', { ...UPS, ...POE_HAT });
     assert.deepEqual([battery, mains, poe], ['84 %', 'present', 'powers the board']);
   });
 
@@ -144,17 +144,17 @@ describe('board readings', () => {
       assert.equal(question, 'vcgencmd pmic_read_adc EXT5V_V');
       return '     EXT5V_V volt(24)=4.92450000V\n';
     };
-    const { throttling, inputVoltage } = await told('pi5', {}, { run });
+    const { throttling, inputVoltage } = await readingTexts('pi5', {}, { run });
     assert.deepEqual([throttling, inputVoltage], ['full speed', '4.92 V']);
-    for (const [output, said] of [
+    for (const [output, expectedText] of [
       ['throttled=0x50005\n', 'throttled'],
       // The soft limit of a Raspberry Pi 3+.
       ['throttled=0x80008\n', 'full speed'],
       ['VCHI initialization failed\n', 'vcgencmd does not respond'],
     ] as const) {
       throttled = output;
-      const { throttling } = await told('pi4', {}, { run });
-      assert.equal(throttling, said);
+      const { throttling } = await readingTexts('pi4', {}, { run });
+      assert.equal(throttling, expectedText);
     }
   });
 
@@ -162,7 +162,7 @@ describe('board readings', () => {
     const run = async () => {
       throw Object.assign(new Error('spawn vcgencmd ENOENT'), { code: 'ENOENT' });
     };
-    const { throttling } = await told('pi4', {}, { run });
+    const { throttling } = await readingTexts('pi4', {}, { run });
     assert.equal(throttling, 'vcgencmd is not installed: apt-get install raspi-utils');
   });
 });
@@ -170,20 +170,20 @@ describe('board readings', () => {
 describe('signal sources', () => {
   it('heat and voltage are unknown while their sensors do not respond', async () => {
     const board = new Watched('pi4');
-    assert.deepEqual([await board.says('heat'), await board.says('voltage')], ['48 °C', 'good']);
+    assert.deepEqual([await board.readingText('heat'), await board.readingText('voltage')], ['48 °C', 'good']);
     board.tree.heat(81.6);
     board.tree.lowVoltage(true);
-    assert.deepEqual([await board.says('heat'), await board.says('voltage')], ['82 °C', 'low']);
+    assert.deepEqual([await board.readingText('heat'), await board.readingText('voltage')], ['82 °C', 'low']);
     for (const text of ['', 'N/A']) {
       board.tree.put('sys/class/thermal/thermal_zone0/temp', text);
       board.tree.put('sys/class/hwmon/hwmon1/in0_lcrit_alarm', text);
       assert.deepEqual(
-        [await board.says('heat'), await board.says('voltage')],
+        [await board.readingText('heat'), await board.readingText('voltage')],
         [...['unknown', 'unknown']],
       );
     }
     board.tree.take('sys/class/thermal/thermal_zone0/temp');
-    assert.equal(await board.says('heat'), 'unknown');
+    assert.equal(await board.readingText('heat'), 'unknown');
   });
 
   it('heat uses the critical trip point and no other', async () => {
@@ -197,21 +197,21 @@ describe('signal sources', () => {
     const board = new Watched('pi4');
     board.tree.putAll(UPS);
     const battery = 'sys/class/power_supply/battery';
-    for (const [status, said] of [
+    for (const [status, expectedText] of [
       ['Discharging', 'lost'],
       ['Full', 'present'],
       ['Not charging', 'present'],
       ['Unknown', 'present'],
     ] as const) {
       board.tree.put(`${battery}/status`, status);
-      assert.equal(await board.says('mains'), said, status);
+      assert.equal(await board.readingText('mains'), expectedText, status);
     }
     board.tree.put('sys/class/power_supply/charger/online', '0');
-    assert.equal(await board.says('mains'), 'lost');
+    assert.equal(await board.readingText('mains'), 'lost');
     board.tree.put('sys/class/power_supply/charger/online', '');
-    assert.equal(await board.says('mains'), 'unknown');
+    assert.equal(await board.readingText('mains'), 'unknown');
     board.tree.put(`${battery}/capacity`, '7');
-    assert.equal(await board.says('battery'), '7 %');
+    assert.equal(await board.readingText('battery'), '7 %');
   });
 
   it('fileSystem counts errors since boot, and a read-only disk', async () => {
@@ -219,26 +219,26 @@ describe('signal sources', () => {
     const board = new Watched('pi4');
     board.tree.put(`${counters}/errors_count`, '3');
     board.tree.put(`${counters}/last_error_time`, String(NOW_MS / 1000 - 100_000));
-    assert.equal(await board.says('fileSystem'), 'mmcblk0p2, no new errors');
+    assert.equal(await board.readingText('fileSystem'), 'mmcblk0p2, no new errors');
     board.tree.put(`${counters}/errors_count`, '4');
-    assert.equal(await board.says('fileSystem'), 'mmcblk0p2, 1 new error');
+    assert.equal(await board.readingText('fileSystem'), 'mmcblk0p2, 1 new error');
     await board.open();
     assert.equal(
-      await board.says('fileSystem'),
+      await board.readingText('fileSystem'),
       'mmcblk0p2, no new errors',
       'the errors predate the boot',
     );
     board.tree.put(`${counters}/last_error_time`, String(NOW_MS / 1000 - 80_000));
     await board.open();
     assert.equal(
-      await board.says('fileSystem'),
+      await board.readingText('fileSystem'),
       'mmcblk0p2, 4 new errors',
       'the errors occurred since boot',
     );
     board.tree.put(`${counters}/errors_count`, '0');
     for (const options of ['ro\nbsddf', 'rw\nbsddf\nemergency_ro']) {
       board.tree.put('proc/fs/ext4/mmcblk0p2/options', options);
-      const { readings } = await board.look(60_000);
+      const { readings } = await board.poll(60_000);
       const text = 'mmcblk0p2, no new errors, read-only';
       assert.deepEqual(readings.get('fileSystem'), { state: 'known', value: 1, text });
     }
@@ -247,25 +247,25 @@ describe('signal sources', () => {
   it('wear warns when the reserved blocks run out', async () => {
     const board = new Watched('cm4');
     board.tree.put('sys/dev/block/179:0/device/pre_eol_info', '0x03');
-    const { readings } = await board.look();
+    const { readings } = await board.poll();
     const text = 'mmcblk0, up to 30 % used, almost no spare blocks left';
     assert.deepEqual(readings.get('wear'), { state: 'known', value: 100, text });
   });
 
   it('clock reports a jump for a minute, but not a gradual correction', async () => {
     const board = new Watched('pi4');
-    await board.look();
+    await board.poll();
     board.wallAheadMs += 400;
-    assert.equal((await board.look()).readings.get('clock')?.state, 'known');
-    const says = async (): Promise<string> => {
-      const reading = (await board.look(20_000)).readings.get('clock');
+    assert.equal((await board.poll()).readings.get('clock')?.state, 'known');
+    const readingText = async (): Promise<string> => {
+      const reading = (await board.poll(20_000)).readings.get('clock');
       return reading?.state === 'known' ? reading.text : '';
     };
-    assert.equal(await says(), 'steady');
+    assert.equal(await readingText(), 'steady');
     board.wallAheadMs -= 40_000;
-    assert.deepEqual([await says(), await says()], Array(2).fill('set back by 40.0 s'));
-    await says();
-    assert.equal(await says(), 'steady');
+    assert.deepEqual([await readingText(), await readingText()], Array(2).fill('set back by 40.0 s'));
+    await readingText();
+    assert.equal(await readingText(), 'steady');
   });
 
   it('link counts the interfaces that have a link', async () => {
@@ -276,7 +276,7 @@ describe('signal sources', () => {
       ['down', 0],
     ] as const) {
       board.tree.put('sys/class/net/eth0/operstate', eth0);
-      const reading = (await board.look(60_000)).readings.get('link');
+      const reading = (await board.poll(60_000)).readings.get('link');
       assert.deepEqual(reading, { state: 'known', value: count, text: `eth0 ${eth0}, wlan0 down` });
     }
   });
@@ -284,7 +284,7 @@ describe('signal sources', () => {
   it('pauses and flushes come from callbacks', async () => {
     const board = new Watched('pi4');
     await board.open({ longestPauseMs: () => 12.4, longestFlushMs: () => 1800 });
-    const { readings } = await board.look();
+    const { readings } = await board.poll();
     assert.deepEqual(readings.get('pauses'), { state: 'known', value: 12.4, text: '12 ms' });
     assert.deepEqual(readings.get('flushes'), { state: 'known', value: 1800, text: '1800 ms' });
   });
@@ -294,39 +294,39 @@ describe('a signal that only the host agent can read', () => {
   /** A Raspberry Pi 5 whose host agent reports every ten seconds. */
   async function hosted(): Promise<{
     board: Watched;
-    tell: (volts: number) => void;
+    report: (volts: number) => void;
     pass: (seconds: number) => Promise<BoardState>;
   }> {
     const board = new Watched('pi5');
     const host = new HostReadings(board.timers);
     await board.open({ host });
-    const tell = (volts: number): void => {
+    const report = (volts: number): void => {
       host.take([{ signal: 'inputVoltage', state: 'known', value: volts, text: `${volts} V` }]);
     };
     const pass = async (seconds: number): Promise<BoardState> => {
-      for (let second = 1; second < seconds; second += 1) await board.look();
-      return await board.look();
+      for (let second = 1; second < seconds; second += 1) await board.poll();
+      return await board.poll();
     };
-    return { board, tell, pass };
+    return { board, report, pass };
   }
 
   it('is unsupported without an agent, and unknown after 30 s without a report', async () => {
-    const { tell, pass } = await hosted();
+    const { report, pass } = await hosted();
     const now = async (seconds: number) => (await pass(seconds)).readings.get('inputVoltage');
     assert.deepEqual(await now(40), { state: 'unsupported', why: NO_PROGRAM });
-    tell(5.1);
+    report(5.1);
     assert.deepEqual(await now(29), { state: 'known', value: 5.1, text: '5.1 V' });
     const why = 'the host agent has stopped reporting it';
     assert.deepEqual(await now(2), { state: 'unknown', why });
   });
 
   it('follows the same policy: one bad reading triggers nothing, however old it gets', async () => {
-    const { tell, pass } = await hosted();
-    tell(4.5);
+    const { report, pass } = await hosted();
+    report(4.5);
     assert.deepEqual((await pass(29)).findings, []);
-    tell(4.5);
+    report(4.5);
     assert.deepEqual((await pass(10)).findings, []);
-    tell(4.5);
+    report(4.5);
     const [finding] = (await pass(1)).findings;
     const reason = 'the input voltage was 4.5 V, below its limit of 4.7 V';
     assert.deepEqual([finding?.action, finding?.reason], ['degrade', reason]);
@@ -339,7 +339,7 @@ describe('a signal that only the host agent can read', () => {
     await board.open({ host });
     const lost = { state: 'known', value: 0, text: 'lost' } as const;
     host.take(['mains', 'heat', 'nonsense'].map((signal) => ({ signal, ...lost })));
-    assert.deepEqual([await board.says('mains'), await board.says('heat')], ['present', '48 °C']);
+    assert.deepEqual([await board.readingText('mains'), await board.readingText('heat')], ['present', '48 °C']);
   });
 });
 
@@ -364,9 +364,9 @@ describe('a signal with two sources', () => {
       const { board, host } = await x728('5');
       for (let second = 0; second < 8; second += 1) {
         if (second % 2 === phase) host.take([LOST]);
-        await board.look();
+        await board.poll();
       }
-      const [finding] = (await board.look()).findings;
+      const [finding] = (await board.poll()).findings;
       assert.deepEqual([finding?.signal, finding?.action], ['battery', 'halt']);
     });
   }
@@ -374,7 +374,7 @@ describe('a signal with two sources', () => {
   it('uses the charge from the UPS service if the fuel gauge fails', async () => {
     const { board, host } = await x728('');
     host.take([{ signal: 'battery', state: 'known', value: 7, text: '7 %' }]);
-    const { readings } = await board.look();
+    const { readings } = await board.poll();
     assert.deepEqual(readings.get('battery'), { state: 'known', value: 7, text: '7 %' });
   });
 });
@@ -382,32 +382,32 @@ describe('a signal with two sources', () => {
 describe('a poll', () => {
   it('finds a sustained fault, and none on a healthy board', async () => {
     const board = new Watched('pi4');
-    assert.deepEqual((await board.look()).findings, []);
+    assert.deepEqual((await board.poll()).findings, []);
     board.tree.heat(82);
     // It is read every two seconds, and must stay bad for ten.
     for (let second = 1; second < 12; second += 1) {
-      assert.deepEqual((await board.look()).findings, [], `after ${second} s`);
+      assert.deepEqual((await board.poll()).findings, [], `after ${second} s`);
     }
-    const [finding, ...others] = (await board.look()).findings;
+    const [finding, ...others] = (await board.poll()).findings;
     assert.deepEqual([finding?.signal, finding?.action, others.length], ['heat', 'degrade', 0]);
     assert.equal(finding?.reason, 'the processor was at 82 °C, over its limit of 80 °C');
   });
 
   it('does not modify the result of an earlier poll', async () => {
     const board = new Watched('pi4');
-    const { readings } = await board.look();
+    const { readings } = await board.poll();
     board.tree.heat(60);
-    await board.look();
+    await board.poll();
     assert.deepEqual(readings.get('heat'), { state: 'known', value: 48.312, text: '48 °C' });
   });
 
   it('reads slowly changing signals less often', async () => {
     const board = new Watched('cm4');
-    await board.look();
+    await board.poll();
     board.tree.put('sys/dev/block/179:0/device/life_time', '0x05 0x05');
-    const { readings } = await board.look();
+    const { readings } = await board.poll();
     assert.match(JSON.stringify(readings.get('wear')), /30 % used/);
-    assert.match(await board.says('wear'), /50 % used/);
+    assert.match(await board.readingText('wear'), /50 % used/);
   });
 
   it('waits a second for a hung sensor, and skips it until it responds', async () => {
@@ -420,21 +420,21 @@ describe('a poll', () => {
     const board = new Watched('pi4');
     await board.open({ run });
     isHanging = true;
-    const looking = board.look();
+    const polling = board.poll();
     await eventually('the sensor is read', () => answers.length === 1);
     board.timers.advance(1000);
-    const { readings } = await looking;
+    const { readings } = await polling;
     assert.deepEqual(readings.get('throttling'), {
       state: 'unknown',
       why: 'the sensor timed out',
     });
     assert.equal(readings.get('fileSystem')?.state, 'known', 'the others are read');
-    assert.equal(await board.says('throttling'), 'unknown');
+    assert.equal(await board.readingText('throttling'), 'unknown');
     assert.equal(answers.length, 1);
     isHanging = false;
     answers[0]?.('throttled=0x0');
     await new Promise((next) => setImmediate(next));
-    assert.equal(await board.says('throttling'), 'full speed');
+    assert.equal(await board.readingText('throttling'), 'full speed');
   });
 
   it('leaves threads for the journal when two sensors hang', async () => {
@@ -448,13 +448,13 @@ describe('a poll', () => {
     const board = new Watched('pi5');
     await board.open({ run, longestFlushMs: () => 5 });
     isHanging = true;
-    const looking = board.look();
+    const polling = board.poll();
     for (const count of [1, 2]) {
       await eventually('a sensor hangs', () => hung === count);
       board.timers.advance(1000);
     }
-    await looking;
-    const { readings } = await board.look(60_000);
+    await polling;
+    const { readings } = await board.poll(60_000);
     assert.deepEqual(readings.get('heat'), {
       state: 'unknown',
       why: 'not read: other sensors are hung',

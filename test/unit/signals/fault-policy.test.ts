@@ -6,8 +6,8 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { boardModelOf } from '../../../firmware-host/signals/board-model.ts';
 import { FaultPolicy } from '../../../firmware-host/signals/fault-policy.ts';
-import { type FaultRules, USUAL_RULES } from '../../../firmware-host/signals/fault-rules.ts';
-import { type FaultRow, gravestOf } from '../../../firmware-host/signals/fault-table.ts';
+import { type FaultRules, DEFAULT_FAULT_RULES } from '../../../firmware-host/signals/fault-rules.ts';
+import { type FaultRow, maxActionOf } from '../../../firmware-host/signals/fault-table.ts';
 import {
   type Finding,
   type Reading,
@@ -23,11 +23,11 @@ const MAINS_LOST = { mains: 0 };
 type Values = Partial<Record<SignalName, number | null>>;
 
 function policyOf(rules: Partial<FaultRules> = {}, model = PI_4): FaultPolicy {
-  return new FaultPolicy({ model, rules: { ...USUAL_RULES, ...rules }, criticalCelsius: 110 });
+  return new FaultPolicy({ model, rules: { ...DEFAULT_FAULT_RULES, ...rules }, criticalCelsius: 110 });
 }
 
 /** Feeds values to a policy once per second. */
-class Judged {
+class PolicyDriver {
   nowMs = 0;
   findings: readonly Finding[] = [];
   private readonly policy: FaultPolicy;
@@ -37,7 +37,7 @@ class Judged {
   }
 
   /** Null represents a sensor that does not respond. */
-  see(values: Values, seconds = 1): readonly Finding[] {
+  feed(values: Values, seconds = 1): readonly Finding[] {
     const readings = new Map<SignalName, Reading>();
     for (const signal of SIGNALS) {
       const value = values[signal];
@@ -48,7 +48,7 @@ class Judged {
     }
     for (let second = 0; second < seconds; second += 1) {
       this.nowMs += SAMPLE_MS;
-      this.findings = this.policy.judge(this.nowMs, readings);
+      this.findings = this.policy.evaluate(this.nowMs, readings);
     }
     return this.findings;
   }
@@ -56,13 +56,13 @@ class Judged {
   /** Returns the seconds of `values`, counted from the first reading, until `isSo` holds. */
   secondsUntil(values: Values, isSo: (findings: readonly Finding[]) => boolean): number {
     const fromMs = this.nowMs + SAMPLE_MS;
-    while (!isSo(this.see(values))) {
+    while (!isSo(this.feed(values))) {
       assert.ok(this.nowMs - fromMs < 3_600_000, 'no result within an hour');
     }
     return (this.nowMs - fromMs) / 1000;
   }
 
-  get words(): string[] {
+  get summaries(): string[] {
     return this.findings.map(({ signal, action, asksFirst }) => {
       return `${signal}: ${action}${asksFirst ? ', asks first' : ''}`;
     });
@@ -93,74 +93,74 @@ describe('each policy rule', () => {
     const { bad, good, between } = valuesOf(row);
 
     it(`triggers within its duration plus one sample: ${name}`, () => {
-      const seconds = new Judged().secondsUntil(bad, isFound(row));
+      const seconds = new PolicyDriver().secondsUntil(bad, isFound(row));
       assert.ok(seconds >= row.badMs / 1000 && seconds <= row.badMs / 1000 + 1, `${seconds} s`);
     });
 
     it(`does not trigger on one bad reading, however old: ${name}`, () => {
-      const judged = new Judged();
-      judged.see(good);
-      judged.see(bad);
-      judged.nowMs += 3_600_000;
-      assert.ok(!isFound(row)(judged.see(good, 3)));
+      const driver = new PolicyDriver();
+      driver.feed(good);
+      driver.feed(bad);
+      driver.nowMs += 3_600_000;
+      assert.ok(!isFound(row)(driver.feed(good, 3)));
     });
 
     it(`neither triggers nor clears while the signal is unknown: ${name}`, () => {
-      const judged = new Judged();
+      const driver = new PolicyDriver();
       const blind = { ...good, [row.signal]: null };
-      judged.see(bad);
-      assert.ok(!isFound(row)(judged.see(blind, 600)));
-      judged.secondsUntil(bad, isFound(row));
-      judged.see(blind, 600);
-      assert.ok(isFound(row)(judged.findings));
+      driver.feed(bad);
+      assert.ok(!isFound(row)(driver.feed(blind, 600)));
+      driver.secondsUntil(bad, isFound(row));
+      driver.feed(blind, 600);
+      assert.ok(isFound(row)(driver.findings));
       for (let time = 0; time < 100; time += 1) {
-        judged.see(good);
-        judged.see(blind, 10);
+        driver.feed(good);
+        driver.feed(blind, 10);
       }
-      assert.ok(isFound(row)(judged.findings), 'isolated good readings do not clear it');
+      assert.ok(isFound(row)(driver.findings), 'isolated good readings do not clear it');
     });
 
     it(`ignores readings older than its window: ${name}`, () => {
-      const judged = new Judged();
+      const driver = new PolicyDriver();
       for (let time = 0; time < 20; time += 1) {
-        judged.see(bad);
-        judged.see(good, row.withinMs / 1000);
-        assert.ok(!isFound(row)(judged.findings));
+        driver.feed(bad);
+        driver.feed(good, row.withinMs / 1000);
+        assert.ok(!isFound(row)(driver.findings));
       }
     });
 
     it(`does not clear on one good reading or on short good periods: ${name}`, () => {
-      const judged = new Judged();
-      judged.secondsUntil(bad, isFound(row));
-      judged.see(good);
-      judged.nowMs += 3_600_000;
-      assert.ok(isFound(row)(judged.see(good)));
-      judged.see(bad);
+      const driver = new PolicyDriver();
+      driver.secondsUntil(bad, isFound(row));
+      driver.feed(good);
+      driver.nowMs += 3_600_000;
+      assert.ok(isFound(row)(driver.feed(good)));
+      driver.feed(bad);
       for (let time = 0; time < 10; time += 1) {
-        judged.see(good, row.goodMs / 1000);
-        judged.see(row.slack > 0 ? between : bad);
-        assert.ok(isFound(row)(judged.findings));
+        driver.feed(good, row.goodMs / 1000);
+        driver.feed(row.slack > 0 ? between : bad);
+        assert.ok(isFound(row)(driver.findings));
       }
     });
 
     it(`clears after the signal has been good for long enough: ${name}`, () => {
-      const judged = new Judged();
-      judged.secondsUntil(bad, isFound(row));
+      const driver = new PolicyDriver();
+      driver.secondsUntil(bad, isFound(row));
       if (row.slack > 0) {
-        judged.see(between, row.goodMs / 1000 + 5);
-        assert.ok(isFound(row)(judged.findings), 'the hysteresis band does not count as good');
+        driver.feed(between, row.goodMs / 1000 + 5);
+        assert.ok(isFound(row)(driver.findings), 'the hysteresis band does not count as good');
       }
-      judged.see(good, row.goodMs / 1000);
-      assert.ok(isFound(row)(judged.findings));
-      judged.see(bad);
+      driver.feed(good, row.goodMs / 1000);
+      assert.ok(isFound(row)(driver.findings));
+      driver.feed(bad);
       const isOver = (findings: readonly Finding[]): boolean => !isFound(row)(findings);
-      const seconds = judged.secondsUntil(good, isOver);
+      const seconds = driver.secondsUntil(good, isOver);
       assert.ok(seconds >= row.goodMs / 1000 && seconds <= row.goodMs / 1000 + 1, `${seconds} s`);
     });
   }
 
   it('is limited to the most severe action of its signal', () => {
-    const most = Object.fromEntries(SIGNALS.map((signal) => [signal, gravestOf(signal)]));
+    const most = Object.fromEntries(SIGNALS.map((signal) => [signal, maxActionOf(signal)]));
     assert.deepEqual(most, {
       heat: 'halt',
       voltage: 'halt',
@@ -190,72 +190,72 @@ describe('each policy rule', () => {
 
 describe('a board', () => {
   it('that gets hotter and hotter', () => {
-    const judged = new Judged();
-    judged.see({ heat: 79.9 }, 600);
-    assert.deepEqual(judged.words, []);
-    judged.see({ heat: 82 }, 600);
-    assert.deepEqual(judged.words, ['heat: degrade']);
-    assert.equal(judged.findings[0]?.reason, 'the processor was at 82, over its limit of 80 °C');
-    judged.see({ heat: 86 }, 61);
-    assert.deepEqual(judged.words, ['heat: halt, asks first']);
-    assert.equal(judged.findings[0]?.sinceMs, 601_000, 'since it became too hot');
-    judged.see({ heat: 106 }, 3);
-    assert.deepEqual(judged.words, ['heat: halt']);
-    judged.see({ heat: 74 }, 61);
-    assert.deepEqual(judged.words, []);
+    const driver = new PolicyDriver();
+    driver.feed({ heat: 79.9 }, 600);
+    assert.deepEqual(driver.summaries, []);
+    driver.feed({ heat: 82 }, 600);
+    assert.deepEqual(driver.summaries, ['heat: degrade']);
+    assert.equal(driver.findings[0]?.reason, 'the processor was at 82, over its limit of 80 °C');
+    driver.feed({ heat: 86 }, 61);
+    assert.deepEqual(driver.summaries, ['heat: halt, asks first']);
+    assert.equal(driver.findings[0]?.sinceMs, 601_000, 'since it became too hot');
+    driver.feed({ heat: 106 }, 3);
+    assert.deepEqual(driver.summaries, ['heat: halt']);
+    driver.feed({ heat: 74 }, 61);
+    assert.deepEqual(driver.summaries, []);
   });
 
   it('whose voltage drops repeatedly', () => {
-    const judged = new Judged();
+    const driver = new PolicyDriver();
     const alarm = (): void => {
-      judged.see({ voltage: 1 }, 2);
-      judged.see({ voltage: 0 }, 60);
+      driver.feed({ voltage: 1 }, 2);
+      driver.feed({ voltage: 0 }, 60);
     };
     alarm();
-    assert.deepEqual(judged.words, [], 'a single alarm may be a bumped plug');
+    assert.deepEqual(driver.summaries, [], 'a single alarm may be a bumped plug');
     for (let time = 0; time < 3; time += 1) {
       alarm();
-      assert.deepEqual(judged.words, ['voltage: degrade']);
+      assert.deepEqual(driver.summaries, ['voltage: degrade']);
     }
     alarm();
-    assert.deepEqual(judged.words, ['voltage: halt, asks first']);
-    judged.see({ voltage: 0 }, 300);
-    assert.deepEqual(judged.words, []);
+    assert.deepEqual(driver.summaries, ['voltage: halt, asks first']);
+    driver.feed({ voltage: 0 }, 300);
+    assert.deepEqual(driver.summaries, []);
   });
 
   it('that runs on a UPS until it is nearly empty', () => {
-    const judged = new Judged();
-    judged.see({ mains: 1, battery: 4 }, 600);
-    assert.deepEqual(judged.words, [], 'it is charging');
-    judged.see({ mains: 0, battery: 50 }, 10);
-    assert.deepEqual(judged.words, ['mains: degrade']);
-    judged.see({ mains: 0, battery: 9 }, 10);
-    assert.deepEqual(judged.words, ['battery: halt', 'mains: degrade']);
-    judged.see({ mains: null, battery: 9 }, 600);
-    assert.equal(judged.words.length, 2);
-    judged.see({ mains: 1, battery: 9 }, 61);
-    assert.deepEqual(judged.words, []);
+    const driver = new PolicyDriver();
+    driver.feed({ mains: 1, battery: 4 }, 600);
+    assert.deepEqual(driver.summaries, [], 'it is charging');
+    driver.feed({ mains: 0, battery: 50 }, 10);
+    assert.deepEqual(driver.summaries, ['mains: degrade']);
+    driver.feed({ mains: 0, battery: 9 }, 10);
+    assert.deepEqual(driver.summaries, ['battery: halt', 'mains: degrade']);
+    driver.feed({ mains: null, battery: 9 }, 600);
+    assert.equal(driver.summaries.length, 2);
+    driver.feed({ mains: 1, battery: 9 }, 61);
+    assert.deepEqual(driver.summaries, []);
   });
 
   it('whose mains and battery are never read in the same poll', () => {
-    const judged = new Judged();
+    const driver = new PolicyDriver();
     for (let time = 0; time < 4; time += 1) {
-      judged.see(MAINS_LOST);
-      judged.see({ battery: 5 });
+      driver.feed(MAINS_LOST);
+      driver.feed({ battery: 5 });
     }
-    assert.equal(judged.words[0], 'battery: halt');
-    const stale = new Judged();
-    stale.see(MAINS_LOST);
-    stale.see({ battery: 50 }, 30);
-    stale.see({ battery: 5 }, 60);
-    assert.deepEqual(stale.words, [], 'the reading of the mains has expired');
+    assert.equal(driver.summaries[0], 'battery: halt');
+    const stale = new PolicyDriver();
+    stale.feed(MAINS_LOST);
+    stale.feed({ battery: 50 }, 30);
+    stale.feed({ battery: 5 }, 60);
+    assert.deepEqual(stale.summaries, [], 'the reading of the mains has expired');
   });
 
   it('whose findings outlast their cause', () => {
-    const judged = new Judged();
+    const driver = new PolicyDriver();
     const reasons = (values: Values, seconds = 1): string =>
-      judged
-        .see(values, seconds)
+      driver
+        .feed(values, seconds)
         .map(({ reason }) => reason)
         .join('; ');
     reasons({ mains: 0, battery: 9 }, 10);
@@ -270,11 +270,11 @@ describe('a board', () => {
       ['throttling', { state: 'known', value: 1, text: 'throttled' }],
     ]);
     const nothing = new Map<SignalName, Reading>();
-    assert.deepEqual(policy.judge(0, readings), []);
-    for (let second = 1; second < 10; second += 1) policy.judge(second * 1000, nothing);
-    assert.deepEqual(policy.judge(10_000, readings), []);
-    assert.equal(policy.judge(20_000, readings).length, 1);
-    assert.equal(policy.judge(21_000, nothing).length, 1);
+    assert.deepEqual(policy.evaluate(0, readings), []);
+    for (let second = 1; second < 10; second += 1) policy.evaluate(second * 1000, nothing);
+    assert.deepEqual(policy.evaluate(10_000, readings), []);
+    assert.equal(policy.evaluate(20_000, readings).length, 1);
+    assert.equal(policy.evaluate(21_000, nothing).length, 1);
   });
 });
 
@@ -287,8 +287,8 @@ describe('the policy', () => {
       policyOf({}, boardModelOf('Orange Pi 5')),
       policyOf({}, boardModelOf(null)),
     ]) {
-      const judged = new Judged(policy);
-      const findings = judged.see(hot, 600);
+      const driver = new PolicyDriver(policy);
+      const findings = driver.feed(hot, 600);
       assert.deepEqual(new Set(findings.map(({ action }) => action)), new Set(['observe']));
       assert.equal(findings.length, 5);
       assert.equal(findings.filter(({ holdsSnapshots }) => holdsSnapshots).length, 2);
@@ -302,9 +302,9 @@ describe('the policy', () => {
       ['battery', 'observe'],
     ] as const);
     const limits = new Map([['heat', 60]] as const);
-    const judged = new Judged(policyOf({ most, limits }));
-    judged.see({ ...hot, heat: 60 }, 600);
-    assert.deepEqual(judged.words, [
+    const driver = new PolicyDriver(policyOf({ most, limits }));
+    driver.feed({ ...hot, heat: 60 }, 600);
+    assert.deepEqual(driver.summaries, [
       ...['heat: degrade', 'mains: degrade', 'memory: degrade', 'battery: observe'],
     ]);
   });
@@ -316,7 +316,7 @@ describe('the policy', () => {
       return policy.wouldFind(0, readings)[0]?.action;
     };
     assert.deepEqual([79, 80, 86, 105].map(first), [undefined, 'degrade', 'degrade', 'halt']);
-    assert.deepEqual(policy.judge(0, new Map()), [], 'a prediction is not a finding');
+    assert.deepEqual(policy.evaluate(0, new Map()), [], 'a prediction is not a finding');
   });
 });
 

@@ -7,7 +7,7 @@ import type { Request } from '../../../node/core/request/requests.ts';
 import type { Txn } from '../../../node/core/tree/txn.ts';
 import { Attribution } from '../../../node/lab/checkers/attribution.ts';
 import type { Operation } from '../../../node/lab/clients/history.ts';
-import { Told, zxidOf } from '../../helpers/sim/told.ts';
+import { HistoryBuilder, zxidOf } from '../../helpers/sim/told.ts';
 
 const FAILED: Txn = { type: OpCode.error, err: ErrorCode.noNode };
 
@@ -20,26 +20,26 @@ function hasSet(text: string): Txn {
 }
 
 class Bench {
-  readonly told = new Told();
-  readonly session = this.told.session('c1', 1);
+  readonly builder = new HistoryBuilder();
+  readonly session = this.builder.session('c1', 1);
 
   /** Sends a request with xid 1, as on a new connection. */
   ask(request: Request): Operation {
-    const operation = { ...this.told.ask(this.session, request), xid: 1 };
-    this.told.history.operations.splice(-1, 1, operation);
+    const operation = { ...this.builder.ask(this.session, request), xid: 1 };
+    this.builder.history.operations.splice(-1, 1, operation);
     return operation;
   }
 
   get attribution(): Attribution {
-    return new Attribution(this.told.history.operations, this.told.agreement.committed);
+    return new Attribution(this.builder.history.operations, this.builder.agreement.committed);
   }
 }
 
 test('attributes by the response, or by the request if there was none', () => {
   const bench = new Bench();
   const [lost, answered, late] = [bench.ask(set('1')), bench.ask(set('2')), bench.ask(set('3'))];
-  for (const text of ['3', '2']) bench.told.commit(bench.session, 1, hasSet(text));
-  bench.told.answer(answered, zxidOf(2), {});
+  for (const text of ['3', '2']) bench.builder.commit(bench.session, 1, hasSet(text));
+  bench.builder.answer(answered, zxidOf(2), {});
   const { zxids, writes } = bench.attribution;
   assert.deepEqual(
     [lost, answered, late].map((write) => zxids.get(write)),
@@ -51,7 +51,7 @@ test('attributes by the response, or by the request if there was none', () => {
 test('does not attribute a failure that matches several writes', () => {
   const bench = new Bench();
   bench.ask(set('1'));
-  bench.told.commit(bench.session, 1, FAILED);
+  bench.builder.commit(bench.session, 1, FAILED);
   assert.equal(bench.attribution.unclear.size, 0);
   bench.ask(set('2'));
   assert.deepEqual([...bench.attribution.unclear], [zxidOf(1)]);
@@ -60,6 +60,6 @@ test('does not attribute a failure that matches several writes', () => {
 test('detects a write that was applied twice', () => {
   const bench = new Bench();
   const write = bench.ask(set('1'));
-  for (let i = 0; i < 2; i += 1) bench.told.commit(bench.session, 1, hasSet('1'));
+  for (let i = 0; i < 2; i += 1) bench.builder.commit(bench.session, 1, hasSet('1'));
   assert.deepEqual(bench.attribution.repeated, [{ zxid: zxidOf(2), write }]);
 });

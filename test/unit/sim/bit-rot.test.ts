@@ -45,24 +45,24 @@ function recover(disk: SimDisk, { config }: SimBoard) {
 
 test('recovery rejects bit rot, or loses nothing to it', async () => {
   const board = await boardWithHistory();
-  const sound = recover(board.medium.disk.durable(), board);
-  assert.ok(sound.bytes.length > 5);
+  const intact = recover(board.drive.disk.durable(), board);
+  assert.ok(intact.bytes.length > 5);
   const refused = { bit: 0, 'zeroed sector': 0 };
   const files = new Set<string>();
   for (let at = 0; at < 2000; at += 1) {
     for (const how of ['bit', 'zeroed sector'] as const) {
-      const disk = board.medium.disk.durable();
+      const disk = board.drive.disk.durable();
       const what = rot(disk, board.config, { place: at / 2000, how, isCached: false });
       assert.ok(what !== null);
       files.add(what.replace(/.*\/(\d+\.seg).*/, '$1'));
       try {
-        assert.deepEqual(recover(disk, board), sound, what);
+        assert.deepEqual(recover(disk, board), intact, what);
       } catch (error) {
         if (!(error instanceof JournalDamagedError)) throw error;
         refused[how] += 1;
       }
       disk.healRot();
-      if (at % 100 === 0) assert.deepEqual(recover(disk, board), sound, `${what}, healed`);
+      if (at % 100 === 0) assert.deepEqual(recover(disk, board), intact, `${what}, healed`);
     }
   }
   assert.ok(files.size >= 2, 'sealed and open segments');

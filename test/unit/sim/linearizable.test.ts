@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { ErrorCode } from '../../../node/core/request/error-code.ts';
 import { OpCode } from '../../../node/core/request/op-code.ts';
 import { Violation } from '../../../node/lab/checkers/violation.ts';
-import { Told } from '../../helpers/sim/told.ts';
+import { HistoryBuilder } from '../../helpers/sim/told.ts';
 import { Linearizable, REGISTER, type RegisterOp } from '../../sim/checkers/linearizable.ts';
 import { type Interval, linearize } from '../../sim/checkers/wing-gong.ts';
 
@@ -64,17 +64,17 @@ test('returns undecided if the search is too large', () => {
 });
 
 test('checks each key separately, and names the key in a violation', () => {
-  const told = new Told({ workload: 'registers' });
-  const [a, b] = [told.session('c1', 1), told.session('c2', 2)];
+  const builder = new HistoryBuilder({ workload: 'registers' });
+  const [a, b] = [builder.session('c1', 1), builder.session('c2', 2)];
   const del = (path: string) => ({ type: OpCode.delete, path, version: -1 }) as const;
-  told.answer(told.ask(a, del('/r1'), 0), 1, ErrorCode.noNode, 1);
-  told.answer(told.ask(b, del('/r2'), 2), 1, ErrorCode.noNode, 3);
-  const checker = new Linearizable(told.scene);
+  builder.answer(builder.ask(a, del('/r1'), 0), 1, ErrorCode.noNode, 1);
+  builder.answer(builder.ask(b, del('/r2'), 2), 1, ErrorCode.noNode, 3);
+  const checker = new Linearizable(builder.scene);
   checker.finished();
   assert.deepEqual(checker.counts, { ok: 2, undecided: 0 });
-  told.answer(told.ask(b, del('/r2'), 4), 1, {}, 5);
+  builder.answer(builder.ask(b, del('/r2'), 4), 1, {}, 5);
   assert.throws(
-    () => new Linearizable(told.scene).finished(),
+    () => new Linearizable(builder.scene).finished(),
     (error) => {
       return error instanceof Violation && /the 2 writes of \/r2/.test(error.message);
     },

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { OpCode } from '../../../node/core/request/op-code.ts';
 import { liveEnsemble } from '../../helpers/sim/live-ensemble.ts';
-import { Told, zxidOf } from '../../helpers/sim/told.ts';
+import { HistoryBuilder, zxidOf } from '../../helpers/sim/told.ts';
 import { Sessions } from '../../sim/checkers/sessions.ts';
 
 test('a client may see its session expire only after that is committed', async () => {
@@ -18,9 +18,9 @@ test('a client may see its session expire only after that is committed', async (
 });
 
 test('detects an expiry that was never committed', () => {
-  const told = new Told();
-  told.session('c1', 1).end = { how: 'expired', atMs: 5 };
-  assert.throws(() => new Sessions(told.scene).finished(), /that was never committed/);
+  const builder = new HistoryBuilder();
+  builder.session('c1', 1).end = { how: 'expired', atMs: 5 };
+  assert.throws(() => new Sessions(builder.scene).finished(), /that was never committed/);
 });
 
 test('detects a response after the session was closed', async () => {

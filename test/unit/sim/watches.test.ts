@@ -4,7 +4,7 @@ import { OpCode } from '../../../node/core/request/op-code.ts';
 import { Watches } from '../../../node/lab/checkers/watches.ts';
 import type { Change } from '../../../node/lab/checkers/znode-model.ts';
 import type { SessionRecord } from '../../../node/lab/clients/history.ts';
-import { Told, zxidOf } from '../../helpers/sim/told.ts';
+import { HistoryBuilder, zxidOf } from '../../helpers/sim/told.ts';
 
 const CREATED = 1;
 const DELETED = 2;
@@ -19,27 +19,27 @@ const CHANGES: readonly Change[] = [
 ];
 
 class Bench {
-  readonly told = new Told();
-  readonly session: SessionRecord = this.told.session('c1', 1);
+  readonly builder = new HistoryBuilder();
+  readonly session: SessionRecord = this.builder.session('c1', 1);
 
   /** A read with a watch, answered at transaction `counter`. */
   watch(type: 'exists' | 'getData' | 'getChildren2', path: string, counter: number, err = 0): void {
-    const operation = this.told.ask(this.session, { type: OpCode[type], path, watch: true });
-    this.told.answer(operation, zxidOf(counter), err === 0 ? {} : err);
+    const operation = this.builder.ask(this.session, { type: OpCode[type], path, watch: true });
+    this.builder.answer(operation, zxidOf(counter), err === 0 ? {} : err);
   }
 
   /** A response at transaction `counter`, without a watch. */
   answer(counter: number): void {
-    const operation = this.told.ask(this.session, { type: OpCode.sync, path: '/' });
-    this.told.answer(operation, zxidOf(counter), {});
+    const operation = this.builder.ask(this.session, { type: OpCode.sync, path: '/' });
+    this.builder.answer(operation, zxidOf(counter), {});
   }
 
   event(type: number, path: string, counter: number): void {
-    this.told.event(this.session, type, path, zxidOf(counter));
+    this.builder.event(this.session, type, path, zxidOf(counter));
   }
 
   check(): void {
-    new Watches(this.told.scene, { changes: CHANGES, restored: new Map() }).finished();
+    new Watches(this.builder.scene, { changes: CHANGES, restored: new Map() }).finished();
   }
 }
 

@@ -4,15 +4,15 @@ import { test } from 'node:test';
 import { OpCode } from '../../../node/core/request/op-code.ts';
 import { makeZxid } from '../../../node/core/zxid.ts';
 import { liveEnsemble } from '../../helpers/sim/live-ensemble.ts';
-import { Told, zxidOf } from '../../helpers/sim/told.ts';
-import { AckedDurable, holdsOnMedium } from '../../sim/checkers/acked-durable.ts';
+import { HistoryBuilder, zxidOf } from '../../helpers/sim/told.ts';
+import { AckedDurable, holdsOnDisk } from '../../sim/checkers/acked-durable.ts';
 import { PrimaryOrder } from '../../sim/checkers/primary-order.ts';
 import { Silence } from '../../sim/checkers/silence.ts';
 
 const TXN = new Uint8Array(8);
 
 test('primary order: detects unproposed transactions and gaps', () => {
-  const { scene, agreement } = new Told();
+  const { scene, agreement } = new HistoryBuilder();
   const board = scene.ensemble.board(1);
   const checker = new PrimaryOrder(scene, agreement);
   const apply = (epoch: number, counter: number) => () =>
@@ -52,23 +52,23 @@ test('primary order: detects a second leader in an epoch, and altered content', 
 test('durable when acknowledged: detects a write that no quorum would recover', async () => {
   const live = await liveEnsemble();
   const [{ zxid } = { zxid: 0 }] = live.agreement.committed;
-  const told = new Told();
-  const session = told.session('c1', 1);
-  const write = told.ask(session, { type: OpCode.delete, path: '/a', version: -1 });
-  told.answer(write, zxid, {});
+  const builder = new HistoryBuilder();
+  const session = builder.session('c1', 1);
+  const write = builder.ask(session, { type: OpCode.delete, path: '/a', version: -1 });
+  builder.answer(write, zxid, {});
   const checker = new AckedDurable(live.scene, 0);
   const leads = { type: 'role', role: 'leading', leader: 3, epoch: 1 } as const;
   checker.zabStepped(live.ensemble.board(3), { type: 'start' }, [leads]);
   checker.replied(write);
-  told.answer(write, zxidOf(2), {});
+  builder.answer(write, zxidOf(2), {});
   assert.throws(
     () => checker.replied(write),
     /0x100000002 is acknowledged, but durable only on boards: none/,
   );
   const board = live.ensemble.board(1);
-  assert.equal(holdsOnMedium(board, zxid), true);
+  assert.equal(holdsOnDisk(board, zxid), true);
   board.changeCard(null);
-  assert.equal(holdsOnMedium(board, zxid), false);
+  assert.equal(holdsOnDisk(board, zxid), false);
 });
 
 test('digests: detects a tree that differs at one zxid', async () => {
@@ -81,7 +81,7 @@ test('digests: detects a tree that differs at one zxid', async () => {
 });
 
 test('silence: detects a send after a halt, by that process only', () => {
-  const { scene } = new Told();
+  const { scene } = new HistoryBuilder();
   const checker = new Silence();
   const { host } = scene.ensemble.board(1);
   checker.sent(host, 0);

@@ -3,12 +3,12 @@
  * `sessionStorage`, because a cookie would also be sent to every other port on the board.
  */
 import { batch, signal } from '@preact/signals';
-import type { Me } from '../answers.ts';
+import type { CurrentUser } from '../answers.ts';
 import { base64Of, utf8Of } from './data/bytes.ts';
 
 export type Query = Readonly<Record<string, string | number>>;
 
-export class CallError extends Error {
+export class ApiError extends Error {
   /** 0 if there was no response. */
   readonly status: number;
 
@@ -21,12 +21,12 @@ export class CallError extends Error {
 /** Behind a proxy, the web UIs of several ensembles can share one origin. */
 const LOGIN_KEY = `picket login ${location.pathname}`;
 
-const NO_LONGER_KNOWN = 'Your user and password no longer match any ACL.';
+const LOGIN_REVOKED = 'Your user and password no longer match any ACL.';
 
 export const authorization = signal(storage()?.getItem(LOGIN_KEY) ?? null);
-export const me = signal<Me>({ user: null, isWritable: false });
+export const me = signal<CurrentUser>({ user: null, isWritable: false });
 /** Set if the server, rather than the user, ended the login. */
-export const whyLoggedOut = signal<string | null>(null);
+export const logoutReason = signal<string | null>(null);
 /** Incremented to reload everything on screen. */
 export const revision = signal(0);
 
@@ -51,7 +51,7 @@ export async function logIn(user: string, password: string): Promise<void> {
   me.value = await (await request('me', {}, {}, login)).json();
   storage()?.setItem(LOGIN_KEY, login);
   authorization.value = login;
-  whyLoggedOut.value = null;
+  logoutReason.value = null;
 }
 
 export function logOut(): void {
@@ -62,7 +62,7 @@ export function logOut(): void {
   });
 }
 
-/** Throws CallError with the server's error message. */
+/** Throws ApiError with the server's error message. */
 export async function request(
   call: string,
   query: Query,
@@ -72,17 +72,17 @@ export async function request(
   const search = new URLSearchParams(Object.entries(query).map(([key, it]) => [key, String(it)]));
   const headers = login === null ? {} : { Authorization: login };
   const response = await fetch(`api/${call}?${search}`, { ...init, headers }).catch(() => {
-    const doubt = init.method === undefined ? '' : '; the change may or may not have been applied';
-    throw new CallError(0, `The server is not responding${doubt}`);
+    const caveat = init.method === undefined ? '' : '; the change may or may not have been applied';
+    throw new ApiError(0, `The server is not responding${caveat}`);
   });
   if (response.ok) return response;
   const { error } = await response.json().catch(() => ({}));
   // Rejected credentials would fail every request, even those for the boards view.
   if ([401, 429].includes(response.status) && login !== null && login === authorization.peek()) {
     logOut();
-    whyLoggedOut.value = response.status === 401 ? NO_LONGER_KNOWN : (error ?? '');
+    logoutReason.value = response.status === 401 ? LOGIN_REVOKED : (error ?? '');
   }
-  throw new CallError(response.status, error ?? `The server returned status ${response.status}`);
+  throw new ApiError(response.status, error ?? `The server returned status ${response.status}`);
 }
 
 /** Null if the browser blocks storage. The login then lasts until the next reload. */

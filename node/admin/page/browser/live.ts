@@ -1,15 +1,15 @@
 /** Exposes the server's live stream as signals: board state and changes in the viewed subtree. */
 import { batch, signal } from '@preact/signals';
 import { useLayoutEffect } from 'preact/hooks';
-import type { Boards, Live, LiveZnode, Me } from '../answers.ts';
+import type { BoardsResponse, LiveMessage, LiveZnode, CurrentUser } from '../answers.ts';
 import { get, me, revision } from './api.ts';
-import { follow } from './stream.ts';
+import { subscribe } from './stream.ts';
 
 /** The server sends board state every five seconds. */
-const SILENCE_MS = 12_000;
-const MARKS_MAX = 1000;
+const IDLE_TIMEOUT_MS = 12_000;
+const CHANGED_PATHS_MAX = 1000;
 
-export const boards = signal<Boards | null>(null);
+export const boards = signal<BoardsResponse | null>(null);
 /** Why the server is unreachable; null while connected. */
 export const outage = signal<string | null>(null);
 export const eventSerial = signal(0);
@@ -34,7 +34,7 @@ export function useLive(path: string): void {
 }
 
 export function startLive(): void {
-  follow(() => {
+  subscribe(() => {
     // The stream restarts whenever the view reloads, so it reports only newer changes.
     const [path] = [livePath.value, revision.value];
     liveZnode.value = null;
@@ -43,11 +43,11 @@ export function startLive(): void {
     return {
       call: 'live',
       query: path === null ? {} : { path },
-      silenceMs: SILENCE_MS,
+      idleTimeoutMs: IDLE_TIMEOUT_MS,
       onConnect: async (signal) => {
-        me.value = await get<Me>('me', {}, signal);
+        me.value = await get<CurrentUser>('me', {}, signal);
       },
-      onEvent: (_name, json) => take(JSON.parse(json)),
+      onEvent: (_name, json) => applyMessage(JSON.parse(json)),
       onLost: (why) => {
         outage.value = why;
       },
@@ -55,7 +55,7 @@ export function startLive(): void {
   });
 }
 
-function take(message: Live): void {
+function applyMessage(message: LiveMessage): void {
   batch(() => {
     outage.value = null;
     if (message.boards !== undefined) boards.value = message.boards;
@@ -64,6 +64,6 @@ function take(message: Live): void {
     if (message.newest !== undefined) newestChange.value = message.newest;
     if (message.paths === undefined) return;
     const paths = new Set([...message.paths, ...changedPaths.value]);
-    changedPaths.value = [...paths].slice(0, MARKS_MAX);
+    changedPaths.value = [...paths].slice(0, CHANGED_PATHS_MAX);
   });
 }

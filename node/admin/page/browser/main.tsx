@@ -5,8 +5,8 @@
 import { render, type VNode } from 'preact';
 import { useEffect, useRef } from 'preact/hooks';
 import { printable } from '../../../core/printable.ts';
-import { whyLoggedOut } from './api.ts';
-import { verdictOf } from './boards/verdict.ts';
+import { logoutReason } from './api.ts';
+import { ensembleHealth } from './boards/verdict.ts';
 import { boards, outage, startLive } from './live.ts';
 import { Dialogs } from './parts/dialog.tsx';
 import { Account } from './parts/login.tsx';
@@ -32,7 +32,7 @@ function App(): VNode {
           {VIEWS.map((each) => (
             <a key={each.name} href={linkTo(each.name)} aria-current={each === view && 'page'}>
               {each.title}
-              {each === VIEWS[0] && <TroubleDot />}
+              {each === VIEWS[0] && <HealthDot />}
             </a>
           ))}
         </nav>
@@ -44,9 +44,9 @@ function App(): VNode {
         </p>
       )}
       <main ref={main} tabIndex={-1}>
-        {whyLoggedOut.value !== null && (
+        {logoutReason.value !== null && (
           <p class="note warn" role="alert">
-            You were logged out. {whyLoggedOut.value}
+            You were logged out. {logoutReason.value}
           </p>
         )}
         <view.Body key={path} path={path} />
@@ -56,9 +56,9 @@ function App(): VNode {
   );
 }
 
-function TroubleDot(): VNode | null {
+function HealthDot(): VNode | null {
   if (boards.value === null) return null;
-  const { tone, title } = verdictOf(boards.value);
+  const { tone, title } = ensembleHealth(boards.value);
   return <span class={`dot ${outage.value === null ? tone : 'unknown'}`} title={title} />;
 }
 

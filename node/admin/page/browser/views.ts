@@ -1,7 +1,7 @@
 /** The views of the web UI in tab order. The first is the default. */
 import type { FunctionComponent } from 'preact';
 import { BoardsView } from './boards/boards-view.tsx';
-import { HappenedView } from './happened/happened-view.tsx';
+import { HistoryView } from './happened/happened-view.tsx';
 import { RegistryView } from './registry/registry-view.tsx';
 import { TreeView } from './tree/tree-view.tsx';
 
@@ -15,6 +15,6 @@ export interface View {
 export const VIEWS: readonly [View, ...View[]] = [
   { name: 'boards', title: 'Boards', Body: BoardsView },
   { name: 'tree', title: 'Tree', Body: TreeView },
-  { name: 'happened', title: 'History', Body: HappenedView },
+  { name: 'happened', title: 'History', Body: HistoryView },
   { name: 'registry', title: 'Registry', Body: RegistryView },
 ];

@@ -6,10 +6,10 @@ import { ZooKeeperError } from '../../../client/client-error.ts';
 import type { MultiOp } from '../../../core/request/requests.ts';
 import type { AclList } from '../../../core/tree/acl/acl.ts';
 import type { Data } from '../../../core/tree/txn.ts';
-import { refusalOf } from '../../../http/client-refusals.ts';
+import { toHttpError } from '../../../http/client-refusals.ts';
 import { HttpError } from '../../../http/http-error.ts';
-import { PAGE_LIMITS } from '../limits.ts';
-import type { Call } from './call.ts';
+import { WEB_UI_LIMITS } from '../limits.ts';
+import type { ApiCall } from './call.ts';
 
 /** Upper bounds on the encoding overhead of one operation and of one ACL entry. */
 const OP_BYTES = 64;
@@ -21,41 +21,41 @@ interface Sized {
   readonly acl?: AclList | null;
 }
 
-export async function writeAll(call: Call, ops: readonly MultiOp[]): Promise<void> {
+export async function writeAll(call: ApiCall, ops: readonly MultiOp[]): Promise<void> {
   let done = 0;
   for (const batch of batchesOf(call, ops)) {
     try {
       await call.client.multi(batch);
     } catch (error) {
-      const refusal = error instanceof ZooKeeperError ? refusalOf(error) : error;
-      if (done === 0 || !(refusal instanceof HttpError)) throw refusal;
+      const httpError = error instanceof ZooKeeperError ? toHttpError(error) : error;
+      if (done === 0 || !(httpError instanceof HttpError)) throw httpError;
       const progress = `Only the first ${done} of ${ops.length} znodes were processed.`;
-      throw new HttpError(refusal.status, `${progress} ${refusal.message}`);
+      throw new HttpError(httpError.status, `${progress} ${httpError.message}`);
     }
     done += batch.length;
   }
 }
 
 /** Returns the encoded size. The client port would close the connection on a larger request. */
-export function expectFits(call: Call, { path, data, acl }: Sized): number {
-  const bytesMax = call.page.runtime.config.juteMaxBufferBytes;
+export function checkRequestSize(call: ApiCall, { path, data, acl }: Sized): number {
+  const bytesMax = call.ui.runtime.config.juteMaxBufferBytes;
   let bytes = OP_BYTES + Buffer.byteLength(path) + (data?.length ?? 0);
   for (const { id } of acl ?? []) bytes += ENTRY_BYTES + Buffer.byteLength(id.scheme + id.id);
   if (bytes <= bytesMax) return bytes;
   throw new HttpError(413, `Writing ${path} needs ${bytes} bytes; jute.maxbuffer is ${bytesMax}.`);
 }
 
-function batchesOf(call: Call, ops: readonly MultiOp[]): MultiOp[][] {
+function batchesOf(call: ApiCall, ops: readonly MultiOp[]): MultiOp[][] {
   const batches: MultiOp[][] = [];
-  let room = 0;
+  let bytesLeft = 0;
   for (const op of ops) {
-    const bytes = expectFits(call, op);
-    if (bytes > room || batches.at(-1)?.length === PAGE_LIMITS.batchZnodesMax) {
+    const bytes = checkRequestSize(call, op);
+    if (bytes > bytesLeft || batches.at(-1)?.length === WEB_UI_LIMITS.batchZnodesMax) {
       batches.push([]);
-      room = call.page.runtime.config.juteMaxBufferBytes;
+      bytesLeft = call.ui.runtime.config.juteMaxBufferBytes;
     }
     batches.at(-1)?.push(op);
-    room -= bytes;
+    bytesLeft -= bytes;
   }
   return batches;
 }

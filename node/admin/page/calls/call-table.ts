@@ -1,8 +1,8 @@
 /** The routes under `api/`, by name and method. docs/web-ui-api.md describes each. */
 import { HttpError } from '../../../http/http-error.ts';
-import type { Me } from '../answers.ts';
+import type { CurrentUser } from '../answers.ts';
 import { boardsOf } from '../looking/boards.ts';
-import type { Call } from './call.ts';
+import type { ApiCall } from './call.ts';
 import { getChange, getChanges, undo } from './changes.ts';
 import { countSubtree, deleteSubtree } from './delete.ts';
 import { getChildren, getSearch, getZnode } from './read.ts';
@@ -10,12 +10,12 @@ import { exportSubtree, importSubtree } from './transfer.ts';
 import { createZnode, setAcl, setData } from './write.ts';
 
 /** A handler's result is sent as JSON. Every method except GET requires a login. */
-type CallTable = Readonly<Record<string, Readonly<Record<string, (call: Call) => unknown>>>>;
+type RouteTable = Readonly<Record<string, Readonly<Record<string, (call: ApiCall) => unknown>>>>;
 
-export const CALLS: CallTable = {
+export const API_ROUTES: RouteTable = {
   me: { GET: getMe },
-  boards: { GET: ({ page }) => boardsOf(page.runtime, page.view()) },
-  events: { GET: ({ page }) => ({ events: page.events.newestFirst() }) },
+  boards: { GET: ({ ui: page }) => boardsOf(page.runtime, page.view()) },
+  events: { GET: ({ ui: page }) => ({ events: page.events.newestFirst() }) },
   live: { GET: openStream },
   znode: { GET: getZnode, PUT: createZnode },
   children: { GET: getChildren },
@@ -30,17 +30,17 @@ export const CALLS: CallTable = {
   registry: { GET: followRegistry },
 };
 
-function getMe({ caller, page }: Call): Me {
+function getMe({ caller, ui: page }: ApiCall): CurrentUser {
   return { user: caller.user, isWritable: page.runtime.config.http.admin?.page !== 'read' };
 }
 
 /** An invalid path is treated as a missing znode, so the stream still delivers board state. */
-function openStream({ exchange, page, rights, query }: Call): void {
+function openStream({ exchange, ui: page, access: rights, query }: ApiCall): void {
   page.live.add(exchange.events(), rights, query.get('path') || null);
 }
 
 /** Replaces the registry's 413 message, whose advice does not apply to the web UI. */
-async function followRegistry({ page, exchange }: Call): Promise<void> {
+async function followRegistry({ ui: page, exchange }: ApiCall): Promise<void> {
   try {
     await page.registry.live(exchange);
   } catch (error) {

@@ -5,17 +5,17 @@ import type { Exchange } from '../../../http/exchange.ts';
 import { HttpError } from '../../../http/http-error.ts';
 import type { Caller } from '../../../http/logins.ts';
 import type { Registry } from '../../../isos/registry.ts';
-import type { InnerClient } from '../../../sessions/inner-clients.ts';
-import { PAGE_LIMITS } from '../limits.ts';
+import type { InProcessClient } from '../../../sessions/inner-clients.ts';
+import { WEB_UI_LIMITS } from '../limits.ts';
 import type { LiveStreams } from '../live.ts';
 import { treeStateOf } from '../looking/boards.ts';
-import { Rights } from '../looking/rights.ts';
+import { AccessChecker } from '../looking/rights.ts';
 import { runScan, type Scan, STEP_UNITS } from '../looking/scan.ts';
-import type { PageParts } from '../page-parts.ts';
-import { checkedPath, type Fields, fieldsOf } from './values.ts';
+import type { WebUiDependencies } from '../page-parts.ts';
+import { checkedPath, type JsonFields, fieldsOf } from './values.ts';
 
 /** Shared by all requests to this server. */
-export interface PageState extends PageParts {
+export interface WebUiState extends WebUiDependencies {
   readonly live: LiveStreams;
   readonly registry: Registry;
   readonly running: { scans: number; subtrees: number };
@@ -25,18 +25,18 @@ const NO_QUORUM =
   'This server has no quorum, so the tree is unavailable. Set readonlymode.enabled=true in ' +
   'zoo.cfg to see the last known state.';
 
-export class Call {
+export class ApiCall {
   readonly exchange: Exchange;
-  readonly page: PageState;
+  readonly ui: WebUiState;
   readonly caller: Caller;
-  readonly rights: Rights;
+  readonly access: AccessChecker;
   readonly query: URLSearchParams;
 
-  constructor(exchange: Exchange, page: PageState) {
+  constructor(exchange: Exchange, ui: WebUiState) {
     this.exchange = exchange;
-    this.page = page;
+    this.ui = ui;
     this.caller = exchange.caller();
-    this.rights = new Rights(this.caller.ids, page.runtime.config.skipAcl);
+    this.access = new AccessChecker(this.caller.ids, ui.runtime.config.skipAcl);
     this.query = exchange.query;
   }
 
@@ -51,15 +51,15 @@ export class Call {
     throw new HttpError(400, 'The parameter version must be the version that was read.');
   }
 
-  /** Throws whenever clients cannot read either. Callers must check ACLs with `rights`. */
+  /** Throws whenever clients cannot read either. Callers must check ACLs with `access`. */
   get tree(): DataTree {
-    this.expectService();
-    return this.page.runtime.replica.tree;
+    this.checkServing();
+    return this.ui.runtime.replica.tree;
   }
 
-  get client(): InnerClient {
-    this.expectService();
-    return this.page.inner.clientFor(this.caller);
+  get client(): InProcessClient {
+    this.checkServing();
+    return this.ui.inner.clientFor(this.caller);
   }
 
   text(name: string): string {
@@ -68,8 +68,8 @@ export class Call {
     return text;
   }
 
-  async body(...known: string[]): Promise<Fields> {
-    return fieldsOf(await this.exchange.jsonBody(PAGE_LIMITS.subtreeBytesMax), 'The body', known);
+  async body(...known: string[]): Promise<JsonFields> {
+    return fieldsOf(await this.exchange.jsonBody(WEB_UI_LIMITS.subtreeBytesMax), 'The body', known);
   }
 
   /** Valid until the next `await`. As with `exists`, anyone may learn whether a znode exists. */
@@ -81,25 +81,25 @@ export class Call {
 
   readable(path: string): Znode {
     const node = this.existing(path);
-    if (this.rights.mayRead(node.acl)) return node;
+    if (this.access.mayRead(node.acl)) return node;
     throw new HttpError(403, `Permission denied for ${path}; log in as a user with read access.`);
   }
 
   /** Aborts if the caller disconnects. `size` is the estimated number of work units. */
   scan<T>(size: number, scanOf: (tree: DataTree) => Scan<T>): Promise<T> {
-    const { tree, exchange, page } = this;
+    const { tree, exchange, ui } = this;
     const check = (): void => {
-      if (!exchange.isClosed && page.runtime.replica.tree === tree) return;
+      if (!exchange.isClosed && ui.runtime.replica.tree === tree) return;
       throw new HttpError(503, 'This server loaded a new tree from its leader; try again.');
     };
-    const run = (): Promise<T> => runScan(page.runtime.clients.slices, scanOf(tree), size, check);
-    return size <= STEP_UNITS ? run() : this.oneOf('scans', run);
+    const run = (): Promise<T> => runScan(ui.runtime.clients.slices, scanOf(tree), size, check);
+    return size <= STEP_UNITS ? run() : this.runLimited('scans', run);
   }
 
   /** Runs an expensive operation, or throws 503 if too many of its kind are running. */
-  async oneOf<T>(kind: keyof PageState['running'], work: () => Promise<T>): Promise<T> {
-    const { running } = this.page;
-    if (running[kind] >= PAGE_LIMITS[`${kind}Max`]) {
+  async runLimited<T>(kind: keyof WebUiState['running'], work: () => Promise<T>): Promise<T> {
+    const { running } = this.ui;
+    if (running[kind] >= WEB_UI_LIMITS[`${kind}Max`]) {
       const message = `This server is busy with ${running[kind]} similar requests; try again.`;
       throw new HttpError(503, message, { 'Retry-After': '1' });
     }
@@ -111,7 +111,7 @@ export class Call {
     }
   }
 
-  private expectService(): void {
-    if (treeStateOf(this.page.runtime) === 'closed') throw new HttpError(503, NO_QUORUM);
+  private checkServing(): void {
+    if (treeStateOf(this.ui.runtime) === 'closed') throw new HttpError(503, NO_QUORUM);
   }
 }

@@ -10,49 +10,49 @@ import type { Znode } from '../../../core/tree/table/znode.ts';
 import { formatZxid } from '../../../core/zxid.ts';
 import { HttpError } from '../../../http/http-error.ts';
 import type { Change, ChangeDetail, Changes, Values } from '../answers.ts';
-import { PAGE_LIMITS } from '../limits.ts';
-import { History, idOf, withoutRoutine } from '../looking/history.ts';
+import { WEB_UI_LIMITS } from '../limits.ts';
+import { ChangeHistory, idOf, withoutSelfRegistrations } from '../looking/history.ts';
 import type { RecordedChange } from '../memory/change-memory.ts';
 import { writeAll } from './batches.ts';
-import type { Call } from './call.ts';
+import type { ApiCall } from './call.ts';
 import { contentOf, entriesOf } from './values.ts';
-import { expectNoLockOut } from './write.ts';
+import { checkNoLockout } from './write.ts';
 
 /** Deletes by one session at most this far apart count as one recursive delete. */
-const TOGETHER_MS = 2000;
+const RECURSIVE_DELETE_GAP_MS = 2000;
 
 /** A change with its context. Valid until the next `await`. */
-interface Found {
+interface ChangeContext {
   readonly change: RecordedChange;
-  readonly history: History;
+  readonly history: ChangeHistory;
   /** Later changes to the same path, oldest first. */
   readonly later: readonly RecordedChange[];
   /** The current znode at that path. */
   readonly node: Znode | undefined;
 }
 
-export function getChanges({ tree, page, rights, path }: Call): Changes {
+export function getChanges({ tree, ui: page, access: rights, path }: ApiCall): Changes {
   const changes: Change[] = [];
-  const visible = new History(tree, page.changes).visible(rights, path);
-  for (const change of withoutRoutine(visible, path)) {
-    if (changes.length === PAGE_LIMITS.rowsMax) return { changes, hasMore: true };
+  const visible = new ChangeHistory(tree, page.changes).visible(rights, path);
+  for (const change of withoutSelfRegistrations(visible, path)) {
+    if (changes.length === WEB_UI_LIMITS.rowsMax) return { changes, hasMore: true };
     changes.push(summaryOf(change));
   }
   return { changes, hasMore: false };
 }
 
-export function getChange(call: Call): ChangeDetail {
+export function getChange(call: ApiCall): ChangeDetail {
   const found = find(call);
   const { change, later, node } = found;
   const { kind } = change;
   const replacing = kind === 'acl' ? 'acl' : 'data';
   const next = later.find((each) => each.kind === replacing || each.kind === 'deleted');
   const acls = [change.oldAcl, next?.oldAcl, node?.acl];
-  const isAdmin = acls.every((acl) => !acl || call.rights.may(acl, Perms.admin));
+  const isAdmin = acls.every((acl) => !acl || call.access.may(acl, Perms.admin));
   /** The values before the given change, or the current values if none is given. */
   const valuesOf = (before?: RecordedChange): Values => {
     if (kind !== 'acl') {
-      return contentOf(before ? call.page.changes.oldData(before) : (node?.dataView ?? null));
+      return contentOf(before ? call.ui.changes.oldData(before) : (node?.dataView ?? null));
     }
     const acl = before?.oldAcl ?? node?.acl ?? [];
     return { acl: entriesOf(isAdmin ? acl : maskDigest(acl)) };
@@ -66,24 +66,24 @@ export function getChange(call: Call): ChangeDetail {
     isSuperseded: kind !== 'deleted' && next !== undefined,
     version: (kind === 'acl' ? node?.aversion : node?.version) ?? 0,
     below: below.length,
-    isPartial: kind === 'deleted' && beginsMemory(call, found.history, below.at(-1) ?? change),
-    obstacle: obstacleOf(call, found),
+    isPartial: kind === 'deleted' && isNearEvicted(call, found.history, below.at(-1) ?? change),
+    obstacle: undoBlocker(call, found),
   };
 }
 
-export async function undo(call: Call): Promise<void> {
+export async function undo(call: ApiCall): Promise<void> {
   const { version } = call;
   const found = find(call);
-  const obstacle = obstacleOf(call, found);
+  const obstacle = undoBlocker(call, found);
   if (obstacle !== null) throw new HttpError(409, obstacle);
   const { change } = found;
   const { path, kind, oldAcl } = change;
   if (kind === 'acl') {
-    expectNoLockOut(call, oldAcl ?? []);
+    checkNoLockout(call, oldAcl ?? []);
     await call.client.setAcl(path, oldAcl ?? [], version);
   } else if (kind === 'created') await writeAll(call, [{ type: OpCode.delete, path, version }]);
   else if (kind === 'data') {
-    const data = call.page.changes.oldData(change);
+    const data = call.ui.changes.oldData(change);
     await writeAll(call, [{ type: OpCode.setData, path, data, version }]);
   } else {
     const below = deletedBelow(call, found);
@@ -103,10 +103,10 @@ function summaryOf(change: RecordedChange): Change {
 }
 
 /** A change that the caller may not see gets the same response as an evicted one. */
-function find(call: Call): Found {
-  const { tree, rights, path } = call;
+function find(call: ApiCall): ChangeContext {
+  const { tree, access: rights, path } = call;
   const id = call.text('id');
-  const history = new History(tree, call.page.changes);
+  const history = new ChangeHistory(tree, call.ui.changes);
   const named = history.changes.filter((each) => each.path === path && idOf(each) === id);
   const [change] = history.visible(rights, path, named);
   if (change === undefined) {
@@ -116,7 +116,7 @@ function find(call: Call): Found {
   return { change, history, later: later.reverse(), node: tree.get(path) };
 }
 
-function obstacleOf({ tree }: Call, { change, later, node }: Found): string | null {
+function undoBlocker({ tree }: ApiCall, { change, later, node }: ChangeContext): string | null {
   const { kind, path } = change;
   if (kind === 'deleted') {
     if (isEphemeral(change)) return 'The znode was ephemeral: only its client can recreate it.';
@@ -135,13 +135,13 @@ function obstacleOf({ tree }: Call, { change, later, node }: Found): string | nu
 }
 
 /** The descendants that were deleted together with a znode, parents first. */
-function deletedBelow({ rights }: Call, { change, history }: Found): RecordedChange[] {
+function deletedBelow({ access: rights }: ApiCall, { change, history }: ChangeContext): RecordedChange[] {
   const below: RecordedChange[] = [];
   const paths = new Set([change.path]);
   let lastMs = change.timeMs;
   for (const each of history.visible(rights, change.path)) {
     if (each.serial >= change.serial || !each.session.equals(change.session)) continue;
-    if (each.kind !== 'deleted' || lastMs - each.timeMs > TOGETHER_MS) break;
+    if (each.kind !== 'deleted' || lastMs - each.timeMs > RECURSIVE_DELETE_GAP_MS) break;
     lastMs = each.timeMs;
     if (isEphemeral(each) || paths.has(each.path) || !paths.has(parentOf(each.path))) continue;
     paths.add(each.path);
@@ -151,12 +151,12 @@ function deletedBelow({ rights }: Call, { change, history }: Found): RecordedCha
 }
 
 /** Whether changes from shortly before this one may have been evicted. */
-function beginsMemory({ page }: Call, history: History, { timeMs }: RecordedChange): boolean {
+function isNearEvicted({ ui: page }: ApiCall, history: ChangeHistory, { timeMs }: RecordedChange): boolean {
   const oldestMs = history.changes.at(-1)?.timeMs ?? timeMs;
-  return page.changes.hasForgotten && timeMs - oldestMs <= TOGETHER_MS;
+  return page.changes.hasEvicted && timeMs - oldestMs <= RECURSIVE_DELETE_GAP_MS;
 }
 
-function createOf({ page }: Call, change: RecordedChange): CreateRequest {
+function createOf({ ui: page }: ApiCall, change: RecordedChange): CreateRequest {
   const { path, owner, oldAcl } = change;
   const kind = ownerKind(owner);
   const mode =

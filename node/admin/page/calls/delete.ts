@@ -5,25 +5,25 @@
 import { OpCode } from '../../../core/request/op-code.ts';
 import type { DeleteRequest } from '../../../core/request/requests.ts';
 import { Perms } from '../../../core/tree/acl/acl.ts';
-import { namesDigest } from '../../../core/tree/acl/acl-table.ts';
+import { containsDigest } from '../../../core/tree/acl/acl-table.ts';
 import { SPECIAL_PATHS } from '../../../core/tree/special-znodes.ts';
 import { formatZxid } from '../../../core/zxid.ts';
 import { HttpError } from '../../../http/http-error.ts';
 import type { SubtreeCount } from '../answers.ts';
 import { writeAll } from './batches.ts';
-import type { Call } from './call.ts';
+import type { ApiCall } from './call.ts';
 import { walkSubtree } from './subtree-walk.ts';
 
-export function countSubtree(call: Call): Promise<SubtreeCount> {
-  return call.oneOf('subtrees', async () => {
+export function countSubtree(call: ApiCall): Promise<SubtreeCount> {
+  return call.runLimited('subtrees', async () => {
     const { ops, ...plan } = await planOf(call);
     return { count: ops.length, ...plan };
   });
 }
 
-export function deleteSubtree(call: Call): Promise<void> {
+export function deleteSubtree(call: ApiCall): Promise<void> {
   const counted = call.text('zxid');
-  return call.oneOf('subtrees', async () => {
+  return call.runLimited('subtrees', async () => {
     const { ops, zxid } = await planOf(call);
     if (zxid === counted) return await writeAll(call, ops);
     throw new HttpError(409, 'Nothing was deleted: the subtree has changed since it was counted.');
@@ -35,13 +35,13 @@ interface Plan extends Omit<SubtreeCount, 'count'> {
   readonly ops: readonly DeleteRequest[];
 }
 
-async function planOf(call: Call): Promise<Plan> {
+async function planOf(call: ApiCall): Promise<Plan> {
   if (SPECIAL_PATHS.includes(call.path)) {
     throw new HttpError(400, `The znode ${call.path} is internal and cannot be deleted.`);
   }
   const ops: DeleteRequest[] = [];
   const ephemerals: string[] = [];
-  const { changes } = call.page;
+  const { changes } = call.ui;
   let zxid = 0;
   let bytes = 0;
   let mayRebuild = true;
@@ -51,7 +51,7 @@ async function planOf(call: Call): Promise<Plan> {
   let loginUses = 0;
   await walkSubtree(call, 'use deleteall in picket cli', (node, isReadable) => {
     const { path, version } = node;
-    if (!isReadable || !call.rights.may(node.parent.acl, Perms.delete)) {
+    if (!isReadable || !call.access.may(node.parent.acl, Perms.delete)) {
       const verb = isReadable ? 'delete' : 'read';
       throw new HttpError(403, `Nothing was deleted: you lack permission to ${verb} ${path}.`);
     }
@@ -59,8 +59,8 @@ async function planOf(call: Call): Promise<Plan> {
     if (node.isEphemeral) ephemerals.push(path);
     zxid = Math.max(zxid, node.mzxid, node.pzxid);
     bytes += changes.sizeOf(path, node.dataLength, node.acl);
-    mayRebuild &&= call.rights.may(node.parent.acl, Perms.create);
-    if (login !== undefined && namesDigest(node.acl, login.id)) loginUses += 1;
+    mayRebuild &&= call.access.may(node.parent.acl, Perms.create);
+    if (login !== undefined && containsDigest(node.acl, login.id)) loginUses += 1;
     return true;
   });
   const isUndoable = mayRebuild && changes.canHold(ops.length, bytes);

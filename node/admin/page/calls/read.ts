@@ -2,18 +2,18 @@
 import { ownerKind, ttlOf } from '../../../core/tree/owner.ts';
 import { formatZxid } from '../../../core/zxid.ts';
 import { HttpError } from '../../../http/http-error.ts';
-import type { Children, Rows, ZnodeAnswer } from '../answers.ts';
-import { PAGE_LIMITS } from '../limits.ts';
+import type { Children, Rows, ZnodeResponse } from '../answers.ts';
+import { WEB_UI_LIMITS } from '../limits.ts';
 import { childrenPage } from '../looking/children-page.ts';
-import { BYTES_A_UNIT } from '../looking/scan.ts';
+import { BYTES_PER_UNIT } from '../looking/scan.ts';
 import { search } from '../looking/search.ts';
-import type { Call } from './call.ts';
+import type { ApiCall } from './call.ts';
 import { contentOf, entriesOf } from './values.ts';
 
-const { rowsMax, searchCharsMax } = PAGE_LIMITS;
+const { rowsMax, searchCharsMax } = WEB_UI_LIMITS;
 
-export async function getZnode(call: Call): Promise<ZnodeAnswer> {
-  const { path, rights } = call;
+export async function getZnode(call: ApiCall): Promise<ZnodeResponse> {
+  const { path, access: rights } = call;
   const node = call.readable(path);
   const owner = ownerKind(node.ephemeralOwner);
   const facts = {
@@ -39,20 +39,20 @@ export async function getZnode(call: Call): Promise<ZnodeAnswer> {
   };
 }
 
-export async function getChildren(call: Call): Promise<Children> {
-  const { path, rights } = call;
+export async function getChildren(call: ApiCall): Promise<Children> {
+  const { path, access: rights } = call;
   const { numChildren: count, pzxid } = call.readable(path);
   const after = call.query.get('after') ?? '';
   const page = await call.scan(count, (tree) => childrenPage(tree, rights, path, after, rowsMax));
   return { ...page, count, pzxid: formatZxid(pzxid) };
 }
 
-export function getSearch(call: Call): Promise<Rows> {
-  const { path, rights } = call;
+export function getSearch(call: ApiCall): Promise<Rows> {
+  const { path, access: rights } = call;
   const text = call.text('text');
   if (text.length > searchCharsMax) {
     throw new HttpError(400, `The search text is limited to ${searchCharsMax} characters.`);
   }
-  const size = call.tree.nodeCount + call.readable(path).descendantBytes / BYTES_A_UNIT;
+  const size = call.tree.nodeCount + call.readable(path).descendantBytes / BYTES_PER_UNIT;
   return call.scan(size, (tree) => search(tree, rights, path, text, rowsMax));
 }

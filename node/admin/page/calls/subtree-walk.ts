@@ -4,15 +4,15 @@ import { childPath } from '../../../core/tree/path.ts';
 import type { Znode } from '../../../core/tree/table/znode.ts';
 import { HttpError } from '../../../http/http-error.ts';
 import { WorkUnits } from '../../../sessions/sliced-work.ts';
-import { PAGE_LIMITS } from '../limits.ts';
-import { BYTES_A_UNIT, type Scan } from '../looking/scan.ts';
-import type { Call } from './call.ts';
+import { WEB_UI_LIMITS } from '../limits.ts';
+import { BYTES_PER_UNIT, type Scan } from '../looking/scan.ts';
+import type { ApiCall } from './call.ts';
 
-const { subtreeZnodesMax, subtreeBytesMax } = PAGE_LIMITS;
+const { subtreeZnodesMax, subtreeBytesMax } = WEB_UI_LIMITS;
 
 /** `visit` returns whether to descend. `remedy` ends the error for an oversized subtree. */
 export function walkSubtree(
-  call: Call,
+  call: ApiCall,
   remedy: string,
   visit: (node: Znode, isReadable: boolean) => boolean,
 ): Promise<void> {
@@ -28,7 +28,7 @@ export function walkSubtree(
     for (const path of paths) {
       const node = tree.get(path);
       if (node === undefined) continue;
-      const isReadable = call.rights.mayRead(node.acl);
+      const isReadable = call.access.mayRead(node.acl);
       if (visit(node, isReadable) && isReadable) {
         for (const { name } of node.children()) {
           chars += path.length + name.length;
@@ -38,7 +38,7 @@ export function walkSubtree(
         }
       }
       const bytes = path.length + node.dataLength;
-      yield 2 * WorkUnits.znode + node.numChildren * WorkUnits.path + bytes / BYTES_A_UNIT;
+      yield 2 * WorkUnits.znode + node.numChildren * WorkUnits.path + bytes / BYTES_PER_UNIT;
     }
   }
   return call.scan(count * WorkUnits.znode, walk);

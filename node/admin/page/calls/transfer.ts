@@ -14,25 +14,25 @@ import type { Data } from '../../../core/tree/txn.ts';
 import { HttpError } from '../../../http/http-error.ts';
 import { WorkUnits } from '../../../sessions/sliced-work.ts';
 import type { Export, ExportedZnode, ImportPlan } from '../answers.ts';
-import { PAGE_LIMITS } from '../limits.ts';
-import { BYTES_A_UNIT, type Scan } from '../looking/scan.ts';
-import { expectFits, writeAll } from './batches.ts';
-import type { Call } from './call.ts';
+import { WEB_UI_LIMITS } from '../limits.ts';
+import { BYTES_PER_UNIT, type Scan } from '../looking/scan.ts';
+import { checkRequestSize, writeAll } from './batches.ts';
+import type { ApiCall } from './call.ts';
 import { walkSubtree } from './subtree-walk.ts';
-import { aclIn, checkedPath, contentOf, dataIn, entriesOf, fieldsOf } from './values.ts';
+import { parseAcl, checkedPath, contentOf, parseData, entriesOf, fieldsOf } from './values.ts';
 
-const { subtreeBytesMax, subtreeZnodesMax } = PAGE_LIMITS;
+const { subtreeBytesMax, subtreeZnodesMax } = WEB_UI_LIMITS;
 const REMEDY = 'export it in parts, or back up the whole tree';
 /** An import writes more than its file size, because of absolute paths and inherited ACLs. */
 const WRITTEN_BYTES_MAX = 2 * subtreeBytesMax;
 
-export function exportSubtree(call: Call): Promise<Export> {
+export function exportSubtree(call: ApiCall): Promise<Export> {
   const prefixLength = childPath(call.path, '').length;
   const znodes: ExportedZnode[] = [];
   const skipped: string[] = [];
   // Measured like an import body, so that every export can be imported.
   let bytes = JSON.stringify({ znodes }).length;
-  return call.oneOf('subtrees', async () => {
+  return call.runLimited('subtrees', async () => {
     await walkSubtree(call, REMEDY, (node, isReadable) => {
       const { path, acl } = node;
       const owner = ownerKind(node.ephemeralOwner);
@@ -57,7 +57,7 @@ export function exportSubtree(call: Call): Promise<Export> {
 }
 
 /** Exporting hashes needs ADMIN. Otherwise digest ids become `auth`, meaning the importing user. */
-function exportedAcl({ rights }: Call, acl: AclList): AclList {
+function exportedAcl({ access: rights }: ApiCall, acl: AclList): AclList {
   if (rights.may(acl, Perms.admin)) return acl;
   return acl.map((it) =>
     it.id.scheme === 'digest' ? { ...it, id: { scheme: 'auth', id: '' } } : it,
@@ -65,12 +65,12 @@ function exportedAcl({ rights }: Call, acl: AclList): AclList {
 }
 
 /** Without the `plan` parameter, this is a dry run. */
-export async function importSubtree(call: Call): Promise<ImportPlan> {
+export async function importSubtree(call: ApiCall): Promise<ImportPlan> {
   const { znodes } = await call.body('znodes', 'skipped');
   if (!Array.isArray(znodes) || znodes.length > subtreeZnodesMax) {
     throw new HttpError(400, `The field znodes must list at most ${subtreeZnodesMax} znodes.`);
   }
-  return await call.oneOf('subtrees', async () => {
+  return await call.runLimited('subtrees', async () => {
     const size = znodes.length * WorkUnits.znode;
     const { ops, plan } = await call.scan(size, () => planOf(call, znodes));
     const agreed = call.query.get('plan');
@@ -84,32 +84,32 @@ export async function importSubtree(call: Call): Promise<ImportPlan> {
   });
 }
 
-function* planOf(call: Call, znodes: readonly unknown[]): Scan<{ ops: MultiOp[]; plan: string }> {
+function* planOf(call: ApiCall, znodes: readonly unknown[]): Scan<{ ops: MultiOp[]; plan: string }> {
   const ops: MultiOp[] = [];
   const hash = createHash('sha256');
   const acls = new Map<string, AclList>();
   let written = 0;
   for (const [index, value] of znodes.entries()) {
-    const { path, data, flags, acl: given } = znodeIn(call, value, `znodes[${index}]`);
+    const { path, data, flags, acl: given } = parseZnode(call, value, `znodes[${index}]`);
     if (acls.has(path)) throw new HttpError(400, `znodes[${index}] repeats the path ${path}.`);
     const node = call.tree.get(path) && call.readable(path);
     const parentAcl = acls.get(parentOf(path)) ?? call.existing(parentOf(path)).acl;
     const acl = node?.acl ?? given ?? parentAcl;
     acls.set(path, acl);
     if (node === undefined) {
-      if (!call.rights.may(parentAcl, Perms.create)) throw forbidden('create', path);
+      if (!call.access.may(parentAcl, Perms.create)) throw forbidden('create', path);
       ops.push(createRequest(OpCode.create, path, data, { acl, flags }));
     } else if (Buffer.compare(node.dataView ?? EMPTY, data ?? EMPTY) !== 0) {
-      if (!call.rights.may(acl, Perms.write)) throw forbidden('change', path);
+      if (!call.access.may(acl, Perms.write)) throw forbidden('change', path);
       ops.push({ type: OpCode.setData, path, data, version: node.version });
     }
     hash.update(`${path}\n${node?.mzxid}\n`);
-    const bytes = expectFits(call, { path, data, acl });
+    const bytes = checkRequestSize(call, { path, data, acl });
     written += bytes;
     if (written > WRITTEN_BYTES_MAX) {
       throw new HttpError(413, `The import exceeds ${WRITTEN_BYTES_MAX} bytes; split it.`);
     }
-    yield 4 * WorkUnits.znode + bytes / BYTES_A_UNIT;
+    yield 4 * WorkUnits.znode + bytes / BYTES_PER_UNIT;
   }
   return { ops, plan: hash.digest('hex') };
 }
@@ -123,7 +123,7 @@ interface Imported {
   readonly acl: AclList | undefined;
 }
 
-function znodeIn(call: Call, value: unknown, field: string): Imported {
+function parseZnode(call: ApiCall, value: unknown, field: string): Imported {
   const fields = fieldsOf(value, field, ['path', 'text', 'base64', 'isContainer', 'acl']);
   const { path: below, isContainer, acl: entries } = fields;
   if (typeof below !== 'string' || below.startsWith('/')) {
@@ -132,13 +132,13 @@ function znodeIn(call: Call, value: unknown, field: string): Imported {
   const acl =
     entries === undefined
       ? undefined
-      : fixupAcl(aclIn(entries, `${field}.acl`, null), call.caller.ids);
+      : fixupAcl(parseAcl(entries, `${field}.acl`, null), call.caller.ids);
   if (typeof acl === 'number') {
     throw new HttpError(400, `${field}.acl needs entries for world:anyone, an ip or a digest id.`);
   }
   return {
     path: below === '' ? call.path : checkedPath(childPath(call.path, below), `${field}.path`),
-    data: dataIn(fields, field),
+    data: parseData(fields, field),
     flags: isContainer === true ? CreateMode.container : CreateMode.persistent,
     acl,
   };

@@ -7,9 +7,9 @@ import { HttpError } from '../../../http/http-error.ts';
 import { digestOf } from '../../../sessions/authentication.ts';
 import type { AclEntry, Content } from '../answers.ts';
 import { textOf } from '../content.ts';
-import { PAGE_LIMITS } from '../limits.ts';
+import { WEB_UI_LIMITS } from '../limits.ts';
 
-export type Fields = Readonly<Record<string, unknown>>;
+export type JsonFields = Readonly<Record<string, unknown>>;
 
 export function contentOf(data: Data): Content {
   if (data === null) return {};
@@ -22,9 +22,9 @@ export function entriesOf(acl: AclList): AclEntry[] {
 }
 
 /** Rejects unknown fields: otherwise sending `data` instead of `text` would empty the znode. */
-export function fieldsOf(value: unknown, field: string, known: readonly string[]): Fields {
+export function fieldsOf(value: unknown, field: string, known: readonly string[]): JsonFields {
   const isObject = typeof value === 'object' && value !== null && !Array.isArray(value);
-  if (isObject && Object.keys(value).every((name) => known.includes(name))) return value as Fields;
+  if (isObject && Object.keys(value).every((name) => known.includes(name))) return value as JsonFields;
   throw new HttpError(400, `${field} must be an object with only the keys ${known.join(', ')}.`);
 }
 
@@ -37,7 +37,7 @@ export function checkedPath(path: string, field: string): string {
   throw new HttpError(400, `The value of ${field} is not a valid znode path: the ${problem}.`);
 }
 
-export function dataIn({ text, base64 }: Fields, field: string): Data {
+export function parseData({ text, base64 }: JsonFields, field: string): Data {
   if (text === undefined && base64 === undefined) return null;
   if (typeof text === 'string' && base64 === undefined) return Buffer.from(text);
   if (typeof base64 === 'string' && text === undefined) {
@@ -48,8 +48,8 @@ export function dataIn({ text, base64 }: Fields, field: string): Data {
 }
 
 /** If `algorithm` is set, an entry may contain a user and password instead of a hash. */
-export function aclIn(value: unknown, field: string, algorithm: string | null): AclList {
-  const { aclEntriesMax } = PAGE_LIMITS;
+export function parseAcl(value: unknown, field: string, algorithm: string | null): AclList {
+  const { aclEntriesMax } = WEB_UI_LIMITS;
   if (!Array.isArray(value) || value.length > aclEntriesMax) {
     throw new HttpError(400, `The field ${field} must list at most ${aclEntriesMax} entries.`);
   }

@@ -6,44 +6,44 @@ import { type AclList, Perms } from '../../../core/tree/acl/acl.ts';
 import { parentOf } from '../../../core/tree/path.ts';
 import { formatZxid } from '../../../core/zxid.ts';
 import { HttpError } from '../../../http/http-error.ts';
-import { expectFits, writeAll } from './batches.ts';
-import type { Call } from './call.ts';
-import { aclIn, dataIn } from './values.ts';
+import { checkRequestSize, writeAll } from './batches.ts';
+import type { ApiCall } from './call.ts';
+import { parseAcl, parseData } from './values.ts';
 
 /** The znode inherits its parent's ACL, so that a protected subtree stays protected. */
-export async function createZnode(call: Call): Promise<void> {
+export async function createZnode(call: ApiCall): Promise<void> {
   const { path } = call;
-  const data = dataIn(await call.body('text', 'base64'), 'The body');
+  const data = parseData(await call.body('text', 'base64'), 'The body');
   const { acl } = call.existing(parentOf(path));
   await writeAll(call, [createRequest(OpCode.create, path, data, { acl })]);
 }
 
-export async function setData(call: Call): Promise<void> {
+export async function setData(call: ApiCall): Promise<void> {
   const { path, version } = call;
-  const data = dataIn(await call.body('text', 'base64'), 'The body');
-  expectSameZnode(call);
+  const data = parseData(await call.body('text', 'base64'), 'The body');
+  checkSameZnode(call);
   await writeAll(call, [{ type: OpCode.setData, path, data, version }]);
 }
 
-export async function setAcl(call: Call): Promise<void> {
+export async function setAcl(call: ApiCall): Promise<void> {
   const { path, version, caller } = call;
   const { acl: entries } = await call.body('acl');
-  const acl = aclIn(entries, 'acl', call.page.runtime.config.digestAlgorithm);
-  expectFits(call, { path, acl });
+  const acl = parseAcl(entries, 'acl', call.ui.runtime.config.digestAlgorithm);
+  checkRequestSize(call, { path, acl });
   const stored = fixupAcl(acl, caller.ids);
-  if (typeof stored !== 'number') expectNoLockOut(call, stored);
-  expectSameZnode(call);
+  if (typeof stored !== 'number') checkNoLockout(call, stored);
+  checkSameZnode(call);
   await call.client.setAcl(path, acl, version);
 }
 
-export function expectNoLockOut({ rights }: Call, acl: AclList): void {
+export function checkNoLockout({ access: rights }: ApiCall, acl: AclList): void {
   if (rights.may(acl, Perms.read) && rights.may(acl, Perms.admin)) return;
   const remedy = 'it needs an entry that lets you read the znode and change its ACL';
   throw new HttpError(400, `This ACL would lock you out; ${remedy}.`);
 }
 
 /** A deleted and recreated znode can have the same version, so compare czxid too. */
-function expectSameZnode(call: Call): void {
+function checkSameZnode(call: ApiCall): void {
   const { path, query } = call;
   if (!query.has('czxid') || query.get('czxid') === formatZxid(call.readable(path).czxid)) return;
   throw new HttpError(409, `The znode ${path} was deleted and recreated; reload it.`);

@@ -1,12 +1,12 @@
 /** Builds the web UI's board state from this server's local knowledge. */
-import { lethalText, sharedText } from '../../../core/boards/domains.ts';
+import { criticalDomainText, sharedText } from '../../../core/boards/domains.ts';
 import type { PeerRuntime } from '../../../runtime/peer-runtime.ts';
 import type { ServerView } from '../../view/view-types.ts';
-import type { Boards } from '../answers.ts';
+import type { BoardsResponse } from '../answers.ts';
 
-export function boardsOf(runtime: PeerRuntime, view: ServerView): Boards {
+export function boardsOf(runtime: PeerRuntime, view: ServerView): BoardsResponse {
   const { timeMs, askedSid, leaderSid, mayFail, boards, domains, waitsFor = null } = view.boards;
-  const risks = [...domains.lethal.map(lethalText), ...domains.shared.map(sharedText)];
+  const risks = [...domains.lethal.map(criticalDomainText), ...domains.shared.map(sharedText)];
   return {
     timeMs,
     askedSid,
@@ -19,7 +19,7 @@ export function boardsOf(runtime: PeerRuntime, view: ServerView): Boards {
   };
 }
 
-export function treeStateOf({ peer, clients }: PeerRuntime): Boards['tree'] {
+export function treeStateOf({ peer, clients }: PeerRuntime): BoardsResponse['tree'] {
   if (peer.isServing) return 'current';
   return clients.isReadOnly ? 'old' : 'closed';
 }

@@ -7,21 +7,21 @@ import { childPath } from '../../../core/tree/path.ts';
 import type { NameSink } from '../../../core/tree/table/znode-table.ts';
 import { WorkUnits } from '../../../sessions/sliced-work.ts';
 import type { Rows } from '../answers.ts';
-import type { Rights } from './rights.ts';
-import { BYTES_A_UNIT, type Scan } from './scan.ts';
+import type { AccessChecker } from './rights.ts';
+import { BYTES_PER_UNIT, type Scan } from './scan.ts';
 
 const STEP_NAMES = 64;
 
 /** Up to `limit` children of `path` whose names come after `after`. */
 export function* childrenPage(
   tree: DataTree,
-  rights: Rights,
+  access: AccessChecker,
   path: string,
   after: string,
   limit: number,
 ): Scan<Rows> {
   const parent = tree.get(path);
-  if (parent === undefined || !rights.mayRead(parent.acl)) return { rows: [], hasMore: false };
+  if (parent === undefined || !access.mayRead(parent.acl)) return { rows: [], hasMore: false };
   const first = new FirstNames(after, limit + 1);
   const walk = tree.listChildren(parent);
   try {
@@ -35,7 +35,7 @@ export function* childrenPage(
   }
   const names = first.sorted();
   const nodes = names.slice(0, limit).flatMap((name) => tree.get(childPath(path, name)) ?? []);
-  return { rows: nodes.map((node) => rights.rowOf(node)), hasMore: names.length > limit };
+  return { rows: nodes.map((node) => access.rowOf(node)), hasMore: names.length > limit };
 }
 
 class FirstNames implements NameSink {
@@ -52,14 +52,14 @@ class FirstNames implements NameSink {
   }
 
   latin1(bytes: Uint8Array, start: number, length: number): void {
-    this.units += WorkUnits.name + length / BYTES_A_UNIT;
+    this.units += WorkUnits.name + length / BYTES_PER_UNIT;
     if (compare(bytes, start, length, this.before) >= 0) return;
     if (compare(bytes, start, length, this.after) <= 0) return;
     this.string(Buffer.from(bytes.buffer, bytes.byteOffset + start, length).toString('latin1'));
   }
 
   string(name: string): void {
-    this.units += WorkUnits.path + name.length / BYTES_A_UNIT;
+    this.units += WorkUnits.path + name.length / BYTES_PER_UNIT;
     if (name <= this.after || name >= this.before) return;
     if (this.names.push(name) < 2 * this.count) return;
     this.names = this.sorted();

@@ -8,9 +8,9 @@ import { type AclList, OPEN_ACL_UNSAFE } from '../../../core/tree/acl/acl.ts';
 import type { DataTree } from '../../../core/tree/data-tree.ts';
 import { parentOf } from '../../../core/tree/path.ts';
 import { formatZxid } from '../../../core/zxid.ts';
-import { isWithin, OWN_SERVICE } from '../../../isos/paths.ts';
-import type { ChangeMemory, RecordedChange } from '../memory/change-memory.ts';
-import type { Rights } from './rights.ts';
+import { isWithin, REGISTRY_SERVICE } from '../../../isos/paths.ts';
+import type { ChangeLog, RecordedChange } from '../memory/change-memory.ts';
+import type { AccessChecker } from './rights.ts';
 
 /** A path that has or had an ACL other than the open one. */
 interface Guard {
@@ -24,19 +24,19 @@ interface Guard {
  * Looking up all ancestors of very deep paths would block the event loop. Past this many
  * characters, changes count as hidden. This also limits the recursion to about 1000 calls.
  */
-const LOOKED_UP_CHARS_MAX = 1_000_000;
+const LOOKUP_CHARS_MAX = 1_000_000;
 
-export class History {
+export class ChangeHistory {
   /** Newest first. */
   readonly changes: readonly RecordedChange[];
   private readonly tree: DataTree;
   private readonly oldAcls = new Map<string, Map<AclList, number>>();
   private readonly guards = new Map<string, Guard | null>();
-  private lookedUpChars = 0;
+  private lookupChars = 0;
 
-  constructor(tree: DataTree, memory: ChangeMemory, since = 0) {
+  constructor(tree: DataTree, changeLog: ChangeLog, since = 0) {
     this.tree = tree;
-    this.changes = [...memory.newestFirst(since)];
+    this.changes = [...changeLog.newestFirst(since)];
     for (const { path, oldAcl, serial } of this.changes) {
       if (oldAcl === null || oldAcl === OPEN_ACL_UNSAFE) continue;
       const acls = this.oldAcls.get(path) ?? new Map<AclList, number>();
@@ -45,16 +45,16 @@ export class History {
   }
 
   /** Yields the changes that the caller may see, in order. */
-  *visible(rights: Rights, top: string, changes = this.changes): Generator<RecordedChange> {
-    const judged = new Map<Guard, number>();
+  *visible(access: AccessChecker, top: string, changes = this.changes): Generator<RecordedChange> {
+    const lastHidden = new Map<Guard, number>();
     const lastHiddenBy = (guard: Guard | null): number => {
       if (guard === null || guard.pathLength < top.length) return -1;
-      let last = judged.get(guard);
+      let last = lastHidden.get(guard);
       if (last !== undefined) return last;
       last = lastHiddenBy(guard.above);
       for (const [acl, serial] of guard.acls)
-        if (serial > last && !rights.mayRead(acl)) last = serial;
-      judged.set(guard, last);
+        if (serial > last && !access.mayRead(acl)) last = serial;
+      lastHidden.set(guard, last);
       return last;
     };
     const prefix = top === '/' ? top : `${top}/`;
@@ -69,8 +69,8 @@ export class History {
   private guardOf(path: string): Guard | null | undefined {
     const known = this.guards.get(path);
     if (known !== undefined) return known;
-    this.lookedUpChars += path.length;
-    if (this.lookedUpChars > LOOKED_UP_CHARS_MAX) return undefined;
+    this.lookupChars += path.length;
+    if (this.lookupChars > LOOKUP_CHARS_MAX) return undefined;
     const above = path === '/' ? null : this.guardOf(parentOf(path));
     if (above === undefined) return undefined;
     const present = this.tree.get(path)?.acl ?? OPEN_ACL_UNSAFE;
@@ -91,14 +91,14 @@ export function idOf({ zxid, serial }: RecordedChange): string {
  * Servers register themselves in the service registry on every start. That would bury user changes
  * in the history of /, so these changes appear only in the history of /ISoS and below.
  */
-export function* withoutRoutine(
+export function* withoutSelfRegistrations(
   changes: Iterable<RecordedChange>,
   top: string,
 ): Generator<RecordedChange> {
-  for (const change of changes) if (top !== '/' || !isRoutine(change)) yield change;
+  for (const change of changes) if (top !== '/' || !isSelfRegistration(change)) yield change;
 }
 
-function isRoutine({ kind, path }: RecordedChange): boolean {
-  if (path.startsWith(`${OWN_SERVICE}/server`)) return kind === 'created' || kind === 'deleted';
-  return kind === 'created' && isWithin(OWN_SERVICE, path);
+function isSelfRegistration({ kind, path }: RecordedChange): boolean {
+  if (path.startsWith(`${REGISTRY_SERVICE}/server`)) return kind === 'created' || kind === 'deleted';
+  return kind === 'created' && isWithin(REGISTRY_SERVICE, path);
 }

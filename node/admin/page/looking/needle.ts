@@ -6,9 +6,9 @@ import { isAscii } from 'node:buffer';
 import type { Znode } from '../../../core/tree/table/znode.ts';
 import type { NameSink } from '../../../core/tree/table/znode-table.ts';
 
-export class Needle implements NameSink {
+export class TextMatcher implements NameSink {
   /** Work done so far, in bytes scanned. */
-  looked = 0;
+  scanned = 0;
   private readonly text: string;
   /** Transition table, indexed by `256 * state + byte`; null for a non-ASCII pattern. */
   private readonly states: Uint8Array | null;
@@ -46,7 +46,7 @@ export class Needle implements NameSink {
   ): boolean {
     const { states } = this;
     const end = start + length;
-    this.looked += length;
+    this.scanned += length;
     if (states === null) {
       let at = start;
       while (at < end && (bytes[at] ?? 0) < 0x80) at += 1;
@@ -64,7 +64,7 @@ export class Needle implements NameSink {
   }
 
   private isInText(text: string): boolean {
-    this.looked += DECODING_COST * text.length;
+    this.scanned += DECODING_COST * text.length;
     return text.toLowerCase().includes(this.text);
   }
 }

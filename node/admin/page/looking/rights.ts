@@ -5,7 +5,7 @@ import { type AclList, OPEN_ACL_UNSAFE, Perms } from '../../../core/tree/acl/acl
 import type { Znode } from '../../../core/tree/table/znode.ts';
 import type { Row } from '../answers.ts';
 
-export class Rights {
+export class AccessChecker {
   private readonly ids: Ids;
   private readonly skipAcl: boolean;
 

@@ -7,7 +7,7 @@ export type Scan<T> = Generator<number, T>;
 /** Approximate work units between two yields. */
 export const STEP_UNITS = 2000;
 /** Bytes compared or copied per work unit (see `WorkUnits`). */
-export const BYTES_A_UNIT = 32;
+export const BYTES_PER_UNIT = 32;
 
 /** `size` estimates the total units. `check` runs before each slice and throws to abort. */
 export function runScan<T>(

@@ -12,7 +12,7 @@ import type { Data, TxnHeader } from '../../../core/tree/txn.ts';
 import type { Zxid } from '../../../core/zxid.ts';
 import type { ChangeRecorder } from '../../../replica/replica.ts';
 import type { ChangeKind } from '../answers.ts';
-import { PAGE_LIMITS } from '../limits.ts';
+import { WEB_UI_LIMITS } from '../limits.ts';
 
 /** Valid until the next transaction, which may reuse its slot. */
 export type RecordedChange = Readonly<Slot>;
@@ -33,7 +33,7 @@ class Slot {
   bytes = 0;
 }
 
-export class ChangeMemory implements ChangeRecorder {
+export class ChangeLog implements ChangeRecorder {
   /** The serial number of the next change. */
   end = 0;
   private start = 0;
@@ -47,8 +47,8 @@ export class ChangeMemory implements ChangeRecorder {
   private measured = { acl: OPEN_ACL_UNSAFE, bytes: aclBytes(OPEN_ACL_UNSAFE) };
 
   constructor(
-    countMax: number = PAGE_LIMITS.changesMax,
-    bytesMax: number = PAGE_LIMITS.changesBytesMax,
+    countMax: number = WEB_UI_LIMITS.changesMax,
+    bytesMax: number = WEB_UI_LIMITS.changesBytesMax,
   ) {
     this.countMax = countMax;
     this.bytesMax = bytesMax;
@@ -61,7 +61,7 @@ export class ChangeMemory implements ChangeRecorder {
     const bytes = this.sizeOf(path, data?.length ?? 0, oldAcl);
     if (bytes > this.bytesMax) return this.clear();
     while (this.end - this.start === this.countMax || this.bytes + bytes > this.bytesMax) {
-      this.forgetOldest();
+      this.evictOldest();
     }
     const slot = this.slotOf(this.end);
     slot.serial = this.end;
@@ -80,7 +80,7 @@ export class ChangeMemory implements ChangeRecorder {
     this.end += 1;
   }
 
-  get hasForgotten(): boolean {
+  get hasEvicted(): boolean {
     return this.start > 0;
   }
 
@@ -95,7 +95,7 @@ export class ChangeMemory implements ChangeRecorder {
   }
 
   clear(): void {
-    while (this.start < this.end) this.forgetOldest();
+    while (this.start < this.end) this.evictOldest();
   }
 
   /** Yields changes from the newest back to serial number `since`. */
@@ -113,16 +113,16 @@ export class ChangeMemory implements ChangeRecorder {
 
   private keep(data: Uint8Array): void {
     if (this.ring.length === 0) this.ring = new Uint8Array(this.bytesMax);
-    const room = this.bytesMax - this.ringAt;
-    if (data.length <= room) this.ring.set(data, this.ringAt);
+    const bytesToEnd = this.bytesMax - this.ringAt;
+    if (data.length <= bytesToEnd) this.ring.set(data, this.ringAt);
     else {
-      this.ring.set(data.subarray(0, room), this.ringAt);
-      this.ring.set(data.subarray(room));
+      this.ring.set(data.subarray(0, bytesToEnd), this.ringAt);
+      this.ring.set(data.subarray(bytesToEnd));
     }
     this.ringAt = (this.ringAt + data.length) % this.bytesMax;
   }
 
-  private forgetOldest(): void {
+  private evictOldest(): void {
     const slot = this.slotOf(this.start);
     this.bytes -= slot.bytes;
     slot.path = '';

@@ -9,49 +9,49 @@ import type { BoardView, EnsembleView } from '../../../core/boards/board-report.
 import type { Log } from '../../../core/log-sink.ts';
 import type { FaultMemory } from '../../../runtime/board/fault-memory.ts';
 import type { PeerEvent } from '../answers.ts';
-import { PAGE_LIMITS } from '../limits.ts';
+import { WEB_UI_LIMITS } from '../limits.ts';
 
 const TEXT_CHARS_MAX = 400;
 const OFFLINE = 'went offline';
 /** A new leader reports a board as offline until it joins, which takes less than this. */
 const JOINING_MS = 3000;
 
-export class EventMemory {
+export class EventLog {
   /** Incremented on each event. */
   serial = 0;
   private readonly wallMs: () => number;
-  private readonly ofBoards: PeerEvent[] = [];
+  private readonly boardEvents: PeerEvent[] = [];
   private readonly warnings: PeerEvent[] = [];
   private leaderSid: number | null = null;
   /** The last problem of each board seen so far; empty if healthy. */
-  private readonly troubles = new Map<number, string>();
+  private readonly problems = new Map<number, string>();
 
   constructor(wallMs: () => number = Date.now) {
     this.wallMs = wallMs;
   }
 
   newestFirst(): PeerEvent[] {
-    return [...this.warnings, ...this.ofBoards].reverse().sort((a, b) => b.timeMs - a.timeMs);
+    return [...this.warnings, ...this.boardEvents].reverse().sort((a, b) => b.timeMs - a.timeMs);
   }
 
   /** Wraps `log` so that its warnings and errors are also recorded here. */
-  hearing(log: Log): Log {
-    const heard = (level: 'warn' | 'error'): Log['warn'] => {
-      return (message, facts) => {
-        log[level](message, facts);
-        const { path } = facts ?? {};
+  wrap(log: Log): Log {
+    const recording = (level: 'warn' | 'error'): Log['warn'] => {
+      return (message, fields) => {
+        log[level](message, fields);
+        const { path } = fields ?? {};
         const text =
           typeof path === 'string' && path.length > 1
             ? message.replaceAll(path, 'a znode')
             : message;
-        this.warned(text.slice(0, TEXT_CHARS_MAX));
+        this.recordWarning(text.slice(0, TEXT_CHARS_MAX));
       };
     };
     return {
-      debug: (message, facts) => log.debug(message, facts),
-      info: (message, facts) => log.info(message, facts),
-      warn: heard('warn'),
-      error: heard('error'),
+      debug: (message, fields) => log.debug(message, fields),
+      info: (message, fields) => log.info(message, fields),
+      warn: recording('warn'),
+      error: recording('error'),
     };
   }
 
@@ -60,9 +60,9 @@ export class EventMemory {
     const fault = faults?.read() ?? null;
     if (faults !== undefined && fault !== null) {
       const agoMs = Math.round((faults.upSeconds() - fault.atSeconds) * 1000);
-      this.note('fault', `This server stopped: ${fault.reason}`, agoMs);
+      this.record('fault', `This server stopped: ${fault.reason}`, agoMs);
     }
-    this.note('recovery', 'This server started');
+    this.record('recovery', 'This server started');
   }
 
   /** Compares a new ensemble view with the previous one and records the differences. */
@@ -70,42 +70,42 @@ export class EventMemory {
     for (const board of boards) this.board(board);
     if (leaderSid === this.leaderSid) return;
     const lost = `Server ${this.leaderSid} is no longer the leader; election started`;
-    this.note('election', leaderSid === null ? lost : `Server ${leaderSid} was elected leader`);
+    this.record('election', leaderSid === null ? lost : `Server ${leaderSid} was elected leader`);
     this.leaderSid = leaderSid;
   }
 
   private board(board: BoardView): void {
     const { sid, role, health, reason } = board;
-    const before = this.troubles.get(sid);
-    const trouble = troubleOf(board, before);
+    const before = this.problems.get(sid);
+    const problem = problemOf(board, before);
     // A board that was never seen has not failed: it is probably still starting.
-    if (trouble === null || (before === undefined && role === 'offline' && health === null)) return;
-    this.troubles.set(sid, trouble);
-    if (trouble === (before ?? '')) return;
-    if (before === OFFLINE && this.takeBackOffline(sid) && trouble === '') return;
-    if (trouble === '') this.note('recovery', `Server ${sid} recovered`);
-    else this.note('fault', `Server ${sid} ${trouble}${reason === '' ? '' : `: ${reason}`}`);
+    if (problem === null || (before === undefined && role === 'offline' && health === null)) return;
+    this.problems.set(sid, problem);
+    if (problem === (before ?? '')) return;
+    if (before === OFFLINE && this.retractOffline(sid) && problem === '') return;
+    if (problem === '') this.record('recovery', `Server ${sid} recovered`);
+    else this.record('fault', `Server ${sid} ${problem}${reason === '' ? '' : `: ${reason}`}`);
   }
 
   /** Retracts an offline event if the board was only slow to join a new leader. */
-  private takeBackOffline(sid: number): boolean {
-    const { ofBoards } = this;
-    const index = ofBoards.findLastIndex(({ text }) => text === `Server ${sid} ${OFFLINE}`);
-    const election = ofBoards.findLast(({ kind }) => kind === 'election');
+  private retractOffline(sid: number): boolean {
+    const { boardEvents } = this;
+    const index = boardEvents.findLastIndex(({ text }) => text === `Server ${sid} ${OFFLINE}`);
+    const election = boardEvents.findLast(({ kind }) => kind === 'election');
     const isRecent = (event?: PeerEvent): boolean =>
       event !== undefined && this.wallMs() - event.timeMs < JOINING_MS;
-    if (!isRecent(ofBoards[index]) || !isRecent(election)) return false;
-    ofBoards.splice(index, 1);
+    if (!isRecent(boardEvents[index]) || !isRecent(election)) return false;
+    boardEvents.splice(index, 1);
     this.serial += 1;
     return true;
   }
 
-  private note(kind: PeerEvent['kind'], text: string, agoMs = 0): void {
+  private record(kind: PeerEvent['kind'], text: string, agoMs = 0): void {
     const timeMs = this.wallMs() - agoMs;
-    this.add(this.ofBoards, { timeMs, kind, text: text.slice(0, TEXT_CHARS_MAX), count: 1 });
+    this.add(this.boardEvents, { timeMs, kind, text: text.slice(0, TEXT_CHARS_MAX), count: 1 });
   }
 
-  private warned(text: string): void {
+  private recordWarning(text: string): void {
     const index = this.warnings.findIndex((warning) => warning.text === text);
     const [same] = index === -1 ? [] : this.warnings.splice(index, 1);
     const count = (same?.count ?? 0) + 1;
@@ -113,17 +113,17 @@ export class EventMemory {
   }
 
   private add(list: PeerEvent[], event: PeerEvent): void {
-    if (list.push(event) > PAGE_LIMITS.eventsMax) list.shift();
+    if (list.push(event) > WEB_UI_LIMITS.eventsMax) list.shift();
     this.serial += 1;
   }
 }
 
 /** Empty for a healthy board; null if the state is unknown, as during an election. */
-function troubleOf({ role, health }: BoardView, before = OFFLINE): string | null {
+function problemOf({ role, health }: BoardView, before = OFFLINE): string | null {
   if (health === 'failed') return 'stopped';
   if (health === 'degraded') return 'is degraded';
   if (role === 'offline') return OFFLINE;
   // Apache ZooKeeper servers do not report health, so they count as healthy once connected.
-  const hasCome = before === OFFLINE && (role === 'following' || role === 'observing');
-  return health !== null || hasCome ? '' : null;
+  const hasJoined = before === OFFLINE && (role === 'following' || role === 'observing');
+  return health !== null || hasJoined ? '' : null;
 }

@@ -33,7 +33,7 @@ export function fixupAcl(
   for (const entry of withoutDuplicates(acl ?? [])) {
     const { scheme } = entry.id;
     if (scheme === 'auth') {
-      const own = ids.filter((id) => !UNPROVEN_SCHEMES.has(id.scheme));
+      const own = ids.filter((id) => !UNAUTHENTICATED_SCHEMES.has(id.scheme));
       if (own.length === 0) return ErrorCode.invalidAcl;
       for (const id of own) fixed.push({ perms: entry.perms, id });
       bytes += aclBytes(fixed.slice(-own.length));
@@ -58,7 +58,7 @@ export function maskDigest(acl: AclList): AclList {
 }
 
 /** These schemes describe a location or a privilege, not an authenticated identity. */
-const UNPROVEN_SCHEMES: ReadonlySet<string> = new Set(['ip', 'world', 'auth', 'super']);
+const UNAUTHENTICATED_SCHEMES: ReadonlySet<string> = new Set(['ip', 'world', 'auth', 'super']);
 
 export function isValidId({ scheme, id }: Id): boolean {
   switch (scheme) {

@@ -34,7 +34,7 @@ export class AclTable {
     return [OPEN_ACL_UNSAFE, ...inUse.map(({ acl }) => acl)];
   }
 
-  namesDigest(id: string): boolean {
+  containsDigest(id: string): boolean {
     return this.digests.get(id) !== undefined;
   }
 
@@ -42,7 +42,7 @@ export class AclTable {
   usesOfDigest(digest: string): number {
     let uses = 0;
     for (const entry of this.entries) {
-      if (entry !== null && namesDigest(entry.acl, digest)) uses += entry.uses;
+      if (entry !== null && containsDigest(entry.acl, digest)) uses += entry.uses;
     }
     return uses;
   }
@@ -95,7 +95,7 @@ export class AclTable {
   }
 }
 
-export function namesDigest(acl: AclList, digest: string): boolean {
+export function containsDigest(acl: AclList, digest: string): boolean {
   return acl.some(({ id }) => id.scheme === 'digest' && id.id === digest);
 }
 

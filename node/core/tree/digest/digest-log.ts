@@ -26,13 +26,13 @@ export class DigestLog {
   private readonly kept: DigestAt[] = [];
   /** A ring buffer of (zxid, high, low). Written on every transaction, so it avoids objects. */
   private readonly recent = new Float64Array(3 * RECENT_MAX).fill(-1);
-  private place = 0;
+  private position = 0;
 
   note(zxid: Zxid, { high, low }: RunningDigest): void {
-    this.recent[this.place] = zxid;
-    this.recent[this.place + 1] = high;
-    this.recent[this.place + 2] = low;
-    this.place = (this.place + 3) % this.recent.length;
+    this.recent[this.position] = zxid;
+    this.recent[this.position + 1] = high;
+    this.recent[this.position + 2] = low;
+    this.position = (this.position + 3) % this.recent.length;
     if (!isCheckpoint(zxid)) return;
     this.kept.push({ zxid, digest: digestText(high, low) });
     if (this.kept.length > CHECKPOINTS_MAX) this.kept.shift();

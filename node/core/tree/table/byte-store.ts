@@ -16,7 +16,7 @@ const POSITION_MASK = (1 << POSITION_BITS) - 1;
 const CHUNKS_MAX = 1 << 19;
 /** Owner and length. */
 const HEADER_BYTES = 8;
-const NOBODY = -1;
+const NO_OWNER = -1;
 /** Compaction starts when the gaps exceed this plus a quarter of the bytes in use. */
 const GAPS_MIN_BYTES = 4 * CHUNK_BYTES;
 const SPARE_CHUNKS_MAX = 4;
@@ -29,7 +29,7 @@ interface Chunk {
   /** Bytes of entries in use, headers included. */
   used: number;
   readonly isShared: boolean;
-  keptEnd: Uint8Array | null;
+  stableTail: Uint8Array | null;
 }
 
 /** Called with the new position of a moved entry. */
@@ -45,7 +45,7 @@ export class ByteStore {
   private cursor = 0;
   private sharedChunks = 0;
   private sharedUsed = 0;
-  private aloneUsed = 0;
+  private dedicatedUsed = 0;
 
   constructor(onMoved: OnMoved) {
     this.onMoved = onMoved;
@@ -53,7 +53,7 @@ export class ByteStore {
 
   /** Bytes of the entries in use, headers included. */
   get usedBytes(): number {
-    return this.sharedUsed + this.aloneUsed;
+    return this.sharedUsed + this.dedicatedUsed;
   }
 
   /** Allocates `length` uninitialized bytes. Never moves other entries. */
@@ -61,7 +61,7 @@ export class ByteStore {
     const size = sizeOf(length);
     if (size > SHARED_BYTES_MAX) {
       const index = this.addChunk(newChunk(size, false));
-      this.aloneUsed += size;
+      this.dedicatedUsed += size;
       return this.place(index, owner, length, size);
     }
     let chunk = this.chunks[this.current];
@@ -80,11 +80,11 @@ export class ByteStore {
     const chunk = this.chunkAt(at);
     const header = (at & POSITION_MASK) << 1;
     const size = sizeOf(chunk.words[header + 1] ?? 0);
-    invariant(chunk.words[header] !== NOBODY, 'an entry is freed once', { at });
-    chunk.words[header] = NOBODY;
+    invariant(chunk.words[header] !== NO_OWNER, 'an entry is freed once', { at });
+    chunk.words[header] = NO_OWNER;
     chunk.used -= size;
     if (size > SHARED_BYTES_MAX) {
-      this.aloneUsed -= size;
+      this.dedicatedUsed -= size;
       return this.dropChunk(index);
     }
     this.sharedUsed -= size;
@@ -117,12 +117,12 @@ export class ByteStore {
    * The last `length` bytes of an entry in a dedicated chunk, or null for an entry that may move.
    * Always returns the same array, which is never written again, so callers may keep it.
    */
-  keptEnd(at: number, length: number): Uint8Array | null {
+  stableTail(at: number, length: number): Uint8Array | null {
     const chunk = this.chunkAt(at);
     if (chunk.isShared) return null;
     const end = HEADER_BYTES + (chunk.words[1] ?? 0);
-    chunk.keptEnd ??= chunk.bytes.subarray(end - length, end);
-    return chunk.keptEnd;
+    chunk.stableTail ??= chunk.bytes.subarray(end - length, end);
+    return chunk.stableTail;
   }
 
   private chunkAt(at: number): Chunk {
@@ -172,7 +172,7 @@ export class ByteStore {
     const gaps = closed * CHUNK_BYTES - used;
     if (gaps <= GAPS_MIN_BYTES + used / 4) return;
     const usedMax = used / closed;
-    for (let looked = 0; looked < this.chunks.length; looked += 1) {
+    for (let examined = 0; examined < this.chunks.length; examined += 1) {
       const index = this.cursor;
       this.cursor = (index + 1) % this.chunks.length;
       const chunk = this.chunks[index];
@@ -187,10 +187,10 @@ export class ByteStore {
   private moveEntries(chunk: Chunk): void {
     const { words } = chunk;
     for (let from = 0; from < chunk.end; ) {
-      const owner = words[from >> 2] ?? NOBODY;
+      const owner = words[from >> 2] ?? NO_OWNER;
       const length = words[(from >> 2) + 1] ?? 0;
       const size = sizeOf(length);
-      if (owner !== NOBODY) {
+      if (owner !== NO_OWNER) {
         const at = this.allocate(owner, length);
         const target = this.chunkAt(at).words;
         const to = ((at & POSITION_MASK) << 1) + 2;
@@ -211,5 +211,5 @@ function sizeOf(length: number): number {
 function newChunk(size: number, isShared: boolean): Chunk {
   const bytes = new Uint8Array(size);
   const words = new Int32Array(bytes.buffer);
-  return { bytes, words, end: 0, used: 0, isShared, keptEnd: null };
+  return { bytes, words, end: 0, used: 0, isShared, stableTail: null };
 }

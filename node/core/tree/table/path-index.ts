@@ -28,7 +28,7 @@ export class PathIndex {
   /** Scratch copy of the bucket that is being split. */
   private readonly before = new Int32Array(BUCKET_WORDS);
   /** The state of the lookup that `next` continues. */
-  private readonly sought = { hash: 0, bucket: 0, slot: 0, chained: 0 };
+  private readonly lookup = { hash: 0, bucket: 0, slot: 0, chained: 0 };
 
   constructor(rows: ZnodeRows) {
     this.rows = rows;
@@ -36,30 +36,30 @@ export class PathIndex {
 
   /** The first row with this hash, or 0. `next` returns the others. */
   first(hash: number): number {
-    const { sought } = this;
-    sought.hash = hash;
-    sought.bucket = this.bucketOf(hash);
-    sought.slot = 0;
+    const { lookup } = this;
+    lookup.hash = hash;
+    lookup.bucket = this.bucketOf(hash);
+    lookup.slot = 0;
     return this.next();
   }
 
   /** The next row with the hash passed to `first`, or 0. */
   next(): number {
-    const { sought, rows } = this;
-    const page = this.pageOf(sought.bucket);
-    const base = baseOf(sought.bucket);
-    while (sought.slot < SLOTS) {
-      const slot = base + sought.slot;
+    const { lookup, rows } = this;
+    const page = this.pageOf(lookup.bucket);
+    const base = baseOf(lookup.bucket);
+    while (lookup.slot < SLOTS) {
+      const slot = base + lookup.slot;
       const row = page[slot] ?? 0;
       if (row === 0) return 0;
-      sought.slot += 1;
-      if (sought.slot === SLOTS) sought.chained = page[base + CHAIN] ?? 0;
-      if (page[slot + HASHES] === sought.hash) return row;
+      lookup.slot += 1;
+      if (lookup.slot === SLOTS) lookup.chained = page[base + CHAIN] ?? 0;
+      if (page[slot + HASHES] === lookup.hash) return row;
     }
-    while (sought.chained !== 0) {
-      const row = sought.chained;
-      sought.chained = rows.get(row, Field.chain);
-      if (rows.get(row, Field.hash) === sought.hash) return row;
+    while (lookup.chained !== 0) {
+      const row = lookup.chained;
+      lookup.chained = rows.get(row, Field.chain);
+      if (rows.get(row, Field.hash) === lookup.hash) return row;
     }
     return 0;
   }

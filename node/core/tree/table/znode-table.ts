@@ -16,7 +16,7 @@ import { Field, NO_ROW, ROW_BYTES, Wide, ZnodeRows } from './znode-rows.ts';
 
 const SLASH = 0x2f;
 /** Code units decoded per call. Each is passed as a separate argument. */
-const DECODED_AT_ONCE = 4096;
+const DECODE_CHUNK_UNITS = 4096;
 const COPIES_BYTES = 8 * 1024;
 
 /** The persistent fields of a znode, used by snapshots and digests. */
@@ -157,7 +157,7 @@ export class ZnodeTable {
     let text = '';
     for (let i = 0, from = this.bytes.offsetOf(at); i < name >> 1; i += 1, from += step) {
       codes.push((bytes[from] ?? 0) | (step === 2 ? (bytes[from + 1] ?? 0) << 8 : 0));
-      if (codes.length < DECODED_AT_ONCE) continue;
+      if (codes.length < DECODE_CHUNK_UNITS) continue;
       text += String.fromCharCode(...codes);
       codes.length = 0;
     }
@@ -214,7 +214,7 @@ export class ZnodeTable {
   dataOf(row: number): Data {
     const view = this.viewOf(row);
     if (view === null) return null;
-    return this.bytes.keptEnd(this.rows.get(row, Field.at), view.length) ?? this.copyOf(view);
+    return this.bytes.stableTail(this.rows.get(row, Field.at), view.length) ?? this.copyOf(view);
   }
 
   /** The data in place, without a copy: valid until the tree changes. */
@@ -321,8 +321,8 @@ export class ZnodeTable {
     const { rows } = this;
     for (let row = this.index.first(hash); row !== 0; row = this.index.next()) {
       if (rows.get(row, Field.parent) !== parent) continue;
-      const isAsLong = rows.get(row, Field.name) >> 1 === path.length - start;
-      if (isAsLong && this.isNamed(row, path, start, path.length)) return true;
+      const isSameLength = rows.get(row, Field.name) >> 1 === path.length - start;
+      if (isSameLength && this.isNamed(row, path, start, path.length)) return true;
     }
     return false;
   }

@@ -22,7 +22,7 @@ export const WATCHED_PATH_BYTES = 32;
 
 export class WatchBudget<W> {
   readonly limits: WatchLimits;
-  private readonly taken = new Map<W, number>();
+  private readonly charged = new Map<W, number>();
   private total = 0;
 
   constructor(limits: WatchLimits) {
@@ -38,25 +38,25 @@ export class WatchBudget<W> {
    * exceeded. `isFirst` means that the path has no other watcher. Later watchers are also charged
    * for the path, because any of them may end up as its only watcher.
    */
-  take(watcher: W, path: string, isFirst: boolean): boolean {
+  charge(watcher: W, path: string, isFirst: boolean): boolean {
     if (path.length > PATH_LENGTH_MAX) return false;
     const pathBytes = bytesOf(path);
-    const own = (this.taken.get(watcher) ?? 0) + WATCH_BYTES + pathBytes;
+    const own = (this.charged.get(watcher) ?? 0) + WATCH_BYTES + pathBytes;
     if (own > this.limits.connectionWatchBytesMax) return false;
     const more = WATCH_BYTES + (isFirst ? pathBytes : 0);
     if (this.total + more > this.limits.watchBytesMax) return false;
-    this.taken.set(watcher, own);
+    this.charged.set(watcher, own);
     this.total += more;
     return true;
   }
 
   /** Releases one watch. `isLast` means that the path has no watchers left. */
-  give(watcher: W, path: string, isLast: boolean): void {
+  release(watcher: W, path: string, isLast: boolean): void {
     const pathBytes = bytesOf(path);
-    const rest = (this.taken.get(watcher) ?? 0) - WATCH_BYTES - pathBytes;
+    const rest = (this.charged.get(watcher) ?? 0) - WATCH_BYTES - pathBytes;
     invariant(rest >= 0, 'a watch releases only what it was charged', { path, rest });
-    if (rest === 0) this.taken.delete(watcher);
-    else this.taken.set(watcher, rest);
+    if (rest === 0) this.charged.delete(watcher);
+    else this.charged.set(watcher, rest);
     this.total -= WATCH_BYTES + (isLast ? pathBytes : 0);
   }
 }

@@ -59,7 +59,7 @@ export class WatchIndex<W> {
   add(path: string, watcher: W, mode: WatchMode): boolean {
     const before = this.modesOf(path, watcher);
     if (before === 0) {
-      if (!this.budget.take(watcher, path, !this.byPath.has(path))) return false;
+      if (!this.budget.charge(watcher, path, !this.byPath.has(path))) return false;
       this.total += 1;
     }
     if (mode === WatchMode.recursive && !has(before, mode)) this.countRecursive(path, 1);
@@ -190,7 +190,7 @@ export class WatchIndex<W> {
     paths.delete(path);
     if (paths.size === 0) this.byWatcher.delete(watcher);
     this.total -= 1;
-    this.budget.give(watcher, path, isLast);
+    this.budget.release(watcher, path, isLast);
   }
 }
 

@@ -55,7 +55,7 @@ function modesOf(watcherType: number): { readonly data: number; readonly child: 
 /** The zxid of events that setWatches synthesizes, which belong to no single transaction. */
 const NO_ZXID: Zxid = -1;
 
-const NOBODY: ReadonlySet<Watcher> = new Set();
+const NO_WATCHERS: ReadonlySet<Watcher> = new Set();
 
 /** Called with the number of watchers that one change triggered. */
 export type FiredListener = (type: WatchEventType, watchers: number) => void;
@@ -66,7 +66,7 @@ export class WatchTable implements TreeListener {
   private readonly child: WatchIndex<Watcher>;
   private readonly onFired: FiredListener;
   /** Watchers whose connections are closed but whose watches are not all removed yet. */
-  private readonly leaving = new Set<Watcher>();
+  private readonly closing = new Set<Watcher>();
 
   constructor(onFired: FiredListener = () => {}, limits: WatchLimits = LIMITS) {
     this.onFired = onFired;
@@ -149,10 +149,10 @@ export class WatchTable implements TreeListener {
   removeWatcher(watcher: Watcher, limit = Number.POSITIVE_INFINITY): boolean {
     const removed = this.data.remove(watcher, limit);
     this.child.remove(watcher, limit - removed);
-    const isGone = this.countOf(watcher) === 0;
-    if (isGone) this.leaving.delete(watcher);
-    else this.leaving.add(watcher);
-    return isGone;
+    const isPurged = this.countOf(watcher) === 0;
+    if (isPurged) this.closing.delete(watcher);
+    else this.closing.add(watcher);
+    return isPurged;
   }
 
   /**
@@ -198,8 +198,8 @@ export class WatchTable implements TreeListener {
   }
 
   deleted(path: string, node: Znode, { zxid }: TxnHeader, parent: Znode): void {
-    const told = this.fire(this.data, WatchEventType.deleted, path, node.acl, zxid);
-    this.fire(this.child, WatchEventType.deleted, path, node.acl, zxid, told);
+    const notified = this.fire(this.data, WatchEventType.deleted, path, node.acl, zxid);
+    this.fire(this.child, WatchEventType.deleted, path, node.acl, zxid, notified);
     this.fire(this.child, WatchEventType.childrenChanged, parent.path, parent.acl, zxid);
   }
 
@@ -218,25 +218,25 @@ export class WatchTable implements TreeListener {
     mode: WatchMode,
   ): boolean {
     if (index.add(path, watcher, mode)) return true;
-    if (this.leaving.size === 0) return false;
-    for (const gone of this.leaving) this.removeWatcher(gone);
+    if (this.closing.size === 0) return false;
+    for (const closed of this.closing) this.removeWatcher(closed);
     return index.add(path, watcher, mode);
   }
 
-  /** Notifies the watchers of `path` that are not in `told`. Returns all triggered watchers. */
+  /** Notifies the watchers of `path` that are not in `notified`. Returns all triggered watchers. */
   private fire(
     index: WatchIndex<Watcher>,
     type: WatchEventType,
     path: string,
     acl: AclList,
     zxid: Zxid,
-    told: ReadonlySet<Watcher> = NOBODY,
+    notified: ReadonlySet<Watcher> = NO_WATCHERS,
   ): ReadonlySet<Watcher> {
-    if (index.count === 0) return NOBODY;
+    if (index.count === 0) return NO_WATCHERS;
     const hit = index.trigger(path);
     if (hit.size > 0) this.onFired(type, hit.size);
     for (const watcher of hit) {
-      if (!told.has(watcher)) watcher.deliver(type, path, zxid, acl);
+      if (!notified.has(watcher)) watcher.deliver(type, path, zxid, acl);
     }
     return hit;
   }

@@ -8,10 +8,10 @@
  * committed write.
  */
 
-import { areForeign, type EnsembleId, type Identity } from '../identity.ts';
+import { areForeign, type EnsembleId, type EnsembleIdentity } from '../identity.ts';
 import type { MembershipMemory } from '../membership-memory.ts';
 import type { QuorumVerifier } from '../quorum-verifier.ts';
-import { FORGETFUL_ZXID, type HistorySummary, type Notification, PeerState } from './vote.ts';
+import { AMNESIAC_ZXID, type HistorySummary, type Notification, PeerState } from './vote.ts';
 
 /**
  * How long a sender counts as present after a vote. A server that has just started also waits this
@@ -21,7 +21,7 @@ const PRESENT_MS = 5000;
 
 interface AffiliationContext {
   readonly config: { readonly sid: number; readonly verifier: QuorumVerifier };
-  readonly identity: Identity;
+  readonly identity: EnsembleIdentity;
   readonly members: MembershipMemory;
   readonly nowMs: number;
   log(level: 'warn', text: string): void;
@@ -34,14 +34,14 @@ export interface ForeignServer {
   readonly hasLeader: boolean;
 }
 
-interface Heard {
+interface LastVote {
   readonly notification: Notification;
   readonly atMs: number;
 }
 
 export class Affiliations {
   private readonly ctx: AffiliationContext;
-  private readonly heard = new Map<number, Heard>();
+  private readonly lastVotes = new Map<number, LastVote>();
   private startedAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(ctx: AffiliationContext) {
@@ -67,25 +67,25 @@ export class Affiliations {
       const ids = `${notification.ensemble?.id}, not ${identity.current?.id}`;
       this.ctx.log('warn', `ignoring server ${from}: its data belongs to ensemble ${ids}`);
     }
-    this.heard.set(from, { notification, atMs: nowMs });
+    this.lastVotes.set(from, { notification, atMs: nowMs });
     return isForeign;
   }
 
   /** The server may reconnect with different data. */
   disconnected(sid: number): void {
-    const heard = this.heard.get(sid);
-    if (heard === undefined) return;
+    const lastVotes = this.lastVotes.get(sid);
+    if (lastVotes === undefined) return;
     // Other peers may still forward votes for it, so remember a server that lacks the id.
-    if (this.isForeign(sid)) this.heard.delete(sid);
-    else this.heard.set(sid, { ...heard, atMs: Number.NEGATIVE_INFINITY });
+    if (this.isForeign(sid)) this.lastVotes.delete(sid);
+    else this.lastVotes.set(sid, { ...lastVotes, atMs: Number.NEGATIVE_INFINITY });
   }
 
   get foreign(): readonly ForeignServer[] {
-    const sids = [...this.heard.keys()].filter((sid) => this.isForeign(sid));
+    const sids = [...this.lastVotes.keys()].filter((sid) => this.isForeign(sid));
     return sids
       .sort((a, b) => a - b)
       .map((sid) => {
-        const state = this.heard.get(sid)?.notification.state;
+        const state = this.lastVotes.get(sid)?.notification.state;
         const hasLeader = state === PeerState.leading || state === PeerState.following;
         return { sid, ensembleId: this.idOf(sid)?.id ?? '', hasLeader };
       });
@@ -102,7 +102,7 @@ export class Affiliations {
 
   mayElect(sid: number): boolean {
     const { identity, nowMs } = this.ctx;
-    if (identity.current?.isSettled !== true || !this.heard.has(sid)) return true;
+    if (identity.current?.isSettled !== true || !this.lastVotes.has(sid)) return true;
     if (identity.isSharedBy(this.idOf(sid))) return true;
     return !this.isForeign(sid) && !this.haveQuorum && nowMs >= this.startedAtMs + PRESENT_MS;
   }
@@ -111,8 +111,8 @@ export class Affiliations {
   get haveQuorum(): boolean {
     const { identity, config, members, nowMs } = this.ctx;
     const present = new Set([config.sid]);
-    for (const [sid, { notification, atMs }] of this.heard) {
-      const isVoting = notification.zxid !== FORGETFUL_ZXID && !isProbe(notification);
+    for (const [sid, { notification, atMs }] of this.lastVotes) {
+      const isVoting = notification.zxid !== AMNESIAC_ZXID && !isProbe(notification);
       const isPresent = nowMs < atMs + PRESENT_MS;
       if (isVoting && isPresent && identity.isSharedBy(notification.ensemble)) present.add(sid);
     }
@@ -122,18 +122,18 @@ export class Affiliations {
   /** The next time at which `mayElect` can change without new input. */
   get dueMs(): number {
     const { identity, nowMs } = this.ctx;
-    const heard = [...this.heard.values()];
-    const areAllKnown = heard.every(({ notification }) =>
+    const lastVotes = [...this.lastVotes.values()];
+    const areAllKnown = lastVotes.every(({ notification }) =>
       identity.isSharedBy(notification.ensemble),
     );
     if (areAllKnown || identity.current?.isSettled !== true) return Number.POSITIVE_INFINITY;
-    const ends = [this.startedAtMs, ...heard.map(({ atMs }) => atMs)].map((ms) => ms + PRESENT_MS);
+    const ends = [this.startedAtMs, ...lastVotes.map(({ atMs }) => atMs)].map((ms) => ms + PRESENT_MS);
     return Math.min(...ends.filter((ms) => ms > nowMs));
   }
 
   /** The history in the server's last vote. */
   historyOf(sid: number): HistorySummary | undefined {
-    const vote = this.heard.get(sid)?.notification;
+    const vote = this.lastVotes.get(sid)?.notification;
     return vote === undefined ? undefined : { currentEpoch: vote.peerEpoch, lastZxid: vote.zxid };
   }
 
@@ -142,7 +142,7 @@ export class Affiliations {
   }
 
   private idOf(sid: number): EnsembleId | undefined {
-    return this.heard.get(sid)?.notification.ensemble;
+    return this.lastVotes.get(sid)?.notification.ensemble;
   }
 }
 

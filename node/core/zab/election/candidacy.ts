@@ -11,29 +11,29 @@ import { type Notification, PeerState } from './vote.ts';
 export class Candidacy {
   private readonly ctx: ZabContext;
   private readonly lost: ReadonlySet<number>;
-  private refusesUntilMs = 0;
+  private declinesUntilMs = 0;
   private isBoardDegraded = false;
   /** No other peer can lead, so the board's health is ignored until there is a leader. */
   private isNeeded = false;
-  private refusals: Refusals;
+  private declining: DecliningPeers;
   /** This peer did not vote for itself at the start of the current election. */
-  isRefusing = false;
+  isDeclining = false;
 
   constructor(ctx: ZabContext, lost: ReadonlySet<number>) {
     this.ctx = ctx;
     this.lost = lost;
-    this.refusals = new Refusals(ctx.config);
+    this.declining = new DecliningPeers(ctx.config);
   }
 
   /** Call when an election starts. */
   begin(): void {
-    this.isRefusing = !this.mayLead;
-    this.refusals = new Refusals(this.ctx.config);
+    this.isDeclining = !this.mayLead;
+    this.declining = new DecliningPeers(this.ctx.config);
   }
 
   /** After a leadership transfer, this peer is not a candidate until `untilMs`. */
-  refuse(untilMs: number): void {
-    this.refusesUntilMs = untilMs;
+  decline(untilMs: number): void {
+    this.declinesUntilMs = untilMs;
   }
 
   set boardDegraded(isDegraded: boolean) {
@@ -42,7 +42,7 @@ export class Candidacy {
 
   /** No preferred candidate is available, so this peer stops declining to lead. */
   needed(): void {
-    this.refusesUntilMs = 0;
+    this.declinesUntilMs = 0;
     this.isNeeded = true;
   }
 
@@ -52,24 +52,24 @@ export class Candidacy {
   }
 
   /** This peer is not a candidate in the current election, but has become eligible. */
-  get isWanted(): boolean {
-    return this.isRefusing && this.mayLead;
+  get hasBecomeEligible(): boolean {
+    return this.isDeclining && this.mayLead;
   }
 
-  /** When `isWanted` becomes true without new input. A stalled journal recovers with an input. */
+  /** When `hasBecomeEligible` becomes true without new input. A stalled journal recovers with an input. */
   get dueMs(): number {
-    const isWaiting = this.isRefusing && this.refusesUntilMs > this.ctx.nowMs;
-    return isWaiting ? this.refusesUntilMs : Number.POSITIVE_INFINITY;
+    const isWaiting = this.isDeclining && this.declinesUntilMs > this.ctx.nowMs;
+    return isWaiting ? this.declinesUntilMs : Number.POSITIVE_INFINITY;
   }
 
   /** Records this notification and returns whether a quorum declines to lead. */
-  isRefusedByQuorum(from: number, notification: Notification): boolean {
-    return this.refusals.areQuorumWith(from, notification);
+  isDeclinedByQuorum(from: number, notification: Notification): boolean {
+    return this.declining.areQuorumWith(from, notification);
   }
 
   private get mayLead(): boolean {
     const { nowMs, stalledAtMs, mustResync, members } = this.ctx;
-    if (mustResync || nowMs < this.refusesUntilMs || nowMs >= stalledAtMs) return false;
+    if (mustResync || nowMs < this.declinesUntilMs || nowMs >= stalledAtMs) return false;
     // Servers with the old zoo.cfg ignore votes for a new voter. If the others voted for it,
     // neither side might reach a quorum.
     if (members.isNewVoter && !(this.isNeeded && members.isElectable(this.lost))) return false;
@@ -88,7 +88,7 @@ const REFUSALS_MIN = 2;
  * journal is stalled. If a quorum declines, there may be no candidate, and the ensemble would have
  * no leader until they stop declining.
  */
-class Refusals {
+class DecliningPeers {
   private readonly config: ElectionConfig;
   private readonly times = new Map<number, number>();
 

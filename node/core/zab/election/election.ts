@@ -8,7 +8,7 @@
  * Must never count a vote from or for a peer that is not a participant in the configuration.
  */
 import type { QuorumVerifier } from '../quorum-verifier.ts';
-import { FORGETFUL_ZXID, isGreaterVote, type Notification, PeerState, type Vote } from './vote.ts';
+import { AMNESIAC_ZXID, isGreaterVote, type Notification, PeerState, type Vote } from './vote.ts';
 
 export interface ElectionConfig {
   readonly sid: number;
@@ -54,11 +54,11 @@ export class Election {
   /** Votes of peers that have left LOOKING. Never contains the vote of a LOOKING peer. */
   private readonly outOfElection = new Map<number, ReceivedVote>();
   /** For each non-participant, the earliest time at which it gets another response. */
-  private readonly strangerAtMs = new Map<number, number>();
+  private readonly nonParticipantAtMs = new Map<number, number>();
   private repeatMs: number;
   private repeatAtMs: number;
   /** True once `begin` has processed the early votes. Nothing is sent before that. */
-  private hasBegun = false;
+  private hasStarted = false;
   /** When the current quorum's vote becomes final; Infinity while there is no quorum. */
   private finalAtMs = Number.POSITIVE_INFINITY;
 
@@ -104,7 +104,7 @@ export class Election {
   begin(nowMs: number, early: ReadonlyMap<number, Notification> = new Map()): Elected | null {
     this.recordOwn();
     for (const [from, notification] of early) this.receive(from, notification, nowMs);
-    this.hasBegun = true;
+    this.hasStarted = true;
     this.broadcast();
     return this.decide(nowMs);
   }
@@ -141,7 +141,7 @@ export class Election {
 
   receive(from: number, n: Notification, nowMs: number): Elected | null {
     if (!this.config.verifier.isParticipant(from)) {
-      if (n.state === PeerState.looking) this.answerStranger(from, nowMs);
+      if (n.state === PeerState.looking) this.answerNonParticipant(from, nowMs);
       return null;
     }
     if (!this.config.verifier.isParticipant(n.leader)) {
@@ -161,7 +161,7 @@ export class Election {
   }
 
   private receiveLooking(from: number, n: Notification, nowMs: number): Elected | null {
-    if (n.zxid === FORGETFUL_ZXID || this.initial.zxid === FORGETFUL_ZXID) return null;
+    if (n.zxid === AMNESIAC_ZXID || this.initial.zxid === AMNESIAC_ZXID) return null;
     if (n.electionEpoch < this.round) {
       // If this peer has no candidate, the others ignore its notifications and never learn its
       // round. Voting for the sender brings the sender into that round. (A leader probe uses round
@@ -177,7 +177,7 @@ export class Election {
       this.propose(this.beats(n, this.initial) ? n : this.initial);
     } else if (this.beats(n, this.proposal)) {
       this.propose(n);
-    } else if (this.isNews(from, n)) {
+    } else if (this.isNewVote(from, n)) {
       // The sender entered LOOKING after this peer sent its vote, and should not have to wait up to
       // a minute for the resend.
       this.answer(from);
@@ -192,7 +192,7 @@ export class Election {
    */
   private get repeatMsMax(): number {
     const { verifier, sid, notificationMinMs, notificationMaxMs } = this.config;
-    const isVoter = verifier.isParticipant(sid) && this.initial.zxid !== FORGETFUL_ZXID;
+    const isVoter = verifier.isParticipant(sid) && this.initial.zxid !== AMNESIAC_ZXID;
     if (isVoter) return notificationMaxMs;
     return Math.min(notificationMaxMs, OBSERVER_REPEATS * notificationMinMs);
   }
@@ -204,7 +204,7 @@ export class Election {
   }
 
   /** The sender's vote differs from this peer's, and is new in this round. */
-  private isNews(from: number, n: Notification): boolean {
+  private isNewVote(from: number, n: Notification): boolean {
     const vote = received(n);
     const before = this.received.get(from);
     if (before !== undefined && isSameVote(before, vote)) return false;
@@ -216,12 +216,12 @@ export class Election {
     const vote = received(n);
     if (n.electionEpoch === this.round) {
       this.received.set(from, vote);
-      if (this.isSupported(this.received, vote) && this.leaderSaysSo(this.received, vote)) {
+      if (this.isSupported(this.received, vote) && this.isConfirmedByLeader(this.received, vote)) {
         return this.joined(this.received, vote);
       }
     }
     this.outOfElection.set(from, vote);
-    if (this.isSupported(this.outOfElection, vote) && this.leaderSaysSo(this.outOfElection, vote)) {
+    if (this.isSupported(this.outOfElection, vote) && this.isConfirmedByLeader(this.outOfElection, vote)) {
       this.round = n.electionEpoch;
       return this.joined(this.outOfElection, vote);
     }
@@ -234,7 +234,7 @@ export class Election {
   }
 
   /** Prevents joining a leader that is dead or does not know that it was elected. */
-  private leaderSaysSo(votes: ReadonlyMap<number, ReceivedVote>, vote: ReceivedVote): boolean {
+  private isConfirmedByLeader(votes: ReadonlyMap<number, ReceivedVote>, vote: ReceivedVote): boolean {
     if (vote.leader === this.config.sid) return vote.electionEpoch === this.round;
     return votes.get(vote.leader)?.state === PeerState.leading;
   }
@@ -244,7 +244,7 @@ export class Election {
   }
 
   private decide(nowMs: number): Elected | null {
-    if (this.initial.zxid === FORGETFUL_ZXID) return null;
+    if (this.initial.zxid === AMNESIAC_ZXID) return null;
     const mine: ReceivedVote = this.ownVote();
     if (!this.isSupported(this.received, mine)) {
       this.finalAtMs = Number.POSITIVE_INFINITY;
@@ -321,15 +321,15 @@ export class Election {
   }
 
   /** Responds to a non-participant, with a rate limit because it may respond in turn. */
-  private answerStranger(to: number, nowMs: number): void {
-    const readyAtMs = this.strangerAtMs.get(to) ?? nowMs;
+  private answerNonParticipant(to: number, nowMs: number): void {
+    const readyAtMs = this.nonParticipantAtMs.get(to) ?? nowMs;
     if (nowMs < readyAtMs) return;
-    this.strangerAtMs.set(to, nowMs + this.config.notificationMinMs / 2);
+    this.nonParticipantAtMs.set(to, nowMs + this.config.notificationMinMs / 2);
     this.answer(to);
   }
 
   private send(to: number): void {
-    if (this.hasBegun) this.notify(to, { ...this.ownVote(), config: this.config.configText });
+    if (this.hasStarted) this.notify(to, { ...this.ownVote(), config: this.config.configText });
   }
 }
 
@@ -369,7 +369,7 @@ function isSameVote(a: ReceivedVote, b: ReceivedVote): boolean {
 
 interface EarlyVote {
   readonly notification: Notification;
-  readonly heardAtMs: number;
+  readonly receivedAtMs: number;
 }
 
 /**
@@ -385,17 +385,17 @@ export class EarlyVotes {
     this.config = config;
   }
 
-  heard(from: number, notification: Notification, nowMs: number): void {
+  add(from: number, notification: Notification, nowMs: number): void {
     if (!this.config.verifier.isParticipant(from)) return;
-    this.bySid.set(from, { notification, heardAtMs: nowMs });
+    this.bySid.set(from, { notification, receivedAtMs: nowMs });
   }
 
   /** Returns the recent votes. A peer that voted earlier has probably found a leader by now. */
   take(nowMs: number): ReadonlyMap<number, Notification> {
     const sinceMs = nowMs - this.config.finalizeWaitMs;
     const fresh = new Map<number, Notification>();
-    for (const [sid, { notification, heardAtMs }] of this.bySid) {
-      if (heardAtMs >= sinceMs) fresh.set(sid, notification);
+    for (const [sid, { notification, receivedAtMs }] of this.bySid) {
+      if (receivedAtMs >= sinceMs) fresh.set(sid, notification);
     }
     this.bySid.clear();
     return fresh;

@@ -7,21 +7,21 @@
 import { type ElectionConfig, NOTIFICATION_VERSION } from './election.ts';
 import { type Notification, PeerState, type Vote } from './vote.ts';
 
-const ASK_MS = 1000;
+const PROBE_INTERVAL_MS = 1000;
 /** Number of probes without a leader in the responses before concluding that there is none. */
-const QUESTIONS = 3;
+const PROBES_MAX = 3;
 
-interface Answer {
+interface ProbeResponse {
   readonly notification: Notification;
   readonly atMs: number;
 }
 
-export class Onlooker {
+export class LeaderProbe {
   private readonly config: ElectionConfig;
   private readonly vote: Vote;
   private readonly notify: (to: number, notification: Notification) => void;
   /** Responses from peers that are leading or following. */
-  private readonly answers = new Map<number, Answer>();
+  private readonly responses = new Map<number, ProbeResponse>();
   private firstMs = Number.POSITIVE_INFINITY;
   private nextMs = Number.NEGATIVE_INFINITY;
 
@@ -42,7 +42,7 @@ export class Onlooker {
   tick(nowMs: number): void {
     if (nowMs < this.nextMs) return;
     this.firstMs = Math.min(this.firstMs, nowMs);
-    this.nextMs = nowMs + ASK_MS;
+    this.nextMs = nowMs + PROBE_INTERVAL_MS;
     const { sid, verifier, configText } = this.config;
     for (const to of verifier.participants) {
       if (to === sid) continue;
@@ -59,18 +59,18 @@ export class Onlooker {
   receive(from: number, notification: Notification, nowMs: number): void {
     const { state } = notification;
     const hasLeader = state === PeerState.leading || state === PeerState.following;
-    if (hasLeader) this.answers.set(from, { notification, atMs: nowMs });
-    else this.answers.delete(from);
+    if (hasLeader) this.responses.set(from, { notification, atMs: nowMs });
+    else this.responses.delete(from);
   }
 
   /** Whether a quorum follows a leader that confirms its role. Null if it is too early to tell. */
-  othersLead(nowMs: number): boolean | null {
-    const sinceMs = nowMs - QUESTIONS * ASK_MS;
-    for (const [leader, { notification, atMs }] of this.answers) {
+  othersHaveLeader(nowMs: number): boolean | null {
+    const sinceMs = nowMs - PROBES_MAX * PROBE_INTERVAL_MS;
+    for (const [leader, { notification, atMs }] of this.responses) {
       if (notification.state !== PeerState.leading || atMs < sinceMs) continue;
       const supporters = new Set<number>();
-      for (const [sid, answer] of this.answers) {
-        if (answer.notification.leader === leader && answer.atMs >= sinceMs) supporters.add(sid);
+      for (const [sid, response] of this.responses) {
+        if (response.notification.leader === leader && response.atMs >= sinceMs) supporters.add(sid);
       }
       if (this.config.verifier.containsQuorum(supporters)) return true;
     }

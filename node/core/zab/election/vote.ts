@@ -36,7 +36,7 @@ export interface Notification extends Vote {
 export const NO_VOTE: Vote = { leader: -(2 ** 63), zxid: -(2 ** 63), peerEpoch: -(2 ** 63) };
 
 /** The zxid in the notifications of a peer without a vote (see amnesia.ts). Others ignore them. */
-export const FORGETFUL_ZXID = -1;
+export const AMNESIAC_ZXID = -1;
 
 /** FLE's total order: (peerEpoch, zxid, leader), lexicographic. True when `a` comes after `b`. */
 export function isGreaterVote(a: Vote, b: Vote): boolean {

@@ -31,9 +31,9 @@ export class AckCount {
   }
 
   /** Whether enough peers have acknowledged NEWLEADER to establish this epoch. */
-  isFounded(members: MembershipMemory): boolean {
+  isEstablished(members: MembershipMemory): boolean {
     const lists = new Map<number, readonly VoterList[]>([[this.config.sid, []]]);
-    for (const { isFounder, sid, remembers } of this.handlers.values()) {
+    for (const { countsForEpoch: isFounder, sid, remembers } of this.handlers.values()) {
       if (isFounder) lists.set(sid, remembers);
     }
     return members.isQuorum(new Set(lists.keys()), lists);

@@ -1,27 +1,27 @@
 /** Chooses a new leader's epoch: one more than the highest that a quorum has accepted. */
 import { EPOCH_MAX } from '../../zxid.ts';
-import { Attendance, recordsOfFirstStart } from '../amnesia.ts';
+import { EpochQuorum, recordsOfFirstStart } from '../amnesia.ts';
 import type { ZabContext } from '../context.ts';
 import type { LearnerHandler } from './learner-handler.ts';
 
 /** Returns null until a quorum, including the leader, has reported its accepted epochs. */
 export function chooseEpoch(ctx: ZabContext, handlers: Iterable<LearnerHandler>): number | null {
-  const heard = new Attendance(ctx);
+  const reported = new EpochQuorum(ctx);
   let epoch = ctx.history.acceptedEpoch + 1;
   for (const handler of handlers) {
     // An observer's epoch must not raise the ensemble's.
     const isCounted = !handler.isObserver || handler.wasVoter;
     if (handler.phase === 'connected' || !isCounted) continue;
-    heard.add(handler.sid, handler.hasVote, handler.remembers);
+    reported.add(handler.sid, handler.hasVote, handler.remembers);
     epoch = Math.max(epoch, handler.acceptedEpoch + 1);
   }
-  if (heard.isEnough) {
+  if (reported.isReached) {
     if (epoch <= EPOCH_MAX) return epoch;
     ctx.halt('epochExhausted', 'all epochs below 2^21 are used up', { epoch });
     return null;
   }
-  if (ctx.believesNew) {
-    const missing = heard.missing.join(', ');
+  if (ctx.assumesFirstStart) {
+    const missing = reported.missing.join(', ');
     const unless = 'unless a majority has the file "initialize" in dataDir';
     const text = `a new ensemble starts once all its servers are online, ${unless}`;
     ctx.log('info', `${text}; missing: ${missing}`);
@@ -30,7 +30,7 @@ export function chooseEpoch(ctx: ZabContext, handlers: Iterable<LearnerHandler>)
 }
 
 /** Makes the leader join the new epoch with its own history, before any learner does. */
-export function foundEpoch(ctx: ZabContext, epoch: number, onDurable: () => void): void {
+export function startEpoch(ctx: ZabContext, epoch: number, onDurable: () => void): void {
   const { history } = ctx;
   const base = history.last;
   history.joinEpoch(epoch, base);

@@ -17,7 +17,7 @@
  */
 import { counterOf, EPOCH_MAX, type Zxid } from '../../zxid.ts';
 import type { ZabContext } from '../context.ts';
-import { LinkAhead } from '../link-ahead.ts';
+import { SuccessorLink } from '../link-ahead.ts';
 import type { Successor } from '../messages.ts';
 import type { LearnerHandler } from './learner-handler.ts';
 
@@ -26,7 +26,7 @@ const PREPARE_MS = 250;
 /** The leader steps down after this in any case. A responsive follower has caught up by then. */
 const LIMIT_MS = 1000;
 
-export class HandOver {
+export class LeadershipTransfer {
   readonly reason: string;
   private readonly ctx: ZabContext;
   private readonly handlers: ReadonlyMap<number, LearnerHandler>;
@@ -37,7 +37,7 @@ export class HandOver {
   /** Followers that promised on their current link. One that reconnects may have lost that. */
   private readonly promised = new Set<LearnerHandler>();
   /** The leader has stopped proposing. */
-  isLast = false;
+  hasStoppedProposing = false;
   private dueMs: number;
 
   /** `onReady` is called once this peer's own promise counts. */
@@ -57,7 +57,7 @@ export class HandOver {
     const { sid, epoch } = this.named;
     ctx.promise(epoch, () => {
       // By now the successor knows that it was named, and accepts this peer's link.
-      ctx.ahead = new LinkAhead(ctx, sid, () => {
+      ctx.successorLink = new SuccessorLink(ctx, sid, () => {
         this.hasPromised = true;
         onReady();
       });
@@ -77,9 +77,9 @@ export class HandOver {
   /** Advances the transfer. Returns true once this peer no longer leads; see `successor`. */
   advance(lastProposed: Zxid): boolean {
     const { nowMs, history } = this.ctx;
-    if (!this.isLast) {
+    if (!this.hasStoppedProposing) {
       if (this.named !== null && !this.areAllReady && nowMs < this.dueMs) return false;
-      this.isLast = true;
+      this.hasStoppedProposing = true;
       this.dueMs = nowMs + LIMIT_MS;
       this.ctx.put({ type: 'lastProposal' });
     }
@@ -119,11 +119,11 @@ export class HandOver {
     const { members } = this.ctx;
     const { verifier, sid } = this.ctx.config;
     const epoch = this.ctx.history.acceptedEpoch + 1;
-    const able = new Set([sid]);
+    const capable = new Set([sid]);
     let best: LearnerHandler | null = null;
     for (const handler of this.followers()) {
       if (!handler.isCounted) continue;
-      able.add(handler.sid);
+      capable.add(handler.sid);
       // The successor skips the check of remembered voter lists, so it must have this peer's list.
       const hasSameList = handler.voters === null || handler.voters === members.own;
       if (verifier.weightOf(handler.sid) === 0 || !hasSameList) continue;
@@ -133,7 +133,7 @@ export class HandOver {
       };
       if (best === null || isPreferred(best)) best = handler;
     }
-    if (best === null || epoch > EPOCH_MAX || !verifier.containsQuorum(able)) return null;
+    if (best === null || epoch > EPOCH_MAX || !verifier.containsQuorum(capable)) return null;
     return { sid: best.sid, epoch };
   }
 

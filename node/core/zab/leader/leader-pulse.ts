@@ -9,14 +9,14 @@ import type { Notification } from '../election/vote.ts';
 import { silenceLimitMs } from '../heartbeats.ts';
 import type { LearnerHandler } from './learner-handler.ts';
 
-export class LeaderPulse {
+export class LeaderHeartbeat {
   private readonly ctx: ZabContext;
   private nextMs: number;
   /** After a leadership transfer, followers have until this time to connect. */
   private graceEndMs = Number.NEGATIVE_INFINITY;
-  private readonly inTouch = new Set<number>();
+  private readonly responsive = new Set<number>();
   /** When the timeouts of all learners were last reset because this process had stalled. */
-  private excusedMs = Number.NEGATIVE_INFINITY;
+  private lastStallMs = Number.NEGATIVE_INFINITY;
   private readonly electedMs: number;
   /** Voters that have been LOOKING since this peer was elected, and have not connected. */
   private readonly looking = new Set<number>();
@@ -41,7 +41,7 @@ export class LeaderPulse {
   }
 
   /** A new learner may need a ping before the next scheduled heartbeat. */
-  learnerCame(handler: LearnerHandler): void {
+  learnerConnected(handler: LearnerHandler): void {
     this.looking.delete(handler.sid);
     this.nextMs = Math.min(this.nextMs, this.ctx.nowMs + this.intervalMs(handler));
   }
@@ -72,18 +72,18 @@ export class LeaderPulse {
       if (heartbeats.intervalOf(sid) === 0 && !this.looking.has(sid)) expected.add(sid);
     }
     for (const handler of handlers) {
-      if (!handler.hasEarlyHeartbeats || this.isInTouch(handler)) expected.add(handler.sid);
+      if (!handler.hasEarlyHeartbeats || this.isResponsive(handler)) expected.add(handler.sid);
     }
     return !config.verifier.containsQuorum(expected);
   }
 
   /** Sends a ping with `zxid` to each learner that is due one. */
-  beat(handlers: Iterable<LearnerHandler>, zxid: number): void {
+  sendPings(handlers: Iterable<LearnerHandler>, zxid: number): void {
     const { nowMs, config } = this.ctx;
     // This process stalled and read nothing, so the silence of its learners is not evidence of
     // failure. The cause, such as a large transaction, will also stall the learners for as long a
     // little later.
-    if (nowMs - this.nextMs > config.heartbeatLimitMs / 2) this.excusedMs = nowMs;
+    if (nowMs - this.nextMs > config.heartbeatLimitMs / 2) this.lastStallMs = nowMs;
     this.nextMs = nowMs + this.slowestMs;
     for (const handler of handlers) {
       if (!handler.isForwarding && !handler.hasEarlyHeartbeats) continue;
@@ -111,17 +111,17 @@ export class LeaderPulse {
   hasQuorum(handlers: Iterable<LearnerHandler>): boolean {
     const { config } = this.ctx;
     if (this.ctx.nowMs < this.graceEndMs) return true;
-    this.inTouch.clear();
-    this.inTouch.add(config.sid);
+    this.responsive.clear();
+    this.responsive.add(config.sid);
     for (const handler of handlers) {
-      if (handler.isCounted && this.isInTouch(handler)) this.inTouch.add(handler.sid);
+      if (handler.isCounted && this.isResponsive(handler)) this.responsive.add(handler.sid);
     }
-    return config.verifier.containsQuorum(this.inTouch);
+    return config.verifier.containsQuorum(this.responsive);
   }
 
   /** Whether the learner responded recently, not counting stalls of this process. */
-  isInTouch(handler: LearnerHandler): boolean {
-    const sinceMs = Math.max(handler.lastHeardMs, this.excusedMs);
+  isResponsive(handler: LearnerHandler): boolean {
+    const sinceMs = Math.max(handler.lastReceivedMs, this.lastStallMs);
     return this.ctx.nowMs - sinceMs <= this.limitMs(handler);
   }
 

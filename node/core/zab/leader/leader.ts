@@ -10,8 +10,8 @@
 
 import { broken, invariant } from '../../invariant.ts';
 import { COUNTER_MAX, counterOf, epochOf, formatZxid, makeZxid, type Zxid } from '../../zxid.ts';
-import { Attendance, noteAcknowledged } from '../amnesia.ts';
-import { isAlone, leaderInfoOf, type ZabContext } from '../context.ts';
+import { EpochQuorum, noteAcknowledged } from '../amnesia.ts';
+import { isOnlyVoter, leaderInfoOf, type ZabContext } from '../context.ts';
 import { isMoreRecent } from '../election/vote.ts';
 import { txnOf } from '../journal-record.ts';
 import { lastBeforeLoss, lostWritesText } from '../lost-writes.ts';
@@ -24,11 +24,11 @@ import type {
 } from '../messages.ts';
 import { TxnsInFlight } from '../txns-in-flight.ts';
 import { AckCount } from './ack-count.ts';
-import { chooseEpoch, foundEpoch } from './epoch-choice.ts';
-import { HandOver } from './hand-over.ts';
+import { chooseEpoch, startEpoch } from './epoch-choice.ts';
+import { LeadershipTransfer } from './hand-over.ts';
 import { IdAgreement } from './id-agreement.ts';
-import { LeaderPulse } from './leader-pulse.ts';
-import { LearnerHandler, refusalOf, sendCommits } from './learner-handler.ts';
+import { LeaderHeartbeat } from './leader-pulse.ts';
+import { LearnerHandler, learnerRejection, sendCommits } from './learner-handler.ts';
 import { sendDifference } from './sync-plan.ts';
 
 type Phase = 'discovery' | 'synchronization' | 'broadcast';
@@ -43,11 +43,11 @@ export class Leader {
   private readonly ownAppends = new TxnsInFlight();
   private isOwnEpochDurable = false;
   private readonly initial: { readonly currentEpoch: number; readonly lastZxid: Zxid };
-  private readonly epochAcks: Attendance;
+  private readonly epochAcks: EpochQuorum;
   private readonly acks: AckCount;
   private phaseDeadlineMs: number;
-  readonly pulse: LeaderPulse;
-  private handingOver: HandOver | null = null;
+  readonly heartbeat: LeaderHeartbeat;
+  private transfer: LeadershipTransfer | null = null;
   private lastProposed: Zxid = 0;
   private readonly syncs: PendingSyncs;
   private readonly ids: IdAgreement;
@@ -58,11 +58,11 @@ export class Leader {
 
   constructor(ctx: ZabContext) {
     this.ctx = ctx;
-    this.epochAcks = new Attendance(ctx);
+    this.epochAcks = new EpochQuorum(ctx);
     this.initial = { currentEpoch: ctx.history.currentEpoch, lastZxid: ctx.history.last };
     this.phaseDeadlineMs = ctx.nowMs + ctx.initLimitMs;
     this.acks = new AckCount(ctx.config, this.handlers);
-    this.pulse = new LeaderPulse(ctx);
+    this.heartbeat = new LeaderHeartbeat(ctx);
     this.syncs = new PendingSyncs(ctx);
     this.ids = new IdAgreement(ctx, this.handlers);
     this.isElectedByMembers = ctx.affiliations.haveQuorum;
@@ -78,15 +78,15 @@ export class Leader {
     return this.handlers.values();
   }
   /** Whether the learner responded recently. Its link stays open for longer after a power loss. */
-  isInTouch(learner: LearnerHandler): boolean {
-    return this.pulse.isInTouch(learner);
+  isResponsive(learner: LearnerHandler): boolean {
+    return this.heartbeat.isResponsive(learner);
   }
 
   get deadlineMs(): number {
-    const { deadlineMs } = this.pulse;
+    const { deadlineMs } = this.heartbeat;
     if (this.phase !== 'broadcast') return Math.min(deadlineMs, this.phaseDeadlineMs);
-    const handOverMs = this.handingOver?.deadlineMs ?? Number.POSITIVE_INFINITY;
-    return Math.min(deadlineMs, this.ctx.stalledAtMs, handOverMs);
+    const transferMs = this.transfer?.deadlineMs ?? Number.POSITIVE_INFINITY;
+    return Math.min(deadlineMs, this.ctx.stalledAtMs, transferMs);
   }
 
   /** The next proposal's zxid, or null if the epoch is exhausted and the leader must resign. */
@@ -96,7 +96,7 @@ export class Leader {
   }
 
   get successor(): Successor | null {
-    return this.handingOver?.successor ?? null;
+    return this.transfer?.successor ?? null;
   }
 
   /** Leads immediately: a quorum promised `epoch` to this peer, and its history is committed. */
@@ -105,18 +105,18 @@ export class Leader {
     this.isPromiseDurable = true;
     // Serve clients immediately: their first writes are flushed together with the epoch record.
     this.establish();
-    foundEpoch(this.ctx, epoch, () => this.epochDurable());
-    this.pulse.awaitFollowers();
+    startEpoch(this.ctx, epoch, () => this.epochDurable());
+    this.heartbeat.awaitFollowers();
   }
 
   /**
    * Admits a learner that connected during the leadership transfer. It is synchronized without an
    * ACKEPOCH, and continues only if its history ends at the same zxid as this peer's.
    */
-  takeAlong(link: number): void {
+  admitFromTransfer(link: number): void {
     const handler = this.handlers.get(link);
     if (handler?.phase !== 'informed' || handler.acceptedEpoch !== this.epoch) return;
-    handler.takenAlong(this.ctx.history.last);
+    handler.markFromTransfer(this.ctx.history.last);
     this.ids.promisedBy(handler);
     this.synchronize(handler);
     this.upToDate(handler);
@@ -132,13 +132,13 @@ export class Leader {
   }
 
   linkActive(link: number): void {
-    this.handlers.get(link)?.heard(this.ctx.nowMs);
+    this.handlers.get(link)?.touch(this.ctx.nowMs);
   }
 
   message(link: number, message: ZabMessage): void {
     const handler = this.handlers.get(link);
     if (handler === undefined) return;
-    handler.heard(this.ctx.nowMs, message.type === 'ping');
+    handler.touch(this.ctx.nowMs, message.type === 'ping');
     switch (message.type) {
       case 'learnerInfo':
         return this.learnerInfo(handler, message);
@@ -173,8 +173,8 @@ export class Leader {
 
   /** Logs and proposes transactions. Their zxids must continue from `nextZxid()`. */
   propose(proposal: Proposal): void {
-    if (this.handingOver?.isLast === true) return;
-    const records = proposal.run ?? [txnOf(proposal)];
+    if (this.transfer?.hasStoppedProposing === true) return;
+    const records = proposal.batch ?? [txnOf(proposal)];
     for (const record of records) {
       if (record.zxid !== this.nextZxid()) {
         broken('proposals have consecutive zxids', { zxid: formatZxid(record.zxid) });
@@ -205,24 +205,24 @@ export class Leader {
       this.abandoned = `the journal has been stalled for ${this.ctx.config.stallLimitMs} ms`;
       return;
     }
-    this.tryHandOver();
-    if (this.abandoned !== null || !this.pulse.isDue) return;
+    this.advanceTransfer();
+    if (this.abandoned !== null || !this.heartbeat.isDue) return;
     this.agreeOnId();
     for (const handler of this.handlers.values()) {
-      const fault = this.pulse.faultOf(handler);
+      const fault = this.heartbeat.faultOf(handler);
       if (fault !== null) this.drop(handler, fault);
     }
     const zxid = this.phase === 'broadcast' ? this.lastProposed : this.ctx.history.last;
-    this.pulse.beat(this.handlers.values(), zxid);
+    this.heartbeat.sendPings(this.handlers.values(), zxid);
     this.checkQuorum();
   }
 
   /** Starts a leadership transfer; nothing may be proposed afterwards. `ranks`: see inputs.ts. */
-  handOver(reason: string, ranks: ReadonlyMap<number, number>): void {
-    if (this.handingOver !== null || this.phase !== 'broadcast' || isAlone(this.ctx)) return;
-    const onReady = (): void => this.tryHandOver();
-    this.handingOver = new HandOver(this.ctx, reason, this.handlers, ranks, onReady);
-    this.tryHandOver();
+  transferLeadership(reason: string, ranks: ReadonlyMap<number, number>): void {
+    if (this.transfer !== null || this.phase !== 'broadcast' || isOnlyVoter(this.ctx)) return;
+    const onReady = (): void => this.advanceTransfer();
+    this.transfer = new LeadershipTransfer(this.ctx, reason, this.handlers, ranks, onReady);
+    this.advanceTransfer();
   }
 
   /** Drops peer `sid`, which has halted. */
@@ -233,17 +233,17 @@ export class Leader {
     this.checkQuorum();
   }
 
-  private tryHandOver(): void {
-    const { handingOver } = this;
-    if (this.abandoned !== null || handingOver?.advance(this.lastProposed) !== true) return;
-    this.abandoned = `leadership transfer: ${handingOver.reason}`;
+  private advanceTransfer(): void {
+    const { transfer } = this;
+    if (this.abandoned !== null || transfer?.advance(this.lastProposed) !== true) return;
+    this.abandoned = `leadership transfer: ${transfer.reason}`;
   }
 
   private checkQuorum(): void {
-    if (this.phase !== 'broadcast' && this.pulse.blocksElection(this.handlers.values())) {
+    if (this.phase !== 'broadcast' && this.heartbeat.blocksElection(this.handlers.values())) {
       this.abandoned ??= `followers timed out during ${this.phase} while others look for a leader`;
     }
-    if (this.phase !== 'broadcast' || this.pulse.hasQuorum(this.handlers.values())) return;
+    if (this.phase !== 'broadcast' || this.heartbeat.hasQuorum(this.handlers.values())) return;
     this.abandoned ??= 'lost contact with a quorum of learners';
   }
 
@@ -259,7 +259,7 @@ export class Leader {
 
   private learnerInfo(handler: LearnerHandler, info: LearnerInfoMessage): void {
     if (handler.phase !== 'connected') return this.drop(handler, 'duplicate FOLLOWERINFO');
-    const refusal = refusalOf(info, this.ctx, this.handlers.values());
+    const refusal = learnerRejection(info, this.ctx, this.handlers.values());
     handler.sid = info.sid;
     if (refusal !== null) return this.drop(handler, refusal);
     if (this.ids.excludes(info.ensemble)) {
@@ -268,9 +268,9 @@ export class Leader {
     for (const other of this.handlers.values()) {
       if (other !== handler && other.sid === info.sid) this.drop(other, 'it reconnected');
     }
-    handler.introduced(info, this.ctx.members);
+    handler.setInfo(info, this.ctx.members);
     handler.isAhead = this.isAhead(info);
-    if (handler.hasEarlyHeartbeats) this.pulse.learnerCame(handler);
+    if (handler.hasEarlyHeartbeats) this.heartbeat.learnerConnected(handler);
     if (this.epoch === 0) this.tryEpoch();
     else if (!handler.isObserver && info.acceptedEpoch > this.epoch && !handler.isAhead) {
       // The learner promised a later epoch to a leader that failed, and cannot follow an earlier
@@ -287,9 +287,9 @@ export class Leader {
   private isAhead({ sid, acceptedEpoch, history, ensemble }: LearnerInfoMessage): boolean {
     if (this.epoch === 0 || acceptedEpoch <= this.epoch) return false;
     if (!this.isServing && !this.outranks(ensemble)) return false;
-    const shown = history ?? this.ctx.affiliations.historyOf(sid);
+    const reported = history ?? this.ctx.affiliations.historyOf(sid);
     const own = { currentEpoch: this.epoch, lastZxid: this.ctx.history.last };
-    return shown !== undefined && isMoreRecent(shown, own);
+    return reported !== undefined && isMoreRecent(reported, own);
   }
 
   private outranks(ensemble: LearnerHandler['ensemble']): boolean {
@@ -325,7 +325,7 @@ export class Leader {
   }
 
   private ackEpoch(handler: LearnerHandler, ack: AckEpochMessage): void {
-    if (handler.isTakenAlong) return;
+    if (handler.isFromTransfer) return;
     if (handler.phase !== 'informed') return this.drop(handler, 'unexpected ACKEPOCH');
     handler.epochAcked(ack);
     if (this.phase !== 'discovery') return this.admit([handler]);
@@ -346,11 +346,11 @@ export class Leader {
 
   private tryFinishDiscovery(): void {
     if (this.phase !== 'discovery' || !this.isPromiseDurable) return;
-    if (!this.epochAcks.isEnough) return;
+    if (!this.epochAcks.isReached) return;
     this.phase = 'synchronization';
     this.phaseDeadlineMs = this.ctx.nowMs + this.ctx.initLimitMs;
     const { members, identity } = this.ctx;
-    foundEpoch(this.ctx, this.epoch, () => {
+    startEpoch(this.ctx, this.epoch, () => {
       members.joins(members.own, () => identity.whenStored(() => this.epochDurable()));
     });
     this.admit([...this.handlers.values()].filter(({ phase }) => phase === 'epochAcked'));
@@ -381,7 +381,7 @@ export class Leader {
 
   /** Not during a leadership transfer: followers have reported their ids to the successor. */
   private agreeOnId(): void {
-    if (this.phase !== 'discovery' && this.handingOver === null) this.ids.advance(this.epoch);
+    if (this.phase !== 'discovery' && this.transfer === null) this.ids.advance(this.epoch);
   }
 
   /**
@@ -394,7 +394,7 @@ export class Leader {
     const syncPoint = this.phase === 'broadcast' ? history.committed : history.last;
     sendDifference(this.ctx, handler, this.epoch, syncPoint);
     handler.phase = 'syncing';
-    this.pulse.learnerCame(handler);
+    this.heartbeat.learnerConnected(handler);
   }
 
   private ack(handler: LearnerHandler, zxid: Zxid): void {
@@ -408,15 +408,15 @@ export class Leader {
     }
     if (counterOf(zxid) === 0) {
       // The ACK of UPTODATE has no meaning here; an ACK of a later epoch promises that epoch.
-      this.handingOver?.promisedBy(handler, epochOf(zxid));
-      return this.tryHandOver();
+      this.transfer?.promisedBy(handler, epochOf(zxid));
+      return this.advanceTransfer();
     }
     if (zxid > this.ctx.history.last) return this.drop(handler, 'ACK of an unproposed zxid');
     // A ZooKeeper 3.8 follower may acknowledge proposals before NEWLEADER. Those ACKs are recorded,
     // and count once it is synchronized.
     handler.acked(zxid, this.ctx.nowMs);
     if (zxid > this.ctx.history.committed) this.tryCommit();
-    this.tryHandOver();
+    this.advanceTransfer();
   }
 
   private epochDurable(): void {
@@ -428,7 +428,7 @@ export class Leader {
   private tryEstablish(): void {
     if (this.phase !== 'synchronization' || !this.isOwnEpochDurable) return;
     const { members } = this.ctx;
-    if (!this.acks.isFounded(members)) return;
+    if (!this.acks.isEstablished(members)) return;
     members.serves(members.own);
     this.establish();
   }
@@ -460,7 +460,7 @@ export class Leader {
     const held = this.acks.heldAbove(history.committed);
     // Pause at each sync: its session must get that response before the one to a later write.
     while (history.committed < held) this.commit(Math.min(held, this.syncs.first));
-    this.tryHandOver();
+    this.advanceTransfer();
   }
 
   private commit(zxid: Zxid): void {

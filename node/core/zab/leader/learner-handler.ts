@@ -42,8 +42,8 @@ export class LearnerHandler {
   hasPromised = false;
   ackedZxid: Zxid = 0;
   isUpToDate = false;
-  lastHeardMs: number;
-  /** Like `lastHeardMs`, but ignores pings until the learner is synchronized. */
+  lastReceivedMs: number;
+  /** Like `lastReceivedMs`, but ignores pings until the learner is synchronized. */
   lastProgressMs: number;
   /** The learner expects and answers pings from its first packet on. */
   hasEarlyHeartbeats = false;
@@ -52,7 +52,7 @@ export class LearnerHandler {
   /** The learner supports cumulative COMMITs, which also cover all earlier transactions. */
   isCumulative = false;
   /** The learner joined through a leadership transfer and is synchronized without an ACKEPOCH. */
-  isTakenAlong = false;
+  isFromTransfer = false;
   /** The learner supports leadership transfer. */
   followsSuccessor = false;
   /** The voters in the learner's configuration, or null if it did not send them. */
@@ -76,11 +76,11 @@ export class LearnerHandler {
 
   constructor(link: number, nowMs: number) {
     this.link = link;
-    this.lastHeardMs = nowMs;
+    this.lastReceivedMs = nowMs;
     this.lastProgressMs = nowMs;
   }
 
-  introduced(info: LearnerInfoMessage, members: MembershipMemory): void {
+  setInfo(info: LearnerInfoMessage, members: MembershipMemory): void {
     // A learner that is not a voter in this configuration is an observer, whatever it claims.
     this.isObserver = info.isObserver || !members.verifier.isParticipant(info.sid);
     this.wasVoter = info.isObserver && members.wasVoter(info.sid);
@@ -105,13 +105,13 @@ export class LearnerHandler {
     this.phase = 'epochAcked';
   }
 
-  takenAlong(lastZxid: Zxid): void {
-    this.isTakenAlong = true;
+  markFromTransfer(lastZxid: Zxid): void {
+    this.isFromTransfer = true;
     this.lastZxid = lastZxid;
   }
 
   /** Whether the learner counts in the quorum that establishes an epoch. */
-  get isFounder(): boolean {
+  get countsForEpoch(): boolean {
     return this.isCounted || (this.phase === 'synced' && this.wasVoter && this.hasVote);
   }
 
@@ -120,8 +120,8 @@ export class LearnerHandler {
     return this.phase === 'synced' && !this.isObserver && this.hasVote;
   }
 
-  heard(nowMs: number, isPing = false): void {
-    this.lastHeardMs = nowMs;
+  touch(nowMs: number, isPing = false): void {
+    this.lastReceivedMs = nowMs;
     if (!isPing || this.phase === 'synced') this.lastProgressMs = nowMs;
   }
 
@@ -178,27 +178,27 @@ export function sendCommits(
 }
 
 /** Maximum number of observers not listed in this zoo.cfg. Reserves the other quorum port slots. */
-const GUESTS_MAX = 32;
+const UNLISTED_OBSERVERS_MAX = 32;
 
 /** The reason to reject a learner that sent `info`, or null. */
-export function refusalOf(
+export function learnerRejection(
   info: LearnerInfoMessage,
   { config, members }: ZabContext,
   learners: Iterable<LearnerHandler>,
 ): string | null {
   const { verifier, sid } = config;
   if (info.sid === sid) return `it claims to be server ${sid}, which is this server's id`;
-  const isGuest = (id: number): boolean =>
+  const isUnlisted = (id: number): boolean =>
     !verifier.isParticipant(id) && !verifier.observers.has(id);
-  if (isGuest(info.sid)) {
+  if (isUnlisted(info.sid)) {
     if (!info.isObserver) return `server ${info.sid} has no server line in this configuration`;
     if (info.sid < 0 || info.sid > MEMBER_SID_MAX)
       return `its server id is not in the range 0 to ${MEMBER_SID_MAX}`;
-    const guests = [...learners].filter(
-      (it) => it.isObserver && it.sid !== info.sid && isGuest(it.sid),
+    const unlisted = [...learners].filter(
+      (it) => it.isObserver && it.sid !== info.sid && isUnlisted(it.sid),
     );
-    if (guests.length >= GUESTS_MAX) {
-      return `${GUESTS_MAX} observers without a server line have joined; add this one to zoo.cfg`;
+    if (unlisted.length >= UNLISTED_OBSERVERS_MAX) {
+      return `${UNLISTED_OBSERVERS_MAX} observers without a server line have joined; add this one to zoo.cfg`;
     }
   }
   // ZooKeeper servers with reconfigEnabled raise the version even if the members are unchanged.

@@ -25,7 +25,7 @@ export function planSync(history: History, lastZxid: Zxid, syncPoint: Zxid): Syn
   if (common === null) return { type: 'snap' };
   // Uncommitted proposals are truncated and sent again, as a ZooKeeper leader does.
   const from = Math.min(common.zxid, syncPoint);
-  if (from < common.zxid || common.mustCut) {
+  if (from < common.zxid || common.mustTruncate) {
     // A ZooKeeper learner truncates by reading its log up to the first record at or above the zxid,
     // and keeps that record. If no transaction has this zxid, it would keep one too many.
     return counterOf(from) === 0 ? { type: 'snap' } : { type: 'trunc', zxid: from, from };
@@ -36,23 +36,23 @@ export function planSync(history: History, lastZxid: Zxid, syncPoint: Zxid): Syn
 interface Common {
   readonly zxid: Zxid;
   /** The learner has transactions above `zxid` that it must truncate. */
-  readonly mustCut: boolean;
+  readonly mustTruncate: boolean;
 }
 
 function commonPrefix(history: History, lastZxid: Zxid): Common | null {
-  if (history.contains(lastZxid)) return { zxid: lastZxid, mustCut: false };
+  if (history.contains(lastZxid)) return { zxid: lastZxid, mustTruncate: false };
   if (counterOf(lastZxid) === 0) {
     // The learner joined this epoch but logged nothing in it, so it holds the epoch's initial
     // history. Only a peer that also joined the epoch knows where that history ends.
     const base = history.baseOfEpoch(epochOf(lastZxid));
     if (base === undefined || !history.contains(base)) return null;
-    return { zxid: base, mustCut: false };
+    return { zxid: base, mustTruncate: false };
   }
   // A log that holds (e, c) holds all earlier transactions of epoch e, so both peers have this
   // history's newest one of e. Across an epoch boundary, a TRUNC would be a guess.
   const floor = history.floor(lastZxid);
   if (floor === null || epochOf(floor) !== epochOf(lastZxid)) return null;
-  return { zxid: floor, mustCut: true };
+  return { zxid: floor, mustTruncate: true };
 }
 
 /**

@@ -30,7 +30,7 @@ export class LeaderDial {
     );
   }
 
-  get hasDialled(): boolean {
+  get hasDialed(): boolean {
     return this.attempt !== 0;
   }
 
@@ -92,25 +92,25 @@ const BACKOFF_MIN_MS = 100;
  * answered immediately, so the next election finds the same leader right away. Without a backoff
  * the two peers would retry in a busy loop.
  */
-export class DialPause {
+export class DialBackoff {
   private readonly maxMs: number;
   private leader = -1;
   /** Consecutive failures to follow `leader`. */
-  private times = 0;
+  private failures = 0;
 
   constructor(maxMs: number) {
     this.maxMs = maxMs;
   }
 
-  /** Call on leaving `leader`. `isInVain` means that synchronization never completed. */
-  left(leader: number, isInVain: boolean): void {
-    if (leader !== this.leader) this.times = 0;
+  /** Call on leaving `leader`. `hasFailed` means that synchronization never completed. */
+  left(leader: number, hasFailed: boolean): void {
+    if (leader !== this.leader) this.failures = 0;
     this.leader = leader;
-    this.times = isInVain ? this.times + 1 : 0;
+    this.failures = hasFailed ? this.failures + 1 : 0;
   }
 
   beforeMs(leader: number): number {
-    if (leader !== this.leader || this.times === 0) return 0;
-    return Math.min(BACKOFF_MIN_MS * 2 ** (this.times - 1), this.maxMs);
+    if (leader !== this.leader || this.failures === 0) return 0;
+    return Math.min(BACKOFF_MIN_MS * 2 ** (this.failures - 1), this.maxMs);
   }
 }

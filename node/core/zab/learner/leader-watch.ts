@@ -12,57 +12,57 @@ import { DIGESTS_VERSION, type ZabContext } from '../context.ts';
 import { silenceLimitMs } from '../heartbeats.ts';
 import type { Trailer, ZabMessage } from '../messages.ts';
 
-export class LeaderWatch {
+export class LeaderMonitor {
   private readonly ctx: ZabContext;
   private readonly leader: number;
   /** Start of the current timeout: the last message, or the last stall of this process. */
   private sinceMs: number;
-  private lastHeardMs: number;
+  private lastReceivedMs: number;
   /** 0 unless the leader has announced heartbeats. */
   private heartbeatMs = 0;
   /** The leader's heartbeat interval before this peer serves, or 0 for none. */
   private earlyMs: number;
   private comparesDigests = false;
-  private hearsOfBoards = false;
+  private supportsBoards = false;
   /** The leader supports cumulative ACKs and COMMITs, which also cover all earlier transactions. */
   isCumulative = false;
   /** The leader is a successor that expects this peer, so its LEADERINFO must arrive soon. */
   isDue = false;
   /** The leader timed out. */
-  foundSilent = false;
+  hasTimedOut = false;
 
   constructor(ctx: ZabContext, leader: number) {
     this.ctx = ctx;
     this.leader = leader;
     this.earlyMs = ctx.heartbeats.intervalOf(leader);
     this.sinceMs = ctx.nowMs;
-    this.lastHeardMs = ctx.nowMs;
+    this.lastReceivedMs = ctx.nowMs;
   }
 
-  heard(): void {
-    this.lastHeardMs = this.ctx.nowMs;
+  touch(): void {
+    this.lastReceivedMs = this.ctx.nowMs;
     this.sinceMs = this.ctx.nowMs;
   }
 
   /** Reads Picket's extra fields in LEADERINFO. A ZooKeeper leader sends none. */
-  introduced(trailer: Trailer): void {
+  setInfo(trailer: Trailer): void {
     const { heartbeatMs, earlyHeartbeats, digests, isCumulative, hearsOfBoards } = trailer;
     this.isDue = false;
     this.isCumulative = isCumulative ?? false;
     this.heartbeatMs = heartbeatMs ?? 0;
     this.earlyMs = earlyHeartbeats === true ? this.heartbeatMs : 0;
     this.comparesDigests = digests === DIGESTS_VERSION;
-    this.hearsOfBoards = hearsOfBoards ?? false;
+    this.supportsBoards = hearsOfBoards ?? false;
   }
 
   /** Whether the leader supports this message. A leader closes the link on an unknown packet. */
-  understands({ type }: ZabMessage): boolean {
+  supports({ type }: ZabMessage): boolean {
     if (type === 'digest') return this.comparesDigests;
-    return type !== 'board' || this.hearsOfBoards;
+    return type !== 'board' || this.supportsBoards;
   }
 
   /** Whether the leader announced heartbeats. A ZooKeeper leader never does. */
-  get hasPromised(): boolean {
+  get hasHeartbeats(): boolean {
     return this.heartbeatMs > 0;
   }
 
@@ -81,13 +81,13 @@ export class LeaderWatch {
     const limitMs = this.limitMs(isServing);
     const overdueMs = nowMs - this.sinceMs - limitMs;
     if (overdueMs <= 0) return null;
-    const silenceMs = nowMs - this.lastHeardMs;
-    const wasAway = limitMs < syncLimitMs && overdueMs > limitMs / 4 && silenceMs <= syncLimitMs;
-    if (wasAway) {
+    const silenceMs = nowMs - this.lastReceivedMs;
+    const wasStalled = limitMs < syncLimitMs && overdueMs > limitMs / 4 && silenceMs <= syncLimitMs;
+    if (wasStalled) {
       this.sinceMs = nowMs;
       return null;
     }
-    this.foundSilent = true;
+    this.hasTimedOut = true;
     if (!isServing) this.ctx.heartbeats.timedOut(this.leader);
     return `did not respond for ${Math.round(silenceMs)} ms`;
   }

@@ -9,7 +9,7 @@ import { TxnsInFlight } from '../txns-in-flight.ts';
 
 export class LearnerAcks {
   private readonly ctx: ZabContext;
-  private readonly owed = new TxnsInFlight();
+  private readonly pending = new TxnsInFlight();
   private isVoteLogged = false;
   /** The first transaction that was proposed after UPTODATE. */
   private firstNew = Number.POSITIVE_INFINITY;
@@ -24,7 +24,7 @@ export class LearnerAcks {
     for (const entry of entries) history.append(entry);
     const token = this.ctx.append(entries);
     if (config.isObserver) return;
-    for (const { zxid } of entries) this.owed.appended(token, zxid);
+    for (const { zxid } of entries) this.pending.appended(token, zxid);
   }
 
   /** Call for each proposal received after UPTODATE. */
@@ -46,7 +46,7 @@ export class LearnerAcks {
   /** With `isCumulative`, one ACK also covers all earlier transactions. */
   durable(token: number, link: number, isCumulative: boolean): void {
     if (!this.ctx.history.hasVote) return;
-    const durable = this.owed.takeDurable(token);
+    const durable = this.pending.takeDurable(token);
     for (const zxid of isCumulative ? durable.slice(-1) : durable) {
       this.ctx.send(link, { type: 'ack', zxid });
     }

@@ -11,17 +11,17 @@
 
 import { invariant } from '../../invariant.ts';
 import { formatZxid, makeZxid, type Zxid } from '../../zxid.ts';
-import { answerLoss, hasLost } from '../amnesia.ts';
+import { handleDataLoss, hasLostData } from '../amnesia.ts';
 import type { ZabContext } from '../context.ts';
 import { isNext } from '../history.ts';
 import type { EnsembleId } from '../identity.ts';
 import { type TxnRecord, txnOf } from '../journal-record.ts';
-import type { LinkAhead } from '../link-ahead.ts';
-import { haltsAtCut } from '../lost-writes.ts';
+import type { SuccessorLink } from '../link-ahead.ts';
+import { haltsOnTruncation } from '../lost-writes.ts';
 import type { LeaderInfoMessage, Successor, ZabMessage } from '../messages.ts';
 import { type VoterList, voterListIn } from '../voter-list.ts';
 import { LeaderDial } from './leader-dial.ts';
-import { LeaderWatch } from './leader-watch.ts';
+import { LeaderMonitor } from './leader-watch.ts';
 import { LearnerAcks } from './learner-acks.ts';
 import { Succession } from './succession.ts';
 import {
@@ -50,13 +50,13 @@ export class Learner {
   private link = -1;
   private readonly dial: LeaderDial;
   private epoch = 0;
-  readonly watch: LeaderWatch;
+  readonly monitor: LeaderMonitor;
   private sync: Synchronization | null = null;
   private installToken = -1;
   private readonly acks: LearnerAcks;
   /** The last zxid that the leader reported as committed. */
   private commitZxid: Zxid = 0;
-  private isTakenAlong = false;
+  private isFromTransfer = false;
   private isUpToDate = false;
   /** The voters in the leader's configuration. */
   private leadersList: VoterList;
@@ -67,7 +67,7 @@ export class Learner {
   /** The difference did not apply. Request a snapshot on the next link that needs no promise. */
   wantsSnapshot: boolean;
   /** A snapshot was requested on the current link. */
-  private hasAskedForSnapshot = false;
+  private hasRequestedSnapshot = false;
   abandoned: string | null = null;
   readonly succession: Succession;
   /** The next leader, once the current one has transferred leadership to it. */
@@ -80,7 +80,7 @@ export class Learner {
     this.dial = new LeaderDial(ctx, leader);
     this.leadersList = ctx.members.own;
     this.wantsSnapshot = wantsSnapshot;
-    this.watch = new LeaderWatch(ctx, leader);
+    this.monitor = new LeaderMonitor(ctx, leader);
     this.acks = new LearnerAcks(ctx);
     this.succession = new Succession(ctx);
   }
@@ -89,7 +89,7 @@ export class Learner {
     return this.phase === 'broadcast';
   }
   get hasTried(): boolean {
-    return this.phase !== 'connecting' || this.dial.hasDialled;
+    return this.phase !== 'connecting' || this.dial.hasDialed;
   }
   get establishedEpoch(): number {
     return this.epoch;
@@ -97,7 +97,7 @@ export class Learner {
 
   get deadlineMs(): number {
     if (this.phase === 'connecting') return this.dial.deadlineMs;
-    return this.watch.deadlineMs(this.isServing);
+    return this.monitor.deadlineMs(this.isServing);
   }
 
   begin(delayMs: number): void {
@@ -105,11 +105,11 @@ export class Learner {
   }
 
   /** Continues on a link opened during a leadership transfer. FOLLOWERINFO is already sent. */
-  beginOver({ link, messages }: LinkAhead): void {
+  resumeOn({ link, messages }: SuccessorLink): void {
     this.link = link;
     this.phase = 'discovery';
-    this.isTakenAlong = true;
-    this.watch.isDue = true;
+    this.isFromTransfer = true;
+    this.monitor.isDue = true;
     for (const message of messages) this.message(link, message);
   }
 
@@ -120,7 +120,7 @@ export class Learner {
     }
     this.link = link;
     this.phase = 'discovery';
-    this.watch.heard();
+    this.monitor.touch();
     this.ctx.send(link, this.ctx.learnerInfo(this.leader));
   }
 
@@ -142,7 +142,7 @@ export class Learner {
   }
 
   linkActive(link: number): void {
-    if (link === this.link) this.watch.heard();
+    if (link === this.link) this.monitor.touch();
   }
 
   tick(): void {
@@ -150,12 +150,12 @@ export class Learner {
       this.abandoned = this.dial.tick();
       return;
     }
-    const fault = this.watch.check(this.isServing);
+    const fault = this.monitor.check(this.isServing);
     if (fault !== null) this.abandoned = `leader ${this.leader} ${fault}`;
   }
 
   toLeader(message: ZabMessage): void {
-    if (this.phase === 'broadcast' && this.watch.understands(message)) {
+    if (this.phase === 'broadcast' && this.monitor.supports(message)) {
       this.ctx.send(this.link, message);
     }
   }
@@ -167,10 +167,10 @@ export class Learner {
 
   message(link: number, message: ZabMessage): void {
     if (link !== this.link) return;
-    this.watch.heard();
+    this.monitor.touch();
     switch (message.type) {
       case 'leaderInfo':
-        this.watch.introduced(message);
+        this.monitor.setInfo(message);
         return this.leaderInfo(message);
       case 'ensemble':
         return this.offered(message.ensemble);
@@ -179,7 +179,7 @@ export class Learner {
       case 'snap':
         return this.beginSync(message);
       case 'proposal':
-        return this.proposed(message.run ?? [txnOf(message)]);
+        return this.proposed(message.batch ?? [txnOf(message)]);
       case 'commit':
         return this.commit(message.zxid);
       case 'inform':
@@ -194,7 +194,7 @@ export class Learner {
       case 'ping':
         if (this.phase === 'broadcast' || this.phase === 'joining') {
           this.ctx.put({ type: 'answerPing', link, zxid: message.zxid });
-        } else this.watch.answerEarly(link, message.zxid);
+        } else this.monitor.answerEarly(link, message.zxid);
         return;
       case 'revalidated':
       case 'sync':
@@ -218,7 +218,7 @@ export class Learner {
   }
 
   durable(token: number): void {
-    this.acks.durable(token, this.link, this.watch.isCumulative);
+    this.acks.durable(token, this.link, this.monitor.isCumulative);
   }
 
   // Discovery
@@ -235,8 +235,8 @@ export class Learner {
       this.ctx.refusal = `its history is ahead of leader ${this.leader}, which has a quorum`;
       return this.ctx.aheadOfLeader.refused(epoch, aheadOf);
     }
-    if (acknowledged !== undefined && hasLost(this.ctx, acknowledged)) {
-      this.abandoned = answerLoss(this.ctx, this.leader, acknowledged, this.isNeeded);
+    if (acknowledged !== undefined && hasLostData(this.ctx, acknowledged)) {
+      this.abandoned = handleDataLoss(this.ctx, this.leader, acknowledged, this.isNeeded);
       return;
     }
     this.epoch = epoch;
@@ -251,8 +251,8 @@ export class Learner {
     this.phase = 'synchronization';
     // No leader's history contains zxid -1, so the leader responds with a snapshot. A promise must
     // carry the real zxid, so that the leader can detect a more recent history.
-    this.hasAskedForSnapshot = this.wantsSnapshot && currentEpoch === -1;
-    const lastZxid = this.hasAskedForSnapshot ? -1 : this.ctx.history.last;
+    this.hasRequestedSnapshot = this.wantsSnapshot && currentEpoch === -1;
+    const lastZxid = this.hasRequestedSnapshot ? -1 : this.ctx.history.last;
     this.ctx.send(this.link, { type: 'ackEpoch', lastZxid, currentEpoch });
   }
 
@@ -282,16 +282,16 @@ export class Learner {
       this.abandoned = `unexpected ${message.type.toUpperCase()}`;
       return;
     }
-    if (message.type === 'diff' && this.hasAskedForSnapshot) {
+    if (message.type === 'diff' && this.hasRequestedSnapshot) {
       this.abandoned = 'received DIFF after requesting a snapshot';
       return;
     }
-    if (message.type === 'trunc' && haltsAtCut(this.ctx, message.zxid)) return;
+    if (message.type === 'trunc' && haltsOnTruncation(this.ctx, message.zxid)) return;
     if (message.type !== 'snap' && this.ctx.mustResync)
-      return this.askForSnapshot("this server's tree may be corrupt");
+      return this.requestSnapshot("this server's tree may be corrupt");
     this.sync = synchronizationFrom(this.ctx.history, message);
     if (this.sync !== null) return;
-    this.askForSnapshot(`TRUNC to ${formatZxid(message.zxid)}, which is not in this log`);
+    this.requestSnapshot(`TRUNC to ${formatZxid(message.zxid)}, which is not in this log`);
   }
 
   /**
@@ -300,7 +300,7 @@ export class Learner {
    * starting an election: the leader may need this peer for its quorum, and a promise without a
    * history is not counted.
    */
-  private askForSnapshot(reason: string): void {
+  private requestSnapshot(reason: string): void {
     this.wantsSnapshot = true;
     if (this.phase !== 'synchronization' && this.phase !== 'preparing') {
       this.abandoned = reason;
@@ -313,7 +313,7 @@ export class Learner {
     this.offeredId = null;
     this.installToken = -1;
     this.commitZxid = 0;
-    this.isTakenAlong = false;
+    this.isFromTransfer = false;
     this.abandoned = this.dial.restart(reason);
   }
 
@@ -332,18 +332,18 @@ export class Learner {
       this.abandoned = 'unexpected PROPOSAL';
       return;
     }
-    const misfit = entries.find((entry) => !sync.take(entry));
-    if (misfit !== undefined) this.hole(sync.last, misfit.zxid);
+    const rejected = entries.find((entry) => !sync.take(entry));
+    if (rejected !== undefined) this.hole(sync.last, rejected.zxid);
   }
 
   private hole(last: Zxid, next: Zxid): void {
-    this.askForSnapshot(`PROPOSAL ${formatZxid(next)} does not follow ${formatZxid(last)}`);
+    this.requestSnapshot(`PROPOSAL ${formatZxid(next)} does not follow ${formatZxid(last)}`);
   }
 
   private commit(zxid: Zxid): void {
     const { history } = this.ctx;
     if (this.phase === 'broadcast') {
-      if (history.canCommit(zxid, this.watch.isCumulative)) {
+      if (history.canCommit(zxid, this.monitor.isCumulative)) {
         this.ctx.commitTo(zxid);
         return this.acks.committed(zxid);
       }
@@ -372,25 +372,25 @@ export class Learner {
       return;
     }
     if (this.sync === null) this.abandoned = 'NEWLEADER before DIFF, TRUNC or SNAP';
-    else if (this.sync.reachesItsEnd(this.ctx.history)) this.prepare(this.sync);
+    else if (this.sync.isComplete(this.ctx.history)) this.prepare(this.sync);
     else {
       const [last, end] = [formatZxid(this.sync.last), formatZxid(this.sync.zxid)];
-      this.askForSnapshot(`DIFF to ${end} leaves this history at ${last}`);
+      this.requestSnapshot(`DIFF to ${end} leaves this history at ${last}`);
     }
   }
 
   /** The leader's voter list and ensemble id must be durable before its history is. */
   private prepare(sync: Synchronization): void {
     const { members, identity } = this.ctx;
-    if (sync.mode === 'snap' && haltsAtCut(this.ctx, sync.committed)) return;
+    if (sync.mode === 'snap' && haltsOnTruncation(this.ctx, sync.committed)) return;
     this.phase = 'preparing';
     if (this.offeredId !== null) this.storeId(this.offeredId);
-    const goOn = (): void => {
+    const proceed = (): void => {
       if (sync !== this.sync) return;
       if (sync.mode === 'snap') this.installSnapshot(sync);
       else this.join(sync);
     };
-    members.joins(this.leadersList, () => identity.whenStored(goOn));
+    members.joins(this.leadersList, () => identity.whenStored(proceed));
   }
 
   private installSnapshot(sync: Synchronization): void {
@@ -422,8 +422,8 @@ export class Learner {
     this.phase = 'logging';
     join(this.ctx, sync, this.epoch, () => this.joined());
     for (const entry of sync.pendingEntries()) this.acks.append([entry]);
-    const said = sync.mode === 'diff' ? (history.floor(sync.zxid) ?? 0) : sync.committed;
-    this.commitZxid = Math.max(this.commitZxid, sync.committed, said);
+    const reported = sync.mode === 'diff' ? (history.floor(sync.zxid) ?? 0) : sync.committed;
+    this.commitZxid = Math.max(this.commitZxid, sync.committed, reported);
     this.sync = null;
   }
 
@@ -434,7 +434,7 @@ export class Learner {
   }
 
   private upToDate(): void {
-    this.isUpToDate = this.isTakenAlong;
+    this.isUpToDate = this.isFromTransfer;
     if (this.isUpToDate && (this.phase === 'logging' || this.phase === 'preparing')) return;
     if (this.phase !== 'joining') {
       this.abandoned = 'UPTODATE before the ACK of NEWLEADER';
@@ -447,7 +447,7 @@ export class Learner {
     this.ctx.mustResync = false;
     history.confirm();
     // A successor leads immediately, before a quorum remembers its list.
-    if (!this.isTakenAlong) this.ctx.members.serves(this.leadersList);
+    if (!this.isFromTransfer) this.ctx.members.serves(this.leadersList);
     this.ctx.commitTo(this.commitZxid);
     invariant(this.link !== -1, 'UPTODATE arrives on an open link');
     const role = config.isObserver ? 'observing' : 'following';

@@ -7,7 +7,7 @@ import { makeZxid, type Zxid } from '../../zxid.ts';
 import type { ZabContext } from '../context.ts';
 import type { Elected } from '../election/election.ts';
 import { type Notification, PeerState } from '../election/vote.ts';
-import { LinkAhead } from '../link-ahead.ts';
+import { SuccessorLink } from '../link-ahead.ts';
 import type { Successor } from '../messages.ts';
 
 /**
@@ -59,7 +59,7 @@ export class Succession {
       if (this.named !== successor) return;
       const ready = (): void => this.ctx.send(link, { type: 'ack', zxid: makeZxid(epoch, 0) });
       if (this.isOwn) ready();
-      else this.ctx.ahead = new LinkAhead(this.ctx, sid, ready);
+      else this.ctx.successorLink = new SuccessorLink(this.ctx, sid, ready);
     });
   }
 

@@ -61,7 +61,7 @@ export class Synchronization {
    * Whether `history` plus the entries contains the zxid that a DIFF named. The leader may wrongly
    * assume that the learner has more than it does. The start of an epoch is not a transaction.
    */
-  reachesItsEnd(history: History): boolean {
+  isComplete(history: History): boolean {
     const { mode, zxid, base, entries } = this;
     if (mode !== 'diff' || counterOf(zxid) === 0) return true;
     if (zxid > base) return entries.some((entry) => entry.zxid === zxid);

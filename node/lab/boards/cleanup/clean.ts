@@ -7,9 +7,9 @@ import fs from 'node:fs';
 import path from 'node:path';
 import process from 'node:process';
 import { restoreBoards } from '../real/off-notes.ts';
-import { endProcesses, markedProcesses } from './marked-processes.ts';
+import { killProcesses, markedProcesses } from './marked-processes.ts';
 import { isOver, isRunName } from './run-name.ts';
-import { distrustOf, holdsMount, runsDirectory } from './trust.ts';
+import { untrustedReason, holdsMount, runsDirectory } from './trust.ts';
 
 /** Output lines for the user. */
 export interface Cleaned {
@@ -41,11 +41,11 @@ export async function clearOwnRun(dir: string): Promise<void> {
 
 async function clearRun(dir: string): Promise<Cleaned> {
   // On real boards, these are pending power commands, which must not switch off a restored board.
-  const stuck = await endProcesses(path.basename(dir));
+  const stuck = await killProcesses(path.basename(dir));
   const left = stuck.map((pid) => `process ${pid} did not exit; run picket lab clean again later`);
-  const distrust = distrustOf(dir);
-  if (distrust !== undefined) left.push(`skipped ${dir}: ${distrust}`);
-  if (distrust !== undefined || !fs.existsSync(dir)) return { done: [], left };
+  const untrusted = untrustedReason(dir);
+  if (untrusted !== undefined) left.push(`skipped ${dir}: ${untrusted}`);
+  if (untrusted !== undefined || !fs.existsSync(dir)) return { done: [], left };
   const { switchedOn, requests, failures } = await restoreBoards(dir);
   left.push(...failures);
   if (holdsMount(dir)) left.push(`${dir} contains a mount: unmount it, then run picket lab clean`);

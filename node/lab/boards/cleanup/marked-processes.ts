@@ -10,8 +10,8 @@ import { setTimeout as delay } from 'node:timers/promises';
 /** The environment variable that holds the name of the run. */
 export const MARK = 'PICKET_LAB_RUN';
 
-const LOOK_MS = 20;
-const END_MS_MAX = 10_000;
+const POLL_MS = 20;
+const EXIT_MS_MAX = 10_000;
 
 export interface Marked {
   readonly pid: number;
@@ -25,13 +25,13 @@ export function markedProcesses(): Marked[] {
 }
 
 /** Resolves to the pids that did not exit. */
-export async function endProcesses(run: string): Promise<number[]> {
-  const untilMs = performance.now() + END_MS_MAX;
+export async function killProcesses(run: string): Promise<number[]> {
+  const untilMs = performance.now() + EXIT_MS_MAX;
   // A process has no visible environment during exec, so one empty scan is not enough.
-  for (let emptyLooks = 0; ; await delay(LOOK_MS)) {
+  for (let emptyScans = 0; ; await delay(POLL_MS)) {
     const pids = markedProcesses().flatMap((each) => (each.run === run ? each.pid : []));
-    emptyLooks = pids.length === 0 ? emptyLooks + 1 : 0;
-    if (emptyLooks === 2 || performance.now() > untilMs) return pids;
+    emptyScans = pids.length === 0 ? emptyScans + 1 : 0;
+    if (emptyScans === 2 || performance.now() > untilMs) return pids;
     for (const pid of pids) {
       try {
         process.kill(pid, 'SIGKILL');

@@ -5,7 +5,7 @@
  */
 import { randomBytes } from 'node:crypto';
 import fs from 'node:fs';
-import { findProcess, seesWholeBoard, thisProcess } from '../../../log/lock/lock-owner.ts';
+import { findProcess, isInRootPidNamespace, thisProcess } from '../../../log/lock/lock-owner.ts';
 
 const NAME = /^picket-lab-([1-9]\d*)-(\d*)-(\d+)-[0-9a-f]{12}$/;
 
@@ -22,7 +22,7 @@ export function isRunName(name: string): boolean {
 export function isOver(name: string): boolean {
   const [, pid, startTime = '', namespace] = NAME.exec(name) ?? [];
   if (pid === undefined) return false;
-  if (Number(namespace) !== pidNamespace() && !seesWholeBoard()) return false;
+  if (Number(namespace) !== pidNamespace() && !isInRootPidNamespace()) return false;
   return findProcess({ ...thisProcess(), pid: Number(pid), startTime }) === 'gone';
 }
 

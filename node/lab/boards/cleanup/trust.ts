@@ -25,7 +25,7 @@ export function runsDirectory(): string {
 }
 
 /** The reason not to touch a run directory; undefined if it is trusted or does not exist. */
-export function distrustOf(dir: string): string | undefined {
+export function untrustedReason(dir: string): string | undefined {
   const stat = fs.lstatSync(dir, { throwIfNoEntry: false });
   if (stat === undefined) return undefined;
   if (!stat.isDirectory()) return 'it is not a directory, so the lab did not create it';

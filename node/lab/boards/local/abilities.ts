@@ -1,5 +1,5 @@
 /** Which faults local boards support fully, partly or not at all, and why. */
-import type { Ability, BoardsOptions } from '../boards.ts';
+import type { FaultSupport, BoardsOptions } from '../boards.ts';
 import type { Fault, FaultKind, Program } from '../faults.ts';
 import { apacheMissing } from './apache-server.ts';
 import { CAN_FREEZE } from './peer-service.ts';
@@ -12,12 +12,12 @@ const NEED_SIGNALS: readonly FaultKind[] = ['hang', 'stop', 'forgetfulCard'];
 const NEED_PRELOAD: readonly FaultKind[] = ['heat', 'clock', 'slowCard'];
 
 /** `programs` lists the programs on the affected boards. */
-export function abilityOf(
+export function faultSupportOf(
   fault: Fault,
   programs: readonly Program[],
   options: BoardsOptions,
-): Ability {
-  const why = obstacleTo(fault, programs, options);
+): FaultSupport {
+  const why = unsupportedReason(fault, programs, options);
   if (why !== undefined) return { can: 'not', why };
   const gap = options.kind === 'processes' ? PARTLY_AS_PROCESS[fault.kind] : undefined;
   return gap === undefined ? { can: 'fully' } : { can: 'partly', why: gap };
@@ -32,7 +32,7 @@ export function programMissing(
   return 'another version of Picket is required: specify its directory or tarball with --other';
 }
 
-function obstacleTo(
+function unsupportedReason(
   fault: Fault,
   programs: readonly Program[],
   options: BoardsOptions,

@@ -1,5 +1,5 @@
 /** Network and storage, the parts that differ between process boards and virtual boards. */
-import type { HostPort } from '../../../net/sockets.ts';
+import type { NetAddress } from '../../../net/sockets.ts';
 import type { Command } from '../commands.ts';
 import type { Wiring } from './wiring.ts';
 
@@ -14,8 +14,8 @@ export interface Hardware {
   /** Translates a path on the boards to a path that this process can open. */
   reach(file: string): string;
   connect(wiring: Wiring): Promise<void>;
-  /** Called with the board disconnected and its server suspended. Must call `killPeer`. */
-  cutPower(sid: number, killPeer: () => Promise<void>): Promise<void>;
+  /** Called with the board disconnected and its server suspended. Must call `killServer`. */
+  cutPower(sid: number, killServer: () => Promise<void>): Promise<void>;
   /** Undefined if the boards have no separate file systems. */
   readonly cards?: Cards;
   close(): void;
@@ -36,7 +36,7 @@ export interface PeerAddress {
 
 export interface ClientPort {
   /** The address on which the server listens. */
-  readonly inner: HostPort;
+  readonly inner: NetAddress;
   /** The address to which clients connect. */
-  readonly outer: HostPort;
+  readonly outer: NetAddress;
 }

@@ -4,7 +4,7 @@ import fs from 'node:fs';
 import path from 'node:path';
 import process from 'node:process';
 import { pathToFileURL } from 'node:url';
-import type { HostPort } from '../../../net/sockets.ts';
+import type { NetAddress } from '../../../net/sockets.ts';
 import type { Board, BoardPlan, BoardsOptions, Domains } from '../boards.ts';
 import type { GuardedRun } from '../cleanup/guarded-run.ts';
 import { type Command, PICKET_MAIN, programFile } from '../commands.ts';
@@ -15,19 +15,19 @@ import {
   machineMs,
   SETUP,
   type Setup,
-  type VoteRead,
+  type VoteMessage,
 } from '../preload/messages.ts';
 import { apacheCommand } from './apache-server.ts';
 import { type BoardFiles, boardFiles } from './board-files.ts';
 import type { Hardware } from './hardware.ts';
-import { PeerService } from './peer-service.ts';
+import { ServerService } from './peer-service.ts';
 import { makeSensors } from './sensors.ts';
 import { zooCfg } from './zoo-cfg.ts';
 
 const MACHINE_AHEAD_MS = -performance.now() + machineMs();
 
 /** State shared by all boards of a run. */
-export interface Bench {
+export interface LocalEnvironment {
   readonly options: BoardsOptions;
   readonly run: GuardedRun;
   readonly hardware: Hardware;
@@ -39,21 +39,21 @@ export class LocalBoard implements Board {
   readonly sid: number;
   readonly name: string;
   readonly isObserver: boolean;
-  readonly client: HostPort;
-  readonly ports: ReadonlyMap<string, HostPort>;
+  readonly client: NetAddress;
+  readonly ports: ReadonlyMap<string, NetAddress>;
   readonly domains: Domains;
   readonly files: BoardFiles;
   /** The path as seen from this process. */
   readonly dataDir: string;
-  readonly peer: PeerService;
+  readonly server: ServerService;
   /** True after a heat fault is repaired, until the next heat or read-only card fault. */
   hasCooled = false;
-  private readonly bench: Bench;
+  private readonly shared: LocalEnvironment;
   private plan: BoardPlan;
   private condition: Condition = { clockAheadMs: 0, flushDelayMs: 0, isReadOnly: false };
 
-  constructor(sid: number, plan: BoardPlan, bench: Bench) {
-    const { run, hardware, options } = bench;
+  constructor(sid: number, plan: BoardPlan, shared: LocalEnvironment) {
+    const { run, hardware, options } = shared;
     const ports = new Map([...hardware.clientPorts(sid)].map(([key, { outer }]) => [key, outer]));
     const client = ports.get('clientPort');
     if (client === undefined) throw new Error(`board ${sid} has no client port`);
@@ -66,9 +66,9 @@ export class LocalBoard implements Board {
     this.domains = plan.domains ?? {};
     this.files = boardFiles(run.dir, sid);
     this.dataDir = hardware.reach(this.files.dataDir);
-    this.bench = bench;
+    this.shared = shared;
     this.plan = plan;
-    this.peer = new PeerService({
+    this.server = new ServerService({
       launch: () => this.launch(),
       onEnded: (how, isAsked) => {
         options.onEvent?.({ type: 'ended', atMs: performance.now(), sid, how, isAsked });
@@ -85,7 +85,7 @@ export class LocalBoard implements Board {
     fs.writeFileSync(this.files.log, '');
     fs.mkdirSync(this.dataDir, { recursive: true });
     fs.writeFileSync(path.join(this.dataDir, 'myid'), `${this.sid}\n`);
-    await this.bench.hardware.cards?.flush(this.sid);
+    await this.shared.hardware.cards?.flush(this.sid);
   }
 
   /** Takes effect at the next start. */
@@ -97,33 +97,33 @@ export class LocalBoard implements Board {
     if (condition.flushDelayMs === 0) fs.rmSync(this.files.slowMark, { force: true });
     else if (this.condition.flushDelayMs === 0) fs.writeFileSync(this.files.slowMark, '');
     this.condition = condition;
-    this.peer.tell(condition);
+    this.server.sendCondition(condition);
   }
 
   /** Clears `/run` as a reboot would, which removes the server's record of earlier halts. */
-  clearMemory(): void {
-    const memory = this.bench.hardware.reach(this.files.memory);
+  clearRunDir(): void {
+    const memory = this.shared.hardware.reach(this.files.memory);
     if (!fs.existsSync(memory)) return;
     for (const name of fs.readdirSync(memory)) fs.rmSync(path.join(memory, name), { force: true });
   }
 
   private get servers(): readonly number[] {
-    return this.plan.servers ?? this.bench.options.layout.boards.map((_, index) => index + 1);
+    return this.plan.servers ?? this.shared.options.layout.boards.map((_, index) => index + 1);
   }
 
   private launch(): ChildProcess {
     const { sid, files, program, servers } = this;
-    const { run, hardware, options } = this.bench;
+    const { run, hardware, options } = this.shared;
     const { layout, onVote, onEvent } = options;
     // A halt that was in progress when the heat fault was repaired has been recorded since.
-    if (this.hasCooled) this.clearMemory();
+    if (this.hasCooled) this.clearRunDir();
     fs.writeFileSync(files.config, zooCfg({ sid, servers, layout, files, hardware }));
     const log = fs.openSync(files.log, 'a');
     const channel = program === 'apache' ? 'ignore' : 'ipc';
     const command = hardware.onBoard(sid, this.command());
     const child = run.spawn(command, ['ignore', log, log, channel], this.environment());
     fs.closeSync(log);
-    child.on('message', ({ machineMs: readMs, from, notification }: VoteRead) => {
+    child.on('message', ({ machineMs: readMs, from, notification }: VoteMessage) => {
       onVote?.({ atMs: readMs - MACHINE_AHEAD_MS, from, to: sid, notification });
     });
     onEvent?.({ type: 'started', atMs: performance.now(), sid, program });
@@ -132,7 +132,7 @@ export class LocalBoard implements Board {
 
   private command(): Command {
     if (this.program === 'apache') return apacheCommand(this.files.config);
-    const main = this.program === 'other' ? this.bench.otherMain : PICKET_MAIN;
+    const main = this.program === 'other' ? this.shared.otherMain : PICKET_MAIN;
     if (main === undefined) throw new Error(`board ${this.sid} has no other version to run`);
     const preload = pathToFileURL(programFile('preload')).href;
     return [process.execPath, '--import', preload, main, 'server', this.files.config];
@@ -140,7 +140,7 @@ export class LocalBoard implements Board {
 
   private environment(): NodeJS.ProcessEnv {
     const { dataDir, sensors, slowMark, memory } = this.files;
-    const election = this.bench.options.onVote === undefined ? null : this.electionPorts();
+    const election = this.shared.options.onVote === undefined ? null : this.electionPorts();
     const setup: Setup = { dataDir, sensors, slowMark, condition: this.condition, election };
     return {
       PICKET_LOG: 'json',
@@ -153,7 +153,7 @@ export class LocalBoard implements Board {
   }
 
   private electionPorts(): ElectionPorts {
-    const { hardware } = this.bench;
+    const { hardware } = this.shared;
     const sids = this.servers.map((other) => {
       const { host, electionPort } = hardware.peerAddress(this.sid, other);
       return [`${host}:${electionPort}`, other];

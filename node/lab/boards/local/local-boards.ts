@@ -8,86 +8,86 @@ import { errorCode } from '../../../core/system-error.ts';
 import { readJournal } from '../../../log/journal/journal-reader.ts';
 import { OsDisk } from '../../../log/os-disk.ts';
 import {
-  type Ability,
+  type FaultSupport,
   type BoardKind,
   type Boards,
   BoardsError,
   type Effect,
   type Injected,
   type Journal,
-  type Readable,
+  type ValueOrReason,
 } from '../boards.ts';
 import { type Fault, type FaultKind, sidsOf } from '../faults.ts';
-import { Turns } from '../turns.ts';
-import { abilityOf } from './abilities.ts';
+import { OperationQueue } from '../turns.ts';
+import { faultSupportOf } from './abilities.ts';
 import { checkDiskSpace } from './disk-space.ts';
-import { type Bench, LocalBoard } from './local-board.ts';
+import { type LocalEnvironment, LocalBoard } from './local-board.ts';
 import { COOL_CELSIUS, setTemperature } from './sensors.ts';
 import { wiringOf } from './wiring.ts';
 
-const KEEP_PEER_DOWN: readonly FaultKind[] = ['power', 'kill', 'stop'];
+const KEEP_SERVER_DOWN: readonly FaultKind[] = ['power', 'kill', 'stop'];
 /** A server that halts for one of these faults remembers it at its next start. */
 const REMEMBERED: readonly FaultKind[] = ['heat', 'readOnlyCard'];
 
 export class LocalBoards implements Boards {
   readonly kind: BoardKind;
   readonly all: readonly LocalBoard[];
-  private readonly bench: Bench;
+  private readonly shared: LocalEnvironment;
   private readonly faults: Fault[] = [];
-  private readonly turns = new Turns();
+  private readonly queue = new OperationQueue();
   private isStarted = false;
 
-  constructor(bench: Bench) {
-    const { kind, layout } = bench.options;
+  constructor(shared: LocalEnvironment) {
+    const { kind, layout } = shared.options;
     this.kind = kind;
-    this.bench = bench;
-    this.all = layout.boards.map((plan, index) => new LocalBoard(index + 1, plan, bench));
+    this.shared = shared;
+    this.all = layout.boards.map((plan, index) => new LocalBoard(index + 1, plan, shared));
   }
 
   start(): Promise<void> {
-    return this.turns.take(async () => {
+    return this.queue.run(async () => {
       this.isStarted = true;
-      for (const board of this.all) this.startPeer(board);
+      for (const board of this.all) this.startServer(board);
     });
   }
 
-  ability(fault: Fault): Ability {
+  support(fault: Fault): FaultSupport {
     const programs = this.boardsOf(fault).map(({ program }) => program);
-    return abilityOf(fault, programs, this.bench.options);
+    return faultSupportOf(fault, programs, this.shared.options);
   }
 
   async inject(fault: Fault): Promise<Injected> {
-    const ability = this.ability(fault);
-    if (ability.can === 'not') throw new BoardsError(ability.why);
+    const support = this.support(fault);
+    if (support.can === 'not') throw new BoardsError(support.why);
     const askedMs = performance.now();
-    const atMs = await this.turns.take(() => this.begin(fault));
+    const atMs = await this.queue.run(() => this.begin(fault));
     // A graceful stop takes time, and other faults may be injected in the meantime.
-    if (fault.kind === 'stop') await this.each(fault, ({ peer }) => peer.end('SIGTERM'));
+    if (fault.kind === 'stop') await this.each(fault, ({ server }) => server.stop('SIGTERM'));
     let undone: Promise<Effect> | undefined;
     return { askedMs, atMs, undo: () => (undone ??= this.undo(fault)) };
   }
 
-  log(sid: number, lines: number): Readable<readonly string[]> {
+  log(sid: number, lines: number): ValueOrReason<readonly string[]> {
     return logOf(this.board(sid), lines);
   }
 
-  dataDir(sid: number): Readable<string> {
+  dataDir(sid: number): ValueOrReason<string> {
     return { value: this.board(sid).dataDir };
   }
 
-  journals(): Promise<ReadonlyMap<number, Readable<Journal>>> {
-    return this.turns.take(async () => {
-      await this.endPeers();
+  journals(): Promise<ReadonlyMap<number, ValueOrReason<Journal>>> {
+    return this.queue.run(async () => {
+      await this.killServers();
       checkDiskSpace(this.all.length, 'toGoOn');
       return new Map(this.all.map((board) => [board.sid, journalOf(board)]));
     });
   }
 
   async close(): Promise<void> {
-    await this.turns.close();
-    await this.endPeers();
-    this.bench.hardware.close();
-    await this.bench.run.close();
+    await this.queue.close();
+    await this.killServers();
+    this.shared.hardware.close();
+    await this.shared.run.close();
   }
 
   board(sid: number): LocalBoard {
@@ -102,28 +102,28 @@ export class LocalBoards implements Boards {
     this.faults.push(fault);
     const beganMs = performance.now();
     await this.settle(fault);
-    await Promise.all(fresh.map((board) => this.strike(fault.kind, board)));
+    await Promise.all(fresh.map((board) => this.applyFault(fault.kind, board)));
     // These faults take effect with the signal; the remaining work is not visible from outside.
-    return KEEP_PEER_DOWN.includes(fault.kind) ? beganMs : performance.now();
+    return KEEP_SERVER_DOWN.includes(fault.kind) ? beganMs : performance.now();
   }
 
-  private async strike(kind: FaultKind, board: LocalBoard): Promise<void> {
+  private async applyFault(kind: FaultKind, board: LocalBoard): Promise<void> {
     if (REMEMBERED.includes(kind)) board.hasCooled = false;
     if (kind === 'power') await this.cutPower(board);
-    if (kind === 'kill') await board.peer.end('SIGKILL');
-    if (kind === 'readOnlyCard') await this.bench.hardware.cards?.turnReadOnly(board.sid);
+    if (kind === 'kill') await board.server.stop('SIGKILL');
+    if (kind === 'readOnlyCard') await this.shared.hardware.cards?.turnReadOnly(board.sid);
     if (kind === 'forgetfulCard') {
       // Suspend the server so that the copy is consistent.
-      board.peer.freeze(true);
+      board.server.freeze(true);
       await replaceFolder(board.files.keptData, board.dataDir);
       this.settleBoard(board);
     }
   }
 
   private async cutPower(board: LocalBoard): Promise<void> {
-    const { hardware } = this.bench;
-    await hardware.cutPower(board.sid, () => board.peer.end('SIGKILL'));
-    board.clearMemory();
+    const { hardware } = this.shared;
+    await hardware.cutPower(board.sid, () => board.server.stop('SIGKILL'));
+    board.clearRunDir();
     if (this.has(board, 'forgetfulCard')) {
       await replaceFolder(board.dataDir, board.files.keptData);
       await hardware.cards?.flush(board.sid);
@@ -133,28 +133,28 @@ export class LocalBoards implements Boards {
 
   private async undo(fault: Fault): Promise<Effect> {
     const askedMs = performance.now();
-    if (this.turns.isClosed) return { askedMs, atMs: askedMs };
-    await this.turns.take(async () => {
+    if (this.queue.isClosed) return { askedMs, atMs: askedMs };
+    await this.queue.run(async () => {
       this.faults.splice(this.faults.indexOf(fault), 1);
       await this.settle(fault);
-      await this.each(fault, (board) => this.mend(fault, board));
+      await this.each(fault, (board) => this.repairBoard(fault, board));
     });
     return { askedMs, atMs: performance.now() };
   }
 
-  private async mend(fault: Fault, board: LocalBoard): Promise<void> {
+  private async repairBoard(fault: Fault, board: LocalBoard): Promise<void> {
     if (fault.kind === 'stop') board.change(fault.change ?? {});
-    if (KEEP_PEER_DOWN.includes(fault.kind)) this.startPeer(board);
+    if (KEEP_SERVER_DOWN.includes(fault.kind)) this.startServer(board);
     if (fault.kind === 'heat' && !REMEMBERED.some((kind) => this.has(board, kind))) {
       // Otherwise the rejoin backoff after a halt for heat would exceed the lab's timeout.
       board.hasCooled = true;
-      board.clearMemory();
+      board.clearRunDir();
     }
     if (fault.kind === 'readOnlyCard' && !this.has(board, fault.kind)) {
-      await board.peer.end('SIGKILL');
-      await this.bench.hardware.cards?.repair(board.sid);
-      board.clearMemory();
-      this.startPeer(board);
+      await board.server.stop('SIGKILL');
+      await this.shared.hardware.cards?.repair(board.sid);
+      board.clearRunDir();
+      this.startServer(board);
     }
   }
 
@@ -167,29 +167,29 @@ export class LocalBoards implements Boards {
       const heat = this.faultsOf(board).findLast((fault) => fault.kind === 'heat');
       setTemperature(board.files.sensors, heat?.celsius ?? COOL_CELSIUS);
     }
-    await this.bench.hardware.connect(wiringOf(this.faults));
+    await this.shared.hardware.connect(wiringOf(this.faults));
   }
 
   private settleBoard(board: LocalBoard): void {
-    board.peer.freeze(this.has(board, 'hang') || this.has(board, 'power'));
+    board.server.freeze(this.has(board, 'hang') || this.has(board, 'power'));
     let [clockAheadMs, flushDelayMs] = [0, 0];
     for (const fault of this.faultsOf(board)) {
       if (fault.kind === 'clock') clockAheadMs += fault.byMs;
       if (fault.kind === 'slowCard') flushDelayMs += fault.delayMs;
     }
-    const isReadOnly = this.bench.hardware.cards === undefined && this.has(board, 'readOnlyCard');
+    const isReadOnly = this.shared.hardware.cards === undefined && this.has(board, 'readOnlyCard');
     board.setCondition({ clockAheadMs, flushDelayMs, isReadOnly });
   }
 
-  private startPeer(board: LocalBoard): void {
-    if (this.isStarted && !KEEP_PEER_DOWN.some((kind) => this.has(board, kind))) board.peer.start();
+  private startServer(board: LocalBoard): void {
+    if (this.isStarted && !KEEP_SERVER_DOWN.some((kind) => this.has(board, kind))) board.server.start();
   }
 
-  private async endPeers(): Promise<void> {
+  private async killServers(): Promise<void> {
     this.isStarted = false;
     // Suspend all servers first, or the last ones to be killed would start an election.
-    for (const { peer } of this.all) peer.freeze(true);
-    await Promise.all(this.all.map(({ peer }) => peer.end('SIGKILL')));
+    for (const { server } of this.all) server.freeze(true);
+    await Promise.all(this.all.map(({ server }) => server.stop('SIGKILL')));
     for (const board of this.all) this.settleBoard(board);
   }
 
@@ -222,14 +222,14 @@ async function replaceFolder(target: string, source: string, triesLeft = 3): Pro
   }
 }
 
-function logOf({ files, name }: LocalBoard, lines: number): Readable<readonly string[]> {
+function logOf({ files, name }: LocalBoard, lines: number): ValueOrReason<readonly string[]> {
   if (!fs.existsSync(files.log)) return { whyNot: `the log of ${name} was removed with its run` };
   const all = fs.readFileSync(files.log, 'utf8').split('\n').filter(Boolean);
   return { value: all.slice(Math.max(0, all.length - lines)) };
 }
 
 /** The server must have exited. */
-function journalOf({ sid, name, dataDir, program }: LocalBoard): Readable<Journal> {
+function journalOf({ sid, name, dataDir, program }: LocalBoard): ValueOrReason<Journal> {
   if (program === 'apache') return { whyNot: `${name} stores its data in ZooKeeper's format` };
   try {
     const reading = readJournal({

@@ -9,20 +9,20 @@ import type { Command } from '../commands.ts';
 const MAIN = 'dist/node/cli/main.js';
 
 /** Reports a slow step to the user. */
-type Tell = (line: string) => void;
+type Progress = (line: string) => void;
 
 export function usesOther({ boards }: Layout): boolean {
   return boards.some(({ program }) => program === 'other');
 }
 
 /** Throws BoardsError if that version does not start. */
-export async function checkOther(other: string, tell: Tell): Promise<void> {
+export async function checkOther(other: string, progress: Progress): Promise<void> {
   const run = await GuardedRun.open();
-  await otherMain(other, run, tell).finally(() => run.close());
+  await otherMain(other, run, progress).finally(() => run.close());
 }
 
 /** Checks that the version starts, and resolves to the path of its main module. */
-export async function otherMain(other: string, run: GuardedRun, tell?: Tell): Promise<string> {
+export async function otherMain(other: string, run: GuardedRun, progress?: Progress): Promise<string> {
   const given = path.resolve(other);
   const stat = fs.statSync(given, { throwIfNoEntry: false });
   if (stat === undefined) {
@@ -35,7 +35,7 @@ export async function otherMain(other: string, run: GuardedRun, tell?: Tell): Pr
     throw new BoardsError(`--other ${other} has no ${MAIN}: ${remedy}`);
   }
   if (folder !== given && lacksDependencies(folder)) {
-    tell?.(`Installing the dependencies of ${other} with npm.`);
+    progress?.(`Installing the dependencies of ${other} with npm.`);
     const flags = ['--omit=dev', '--ignore-scripts', '--no-audit', '--prefer-offline'];
     // Without a network, npm would retry for minutes.
     flags.push('--fetch-retries=0');

@@ -18,20 +18,20 @@ const NO_RESTART: readonly (number | string)[] = [
 
 export const CAN_FREEZE = process.platform !== 'win32';
 
-export interface PeerHandlers {
+export interface ServerHandlers {
   readonly launch: () => ChildProcess;
   readonly onEnded: (how: number | string, isAsked: boolean) => void;
 }
 
-export class PeerService {
-  private readonly handlers: PeerHandlers;
+export class ServerService {
+  private readonly handlers: ServerHandlers;
   private child: ChildProcess | null = null;
   private ended: Promise<void> = Promise.resolve();
   private isWanted = false;
   private isFrozen = false;
   private restart: NodeJS.Timeout | undefined;
 
-  constructor(handlers: PeerHandlers) {
+  constructor(handlers: ServerHandlers) {
     this.handlers = handlers;
   }
 
@@ -45,11 +45,11 @@ export class PeerService {
     this.ended = new Promise<number | string>((resolve) => {
       child.once('exit', (code, signal) => resolve(signal ?? code ?? ExitCode.unexpected));
       child.on('error', ({ message }) => resolve(message));
-    }).then((how) => this.afterEnd(how));
+    }).then((how) => this.afterExit(how));
   }
 
   /** Resolves when the process has exited. */
-  async end(signal: 'SIGTERM' | 'SIGKILL'): Promise<void> {
+  async stop(signal: 'SIGTERM' | 'SIGKILL'): Promise<void> {
     clearTimeout(this.restart);
     this.isWanted = false;
     this.signal(signal);
@@ -67,11 +67,11 @@ export class PeerService {
     this.child?.kill(signal);
   }
 
-  tell(condition: Condition): void {
+  sendCondition(condition: Condition): void {
     if (this.child?.connected) this.child.send(condition, () => undefined);
   }
 
-  private afterEnd(how: number | string): void {
+  private afterExit(how: number | string): void {
     this.child = null;
     if (this.isWanted && !NO_RESTART.includes(how)) {
       this.restart = setTimeout(() => this.startAgain(), RESTART_MS);
@@ -83,7 +83,7 @@ export class PeerService {
     try {
       this.start();
     } catch (error) {
-      this.afterEnd(errorMessage(error));
+      this.afterExit(errorMessage(error));
     }
   }
 }

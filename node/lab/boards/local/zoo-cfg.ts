@@ -22,7 +22,7 @@ const ADDRESS_KEYS = new Map([
 ]);
 
 /** These keys would let a scenario access files outside its run or bypass network faults. */
-const LABS_OWN =
+const RESERVED_KEYS =
   /^(zookeeper\.)?(data(Log)?Dir|clientPort(Address)?|server\..*|quorumListenOnAllIPs|.*File)$/;
 
 /** Throws a BoardsError. */
@@ -38,7 +38,7 @@ export function checkLayout({ boards, config, portKeys = [] }: Layout): void {
     if (!/^[\w.-]+$/.test(key)) {
       throw new BoardsError(`${JSON.stringify(key)} is not a valid zoo.cfg key: correct it`);
     }
-    if (LABS_OWN.test(key)) {
+    if (RESERVED_KEYS.test(key)) {
       throw new BoardsError(`the lab assigns all files and addresses: remove ${key}`);
     }
   }

@@ -23,7 +23,7 @@ export function redirectSensors(root: string): void {
 export function impairCard({ dataDir, slowMark }: Setup, condition: () => Condition): void {
   const files = watchOpenFiles(dataDir);
   for (const name of ['write', 'writev', 'fsync', 'fdatasync']) {
-    const fateOf = (fd: unknown): Error | number => {
+    const impairmentOf = (fd: unknown): Error | number => {
       const file = files.get(fd);
       if (file === undefined) return 0;
       const { isReadOnly, flushDelayMs } = condition();
@@ -33,16 +33,16 @@ export function impairCard({ dataDir, slowMark }: Setup, condition: () => Condit
     };
     // Delay before writing: data that is still pending at a power cut must not reach the disk.
     wrap(fs, name, (real, args) => {
-      const fate = fateOf(args[0]);
+      const impairment = impairmentOf(args[0]);
       const done = args.at(-1);
-      if (fate === 0 || typeof done !== 'function') real(...args);
-      else if (fate instanceof Error) setImmediate(() => done(fate));
-      else setTimeout(real, fate, ...args);
+      if (impairment === 0 || typeof done !== 'function') real(...args);
+      else if (impairment instanceof Error) setImmediate(() => done(impairment));
+      else setTimeout(real, impairment, ...args);
     });
     wrap(fs, `${name}Sync`, (real, args) => {
-      const fate = fateOf(args[0]);
-      if (fate instanceof Error) throw fate;
-      if (fate > 0) block(fate, slowMark);
+      const impairment = impairmentOf(args[0]);
+      if (impairment instanceof Error) throw impairment;
+      if (impairment > 0) block(impairment, slowMark);
       return real(...args);
     });
   }

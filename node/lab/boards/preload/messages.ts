@@ -26,7 +26,7 @@ export interface ElectionPorts {
   readonly sids: Readonly<Record<string, number>>;
 }
 
-export interface VoteRead {
+export interface VoteMessage {
   readonly machineMs: number;
   readonly from: number;
   readonly notification: Notification;

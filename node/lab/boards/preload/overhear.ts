@@ -8,18 +8,18 @@ import {
   NOTIFICATION_BYTES_MAX,
   PING_BYTES,
 } from '../../../jute/notification.ts';
-import { type ElectionPorts, machineMs, type VoteRead } from './messages.ts';
+import { type ElectionPorts, machineMs, type VoteMessage } from './messages.ts';
 
 type Reader = (chunk: Buffer) => void;
 
-export function overhear({ ownPort, sids }: ElectionPorts, tell: (vote: VoteRead) => void): void {
+export function captureVotes({ ownPort, sids }: ElectionPorts, onVote: (vote: VoteMessage) => void): void {
   const readers = new WeakMap<net.Socket, Reader | null>();
   const { push } = net.Socket.prototype;
   net.Socket.prototype.push = function (this: net.Socket, chunk: unknown, encoding) {
     if (!readers.has(this)) {
-      const dialled = sids[`${this.remoteAddress}:${this.remotePort}`];
-      const isElection = dialled !== undefined || this.localPort === ownPort;
-      readers.set(this, isElection ? voteReader(dialled, tell) : null);
+      const dialedSid = sids[`${this.remoteAddress}:${this.remotePort}`];
+      const isElection = dialedSid !== undefined || this.localPort === ownPort;
+      readers.set(this, isElection ? voteReader(dialedSid, onVote) : null);
     }
     try {
       if (Buffer.isBuffer(chunk)) readers.get(this)?.(Buffer.from(chunk));
@@ -32,9 +32,9 @@ export function overhear({ ownPort, sids }: ElectionPorts, tell: (vote: VoteRead
 }
 
 /** On an inbound connection, the initial message identifies the sender. */
-function voteReader(dialled: number | undefined, tell: (vote: VoteRead) => void): Reader {
+function voteReader(dialedSid: number | undefined, onVote: (vote: VoteMessage) => void): Reader {
   const frames = new FrameParser(NOTIFICATION_BYTES_MAX);
-  let from = dialled;
+  let from = dialedSid;
   let head = Buffer.alloc(0);
   return (chunk) => {
     if (from === undefined) {
@@ -46,7 +46,7 @@ function voteReader(dialled: number | undefined, tell: (vote: VoteRead) => void)
     } else frames.push(chunk);
     for (let frame = frames.next(); frame !== null; frame = frames.next()) {
       if (frame.length === PING_BYTES) continue;
-      tell({ machineMs: machineMs(), from, notification: decodeNotification(frame) });
+      onVote({ machineMs: machineMs(), from, notification: decodeNotification(frame) });
     }
   };
 }

@@ -3,7 +3,7 @@
  * and keeps both sockets open, as with a pulled cable. It delivers them when the cut is repaired.
  */
 import net from 'node:net';
-import type { HostPort } from '../../../net/sockets.ts';
+import type { NetAddress } from '../../../net/sockets.ts';
 
 /** Above this limit, the relay stops reading and applies backpressure to the sender. */
 const HELD_BYTES_MAX = 256 * 1024;
@@ -11,8 +11,8 @@ const HELD_BYTES_MAX = 256 * 1024;
 const ENDED_CALLER_MS = 1000;
 
 export interface Route {
-  readonly target: HostPort;
-  readonly passesForth: () => boolean;
+  readonly target: NetAddress;
+  readonly passesForward: () => boolean;
   readonly passesBack: () => boolean;
   /** Rewrites the first bytes from the caller. Returns null if it needs more bytes. */
   readonly rewrite?: ((head: Buffer) => Buffer | null) | undefined;
@@ -23,7 +23,7 @@ export class RelayedConnection {
   private readonly callee = new net.Socket({ allowHalfOpen: true });
   private readonly route: Route;
   private readonly onClosed: () => void;
-  private readonly forth: Direction;
+  private readonly forward: Direction;
   private readonly back: Direction;
   private state: 'waiting' | 'dialling' | 'open' | 'severed' | 'closed' = 'waiting';
 
@@ -31,7 +31,7 @@ export class RelayedConnection {
     this.caller = caller;
     this.route = route;
     this.onClosed = onClosed;
-    this.forth = new Direction(caller, this.callee, () => this.flow(), route.rewrite);
+    this.forward = new Direction(caller, this.callee, () => this.flow(), route.rewrite);
     this.back = new Direction(this.callee, caller, () => this.flow());
     caller.allowHalfOpen = true;
     caller.once('end', () => {
@@ -43,23 +43,23 @@ export class RelayedConnection {
 
   /** Forwards whatever the route currently allows. Call it after the route changes. */
   flow(): void {
-    const { route, forth, back } = this;
-    const isWhole = route.passesForth() && route.passesBack();
+    const { route, forward, back } = this;
+    const isConnected = route.passesForward() && route.passesBack();
     switch (this.state) {
       case 'waiting':
-        if (forth.hasEnded) this.close();
-        else if (isWhole) this.dial();
+        if (forward.hasEnded) this.close();
+        else if (isConnected) this.dial();
         break;
       case 'dialling':
-        if (this.caller.destroyed || (back.hasEnded && isWhole)) this.close();
+        if (this.caller.destroyed || (back.hasEnded && isConnected)) this.close();
         break;
       case 'open':
-        if (route.passesForth()) forth.deliver();
+        if (route.passesForward()) forward.deliver();
         if (route.passesBack()) back.deliver();
         if (this.caller.destroyed && this.callee.destroyed) this.close();
         break;
       case 'severed':
-        if (isWhole) this.close();
+        if (isConnected) this.close();
     }
   }
 

@@ -60,8 +60,8 @@ export class RelayedHardware implements Hardware {
     for (const connection of this.connections.keys()) connection.flow();
   }
 
-  async cutPower(sid: number, killPeer: () => Promise<void>): Promise<void> {
-    await killPeer();
+  async cutPower(sid: number, killServer: () => Promise<void>): Promise<void> {
+    await killServer();
     for (const [connection, ends] of this.connections) if (ends.includes(sid)) connection.sever();
   }
 
@@ -85,7 +85,7 @@ export class RelayedHardware implements Hardware {
     udp.on('message', (bytes) => {
       if (passes(this.wiring, ...ends)) udp.send(bytes, target.electionPort, LOOPBACK);
     });
-    const rewrite = (head: Buffer): Buffer | null => this.withWayBack(head, ends);
+    const rewrite = (head: Buffer): Buffer | null => this.withCallbackAddress(head, ends);
     const electionPort = this.relay(listener, ends, target.electionPort, rewrite);
     return { host: LOOPBACK, quorumPort, electionPort };
   }
@@ -95,7 +95,7 @@ export class RelayedHardware implements Hardware {
     const [from, to] = ends;
     const route: Route = {
       target: { host: LOOPBACK, port },
-      passesForth: () => passes(this.wiring, from, to),
+      passesForward: () => passes(this.wiring, from, to),
       passesBack: () => passes(this.wiring, to, from),
       rewrite,
     };
@@ -110,12 +110,12 @@ export class RelayedHardware implements Hardware {
   }
 
   /** ZooKeeper connects back to the address in the initial message, so it must be a relay. */
-  private withWayBack(head: Buffer, [from, to]: Ends): Buffer | null {
+  private withCallbackAddress(head: Buffer, [from, to]: Ends): Buffer | null {
     try {
       const initial = readInitialMessage(head);
       if (initial === null) return null;
-      const wayBack = `${LOOPBACK}:${this.peerAddress(to, from).electionPort}`;
-      return Buffer.concat([encodeInitialMessage(from, wayBack), head.subarray(initial.bytesUsed)]);
+      const callbackAddress = `${LOOPBACK}:${this.peerAddress(to, from).electionPort}`;
+      return Buffer.concat([encodeInitialMessage(from, callbackAddress), head.subarray(initial.bytesUsed)]);
     } catch (error) {
       if (error instanceof JuteError) return head;
       throw error;

@@ -5,12 +5,12 @@
  */
 import net from 'node:net';
 import process from 'node:process';
-import type { HostPort } from '../../../net/sockets.ts';
+import type { NetAddress } from '../../../net/sockets.ts';
 import { RelayedConnection } from '../processes/relayed-connection.ts';
 
-process.on('message', (target: HostPort, server) => {
+process.on('message', (target: NetAddress, server) => {
   if (!(server instanceof net.Server)) return;
-  const route = { target, passesForth: () => true, passesBack: () => true };
+  const route = { target, passesForward: () => true, passesBack: () => true };
   server.on('connection', (socket) => new RelayedConnection(socket, route));
   answer();
 });

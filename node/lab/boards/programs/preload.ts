@@ -7,7 +7,7 @@ import process from 'node:process';
 import { isMainThread } from 'node:worker_threads';
 import { impairCard, redirectSensors } from '../preload/board-fs.ts';
 import { type Condition, SETUP, type Setup } from '../preload/messages.ts';
-import { overhear } from '../preload/overhear.ts';
+import { captureVotes } from '../preload/overhear.ts';
 
 if (isMainThread) install(JSON.parse(process.env[SETUP] ?? ''));
 
@@ -24,7 +24,7 @@ function install(setup: Setup): void {
   impairCard(setup, () => condition);
   syncBuiltinESMExports();
   if (setup.election === null) return;
-  overhear(setup.election, (vote) => process.send?.(vote, () => undefined));
+  captureVotes(setup.election, (vote) => process.send?.(vote, () => undefined));
 }
 
 function shiftDate(aheadMs: () => number): void {

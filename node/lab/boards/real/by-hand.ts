@@ -2,9 +2,9 @@
  * Prompts the operator to unplug boards. Enter only confirms that the operator is done; the lab
  * probes the boards to measure when one went offline and whether it was the right one.
  */
-import { type Ability, type Ask, type Board, BoardsError, type SwitchTimes } from '../boards.ts';
-import { removeNote, writeNote } from './off-notes.ts';
-import { isHeard, type Pulse, takePulse } from './pulse.ts';
+import { type FaultSupport, type OperatorPrompt, type Board, BoardsError, type SwitchTimes } from '../boards.ts';
+import { removeMarker, writeMarker } from './off-notes.ts';
+import { isReachable, type Reachability, watchReachability } from './pulse.ts';
 import type { Outage, Switcher } from './switcher.ts';
 
 const TRIES_MAX = 5;
@@ -24,82 +24,82 @@ const REQUESTS: Readonly<Record<Outage, { readonly away: Request; readonly back:
   },
 };
 
-export interface ByHandOptions {
+export interface ManualSwitcherOptions {
   readonly all: readonly Board[];
-  readonly ask: Ask;
+  readonly ask: OperatorPrompt;
   /** The run directory. */
   readonly dir: string;
   /** Aborted when the run is over. */
   readonly signal: AbortSignal;
 }
 
-export class ByHand implements Switcher {
-  private readonly options: ByHandOptions;
+export class ManualSwitcher implements Switcher {
+  private readonly options: ManualSwitcherOptions;
 
-  constructor(options: ByHandOptions) {
+  constructor(options: ManualSwitcherOptions) {
     this.options = options;
   }
 
-  ability(): Ability {
+  support(): FaultSupport {
     return { can: 'fully' };
   }
 
-  async takeAway(
+  async takeDown(
     kind: Outage,
     boards: readonly Board[],
     away: ReadonlySet<number>,
   ): Promise<SwitchTimes> {
     const { all } = this.options;
     const request = REQUESTS[kind];
-    this.remindOf(kind, boards);
+    this.writeReminders(kind, boards);
     const watched = all.filter(({ sid }) => !away.has(sid));
     let hint = '';
     for (let tries = 0; tries < TRIES_MAX; tries += 1) {
-      const { enterMs, pulses } = await this.ask(hint + request.away(namesOf(boards)), watched);
-      const meant = pulses.filter(({ board }) => boards.includes(board));
-      const awake = meant.filter(({ answers }) => answers).map(({ board }) => board);
-      const wrong = silentOf(pulses).filter((board) => !boards.includes(board));
-      this.remindOf(kind, wrong);
-      if (awake.length === 0 && wrong.length === 0) return timesOf(boards, meant, enterMs);
-      if (awake.length === 0) {
+      const { enterMs, probes } = await this.ask(hint + request.away(namesOf(boards)), watched);
+      const meant = probes.filter(({ board }) => boards.includes(board));
+      const reachable = meant.filter(({ isUp }) => isUp).map(({ board }) => board);
+      const wrong = unreachableOf(probes).filter((board) => !boards.includes(board));
+      this.writeReminders(kind, wrong);
+      if (reachable.length === 0 && wrong.length === 0) return timesOf(boards, meant, enterMs);
+      if (reachable.length === 0) {
         // The scenario's guarantees do not cover this fault, and clients have already seen it.
         const remedy = 'restore it if it was the wrong board, and run the scenario again';
         throw new BoardsError(`no response from ${namesOf(wrong)} either: ${remedy}`);
       }
-      hint = `The lab can still reach ${namesOf(awake)}. `;
+      hint = `The lab can still reach ${namesOf(reachable)}. `;
       if (wrong.length === 0) continue;
       // Wait for the wrong board to boot first, or two boards would be down.
-      await this.askBack(kind, wrong, away, `${hint}That was the wrong board. `);
+      await this.promptRestore(kind, wrong, away, `${hint}That was the wrong board. `);
       hint = '';
     }
     throw new BoardsError(`the lab can still reach ${namesOf(boards)}: check which board is which`);
   }
 
-  async giveBack(
+  async restore(
     kind: Outage,
     boards: readonly Board[],
     away: ReadonlySet<number>,
   ): Promise<SwitchTimes> {
     const due = boards.filter(({ sid }) => !away.has(sid));
-    const heard = await Promise.all(due.map(isHeard));
-    const early = due.filter((_, index) => heard[index]);
+    const online = await Promise.all(due.map(isReachable));
+    const early = due.filter((_, index) => online[index]);
     // The end time of this fault is unknown, so the run cannot be evaluated.
     if (early.length > 0) {
       const remedy = 'run the scenario again and wait for the prompt';
       throw new BoardsError(`${namesOf(early)} came back online too early: ${remedy}`);
     }
-    return await this.askBack(kind, boards, away);
+    return await this.promptRestore(kind, boards, away);
   }
 
   /** The guardian prints these reminders if the run stops before the boards are restored. */
-  private remindOf(kind: Outage, boards: readonly Board[]): void {
+  private writeReminders(kind: Outage, boards: readonly Board[]): void {
     for (const board of boards) {
       const text = `${REQUESTS[kind].back(namesOf([board]))}, if you have not done so yet.`;
-      writeNote(this.options.dir, kind, board.sid, text);
+      writeMarker(this.options.dir, kind, board.sid, text);
     }
   }
 
-  private async askBack(
+  private async promptRestore(
     kind: Outage,
     boards: readonly Board[],
     away: ReadonlySet<number>,
@@ -109,49 +109,49 @@ export class ByHand implements Switcher {
     let hint = firstHint;
     for (let tries = 0; tries < TRIES_MAX; tries += 1) {
       const request = hint + REQUESTS[kind].back(namesOf(boards));
-      const { enterMs, pulses } = await this.ask(request, watched, BOOT_MS_MAX);
-      const silent = silentOf(pulses);
-      if (silent.length === 0) {
-        for (const { sid } of boards) removeNote(this.options.dir, kind, sid);
-        return timesOf(boards, pulses, enterMs);
+      const { enterMs, probes } = await this.ask(request, watched, BOOT_MS_MAX);
+      const unreachable = unreachableOf(probes);
+      if (unreachable.length === 0) {
+        for (const { sid } of boards) removeMarker(this.options.dir, kind, sid);
+        return timesOf(boards, probes, enterMs);
       }
-      hint = `No response from ${namesOf(silent)}. `;
+      hint = `No response from ${namesOf(unreachable)}. `;
     }
     throw new BoardsError(`no response from ${namesOf(boards)}: see picket status`);
   }
 
-  /** Probes the boards until Enter, and unreachable boards for up to `patienceMs` longer. */
+  /** Probes the boards until Enter, and unreachable boards for up to `waitTimeoutMs` longer. */
   private async ask(
     request: string,
     watched: readonly Board[],
-    patienceMs = 0,
-  ): Promise<{ enterMs: number; pulses: Pulse[] }> {
+    waitTimeoutMs = 0,
+  ): Promise<{ enterMs: number; probes: Reachability[] }> {
     const { ask, signal } = this.options;
     let enterMs = Number.POSITIVE_INFINITY;
-    const isOver = (last: Pulse | undefined): boolean => {
-      return signal.aborted || performance.now() >= enterMs + (last?.answers ? 0 : patienceMs);
+    const isOver = (last: Reachability | undefined): boolean => {
+      return signal.aborted || performance.now() >= enterMs + (last?.isUp ? 0 : waitTimeoutMs);
     };
-    const watching = Promise.all(watched.map((board) => takePulse(board, isOver)));
+    const watching = Promise.all(watched.map((board) => watchReachability(board, isOver)));
     try {
       await ask(`${request} now, and press Enter.`, signal);
     } finally {
       enterMs = performance.now();
     }
-    const pulses = await watching;
+    const probes = await watching;
     signal.throwIfAborted();
-    return { enterMs, pulses };
+    return { enterMs, probes };
   }
 }
 
 /** Times are capped at Enter, because a booting board responds long after it was plugged in. */
-function timesOf(boards: readonly Board[], pulses: readonly Pulse[], enterMs: number): SwitchTimes {
+function timesOf(boards: readonly Board[], probes: readonly Reachability[], enterMs: number): SwitchTimes {
   const timesMs = new Map(boards.map(({ sid }) => [sid, enterMs]));
-  for (const { board, sinceMs } of pulses) timesMs.set(board.sid, Math.min(sinceMs, enterMs));
+  for (const { board, sinceMs } of probes) timesMs.set(board.sid, Math.min(sinceMs, enterMs));
   return timesMs;
 }
 
-function silentOf(pulses: readonly Pulse[]): Board[] {
-  return pulses.filter(({ answers }) => !answers).map(({ board }) => board);
+function unreachableOf(probes: readonly Reachability[]): Board[] {
+  return probes.filter(({ isUp }) => !isUp).map(({ board }) => board);
 }
 
 function namesOf(boards: readonly Board[]): string {

@@ -7,17 +7,17 @@ import { ConfigError } from '../../../config/config-error.ts';
 import { quorumVerifierOf } from '../../../config/config-text.ts';
 import { loadConfigFile } from '../../../config/load-config.ts';
 import type { PeerConfig } from '../../../config/peer-config.ts';
-import { type Ability, type Board, BoardsError, type SwitchTimes } from '../boards.ts';
+import { type FaultSupport, type Board, BoardsError, type SwitchTimes } from '../boards.ts';
 import type { GuardedRun } from '../cleanup/guarded-run.ts';
 import type { InspectedBoard } from './inspection.ts';
 import { at, listAt } from './json.ts';
-import { removeNote, writeNote } from './off-notes.ts';
+import { removeMarker, writeMarker } from './off-notes.ts';
 import { type Launch, type PowerAnswer, picketPower } from './picket-power.ts';
 import type { Outage, Switcher } from './switcher.ts';
 
 const BY_HAND = 'omit --power to run it by hand';
 
-export class ByRelay implements Switcher {
+export class RelaySwitcher implements Switcher {
   private readonly run: GuardedRun;
   private readonly config: PeerConfig;
   /** The sids whose relay is reachable from a host agent. */
@@ -27,9 +27,9 @@ export class ByRelay implements Switcher {
     file: string,
     boards: readonly InspectedBoard[],
     run: GuardedRun,
-  ): Promise<ByRelay> {
-    const relays = new ByRelay(run, configOf(file, boards));
-    for (const state of listAt((await relays.order('status')).json, 'boards')) {
+  ): Promise<RelaySwitcher> {
+    const relays = new RelaySwitcher(run, configOf(file, boards));
+    for (const state of listAt((await relays.powerCommand('status')).json, 'boards')) {
       if (at(state, 'problem') === '') relays.wired.add(at(state, 'sid'));
     }
     return relays;
@@ -40,35 +40,35 @@ export class ByRelay implements Switcher {
     this.config = config;
   }
 
-  ability(kind: Outage, sids: readonly number[], away: ReadonlySet<number>): Ability {
+  support(kind: Outage, sids: readonly number[], down: ReadonlySet<number>): FaultSupport {
     if (kind !== 'power') return { can: 'not', why: `a relay can only cut the power: ${BY_HAND}` };
-    const why = this.obstacleTo(sids, away);
+    const why = this.unsupportedReason(sids, down);
     if (why !== undefined) return { can: 'not', why };
     if (sids.length <= 1) return { can: 'fully' };
     return { can: 'partly', why: 'picket power switches the boards one at a time' };
   }
 
-  async takeAway(_kind: Outage, boards: readonly Board[]): Promise<SwitchTimes> {
+  async takeDown(_kind: Outage, boards: readonly Board[]): Promise<SwitchTimes> {
     const timesMs = new Map<number, number>();
     for (const { sid } of boards) {
-      writeNote(this.run.dir, 'relay', sid, this.config.file);
-      timesMs.set(sid, (await this.order('off', `${sid}`, '--now')).switchedMs);
+      writeMarker(this.run.dir, 'relay', sid, this.config.file);
+      timesMs.set(sid, (await this.powerCommand('off', `${sid}`, '--now')).switchedMs);
     }
     return timesMs;
   }
 
-  async giveBack(_kind: Outage, boards: readonly Board[]): Promise<SwitchTimes> {
+  async restore(_kind: Outage, boards: readonly Board[]): Promise<SwitchTimes> {
     const timesMs = new Map<number, number>();
     for (const { sid } of boards) {
-      timesMs.set(sid, (await this.order('on', `${sid}`)).switchedMs);
-      removeNote(this.run.dir, 'relay', sid);
+      timesMs.set(sid, (await this.powerCommand('on', `${sid}`)).switchedMs);
+      removeMarker(this.run.dir, 'relay', sid);
     }
     return timesMs;
   }
 
-  private obstacleTo(sids: readonly number[], away: ReadonlySet<number>): string | undefined {
+  private unsupportedReason(sids: readonly number[], down: ReadonlySet<number>): string | undefined {
     const { sid: own, servers } = this.config;
-    const rest = servers.map(({ sid }) => sid).filter((it) => !sids.includes(it) && !away.has(it));
+    const rest = servers.map(({ sid }) => sid).filter((it) => !sids.includes(it) && !down.has(it));
     if (!quorumVerifierOf(this.config).containsQuorum(new Set(rest))) {
       return `picket power refuses to break the quorum: ${BY_HAND}`;
     }
@@ -78,11 +78,11 @@ export class ByRelay implements Switcher {
     return `no host agent can reach a relay for board ${unwired}: see picket power status`;
   }
 
-  private async order(...words: readonly string[]): Promise<PowerAnswer> {
+  private async powerCommand(...args: readonly string[]): Promise<PowerAnswer> {
     const launch: Launch = (command) => this.run.spawn(command, ['ignore', 'pipe', 'pipe']);
-    const answer = await picketPower(launch, this.config.file, ...words);
+    const answer = await picketPower(launch, this.config.file, ...args);
     if (answer.problem === undefined) return answer;
-    throw new BoardsError(`picket power ${words.join(' ')} failed: ${answer.problem}`);
+    throw new BoardsError(`picket power ${args.join(' ')} failed: ${answer.problem}`);
   }
 }
 

@@ -5,10 +5,10 @@
 
 import { setTimeout as delay } from 'node:timers/promises';
 import { formatHostPort } from '../../../client/connect-string.ts';
-import { askWord } from '../../../client/four-letter-word.ts';
+import { sendFourLetterWord } from '../../../client/four-letter-word.ts';
 import { ZooKeeperClient } from '../../../client/zookeeper-client.ts';
 import { childPath } from '../../../core/tree/path.ts';
-import { isWithin, OWN_SERVICE } from '../../../isos/paths.ts';
+import { isWithin, REGISTRY_SERVICE } from '../../../isos/paths.ts';
 import { BoardsError } from '../boards.ts';
 import { at, listAt, parsed, textAt } from './json.ts';
 import type { ListedBoard } from './listed-boards.ts';
@@ -16,10 +16,10 @@ import type { ListedBoard } from './listed-boards.ts';
 const ANSWER_MS = 5000;
 /** An election may be in progress. */
 const SERVING_MS_MAX = 10_000;
-const LOOK_MS = 200;
+const POLL_MS = 200;
 const NAMES_SHOWN = 5;
 /** The entry that each server creates for itself in the service registry. */
-const OWN_ENTRY = new RegExp(`^${OWN_SERVICE}/server\\d+$`);
+const OWN_ENTRY = new RegExp(`^${REGISTRY_SERVICE}/server\\d+$`);
 
 export interface InspectedBoard extends ListedBoard {
   readonly sid: number;
@@ -31,22 +31,22 @@ export interface InspectedBoard extends ListedBoard {
 /** Resolves to the boards sorted by sid. */
 export async function inspect(
   listed: readonly ListedBoard[],
-  ownZnode: string,
+  labZnode: string,
 ): Promise<InspectedBoard[]> {
   const boards = await Promise.all(listed.map(identify));
   for (const board of boards) checkMembers(board, boards);
   // Check every board: boards that do not report their members may be in different ensembles.
-  for (const board of boards) await checkTree(board, ownZnode);
+  for (const board of boards) await checkTree(board, labZnode);
   return boards.sort((a, b) => a.sid - b.sid);
 }
 
 async function identify(board: ListedBoard, index: number): Promise<InspectedBoard> {
   const { name, client } = board;
-  const ask = (word: string): Promise<string> => askWord(word, { ...client, timeoutMs: ANSWER_MS });
+  const ask = (word: string): Promise<string> => sendFourLetterWord(word, { ...client, timeoutMs: ANSWER_MS });
   const untilMs = performance.now() + SERVING_MS_MAX;
   let status = await ask('srvr');
   for (; !/^Mode: /m.test(status); status = await ask('srvr')) {
-    await delay(LOOK_MS);
+    await delay(POLL_MS);
     if (performance.now() < untilMs) continue;
     const what = `no server is serving at ${formatHostPort(client)}`;
     throw new BoardsError(`${what}: all boards must be online before a run, see picket status`);
@@ -75,12 +75,12 @@ function checkMembers(board: InspectedBoard, boards: readonly InspectedBoard[]):
   throw new BoardsError(`${what}: list all boards of one ensemble`);
 }
 
-async function checkTree(board: ListedBoard, ownZnode: string): Promise<void> {
+async function checkTree(board: ListedBoard, labZnode: string): Promise<void> {
   const remedy = 'the lab runs only on an ensemble without application data';
   const paths = await usedPaths(board).catch((error: Error) => {
     throw new BoardsError(`the tree of ${board.name} cannot be read (${error.message}): ${remedy}`);
   });
-  const foreign = paths.filter((path) => !['/zookeeper', ownZnode].includes(path)).sort();
+  const foreign = paths.filter((path) => !['/zookeeper', labZnode].includes(path)).sort();
   if (foreign.length === 0) return;
   const shown = textAt(foreign.slice(0, NAMES_SHOWN).join(', '));
   const more = foreign.length > NAMES_SHOWN ? ` and ${foreign.length - NAMES_SHOWN} more` : '';
@@ -99,7 +99,7 @@ async function usedPaths(board: ListedBoard): Promise<string[]> {
     for (const parent of parents) {
       for (const name of await client.getChildren(parent)) {
         const path = childPath(parent, name);
-        if (isWithin(OWN_SERVICE, path)) parents.push(path);
+        if (isWithin(REGISTRY_SERVICE, path)) parents.push(path);
         else if (!OWN_ENTRY.test(path)) used.push(path);
       }
     }

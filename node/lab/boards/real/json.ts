@@ -12,8 +12,8 @@ export function parsed(text: string): unknown {
 /** The value at a path of keys, or undefined. */
 export function at(value: unknown, ...keys: readonly string[]): unknown {
   return keys.reduce((inner: unknown, key) => {
-    const isThere = typeof inner === 'object' && inner !== null && Object.hasOwn(inner, key);
-    return isThere ? Reflect.get(inner, key) : undefined;
+    const exists = typeof inner === 'object' && inner !== null && Object.hasOwn(inner, key);
+    return exists ? Reflect.get(inner, key) : undefined;
   }, value);
 }
 

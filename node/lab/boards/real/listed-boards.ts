@@ -1,9 +1,9 @@
 /** Parses the user's list of real boards: an Ansible inventory or a list of addresses. */
 
 import { formatHostPort, parseConnectString } from '../../../client/connect-string.ts';
-import { readWrittenFile, WrittenFileError } from '../../../config/written-text.ts';
+import { readTextFile, TextFileError } from '../../../config/written-text.ts';
 import { errorMessage } from '../../../core/system-error.ts';
-import type { HostPort } from '../../../net/sockets.ts';
+import type { NetAddress } from '../../../net/sockets.ts';
 import { BoardsError, type Domains, type RealOptions } from '../boards.ts';
 import { at, listAt, parsed, textAt } from './json.ts';
 
@@ -15,12 +15,12 @@ const DOMAINS = {
   power: 'picket_supply',
   switch: 'picket_switch',
 };
-const MAKE_IT = 'create it with: ansible-inventory -i INVENTORY --list >boards.json';
+const INVENTORY_REMEDY = 'create it with: ansible-inventory -i INVENTORY --list >boards.json';
 
 /** A list of addresses provides only `name` and `client`. */
 export interface ListedBoard {
   readonly name: string;
-  readonly client: HostPort;
+  readonly client: NetAddress;
   readonly sid?: number;
   readonly domains?: Domains;
   /** The `zoo.cfg` settings from the inventory. */
@@ -32,7 +32,7 @@ export function listedBoards(from: RealOptions['from']): ListedBoard[] {
   return addressesIn(from.addresses).map((client) => ({ name: formatHostPort(client), client }));
 }
 
-function addressesIn(text: string): readonly HostPort[] {
+function addressesIn(text: string): readonly NetAddress[] {
   if (text.includes('/')) throw new BoardsError(`${text} has a path: write host:port,host:port`);
   try {
     return parseConnectString(text).hosts;
@@ -44,12 +44,12 @@ function addressesIn(text: string): readonly HostPort[] {
 function fromInventory(file: string): ListedBoard[] {
   let inventory: unknown;
   try {
-    inventory = parsed(readWrittenFile(file).text);
+    inventory = parsed(readTextFile(file).text);
   } catch (error) {
-    throw error instanceof WrittenFileError ? new BoardsError(error.message) : error;
+    throw error instanceof TextFileError ? new BoardsError(error.message) : error;
   }
   const hosts = at(inventory, '_meta', 'hostvars');
-  if (hosts === undefined) throw new BoardsError(`${file} is not a JSON inventory; ${MAKE_IT}`);
+  if (hosts === undefined) throw new BoardsError(`${file} is not a JSON inventory; ${INVENTORY_REMEDY}`);
   const boards = membersOf(inventory)
     .filter((name) => textAt(hosts, name, 'picket_role') !== 'gone')
     .map((name) => boardOf(name, at(hosts, name)));

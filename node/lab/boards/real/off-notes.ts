@@ -8,17 +8,17 @@ import path from 'node:path';
 import { type Launch, picketPower } from './picket-power.ts';
 
 /** A `relay` file contains the path of the `zoo.cfg`; the others contain an operator prompt. */
-export type NoteKind = 'relay' | 'power' | 'cable' | 'stop';
+export type MarkerKind = 'relay' | 'power' | 'cable' | 'stop';
 
-const NOTE = /^off-(relay|power|cable|stop)-(\d+)$/;
+const MARKER_FILE = /^off-(relay|power|cable|stop)-(\d+)$/;
 
-export function writeNote(dir: string, kind: NoteKind, sid: number, text: string): void {
+export function writeMarker(dir: string, kind: MarkerKind, sid: number, text: string): void {
   const draft = path.join(dir, 'draft');
   fs.writeFileSync(draft, text, { flush: true, mode: 0o600 });
   fs.renameSync(draft, fileOf(dir, kind, sid));
 }
 
-export function removeNote(dir: string, kind: NoteKind, sid: number): void {
+export function removeMarker(dir: string, kind: MarkerKind, sid: number): void {
   fs.rmSync(fileOf(dir, kind, sid), { force: true });
 }
 
@@ -34,7 +34,7 @@ export async function restoreBoards(dir: string): Promise<Restored> {
   const restored: Restored = { switchedOn: [], requests: [], failures: [] };
   const launch: Launch = ([program, ...args]) => spawn(program, args, { detached: true });
   for (const name of fs.readdirSync(dir)) {
-    const [, kind, sid] = NOTE.exec(name) ?? [];
+    const [, kind, sid] = MARKER_FILE.exec(name) ?? [];
     if (sid === undefined) continue;
     const text = fs.readFileSync(path.join(dir, name), 'utf8');
     if (kind !== 'relay') {
@@ -43,13 +43,13 @@ export async function restoreBoards(dir: string): Promise<Restored> {
     }
     const { problem } = await picketPower(launch, text, 'on', sid);
     if (problem === undefined) {
-      removeNote(dir, kind, Number(sid));
+      removeMarker(dir, kind, Number(sid));
       restored.switchedOn.push(`Switched on: the relay of board ${sid}`);
     } else restored.failures.push(`board ${sid} may be off (${problem}); run picket lab clean`);
   }
   return restored;
 }
 
-function fileOf(dir: string, kind: NoteKind, sid: number): string {
+function fileOf(dir: string, kind: MarkerKind, sid: number): string {
   return path.join(dir, `off-${kind}-${sid}`);
 }

@@ -1,5 +1,5 @@
 /** Opens real boards after checking that they fit the scenario and are safe to use. */
-import type { HostPort } from '../../../net/sockets.ts';
+import type { NetAddress } from '../../../net/sockets.ts';
 import {
   type Board,
   type Boards,
@@ -9,33 +9,33 @@ import {
   LayoutError,
 } from '../boards.ts';
 import { GuardedRun } from '../cleanup/guarded-run.ts';
-import { ByHand } from './by-hand.ts';
-import { ByRelay } from './by-relay.ts';
+import { ManualSwitcher } from './by-hand.ts';
+import { RelaySwitcher } from './by-relay.ts';
 import { type InspectedBoard, inspect } from './inspection.ts';
 import { textAt } from './json.ts';
 import { listedBoards } from './listed-boards.ts';
 import { RealBoards } from './real-boards.ts';
 
 /** Scenarios set these keys only to run faster, so real boards may use other values. */
-const PACE_KEYS = ['tickTime', 'initLimit', 'syncLimit'];
+const TIMING_KEYS = ['tickTime', 'initLimit', 'syncLimit'];
 
 export async function openReal({ real, layout }: BoardsOptions): Promise<Boards> {
   if (real === undefined) throw new BoardsError('list the boards with --inventory or --addresses');
   if (layout.boards.some(({ program = 'this', servers }) => program !== 'this' || servers)) {
     throw new LayoutError('the lab cannot change the software or the server list of a real board');
   }
-  const { from, switching, ownZnode } = real;
-  const inspected = await inspect(listedBoards(from), ownZnode);
+  const { from, switching, labZnode } = real;
+  const inspected = await inspect(listedBoards(from), labZnode);
   checkDomains(inspected, layout);
   const all = inspected.map((board, index) => boardOf(board, index, layout));
   const run = await GuardedRun.open();
-  const ending = new AbortController();
+  const abortController = new AbortController();
   try {
     const switcher =
       'ask' in switching
-        ? new ByHand({ all, ask: switching.ask, dir: run.dir, signal: ending.signal })
-        : await ByRelay.open(switching.powerConfig, inspected, run);
-    return new RealBoards(all, switcher, run, ending);
+        ? new ManualSwitcher({ all, ask: switching.ask, dir: run.dir, signal: abortController.signal })
+        : await RelaySwitcher.open(switching.powerConfig, inspected, run);
+    return new RealBoards(all, switcher, run, abortController);
   } catch (error) {
     await run.close();
     throw error;
@@ -62,9 +62,9 @@ function boardOf(board: InspectedBoard, index: number, layout: Layout): Board {
     return new LayoutError(`${name} needs ${what}: set it in the inventory's picket_settings`);
   };
   for (const [key, value] of Object.entries({ ...layout.config, ...plan?.config })) {
-    if (!PACE_KEYS.includes(key) && textAt(settings, key) !== value) throw lacks(`${key}=${value}`);
+    if (!TIMING_KEYS.includes(key) && textAt(settings, key) !== value) throw lacks(`${key}=${value}`);
   }
-  const ports = new Map<string, HostPort>();
+  const ports = new Map<string, NetAddress>();
   for (const key of layout.portKeys ?? []) {
     const port = Number(textAt(settings, key));
     if (!Number.isInteger(port)) throw lacks(key);

@@ -2,7 +2,7 @@
 import type { ChildProcess } from 'node:child_process';
 import process from 'node:process';
 import { setTimeout as delay } from 'node:timers/promises';
-import { PACES } from '../../../../firmware-host/host/power/workbench.ts';
+import { POWER_TIMEOUTS } from '../../../../firmware-host/host/power/workbench.ts';
 import { type Command, PICKET_MAIN } from '../commands.ts';
 import { finished } from '../finished.ts';
 import { at, parsed, textAt } from './json.ts';
@@ -11,7 +11,7 @@ const RETRY_MS = 1000;
 /** A relay can fail transiently, for example on a noisy line. Its board must not stay off. */
 const ON_RETRIES = 5;
 /** A host agent switches one board at a time and stays busy until that board has started. */
-const BUSY_MS_MAX = PACES.startMsMax + PACES.seenMsMax;
+const BUSY_MS_MAX = POWER_TIMEOUTS.startMsMax + POWER_TIMEOUTS.seenMsMax;
 /** Released host agents do not set `isBusy`, so their refusal is recognized by its text. */
 const BUSY_TEXT = /Try again (after that|when that is done)/;
 

@@ -1,22 +1,22 @@
 /** Real boards. The lab can access only their client ports and their plugs. */
 import {
-  type Ability,
+  type FaultSupport,
   type Board,
   type Boards,
   BoardsError,
   type Effect,
   type Injected,
   type Journal,
-  type Readable,
+  type ValueOrReason,
 } from '../boards.ts';
 import type { GuardedRun } from '../cleanup/guarded-run.ts';
 import { type Fault, sidsOf } from '../faults.ts';
-import { Turns } from '../turns.ts';
+import { OperationQueue } from '../turns.ts';
 import type { Outage, Switcher } from './switcher.ts';
 
 type OutageFault = Extract<Fault, { kind: Outage }>;
 
-const OUT_OF_REACH = 'this fault cannot be injected from outside a real board: use virtual boards';
+const UNSUPPORTED_FAULT = 'this fault cannot be injected from outside a real board: use virtual boards';
 const NO_LOGIN = { whyNot: 'the lab does not log in to real boards' };
 
 export class RealBoards implements Boards {
@@ -24,33 +24,33 @@ export class RealBoards implements Boards {
   readonly all: readonly Board[];
   private readonly switcher: Switcher;
   private readonly run: GuardedRun;
-  private readonly ending: AbortController;
+  private readonly abortController: AbortController;
   private readonly faults: OutageFault[] = [];
-  private readonly turns = new Turns();
+  private readonly queue = new OperationQueue();
 
-  constructor(all: readonly Board[], switcher: Switcher, run: GuardedRun, ending: AbortController) {
+  constructor(all: readonly Board[], switcher: Switcher, run: GuardedRun, abortController: AbortController) {
     this.all = all;
     this.switcher = switcher;
     this.run = run;
-    this.ending = ending;
+    this.abortController = abortController;
   }
 
   /** The servers are already running. */
   async start(): Promise<void> {}
 
-  ability(fault: Fault): Ability {
+  support(fault: Fault): FaultSupport {
     const unknown = sidsOf(fault).find((sid) => !this.all.some((board) => board.sid === sid));
     if (unknown !== undefined) return { can: 'not', why: `there is no board ${unknown}` };
-    if (!isOutage(fault)) return { can: 'not', why: OUT_OF_REACH };
-    return this.switcher.ability(fault.kind, fault.sids, this.away);
+    if (!isOutage(fault)) return { can: 'not', why: UNSUPPORTED_FAULT };
+    return this.switcher.support(fault.kind, fault.sids, this.down);
   }
 
   async inject(fault: Fault): Promise<Injected> {
-    if (!isOutage(fault)) throw new BoardsError(OUT_OF_REACH);
-    const effect = await this.turns.take(async () => {
-      const ability = this.ability(fault);
-      if (ability.can === 'not') throw new BoardsError(ability.why);
-      const taken = await this.switch('takeAway', fault);
+    if (!isOutage(fault)) throw new BoardsError(UNSUPPORTED_FAULT);
+    const effect = await this.queue.run(async () => {
+      const support = this.support(fault);
+      if (support.can === 'not') throw new BoardsError(support.why);
+      const taken = await this.switch('takeDown', fault);
       this.faults.push(fault);
       return taken;
     });
@@ -58,44 +58,44 @@ export class RealBoards implements Boards {
     return { ...effect, undo: () => (undone ??= this.undo(fault)) };
   }
 
-  log(): Readable<readonly string[]> {
+  log(): ValueOrReason<readonly string[]> {
     return NO_LOGIN;
   }
 
-  dataDir(): Readable<string> {
+  dataDir(): ValueOrReason<string> {
     return NO_LOGIN;
   }
 
-  async journals(): Promise<ReadonlyMap<number, Readable<Journal>>> {
+  async journals(): Promise<ReadonlyMap<number, ValueOrReason<Journal>>> {
     return new Map(this.all.map(({ sid }) => [sid, NO_LOGIN]));
   }
 
   async close(): Promise<void> {
-    this.ending.abort(new BoardsError('the run is over'));
-    await Promise.all([this.turns.close(), this.run.close()]);
+    this.abortController.abort(new BoardsError('the run is over'));
+    await Promise.all([this.queue.close(), this.run.close()]);
   }
 
-  private get away(): ReadonlySet<number> {
+  private get down(): ReadonlySet<number> {
     return new Set(this.faults.flatMap(({ sids }) => sids));
   }
 
   private async undo(fault: OutageFault): Promise<Effect> {
-    if (this.turns.isClosed) return { askedMs: performance.now(), atMs: performance.now() };
-    return await this.turns.take(() => {
+    if (this.queue.isClosed) return { askedMs: performance.now(), atMs: performance.now() };
+    return await this.queue.run(() => {
       this.faults.splice(this.faults.indexOf(fault), 1);
-      return this.switch('giveBack', fault);
+      return this.switch('restore', fault);
     });
   }
 
   /** Skips boards that have another active fault of the same kind. */
-  private async switch(how: 'takeAway' | 'giveBack', { kind, sids }: OutageFault): Promise<Effect> {
-    this.ending.signal.throwIfAborted();
+  private async switch(how: 'takeDown' | 'restore', { kind, sids }: OutageFault): Promise<Effect> {
+    this.abortController.signal.throwIfAborted();
     const askedMs = performance.now();
     const held = this.faults.flatMap((other) => (other.kind === kind ? other.sids : []));
     const boards = this.all.filter(({ sid }) => sids.includes(sid) && !held.includes(sid));
     if (boards.length === 0) return { askedMs, atMs: askedMs };
-    const eachAtMs = await this.switcher[how](kind, boards, this.away);
-    const atMs = (how === 'takeAway' ? Math.min : Math.max)(...eachAtMs.values());
+    const eachAtMs = await this.switcher[how](kind, boards, this.down);
+    const atMs = (how === 'takeDown' ? Math.min : Math.max)(...eachAtMs.values());
     return { askedMs, atMs, eachAtMs };
   }
 }

@@ -13,7 +13,7 @@ const SIZE = '256M';
 const MOUNT = 'mount -o loop,errors=remount-ro "$1" "$2"';
 const UNMOUNT = 'umount "$2"';
 /** Without a mounted card, the directory is on the local disk, which must not be shut down. */
-const ONLY_A_CARD =
+const REQUIRE_MOUNT =
   '(stat $ARGV[0])[0] != (stat dirname $ARGV[0])[0] or die "no card is mounted on $ARGV[0]\\n";';
 /** FS_IOC_SHUTDOWN, without a final flush of the file system journal. */
 const SHUTDOWN =
@@ -31,7 +31,7 @@ export function flushCard({ card }: Card): Command {
 
 /** Stops all writes until the card is remounted. */
 export function cutCardPower(mountPoint: string): Command {
-  return ['perl', '-MFile::Basename', '-e', ONLY_A_CARD + SHUTDOWN, mountPoint];
+  return ['perl', '-MFile::Basename', '-e', REQUIRE_MOUNT + SHUTDOWN, mountPoint];
 }
 
 export function remountCard({ image, card }: Card): Command {

@@ -18,12 +18,12 @@ const PACKAGES = {
   e2fsck: 'e2fsprogs',
   perl: 'perl-base',
 };
-const OTHERWISE = 'use --boards processes';
+const FALLBACK_REMEDY = 'use --boards processes';
 
 /** The reason why virtual boards are unavailable, with a remedy; undefined if they work. */
 export function virtualMissing(): string | undefined {
-  if (process.platform !== 'linux') return `virtual boards need Linux: ${OTHERWISE}`;
-  if (process.getuid?.() !== 0) return `virtual boards need root: try sudo, or ${OTHERWISE}`;
+  if (process.platform !== 'linux') return `virtual boards need Linux: ${FALLBACK_REMEDY}`;
+  if (process.getuid?.() !== 0) return `virtual boards need root: try sudo, or ${FALLBACK_REMEDY}`;
   if (`${runsDirectory()}/`.startsWith('/run/')) {
     return 'virtual boards mount a private /run, which would hide their files: set TMPDIR=/tmp';
   }
@@ -36,5 +36,5 @@ export function virtualMissing(): string | undefined {
   const [program, ...args] = inNewNetwork(0, script(['losetup --find', '"$@"'], ...setCuts([])));
   const { status, stderr } = spawnSync(program, args, { encoding: 'utf8' });
   if (status === 0) return undefined;
-  return `this machine does not support virtual boards (${stderr.trim()}): ${OTHERWISE}`;
+  return `this machine does not support virtual boards (${stderr.trim()}): ${FALLBACK_REMEDY}`;
 }

@@ -6,7 +6,7 @@ import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import process from 'node:process';
 import { isDeepStrictEqual } from 'node:util';
-import type { HostPort } from '../../../net/sockets.ts';
+import type { NetAddress } from '../../../net/sockets.ts';
 import { BoardsError } from '../boards.ts';
 import type { GuardedRun } from '../cleanup/guarded-run.ts';
 import { type Command, programFile, script } from '../commands.ts';
@@ -51,7 +51,7 @@ export class VirtualHardware implements Hardware {
       }
       this.portsBySid.set(sid, ports);
     }
-    await Promise.all(sids.map((sid) => this.equip(sid)));
+    await Promise.all(sids.map((sid) => this.provision(sid)));
   }
 
   peerAddress(_from: number, to: number): PeerAddress {
@@ -80,9 +80,9 @@ export class VirtualHardware implements Hardware {
     await Promise.all(commands.map((command) => this.execute('change the network', command)));
   }
 
-  async cutPower(sid: number, killPeer: () => Promise<void>): Promise<void> {
+  async cutPower(sid: number, killServer: () => Promise<void>): Promise<void> {
     await this.onCard('stop', sid, ({ card }) => cutCardPower(card));
-    await killPeer();
+    await killServer();
     await this.onCard('mount', sid, remountCard);
   }
 
@@ -98,16 +98,16 @@ export class VirtualHardware implements Hardware {
   }
 
   /** Resolves to a function that exposes a board's port on the local loopback address. */
-  private async startGateway(boards: number): Promise<(inner: HostPort) => Promise<HostPort>> {
+  private async startGateway(boards: number): Promise<(inner: NetAddress) => Promise<NetAddress>> {
     const command = inNewNetwork(boards, [process.execPath, programFile('gateway')]);
     const gateway = this.run.spawn(command, ['ignore', 'ignore', 'pipe', 'ipc']);
     this.gateway = gateway;
-    let said = '';
+    let stderr = '';
     gateway.stderr?.on('data', (chunk) => {
-      said += chunk;
+      stderr += chunk;
     });
     const ended = once(gateway, 'close').then(() => {
-      throw new BoardsError(`cannot create the network of the boards: ${said.trim()}`);
+      throw new BoardsError(`cannot create the network of the boards: ${stderr.trim()}`);
     });
     const answer = (): Promise<unknown> => Promise.race([once(gateway, 'message'), ended]);
     await answer();
@@ -119,7 +119,7 @@ export class VirtualHardware implements Hardware {
     };
   }
 
-  private async equip(sid: number): Promise<void> {
+  private async provision(sid: number): Promise<void> {
     await this.onCard('create', sid, makeCard);
     const { memory } = boardFiles(this.run.dir, sid);
     const mount = script(['mkdir "$1"', 'mount -t tmpfs -o mode=700 tmpfs "$1"'], memory);

@@ -1,16 +1,16 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { EventMemory } from '../../../../node/admin/page/memory/event-memory.ts';
+import { EventLog } from '../../../../node/admin/page/memory/event-memory.ts';
 import type { BoardView } from '../../../../node/core/boards/board-report.ts';
 import { createLogger } from '../../../../node/runtime/logger.ts';
 import { board, ensemble } from '../../../helpers/boards/board-views.ts';
-import { SetFaults } from '../../../helpers/boards/set-board.ts';
+import { FakeFaultMemory } from '../../../helpers/boards/set-board.ts';
 
 const OFFLINE = { role: 'offline', health: null } as const;
 
 test('faults and elections are recorded once, and joining late is not a fault', () => {
   let nowMs = 0;
-  const events = new EventMemory(() => nowMs);
+  const events = new EventLog(() => nowMs);
   const see = (afterMs: number, leaderSid: number | null, third: Partial<BoardView> = {}): void => {
     nowMs += afterMs;
     events.boards(ensemble({ leaderSid, boards: [board(1), board(2), board(3, third)] }));
@@ -38,11 +38,11 @@ test('faults and elections are recorded once, and joining late is not a fault', 
 });
 
 test('a flood of warnings is bounded and does not evict the previous halt', () => {
-  const events = new EventMemory(() => 100_000);
-  const faults = new SetFaults(() => 70);
+  const events = new EventLog(() => 100_000);
+  const faults = new FakeFaultMemory(() => 70);
   faults.write({ cause: 'heat', reason: 'hot', atSeconds: 10, times: 1, returnedAtSeconds: null });
   events.started(faults);
-  const log = events.hearing(createLogger({ level: 'silent' }));
+  const log = events.wrap(createLogger({ level: 'silent' }));
   for (let i = 0; i < 1000; i += 1) log.warn(`warning ${i >> 1}`);
   const all = events.newestFirst();
   assert.equal(all.filter(({ count }) => count === 2).length, 100);

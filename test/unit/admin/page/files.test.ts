@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { BROWSER_FILES } from '../../../../node/admin/page/browser-files.js';
-import { CALLS } from '../../../../node/admin/page/calls/call-table.ts';
+import { API_ROUTES } from '../../../../node/admin/page/calls/call-table.ts';
 import { filesIn, readFile } from '../../../tidy/source-files.ts';
 
 test('the whole web UI is at most 60 KB compressed', () => {
@@ -22,7 +22,7 @@ test('no web UI file turns a string into HTML', () => {
 });
 
 test('the manual lists exactly the routes of the web UI API', () => {
-  const calls = Object.entries(CALLS).flatMap(([name, methods]) =>
+  const calls = Object.entries(API_ROUTES).flatMap(([name, methods]) =>
     Object.keys(methods).map((method) => `${method} ${name}`),
   );
   const listed = readFile('docs/web-ui-api.md').text.match(/(?<=^\| `)[A-Z]+ \w+/gm);

@@ -2,11 +2,11 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Rows } from '../../../../node/admin/page/answers.ts';
 import { childrenPage } from '../../../../node/admin/page/looking/children-page.ts';
-import { History } from '../../../../node/admin/page/looking/history.ts';
-import { Rights } from '../../../../node/admin/page/looking/rights.ts';
+import { ChangeHistory } from '../../../../node/admin/page/looking/history.ts';
+import { AccessChecker } from '../../../../node/admin/page/looking/rights.ts';
 import { runScan, type Scan } from '../../../../node/admin/page/looking/scan.ts';
 import { search } from '../../../../node/admin/page/looking/search.ts';
-import { ChangeMemory } from '../../../../node/admin/page/memory/change-memory.ts';
+import { ChangeLog } from '../../../../node/admin/page/memory/change-memory.ts';
 import { Prng } from '../../../../node/core/prng.ts';
 import type { WriteRequest } from '../../../../node/core/request/requests.ts';
 import { OPEN_ACL_UNSAFE } from '../../../../node/core/tree/acl/acl.ts';
@@ -18,9 +18,9 @@ import { SlicedWork } from '../../../../node/sessions/sliced-work.ts';
 import { ONLY_ANA } from '../../../helpers/admin/web-ui.ts';
 import { create, remove, setAcl, setData, TreeDriver } from '../../../helpers/tree/tree-driver.ts';
 
-const STRANGER = new Rights([{ scheme: 'ip', id: '127.0.0.2' }], false);
+const STRANGER = new AccessChecker([{ scheme: 'ip', id: '127.0.0.2' }], false);
 
-function recorded(memory = new ChangeMemory()) {
+function recorded(memory = new ChangeLog()) {
   const replica = new Replica(new DataTree(), null);
   replica.recorders.push(memory);
   const driver = new TreeDriver(replica.tree, true);
@@ -105,34 +105,34 @@ test('a running search respects a new ACL, and aborts if its caller disconnects'
 
 test('history shows a change iff its path has been readable since just before it', () => {
   const paths = ['/a', '/a/b', '/a/b/c', '/a/d', '/ab'];
-  const { tree, memory, write } = recorded(new ChangeMemory(30));
+  const { tree, memory, write } = recorded(new ChangeLog(30));
   const random = new Prng(3);
   const isBelow = (path: string, top: string): boolean =>
     top === '/' || `${path}/`.startsWith(`${top}/`);
-  const shutNow = (): string[] =>
+  const restrictedNow = (): string[] =>
     paths.filter((path) => tree.get(path)?.acl[0]?.id.scheme === 'digest');
   /** Each change, with the znodes that were restricted at any time since. */
-  const model: { path: string; serial: number; shut: Set<string> }[] = [];
+  const model: { path: string; serial: number; restricted: Set<string> }[] = [];
   let shown = 0;
   while (model.length < 1000) {
     const path = random.pick(paths);
     const acl = random.below(5) === 0 ? ONLY_ANA : OPEN_ACL_UNSAFE;
-    const shut = new Set(shutNow());
+    const restricted = new Set(restrictedNow());
     if (
       !write(
         random.pick([create(path, 0, acl), remove(path), setData(path, 'x'), setAcl(path, acl)]),
       )
     )
       continue;
-    model.unshift({ path, serial: model.length, shut });
+    model.unshift({ path, serial: model.length, restricted });
     const kept = model.slice(0, 30);
-    for (const each of shutNow()) for (const change of kept) change.shut.add(each);
-    const history = new History(tree, memory);
+    for (const each of restrictedNow()) for (const change of kept) change.restricted.add(each);
+    const history = new ChangeHistory(tree, memory);
     for (const top of ['/', '/a', '/a/b']) {
       const expected = kept.filter(
         (it) =>
           isBelow(it.path, top) &&
-          ![...it.shut].some((each) => isBelow(it.path, each) && isBelow(each, top)),
+          ![...it.restricted].some((each) => isBelow(it.path, each) && isBelow(each, top)),
       );
       assert.deepEqual(
         Array.from(history.visible(STRANGER, top), (it) => it.serial),
@@ -145,7 +145,7 @@ test('history shows a change iff its path has been readable since just before it
 });
 
 test('old data is returned intact while the history stays within its byte limit', () => {
-  const { replica, memory, write } = recorded(new ChangeMemory(100, 500));
+  const { replica, memory, write } = recorded(new ChangeLog(100, 500));
   const random = new Prng(4);
   const texts = ['first'];
   write(create('/a'), setData('/a', 'first'));

@@ -7,8 +7,8 @@ import { describe, it } from 'node:test';
 import {
   type DomainFindings,
   type Domains,
-  judgeDomains,
-  lethalText,
+  analyzeDomains,
+  criticalDomainText,
 } from '../../../../node/core/boards/domains.ts';
 import { findMoves } from '../../../../node/core/boards/placement.ts';
 import { mayFail } from '../../../../node/core/boards/spare.ts';
@@ -38,17 +38,17 @@ function grouped(groups: number[][], weights: Record<number, number>): QuorumVer
 }
 
 /** `a a b` puts server 3 into domain b; `-` gives a server no domain. */
-function stands(kind: string, places: string): Domains {
-  const names = places.split(' ');
+function domainsOf(kind: string, layout: string): Domains {
+  const names = layout.split(' ');
   return new Map(names.map((name, i) => [i + 1, new Map(name === '-' ? [] : [[kind, name]])]));
 }
 
-function judge(verifier: QuorumVerifier, places: string): DomainFindings {
-  return judgeDomains(verifier, stands('power', places));
+function analyze(verifier: QuorumVerifier, layout: string): DomainFindings {
+  return analyzeDomains(verifier, domainsOf('power', layout));
 }
 
 describe('failure domains', () => {
-  for (const [what, verifier, places, domains, remedy] of [
+  for (const [what, verifier, layout, domains, remedy] of [
     ['two supplies for three', majority(3), 'a a b', ['a'], 'add another power=… for server 2'],
     [
       'three supplies, one of them crowded',
@@ -96,7 +96,7 @@ describe('failure domains', () => {
     ],
   ] as const) {
     it(`are found, with a remedy: ${what}`, () => {
-      const { lethal, shared } = judge(verifier, places);
+      const { lethal, shared } = analyze(verifier, layout);
       assert.deepEqual(
         lethal.map(({ domain }) => domain),
         domains.map((name) => `power=${name}`),
@@ -108,9 +108,9 @@ describe('failure domains', () => {
 
   it('are not reported if any one of them can fail', () => {
     const none = { lethal: [], shared: [] };
-    assert.deepEqual(judge(majority(5), 'a a b b c'), none);
-    assert.deepEqual(judge(grouped([[1, 2], [3, 4], [5]], {}), 'a a b b c'), none);
-    assert.deepEqual(judge(majority(3), '- - -'), none);
+    assert.deepEqual(analyze(majority(5), 'a a b b c'), none);
+    assert.deepEqual(analyze(grouped([[1, 2], [3, 4], [5]], {}), 'a a b b c'), none);
+    assert.deepEqual(analyze(majority(3), '- - -'), none);
   });
 
   it('that contain every voter are reported once, separately from the others', () => {
@@ -118,9 +118,9 @@ describe('failure domains', () => {
     domains.get(1)?.set('power', 'a');
     domains.get(2)?.set('power', 'a');
     domains.set(90, new Map([['site', 'porto']]));
-    const { lethal, shared } = judgeDomains(majority(3), domains);
+    const { lethal, shared } = analyzeDomains(majority(3), domains);
     assert.deepEqual(shared, ['site=lisbon']);
-    assert.deepEqual(lethal.map(lethalText), [
+    assert.deepEqual(lethal.map(criticalDomainText), [
       'if power=a fails, the quorum is lost (servers 1 and 2): ' +
         'add another power=… for server 2',
     ]);
@@ -138,19 +138,19 @@ describe('failure domains', () => {
         const rest = voters.filter((_, index) => letters[index] !== name);
         return rest.length > 0 && !verifier.containsQuorum(new Set(rest));
       });
-      const { lethal } = judge(verifier, letters.join(' '));
+      const { lethal } = analyze(verifier, letters.join(' '));
       const found = lethal.map(({ domain }) => domain.replace('power=', ''));
       assert.deepEqual(found.sort(), expected, what);
       seen.lethal += found.length;
       if (found.length === 0 || mayFail(verifier, verifier.participants) === 0) continue;
-      const placeOf = new Map(
+      const domainOf = new Map(
         voters.flatMap((sid, i) => (letters[i] === '-' ? [] : [[sid, letters[i] ?? '']])),
       );
-      const moves = findMoves(verifier, placeOf);
+      const moves = findMoves(verifier, domainOf);
       if (moves === null) seen.givenUp += 1;
       for (const { sid, to } of moves ?? []) letters[voters.indexOf(sid)] = String(to);
       if (moves === null) continue;
-      assert.deepEqual(judge(verifier, letters.join(' ')).lethal, [], `after moves, ${what}`);
+      assert.deepEqual(analyze(verifier, letters.join(' ')).lethal, [], `after moves, ${what}`);
       seen.moved += 1;
     }
     // Only unrealistic ensembles, with many groups and weights, may exhaust the search budget.
@@ -160,8 +160,8 @@ describe('failure domains', () => {
   it('are evaluated quickly for 20 voters in groups', () => {
     const groups = [0, 4, 8, 12, 16].map((from) => [1, 2, 3, 4].map((sid) => from + sid));
     const verifier = grouped(groups, { 1: 3, 6: 2, 11: 5 });
-    const places = Array.from({ length: 20 }, (_, index) => (index < 16 ? 'a' : 'b')).join(' ');
-    const [only] = judge(verifier, places).lethal;
+    const layout = Array.from({ length: 20 }, (_, index) => (index < 16 ? 'a' : 'b')).join(' ');
+    const [only] = analyze(verifier, layout).lethal;
     assert.equal(only?.domain, 'power=a');
     assert.match(only?.remedy ?? '', /add another power=… for server/);
   });

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
-import { nearness } from '../../../../node/core/boards/domains.ts';
+import { sharedDomainCount } from '../../../../node/core/boards/domains.ts';
 
 it('counts the domains that two boards share, except those that contain all boards', () => {
   const at = (power: string, rack: string) =>
@@ -15,7 +15,7 @@ it('counts the domains that two boards share, except those that contain all boar
     [3, at('ups2', 'a')],
     [4, at('ups2', 'b')],
   ]);
-  const near = (a: number, b: number) => nearness(domains, [1, 2, 3, 4], a, b);
+  const near = (a: number, b: number) => sharedDomainCount(domains, [1, 2, 3, 4], a, b);
   assert.deepEqual([near(1, 2), near(1, 3), near(1, 4), near(3, 4)], [2, 1, 0, 1]);
-  assert.equal(nearness(new Map(), [1, 2], 1, 2), 0);
+  assert.equal(sharedDomainCount(new Map(), [1, 2], 1, 2), 0);
 });

@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { canSpare, mayFail } from '../../../../node/core/boards/spare.ts';
+import { canHaltSafely, mayFail } from '../../../../node/core/boards/spare.ts';
 import { Prng } from '../../../../node/core/prng.ts';
 import {
   createQuorumVerifier,
@@ -51,7 +51,7 @@ describe('the number of tolerated failures', () => {
         const others = new Set([...present].filter((other) => other !== sid));
         const isSpare = mayFailSlowly(verifier, others) >= 1;
         const what = `without ${sid}, ${describeCase(round, verifier, present)}`;
-        assert.equal(canSpare(verifier, present, sid), isSpare, what);
+        assert.equal(canHaltSafely(verifier, present, sid), isSpare, what);
       }
     }
     assert.deepEqual([...seen].sort(), [-1, 0, 1, 2, 3], 'the cases that occurred');
@@ -67,13 +67,13 @@ describe('the number of tolerated failures', () => {
 
   it('allows one of five boards to halt, but none of three', () => {
     const [three, five] = [majority(3), majority(5)];
-    assert.equal(canSpare(five, five.participants, 2), true);
-    assert.equal(canSpare(five, new Set([1, 2, 3, 4]), 2), false);
-    assert.equal(canSpare(three, three.participants, 2), false);
+    assert.equal(canHaltSafely(five, five.participants, 2), true);
+    assert.equal(canHaltSafely(five, new Set([1, 2, 3, 4]), 2), false);
+    assert.equal(canHaltSafely(three, three.participants, 2), false);
   });
 
   it('allows an observer to halt even without a quorum', () => {
-    assert.equal(canSpare(majority(3), new Set([1, 90]), 90), true);
+    assert.equal(canHaltSafely(majority(3), new Set([1, 90]), 90), true);
   });
 
   it('is computed quickly for 20 voters', () => {

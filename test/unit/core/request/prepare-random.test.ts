@@ -47,7 +47,7 @@ for (let seed = 1; seed <= 40; seed += 1) {
 
   test(`pipelined requests become the same transactions, seed ${seed}`, () => {
     const prng = new Prng(seed);
-    const [slow, fast] = [new TreeDriver(wornTree(prng)), new TreeDriver(wornTree(new Prng(seed)))];
+    const [slow, fast] = [new TreeDriver(treeNearWrap(prng)), new TreeDriver(treeNearWrap(new Prng(seed)))];
     let failures = 0;
     for (let step = 1; step <= STEPS; step += 1) {
       const { request, session } = randomRequest(prng);
@@ -64,7 +64,7 @@ for (let seed = 1; seed <= 40; seed += 1) {
 }
 
 /** A tree whose root's create counter may be about to wrap. */
-function wornTree(prng: Prng): DataTree {
+function treeNearWrap(prng: Prng): DataTree {
   const cversion = prng.pick([0, 2147483640, -5]);
   const image = new TreeImage();
   for (const node of new TreeDriver().tree.all()) {

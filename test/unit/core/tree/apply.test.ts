@@ -244,10 +244,10 @@ for (const [how, txns] of Object.entries(FAILED_MULTIS)) {
 
 test('a listener is called after each change, in operation order', () => {
   const tree = new DataTree();
-  const heard: string[] = [];
+  const events: string[] = [];
   const note =
     (what: string) => (path: string, node: { version: number }, head: { zxid: number }) => {
-      heard.push(`${what} ${path} v${node.version} ${head.zxid} ${tree.get(path) !== undefined}`);
+      events.push(`${what} ${path} v${node.version} ${head.zxid} ${tree.get(path) !== undefined}`);
     };
   tree.listener = {
     created: note('created'),
@@ -261,7 +261,7 @@ test('a listener is called after each change, in operation order', () => {
   });
   tree.apply(header(2), { type: OpCode.setAcl, path: '/a', acl: READ_ACL_UNSAFE, aversion: 1 });
   tree.apply(header(3), { type: OpCode.closeSession, paths: ['/a'] });
-  assert.deepEqual(heard, [
+  assert.deepEqual(events, [
     'created /a v0 1 true',
     'data /a v1 1 true',
     'acl /a v1 2 true',

@@ -82,11 +82,11 @@ test('an entry in a dedicated chunk is always returned as the same array', () =>
   owners.put(1, 10_000, 7);
   owners.put(2, 100, 8);
   const at = owners.entries.get(1)?.at ?? 0;
-  const end = owners.store.keptEnd(at, 9000);
+  const end = owners.store.stableTail(at, 9000);
   assert.equal(end?.length, 9000);
-  assert.equal(owners.store.keptEnd(at, 9000), end);
+  assert.equal(owners.store.stableTail(at, 9000), end);
   owners.remove(1);
   owners.put(3, 10_000, 9);
   assert.ok(end?.every((byte) => byte === 7));
-  assert.equal(owners.store.keptEnd(owners.entries.get(2)?.at ?? 0, 50), null);
+  assert.equal(owners.store.stableTail(owners.entries.get(2)?.at ?? 0, 50), null);
 });

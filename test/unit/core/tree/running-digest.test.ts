@@ -16,7 +16,7 @@ import { FuzzyReplay } from '../../../../node/core/tree/fuzzy-replay.ts';
 import { randomRequest } from '../../../helpers/tree/random-requests.ts';
 import { bytes, copyOf, header, TreeDriver } from '../../../helpers/tree/tree-driver.ts';
 
-function assertTrue(tree: DataTree, what: string): void {
+function assertCorrect(tree: DataTree, what: string): void {
   assert.equal(tree.digest.text, treeDigest(tree).toString(16).padStart(16, '0'), what);
   for (const node of tree.all()) {
     if (!node.path.startsWith('/zookeeper/')) assert.ok(RunningDigest.verify(node), node.path);
@@ -31,10 +31,10 @@ describe('the digest of a tree', () => {
       for (let i = 0; i < 300; i += 1) {
         const { request, session } = randomRequest(prng);
         driver.write(request, { session });
-        assertTrue(driver.tree, `seed ${seed}, transaction ${i}`);
+        assertCorrect(driver.tree, `seed ${seed}, transaction ${i}`);
       }
       const image = copyOf(driver.tree);
-      assertTrue(image, `image of seed ${seed}`);
+      assertCorrect(image, `image of seed ${seed}`);
       assert.equal(image.digest.text, driver.tree.digest.text);
     }
   });
@@ -57,7 +57,7 @@ describe('the digest of a tree', () => {
       for (const { zxid, txn } of txns.slice(80)) {
         new FuzzyReplay(fuzzy).apply(header(zxid), txn);
       }
-      assertTrue(fuzzy, `seed ${seed}`);
+      assertCorrect(fuzzy, `seed ${seed}`);
     }
   });
 
@@ -66,7 +66,7 @@ describe('the digest of a tree', () => {
     const before = tree.digest.text;
     tree.setConfig('server.1=a:1:2:participant', 7);
     assert.equal(tree.digest.text, before);
-    assertTrue(tree, 'with a configuration');
+    assertCorrect(tree, 'with a configuration');
   });
 
   it('is unchanged by memory corruption, which verify detects', () => {

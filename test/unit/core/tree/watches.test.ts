@@ -16,13 +16,13 @@ import {
   setData,
   TreeDriver,
 } from '../../../helpers/tree/tree-driver.ts';
-import { NAME_OF, Recorder, setUp } from '../../../helpers/tree/watch-recorder.ts';
+import { NAME_OF, WatchRecorder, setUp } from '../../../helpers/tree/watch-recorder.ts';
 
 test('a data watch on a missing path fires when it is created', () => {
   const { driver, watches, client } = setUp();
   watches.addData('/a', client);
   driver.write(create('/a'));
-  assert.deepEqual(client.heard, ['created /a 1']);
+  assert.deepEqual(client.events, ['created /a 1']);
 });
 
 test('a watch fires once', () => {
@@ -30,7 +30,7 @@ test('a watch fires once', () => {
   watches.addData('/a', client);
   driver.write(setData('/a', '1'));
   driver.write(setData('/a', '2'));
-  assert.deepEqual(client.heard, [`dataChanged /a ${next}`]);
+  assert.deepEqual(client.events, [`dataChanged /a ${next}`]);
   assert.equal(watches.count, 0);
 });
 
@@ -42,7 +42,7 @@ test('a child watch fires only when a child is created or deleted', () => {
   watches.addChild('/a', client);
   driver.write(setData('/a/b', '1'));
   driver.write(remove('/a/b'));
-  assert.deepEqual(client.heard, [
+  assert.deepEqual(client.events, [
     `childrenChanged /a ${next + 1}`,
     `childrenChanged /a ${next + 3}`,
   ]);
@@ -52,18 +52,18 @@ test('the children of the root can be watched', () => {
   const { driver, watches, client } = setUp();
   watches.addChild('/', client);
   driver.write(create('/a'));
-  assert.deepEqual(client.heard, ['childrenChanged / 1']);
+  assert.deepEqual(client.events, ['childrenChanged / 1']);
 });
 
 test('a delete sends one event to a connection with both watches, and consumes both', () => {
   const { driver, watches, client, next } = setUp('/a');
-  const childOnly = new Recorder();
+  const childOnly = new WatchRecorder();
   watches.addData('/a', client);
   watches.addChild('/a', client);
   watches.addChild('/a', childOnly);
   driver.write(remove('/a'));
-  assert.deepEqual(client.heard, [`deleted /a ${next}`]);
-  assert.deepEqual(childOnly.heard, [`deleted /a ${next}`]);
+  assert.deepEqual(client.events, [`deleted /a ${next}`]);
+  assert.deepEqual(childOnly.events, [`deleted /a ${next}`]);
   assert.equal(watches.count, 0);
 });
 
@@ -72,14 +72,14 @@ test("a delete notifies the znode's watchers before the parent's", () => {
   watches.addChild('/a', client);
   watches.addData('/a/b', client);
   driver.write(remove('/a/b'));
-  assert.deepEqual(client.heard, [`deleted /a/b ${next}`, `childrenChanged /a ${next}`]);
+  assert.deepEqual(client.events, [`deleted /a/b ${next}`, `childrenChanged /a ${next}`]);
 });
 
 test('setAcl fires nothing', () => {
   const { driver, watches, client } = setUp('/a');
   watches.addData('/a', client);
   driver.write(setAcl('/a', [{ perms: 31, id: { scheme: 'ip', id: '::1' } }]));
-  assert.deepEqual(client.heard, []);
+  assert.deepEqual(client.events, []);
 });
 
 test('an event carries the ACL of its znode', () => {
@@ -92,13 +92,13 @@ test('an event carries the ACL of its znode', () => {
   driver.write(setData('/p/c', 'x'));
   driver.write(remove('/p/c'));
   assert.deepEqual(
-    client.heard.map((line) => line.replace(/ \d+$/, '')),
+    client.events.map((line) => line.replace(/ \d+$/, '')),
     [
       ...['created /p/c', 'childrenChanged /p', 'dataChanged /p/c'],
       ...['deleted /p/c', 'childrenChanged /p'],
     ],
   );
-  assert.deepEqual(client.lists, [other, mine, other, other, mine]);
+  assert.deepEqual(client.acls, [other, mine, other, other, mine]);
 });
 
 test('events synthesized by setWatches carry no ACL', () => {
@@ -111,7 +111,7 @@ test('events synthesized by setWatches carry no ACL', () => {
   };
   const dataWatches = ['/a', '/gone'];
   watches.setWatches({ relativeZxid: 0, dataWatches, ...nothing }, driver.tree, client);
-  assert.deepEqual(client.lists, [null, null]);
+  assert.deepEqual(client.acls, [null, null]);
 });
 
 function listOf(address: string): AclList {
@@ -123,7 +123,7 @@ test('a multi fires for each effect', () => {
   watches.addData('/a', client);
   watches.addChild('/', client);
   driver.write(multi(create('/a'), setData('/a', 'x')));
-  assert.deepEqual(client.heard, [`created /a ${next}`, `childrenChanged / ${next}`]);
+  assert.deepEqual(client.events, [`created /a ${next}`, `childrenChanged / ${next}`]);
 });
 
 test('closing a session fires the watches on its ephemerals', () => {
@@ -131,12 +131,12 @@ test('closing a session fires the watches on its ephemerals', () => {
   driver.write(create('/e', 1));
   watches.addData('/e', client);
   driver.write(CLOSE);
-  assert.deepEqual(client.heard, ['deleted /e 2']);
+  assert.deepEqual(client.events, ['deleted /e 2']);
 });
 
 test('a closed connection gets no more events, and others still do', () => {
   const { driver, watches, client, next } = setUp('/a');
-  const other = new Recorder();
+  const other = new WatchRecorder();
   for (const watcher of [client, other]) {
     watches.addData('/a', watcher);
     watches.addChild('/', watcher);
@@ -146,7 +146,7 @@ test('a closed connection gets no more events, and others still do', () => {
   watches.removeWatcher(client);
   assert.equal(watches.count, 2);
   driver.write(setData('/a', 'x'));
-  assert.deepEqual([client.heard, other.heard], [[], [`dataChanged /a ${next}`]]);
+  assert.deepEqual([client.events, other.events], [[], [`dataChanged /a ${next}`]]);
 });
 
 test('the same watch set twice counts once', () => {
@@ -174,7 +174,7 @@ test('setWatches fires the watches on changed znodes and sets the rest', () => {
     driver.tree,
     client,
   );
-  assert.deepEqual(client.heard, [
+  assert.deepEqual(client.events, [
     'deleted /gone -1',
     'dataChanged /changed -1',
     'created /same -1',
@@ -182,12 +182,12 @@ test('setWatches fires the watches on changed znodes and sets the rest', () => {
     'childrenChanged /children -1',
   ]);
   assert.equal(watches.count, 3);
-  client.heard.length = 0;
+  client.events.length = 0;
   const next = driver.tree.lastZxid + 1;
   driver.write(setData('/same', 'x'));
   driver.write(create('/future'));
   driver.write(create('/quiet/new'));
-  assert.deepEqual(client.heard, [
+  assert.deepEqual(client.events, [
     `dataChanged /same ${next}`,
     `created /future ${next + 1}`,
     `childrenChanged /quiet ${next + 2}`,
@@ -201,7 +201,7 @@ test('a persistent watch fires repeatedly for data and child changes', () => {
   driver.write(setData('/a', '2'));
   driver.write(create('/a/b'));
   driver.write(setData('/a/b', '1'));
-  assert.deepEqual(client.heard, [
+  assert.deepEqual(client.events, [
     `dataChanged /a ${next}`,
     `dataChanged /a ${next + 1}`,
     `childrenChanged /a ${next + 2}`,
@@ -216,7 +216,7 @@ test('a recursive watch fires for its whole subtree, but never with childrenChan
   driver.write(setData('/a', '1'));
   driver.write(remove('/a/b/c'));
   driver.write(create('/ab'));
-  assert.deepEqual(client.heard, [
+  assert.deepEqual(client.events, [
     `created /a/b ${next}`,
     `created /a/b/c ${next + 1}`,
     `dataChanged /a ${next + 2}`,
@@ -233,7 +233,7 @@ test('nested and sibling recursive watches are removed independently', () => {
   driver.write(setData('/b', '1'));
   watches.removeWatch('/a', WatcherType.any, client);
   driver.write(setData('/a/b/c', '3'));
-  assert.deepEqual(client.heard, [`dataChanged /a/b/c ${next}`, `dataChanged /a/b/c ${next + 1}`]);
+  assert.deepEqual(client.events, [`dataChanged /a/b/c ${next}`, `dataChanged /a/b/c ${next + 1}`]);
 });
 
 test('a connection gets one event even if several of its watch modes match', () => {
@@ -243,10 +243,10 @@ test('a connection gets one event even if several of its watch modes match', () 
   watches.addPersistent('/', client, true);
   driver.write(setData('/a', '1'));
   driver.write(setData('/a', '2'));
-  assert.deepEqual(client.heard, [`dataChanged /a ${next}`, `dataChanged /a ${next + 1}`]);
+  assert.deepEqual(client.events, [`dataChanged /a ${next}`, `dataChanged /a ${next + 1}`]);
   watches.removeWatcher(client);
   driver.write(setData('/a', '3'));
-  assert.equal(client.heard.length, 2);
+  assert.equal(client.events.length, 2);
   assert.equal(watches.count, 0);
 });
 
@@ -264,7 +264,7 @@ test('setWatches treats the empty path as the root', () => {
     driver.tree,
     client,
   );
-  assert.deepEqual(client.heard, ['created  -1']);
+  assert.deepEqual(client.events, ['created  -1']);
   assert.equal(watches.count, 2);
 });
 
@@ -286,7 +286,7 @@ test('setWatches2 keeps persistent watches set and replays nothing', () => {
   driver.write(setData('/p', 'x'));
   driver.write(setData('/p', 'y'));
   driver.write(create('/r/below'));
-  assert.deepEqual(client.heard, [
+  assert.deepEqual(client.events, [
     `dataChanged /p ${before + 1}`,
     `dataChanged /p ${before + 2}`,
     `created /r/below ${before + 3}`,
@@ -312,13 +312,13 @@ test('removeWatch removes only the given kind of watch', () => {
   assert.equal(watches.hasWatch('/b', any, client), false);
   driver.write(setData('/a', 'x'));
   driver.write(create('/a/b'));
-  assert.deepEqual(client.heard, []);
+  assert.deepEqual(client.events, []);
   assert.equal(watches.count, 0);
 });
 
 test('reports list data watches by path and by connection, and omit child watches', () => {
   const { watches, client } = setUp('/a', '/b');
-  const other = new Recorder();
+  const other = new WatchRecorder();
   watches.addData('/a', client);
   watches.addData('/b', client);
   watches.addPersistent('/a', other, true);
@@ -340,10 +340,10 @@ test('the table reports the number of triggered watchers, unless it is zero', ()
   const fired: (readonly [string | undefined, number])[] = [];
   const watches = new WatchTable((type, watchers) => fired.push([NAME_OF[type], watchers]));
   driver.tree.listener = watches;
-  const client = new Recorder();
+  const client = new WatchRecorder();
   driver.write(create('/a'));
   watches.addData('/a', client);
-  watches.addData('/a', new Recorder());
+  watches.addData('/a', new WatchRecorder());
   watches.addChild('/a', client);
   driver.write(remove('/a'));
   assert.deepEqual(fired, [

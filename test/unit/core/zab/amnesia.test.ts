@@ -7,11 +7,11 @@ import {
   leaderInfo,
   newLeader,
   PeerDriver,
-  say,
+  leaderMessage,
 } from '../../../helpers/zab/zab-driver.ts';
 import { parseZxid } from '../../../helpers/zab/zab-text.ts';
 
-const FORGETFUL = { hasVote: false };
+const AMNESIAC = { hasVote: false };
 
 describe('a peer without a vote', () => {
   it('neither votes nor adopts another vote', () => {
@@ -22,8 +22,8 @@ describe('a peer without a vote', () => {
       'notify 3: LOOKING votes for 1 at none of epoch 1, round 1',
     ]);
     const candidate = { leader: 3, zxid: parseZxid('1.9'), peerEpoch: 1 };
-    assert.deepEqual(driver.hear(3, candidate), []);
-    assert.deepEqual(driver.hear(2, candidate), []);
+    assert.deepEqual(driver.receiveVote(3, candidate), []);
+    assert.deepEqual(driver.receiveVote(2, candidate), []);
     assert.equal(driver.peer.state, PeerState.looking);
   });
 
@@ -38,7 +38,7 @@ describe('a peer without a vote', () => {
     const driver = new PeerDriver({ log: '1.1-2', hasVote: false });
     driver.start();
     const mine = { leader: 1, zxid: parseZxid('1.2'), peerEpoch: 1, state: PeerState.following };
-    for (const sid of [2, 3]) driver.hear(sid, mine);
+    for (const sid of [2, 3]) driver.receiveVote(sid, mine);
     assert.equal(driver.peer.state, PeerState.looking);
   });
 
@@ -50,34 +50,34 @@ describe('a peer without a vote', () => {
   it('sends ACKs once the others commit a proposal made after its UPTODATE', () => {
     const driver = new LearnerDriver({ log: '1.1-2', hasVote: false });
     driver.serving(2);
-    driver.said(say('PROPOSAL 2.1'));
+    driver.receive(leaderMessage('PROPOSAL 2.1'));
     assert.deepEqual(driver.durable(), []);
-    driver.said(say('PROPOSAL 2.2'));
+    driver.receive(leaderMessage('PROPOSAL 2.2'));
     assert.deepEqual(driver.durable(), []);
-    assert.deepEqual(driver.said(say('COMMIT 2.1')), [
+    assert.deepEqual(driver.receive(leaderMessage('COMMIT 2.1')), [
       'apply 2.1',
       'append #5: vote (known committed: 2.1)',
     ]);
-    assert.deepEqual(driver.said(say('COMMIT 2.2')), ['apply 2.2']);
+    assert.deepEqual(driver.receive(leaderMessage('COMMIT 2.2')), ['apply 2.2']);
     assert.deepEqual(driver.durable(5), ['send 5: ACK 2.1', 'send 5: ACK 2.2']);
-    driver.said(say('PROPOSAL 2.3'));
+    driver.receive(leaderMessage('PROPOSAL 2.3'));
     assert.deepEqual(driver.durable(), ['send 5: ACK 2.3']);
   });
 
   it('does not regain its vote from the COMMIT of an earlier proposal', () => {
     const driver = new LearnerDriver({ log: '1.1-2', hasVote: false });
     driver.promised(2);
-    driver.said({ type: 'diff', zxid: parseZxid('1.2') }, newLeader(2), say('PROPOSAL 2.1'));
+    driver.receive({ type: 'diff', zxid: parseZxid('1.2') }, newLeader(2), leaderMessage('PROPOSAL 2.1'));
     for (const token of [2, 3]) driver.durable(token);
-    driver.said({ type: 'upToDate' });
-    assert.deepEqual(driver.said(say('COMMIT 2.1')), ['apply 2.1']);
+    driver.receive({ type: 'upToDate' });
+    assert.deepEqual(driver.receive(leaderMessage('COMMIT 2.1')), ['apply 2.1']);
     assert.equal(driver.peer.history.hasVote, false);
   });
 
   it('starts over with the next leader', () => {
     const driver = new LearnerDriver({ log: '1.1-2', hasVote: false });
     driver.serving(2);
-    driver.said(say('PROPOSAL 2.1'));
+    driver.receive(leaderMessage('PROPOSAL 2.1'));
     driver.step({ type: 'linkDown', link: 5, reason: 'gone' });
     assert.equal(driver.peer.history.hasVote, false);
     assert.equal(driver.peer.state, PeerState.looking);
@@ -85,7 +85,7 @@ describe('a peer without a vote', () => {
 });
 
 describe('a peer whose disk lost acknowledged data', () => {
-  const told = (acknowledged: string) => ({
+  const infoWith = (acknowledged: string) => ({
     ...leaderInfo(2),
     acknowledged: parseZxid(acknowledged),
   });
@@ -94,7 +94,7 @@ describe('a peer whose disk lost acknowledged data', () => {
     const driver = new LearnerDriver({ log: '1.1-2' });
     driver.follow();
     driver.connect();
-    return [...driver.said(told(acknowledged)), ...driver.durable()];
+    return [...driver.receive(infoWith(acknowledged)), ...driver.durable()];
   }
 
   it('gives up its vote before it promises anything', () => {
@@ -109,7 +109,7 @@ describe('a peer whose disk lost acknowledged data', () => {
     const driver = new LearnerDriver({ log: '1.1-2' });
     driver.follow();
     driver.connect();
-    driver.said(told('1.3'));
+    driver.receive(infoWith('1.3'));
     assert.equal(driver.peer.state, PeerState.looking);
     driver.follow();
     const outputs = driver.peer.step(driver.nowMs + 1000, { type: 'tick' });
@@ -154,14 +154,14 @@ describe('a leader', () => {
   it('does not establish an epoch with an amnesiac peer', () => {
     const driver = new PeerDriver({ log: '1.1-6' });
     driver.elect();
-    assert.deepEqual(driver.learner(20, 2, 0, false, FORGETFUL), []);
+    assert.deepEqual(driver.learner(20, 2, 0, false, AMNESIAC), []);
     assert.deepEqual(driver.learner(30, 3, 1), ['append #1: promise 2 (known committed: 0.0)']);
   });
 
   it("does not count an amnesiac peer's ACK of NEWLEADER", () => {
     const driver = new PeerDriver({ log: '1.1-6' });
     driver.elect();
-    driver.learner(20, 2, 0, false, FORGETFUL);
+    driver.learner(20, 2, 0, false, AMNESIAC);
     driver.learner(30, 3, 1);
     driver.durable();
     driver.ackEpoch(30, 1, '1.6');
@@ -176,7 +176,7 @@ describe('a leader', () => {
   it('steps down when only an amnesiac peer is left', () => {
     const driver = new PeerDriver({ log: '1.1-6' });
     driver.established();
-    driver.learner(30, 3, 0, false, FORGETFUL);
+    driver.learner(30, 3, 0, false, AMNESIAC);
     driver.ackEpoch(30, -1, '0.0');
     driver.ack(30, '2.0');
     driver.step({ type: 'linkDown', link: 20, reason: 'gone' });
@@ -192,11 +192,11 @@ describe('the first start', () => {
   const empty = { leader: 2, zxid: 0, peerEpoch: 0 };
 
   it('requires every participant, and gives each its vote', () => {
-    const driver = new PeerDriver(FORGETFUL);
+    const driver = new PeerDriver(AMNESIAC);
     driver.elect();
-    assert.deepEqual(driver.learner(20, 2, 0, false, FORGETFUL), []);
+    assert.deepEqual(driver.learner(20, 2, 0, false, AMNESIAC), []);
     const promise = 'append #1: promise 1 (known committed: 0.0)';
-    assert.deepEqual(driver.learner(30, 3, 0, false, FORGETFUL), [promise]);
+    assert.deepEqual(driver.learner(30, 3, 0, false, AMNESIAC), [promise]);
     driver.durable();
     assert.deepEqual(driver.ackEpoch(20, 0, '0.0'), []);
     assert.equal(
@@ -209,28 +209,28 @@ describe('the first start', () => {
   });
 
   it('gives a follower its vote as it joins an empty leader', () => {
-    const driver = new LearnerDriver(FORGETFUL);
+    const driver = new LearnerDriver(AMNESIAC);
     assert.deepEqual(driver.promised(1), ['send 5: ACKEPOCH current epoch 0, last 0.0']);
-    assert.deepEqual(driver.said({ type: 'diff', zxid: 0 }, newLeader(1)), [
+    assert.deepEqual(driver.receive({ type: 'diff', zxid: 0 }, newLeader(1)), [
       'append #2: vote, epoch 1 from 0.0 (known committed: 0.0)',
     ]);
   });
 
   it('gives no vote to a peer whose leader has transactions', () => {
-    const driver = new LearnerDriver(FORGETFUL);
+    const driver = new LearnerDriver(AMNESIAC);
     driver.promised(1);
-    driver.said({ type: 'diff', zxid: 0 }, say('PROPOSAL 1.1'), say('COMMIT 1.1'));
-    assert.doesNotMatch(driver.said(newLeader(1)).join(), /vote/);
+    driver.receive({ type: 'diff', zxid: 0 }, leaderMessage('PROPOSAL 1.1'), leaderMessage('COMMIT 1.1'));
+    assert.doesNotMatch(driver.receive(newLeader(1)).join(), /vote/);
     driver.durable();
-    driver.said({ type: 'upToDate' });
+    driver.receive({ type: 'upToDate' });
     assert.equal(driver.peer.history.hasVote, false);
   });
 
   it('is ruled out as soon as any peer has transactions', () => {
-    const driver = new PeerDriver(FORGETFUL);
+    const driver = new PeerDriver(AMNESIAC);
     driver.start();
-    driver.hear(2, empty);
-    assert.deepEqual(driver.hear(3, { leader: 3, zxid: parseZxid('1.9'), peerEpoch: 1 }), [
+    driver.receiveVote(2, empty);
+    assert.deepEqual(driver.receiveVote(3, { leader: 3, zxid: parseZxid('1.9'), peerEpoch: 1 }), [
       'role: looking',
       'notify 2: LOOKING votes for 1 at none of epoch 0, round 2',
       'notify 3: LOOKING votes for 1 at none of epoch 0, round 2',
@@ -238,18 +238,18 @@ describe('the first start', () => {
   });
 
   it('requires operator action with db.autocreate=false', () => {
-    const driver = new PeerDriver({ ...FORGETFUL, config: { mayStartEmpty: false } });
+    const driver = new PeerDriver({ ...AMNESIAC, config: { mayStartEmpty: false } });
     assert.match(driver.start().join(), /votes for 1 at none/);
-    driver.hear(2, empty);
-    driver.hear(3, empty);
+    driver.receiveVote(2, empty);
+    driver.receiveVote(3, empty);
     assert.equal(driver.peer.state, PeerState.looking);
   });
 
   it('can be retried after an interruption that left a vote but no transactions', () => {
     const driver = new PeerDriver({ currentEpoch: 1 });
     driver.elect();
-    driver.learner(20, 2, 1, false, FORGETFUL);
-    driver.learner(30, 3, 1, false, FORGETFUL);
+    driver.learner(20, 2, 1, false, AMNESIAC);
+    driver.learner(30, 3, 1, false, AMNESIAC);
     driver.durable();
     driver.ackEpoch(20, 0, '0.0');
     assert.match(driver.ackEpoch(30, 0, '0.0')[0] ?? '', /epoch 2 from 0.0/);

@@ -8,7 +8,7 @@ import {
   leaderInfo,
   newLeader,
   PeerDriver,
-  say,
+  leaderMessage,
 } from '../../../helpers/zab/zab-driver.ts';
 
 const PICKET: Trailer = { isCumulative: true };
@@ -43,12 +43,12 @@ describe('a follower', () => {
     const driver = new LearnerDriver({ log: '1.1-6', committed: '1.6' });
     driver.follow();
     driver.connect();
-    driver.said({ ...leaderInfo(2), ...trailer });
+    driver.receive({ ...leaderInfo(2), ...trailer });
     driver.durable();
-    driver.said(say('DIFF 1.6'), newLeader(2));
+    driver.receive(leaderMessage('DIFF 1.6'), newLeader(2));
     driver.durable();
-    driver.said({ type: 'upToDate' });
-    driver.said(say('PROPOSAL 2.1'), say('PROPOSAL 2.2'), say('PROPOSAL 2.3'));
+    driver.receive({ type: 'upToDate' });
+    driver.receive(leaderMessage('PROPOSAL 2.1'), leaderMessage('PROPOSAL 2.2'), leaderMessage('PROPOSAL 2.3'));
     return driver;
   }
 
@@ -66,15 +66,15 @@ describe('a follower', () => {
   });
 
   it('applies everything up to a COMMIT, but halts if a ZooKeeper leader skips one', () => {
-    assert.deepEqual(serving(PICKET).said(say('COMMIT 2.2')), ['apply 2.1-2']);
-    assert.match(serving({}).said(say('COMMIT 2.2')).join(), /HALT/);
+    assert.deepEqual(serving(PICKET).receive(leaderMessage('COMMIT 2.2')), ['apply 2.1-2']);
+    assert.match(serving({}).receive(leaderMessage('COMMIT 2.2')).join(), /HALT/);
   });
 
   it('halts on a COMMIT of an already committed or never proposed zxid', () => {
     for (const zxid of ['1.6', '2.4']) {
       assert.match(
         serving(PICKET)
-          .said(say(`COMMIT ${zxid}`))
+          .receive(leaderMessage(`COMMIT ${zxid}`))
           .join(),
         /HALT/,
       );

@@ -15,7 +15,7 @@ import {
 } from '../../../../node/jute/quorum-packet.ts';
 import { decodeTrailer, encodeTrailer } from '../../../../node/jute/trailer.ts';
 import { JuteWriter } from '../../../../node/jute/writer.ts';
-import { LearnerDriver, leaderInfo, newLeader, say } from '../../../helpers/zab/zab-driver.ts';
+import { LearnerDriver, leaderInfo, newLeader, leaderMessage } from '../../../helpers/zab/zab-driver.ts';
 
 const zxid = makeZxid(2, 128);
 const digest = '00000092fa368cc2';
@@ -57,11 +57,11 @@ describe('a learner', () => {
     const driver = new LearnerDriver({ log: '1.1-6', committed: '1.6' });
     driver.follow();
     driver.connect();
-    driver.said(digests === undefined ? leaderInfo(2) : { ...leaderInfo(2), digests });
+    driver.receive(digests === undefined ? leaderInfo(2) : { ...leaderInfo(2), digests });
     driver.durable();
-    driver.said(say('DIFF 1.6'), newLeader(2));
+    driver.receive(leaderMessage('DIFF 1.6'), newLeader(2));
     driver.durable();
-    driver.said({ type: 'upToDate' });
+    driver.receive({ type: 'upToDate' });
     return driver;
   }
 
@@ -81,18 +81,18 @@ describe('a peer whose tree may be corrupt', () => {
   it('promises with its real history, but rejects a DIFF', () => {
     const driver = suspect();
     assert.deepEqual(driver.promised(2), ['send 5: ACKEPOCH current epoch 1, last 1.6']);
-    assert.deepEqual(driver.said(say('DIFF 1.6')).slice(0, 1), [
+    assert.deepEqual(driver.receive(leaderMessage('DIFF 1.6')).slice(0, 1), [
       "close 5: this server's tree may be corrupt",
     ]);
     assert.deepEqual(driver.after(100), ['dial 2, attempt 2']);
     driver.connect(2);
-    assert.deepEqual(driver.said(leaderInfo(2)), ['send 5: ACKEPOCH current epoch -1, last none']);
-    driver.said(say('SNAP 1.6'), newLeader(2));
+    assert.deepEqual(driver.receive(leaderInfo(2)), ['send 5: ACKEPOCH current epoch -1, last none']);
+    driver.receive(leaderMessage('SNAP 1.6'), newLeader(2));
     assert.equal(driver.peer.mustResync, true);
     driver.step({ type: 'snapshotInstalled', token: driver.lastToken });
     driver.durable();
     assert.equal(driver.peer.mustResync, true);
-    driver.said({ type: 'upToDate' });
+    driver.receive({ type: 'upToDate' });
     assert.equal(driver.peer.isServing, true);
     assert.equal(driver.peer.mustResync, false);
   });
@@ -102,7 +102,7 @@ describe('a peer whose tree may be corrupt', () => {
     driver.start();
     for (const from of [2, 3]) {
       const vote = { leader: 1, zxid: makeZxid(1, 6), peerEpoch: 1 };
-      driver.hear(from, { ...vote, state: PeerState.looking, electionEpoch: 1 });
+      driver.receiveVote(from, { ...vote, state: PeerState.looking, electionEpoch: 1 });
     }
     driver.after(1000);
     assert.notEqual(driver.peer.state, PeerState.leading);

@@ -99,7 +99,7 @@ describe('a vote from another LOOKING peer', () => {
     const driver = looking(5);
     const text = 'LOOKING votes for 3 at 1.7 of epoch 1, round 1';
     assert.deepEqual(
-      driver.hear(3, better),
+      driver.receiveVote(3, better),
       [2, 3, 4, 5].map((to) => `notify ${to}: ${text}`),
     );
   });
@@ -107,32 +107,32 @@ describe('a vote from another LOOKING peer', () => {
   it('is answered once with the better vote if it is worse', () => {
     // The sender may have just entered LOOKING and missed the earlier vote.
     const driver = looking();
-    assert.deepEqual(driver.hear(2, worse), [`notify 2: ${MINE}`]);
-    assert.deepEqual(driver.hear(2, worse), []);
+    assert.deepEqual(driver.receiveVote(2, worse), [`notify 2: ${MINE}`]);
+    assert.deepEqual(driver.receiveVote(2, worse), []);
   });
 
   it('is not answered if it is for the same candidate', () => {
-    assert.deepEqual(looking().hear(2, same), []);
+    assert.deepEqual(looking().receiveVote(2, same), []);
   });
 
   it('is ignored if its zxid is -1, which marks a peer without a vote', () => {
-    assert.deepEqual(looking().hear(3, { ...better, zxid: -1, electionEpoch: 9 }), []);
+    assert.deepEqual(looking().receiveVote(3, { ...better, zxid: -1, electionEpoch: 9 }), []);
   });
 
   it('is answered but not counted if it is from an earlier round', () => {
     const driver = looking();
-    driver.hear(2, { ...worse, electionEpoch: 5 });
+    driver.receiveVote(2, { ...worse, electionEpoch: 5 });
     const answer = 'notify 3: LOOKING votes for 1 at 1.6 of epoch 1, round 5';
-    assert.deepEqual(driver.hear(3, same), [answer]);
+    assert.deepEqual(driver.receiveVote(3, same), [answer]);
     assert.equal(driver.peer.deadlineMs, 1200, 'no quorum is pending');
   });
 
   it('clears the received votes if it is from a later round', () => {
     const driver = looking();
-    driver.hear(3, better);
+    driver.receiveVote(3, better);
     // The old round's best vote is discarded, so this peer's 1.6 beats 1.5.
     const mine = 'LOOKING votes for 1 at 1.6 of epoch 1, round 2';
-    assert.deepEqual(driver.hear(2, { ...worse, electionEpoch: 2 }), [
+    assert.deepEqual(driver.receiveVote(2, { ...worse, electionEpoch: 2 }), [
       `notify 2: ${mine}`,
       `notify 3: ${mine}`,
     ]);
@@ -142,31 +142,31 @@ describe('a vote from another LOOKING peer', () => {
   it('is ignored if its candidate is not a participant', () => {
     const driver = new PeerDriver({ observers: 1, log: '1.1-6' });
     driver.start();
-    assert.deepEqual(driver.hear(2, { ...better, leader: 4 }), []);
+    assert.deepEqual(driver.receiveVote(2, { ...better, leader: 4 }), []);
   });
 
   it('is answered but never counted if it is from an observer', () => {
     const driver = new PeerDriver({ observers: 2, log: '1.1-6' });
     driver.start();
-    assert.deepEqual(driver.hear(4, { ...NO_VOTE, electionEpoch: 9 }), [`notify 4: ${MINE}`]);
-    assert.deepEqual(driver.hear(5, same), [`notify 5: ${MINE}`]);
+    assert.deepEqual(driver.receiveVote(4, { ...NO_VOTE, electionEpoch: 9 }), [`notify 4: ${MINE}`]);
+    assert.deepEqual(driver.receiveVote(5, same), [`notify 5: ${MINE}`]);
     assert.equal(driver.peer.deadlineMs, 1200, 'two observers and this peer are not a quorum');
   });
 
   it('is answered with a rate limit if it is from an unknown server', () => {
     const driver = looking();
-    assert.deepEqual(driver.hear(9, worse), [`notify 9: ${MINE}`]);
+    assert.deepEqual(driver.receiveVote(9, worse), [`notify 9: ${MINE}`]);
     // An unknown server that considers this peer a participant responds to the response.
-    assert.deepEqual(driver.wait(5).hear(9, worse), []);
-    assert.deepEqual(driver.wait(195).hear(9, worse), [`notify 9: ${MINE}`]);
+    assert.deepEqual(driver.wait(5).receiveVote(9, worse), []);
+    assert.deepEqual(driver.wait(195).receiveVote(9, worse), [`notify 9: ${MINE}`]);
   });
 });
 
 describe('a quorum of equal votes', () => {
   it('becomes final after 200 ms', () => {
     const driver = looking(5);
-    assert.deepEqual(driver.hear(2, same), []);
-    assert.deepEqual(driver.hear(3, same), []);
+    assert.deepEqual(driver.receiveVote(2, same), []);
+    assert.deepEqual(driver.receiveVote(3, same), []);
     assert.equal(driver.peer.deadlineMs, 1200);
     assert.deepEqual(driver.after(199), []);
     driver.after(1);
@@ -175,9 +175,9 @@ describe('a quorum of equal votes', () => {
 
   it('is overridden by a better vote within that time', () => {
     const driver = looking(5);
-    driver.hear(2, same);
-    driver.hear(3, same);
-    driver.wait(100).hear(4, { ...better, leader: 4 });
+    driver.receiveVote(2, same);
+    driver.receiveVote(3, same);
+    driver.wait(100).receiveVote(4, { ...better, leader: 4 });
     driver.after(100);
     assert.equal(driver.peer.state, PeerState.looking);
     assert.equal(driver.peer.deadlineMs, 1600, 'only the resend is due');
@@ -185,15 +185,15 @@ describe('a quorum of equal votes', () => {
 
   it('is final immediately when all participants agree', () => {
     const driver = looking();
-    driver.hear(2, same);
-    assert.deepEqual(driver.hear(3, same), []);
+    driver.receiveVote(2, same);
+    assert.deepEqual(driver.receiveVote(3, same), []);
     assert.equal(driver.peer.state, PeerState.leading);
   });
 
   it('makes a follower dial the peer it has elected', () => {
     const driver = looking();
-    driver.hear(3, better);
-    assert.deepEqual(driver.hear(2, better), ['dial 3, attempt 1']);
+    driver.receiveVote(3, better);
+    assert.deepEqual(driver.receiveVote(2, better), ['dial 3, attempt 1']);
     assert.equal(driver.peer.state, PeerState.following);
   });
 });
@@ -204,7 +204,7 @@ describe('a participant whose connection is lost', () => {
 
   it('is not waited for once all others have agreed', () => {
     const driver = looking();
-    driver.hear(2, same);
+    driver.receiveVote(2, same);
     assert.equal(driver.peer.state, PeerState.looking);
     lose(driver, 3);
     assert.equal(driver.peer.state, PeerState.leading);
@@ -214,7 +214,7 @@ describe('a participant whose connection is lost', () => {
     const driver = looking();
     lose(driver, 3);
     assert.equal(driver.peer.state, PeerState.looking);
-    driver.hear(2, same);
+    driver.receiveVote(2, same);
     assert.equal(driver.peer.state, PeerState.leading);
   });
 
@@ -222,19 +222,19 @@ describe('a participant whose connection is lost', () => {
     const back = looking();
     lose(back, 3);
     back.step({ type: 'electionLink', sid: 3, isUp: true });
-    back.hear(2, same);
+    back.receiveVote(2, same);
     assert.equal(back.peer.state, PeerState.looking);
-    const heard = looking();
-    lose(heard, 3);
-    heard.hear(3, worse);
-    heard.hear(2, same);
-    assert.equal(heard.peer.state, PeerState.looking);
+    const voted = looking();
+    lose(voted, 3);
+    voted.receiveVote(3, worse);
+    voted.receiveVote(2, same);
+    assert.equal(voted.peer.state, PeerState.looking);
   });
 
   it('does not count toward a quorum', () => {
     const driver = looking(5);
     for (const sid of [3, 4, 5]) lose(driver, sid);
-    driver.hear(2, same);
+    driver.receiveVote(2, same);
     assert.equal(driver.peer.state, PeerState.looking);
   });
 });
@@ -246,64 +246,64 @@ describe('votes of peers that have a leader', () => {
 
   it('are adopted when a quorum and the leader itself confirm them', () => {
     const driver = looking();
-    assert.deepEqual(driver.hear(2, following), []);
-    assert.deepEqual(driver.hear(3, leading), ['dial 3, attempt 1']);
+    assert.deepEqual(driver.receiveVote(2, following), []);
+    assert.deepEqual(driver.receiveVote(3, leading), ['dial 3, attempt 1']);
   });
 
   it('are not adopted until the leader reports that it leads', () => {
     const driver = looking(5);
-    assert.deepEqual(driver.hear(2, following), []);
-    assert.deepEqual(driver.hear(4, following), []);
-    assert.deepEqual(driver.hear(5, following), []);
+    assert.deepEqual(driver.receiveVote(2, following), []);
+    assert.deepEqual(driver.receiveVote(4, following), []);
+    assert.deepEqual(driver.receiveVote(5, following), []);
     assert.equal(driver.peer.state, PeerState.looking);
   });
 
   it('need not agree on zxid and round, which differ within one ensemble', () => {
     const driver = looking();
-    driver.hear(2, { ...following, zxid: parseZxid('1.1'), electionEpoch: 2 });
-    assert.deepEqual(driver.hear(3, leading), ['dial 3, attempt 1']);
+    driver.receiveVote(2, { ...following, zxid: parseZxid('1.1'), electionEpoch: 2 });
+    assert.deepEqual(driver.receiveVote(3, leading), ['dial 3, attempt 1']);
   });
 
   it('need the same epoch', () => {
     const driver = looking();
-    driver.hear(2, { ...following, peerEpoch: 6 });
-    assert.deepEqual(driver.hear(3, leading), []);
+    driver.receiveVote(2, { ...following, peerEpoch: 6 });
+    assert.deepEqual(driver.receiveVote(3, leading), []);
     assert.equal(driver.peer.state, PeerState.looking);
   });
 
   it('need only the same leader if one has notification version 0', () => {
     const driver = looking();
-    driver.hear(2, { ...following, peerEpoch: 0, version: 0 });
-    assert.deepEqual(driver.hear(3, leading), ['dial 3, attempt 1']);
+    driver.receiveVote(2, { ...following, peerEpoch: 0, version: 0 });
+    assert.deepEqual(driver.receiveVote(3, leading), ['dial 3, attempt 1']);
   });
 
   it('of observers never make a quorum', () => {
     const driver = new PeerDriver({ observers: 2, log: '1.1-6' });
     driver.start();
-    driver.hear(4, { ...following, state: PeerState.observing });
-    driver.hear(5, following);
-    assert.deepEqual(driver.hear(3, leading), []);
+    driver.receiveVote(4, { ...following, state: PeerState.observing });
+    driver.receiveVote(5, following);
+    assert.deepEqual(driver.receiveVote(3, leading), []);
     assert.equal(driver.peer.state, PeerState.looking);
   });
 
   it('that name this peer as leader count only in its current round', () => {
     const stale = { ...same, state: PeerState.following, electionEpoch: 4 };
     const driver = looking();
-    driver.hear(2, stale);
-    driver.hear(3, stale);
+    driver.receiveVote(2, stale);
+    driver.receiveVote(3, stale);
     assert.equal(driver.peer.state, PeerState.looking);
   });
 
   it('are not mixed with votes of LOOKING peers (ZOOKEEPER-3537)', () => {
     const driver = looking(5);
     const early = { ...better, electionEpoch: 1 };
-    driver.hear(4, early);
+    driver.receiveVote(4, early);
     // A later round: the votes from the first round no longer count.
-    driver.hear(2, { ...worse, electionEpoch: 5 });
-    driver.hear(5, { ...early, state: PeerState.following });
-    driver.hear(3, { ...early, state: PeerState.leading });
+    driver.receiveVote(2, { ...worse, electionEpoch: 5 });
+    driver.receiveVote(5, { ...early, state: PeerState.following });
+    driver.receiveVote(3, { ...early, state: PeerState.leading });
     assert.equal(driver.peer.state, PeerState.looking, '4 has not reported that it follows');
-    driver.hear(4, { ...early, state: PeerState.following });
+    driver.receiveVote(4, { ...early, state: PeerState.following });
     assert.equal(driver.peer.state, PeerState.following);
   });
 });
@@ -314,20 +314,20 @@ describe('a peer that has a leader', () => {
     driver.start();
     for (const from of [2, 3]) {
       const state = from === 3 ? PeerState.leading : PeerState.following;
-      driver.hear(from, { ...better, state });
+      driver.receiveVote(from, { ...better, state });
     }
     assert.notEqual(driver.peer.state, PeerState.looking);
     return driver;
   }
 
   it('reports the leader to a LOOKING peer', () => {
-    assert.deepEqual(follower().hear(2, { ...worse, electionEpoch: 9 }), [
+    assert.deepEqual(follower().receiveVote(2, { ...worse, electionEpoch: 9 }), [
       'notify 2: FOLLOWING votes for 3 at 1.7 of epoch 1, round 1',
     ]);
   });
 
   it('does not answer another peer that has a leader', () => {
-    assert.deepEqual(follower().hear(2, { ...better, state: PeerState.following }), []);
+    assert.deepEqual(follower().receiveVote(2, { ...better, state: PeerState.following }), []);
   });
 
   it('gets no answer from a LOOKING peer if it is an observer', () => {
@@ -335,11 +335,11 @@ describe('a peer that has a leader', () => {
     driver.start();
     // An observer that has found the leader responds to a peer that is still LOOKING. Answering
     // that response would loop at network speed until this peer finds the leader too.
-    assert.deepEqual(driver.hear(4, { ...better, state: PeerState.observing }), []);
+    assert.deepEqual(driver.receiveVote(4, { ...better, state: PeerState.observing }), []);
   });
 
   it('does not answer if it is an observer, whose vote is never counted', () => {
-    assert.deepEqual(follower(4, 1).hear(2, { ...worse, electionEpoch: 9 }), []);
+    assert.deepEqual(follower(4, 1).receiveVote(2, { ...worse, electionEpoch: 9 }), []);
   });
 });
 
@@ -347,8 +347,8 @@ describe('a LOOKING observer', () => {
   it('does not answer votes from earlier rounds, which would loop forever', () => {
     const driver = new PeerDriver({ sid: 4, observers: 1 });
     driver.start();
-    driver.hear(1, { ...same, electionEpoch: 9 });
-    assert.deepEqual(driver.hear(2, worse), []);
+    driver.receiveVote(1, { ...same, electionEpoch: 9 });
+    assert.deepEqual(driver.receiveVote(2, worse), []);
   });
 
   it('polls at least every two seconds, because it is not notified of a new leader', () => {
@@ -363,10 +363,10 @@ describe('a LOOKING observer', () => {
     driver.start();
     const text = 'LOOKING votes for 3 at 1.7 of epoch 1, round 1';
     assert.deepEqual(
-      driver.hear(2, better),
+      driver.receiveVote(2, better),
       [1, 2, 3].map((to) => `notify ${to}: ${text}`),
     );
-    assert.deepEqual(driver.hear(3, better), []);
+    assert.deepEqual(driver.receiveVote(3, better), []);
     assert.deepEqual(driver.after(200), ['dial 3, attempt 1']);
     assert.equal(driver.peer.state, PeerState.observing);
   });

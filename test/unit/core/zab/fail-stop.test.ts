@@ -38,15 +38,15 @@ describe('when its leader stops, a follower', () => {
   it('elects without waiting for it', () => {
     const driver = following();
     stops(driver, 2);
-    driver.hear(3, { leader: 1, zxid: driver.peer.history.last, peerEpoch: 2, electionEpoch: 2 });
+    driver.receiveVote(3, { leader: 1, zxid: driver.peer.history.last, peerEpoch: 2, electionEpoch: 2 });
     assert.equal(driver.peer.state, PeerState.leading);
   });
 
   it('waits for it if it has voted since', () => {
     const driver = following();
     stops(driver, 2);
-    driver.hear(2, { leader: 2, zxid: 0, peerEpoch: 0 });
-    driver.hear(3, { leader: 1, zxid: driver.peer.history.last, peerEpoch: 2, electionEpoch: 2 });
+    driver.receiveVote(2, { leader: 2, zxid: 0, peerEpoch: 0 });
+    driver.receiveVote(3, { leader: 1, zxid: driver.peer.history.last, peerEpoch: 2, electionEpoch: 2 });
     assert.equal(driver.peer.state, PeerState.looking);
   });
 

@@ -5,7 +5,7 @@ import { EPOCH_MAX } from '../../../../node/core/zxid.ts';
 import { learnerInfo, PeerDriver } from '../../../helpers/zab/zab-driver.ts';
 
 /** The outputs of returning to LOOKING, after the links are closed. */
-const looks = (round: number, epoch = 1): string[] => [
+const startsElection = (round: number, epoch = 1): string[] => [
   'role: looking',
   `notify 2: LOOKING votes for 1 at 1.6 of epoch ${epoch}, round ${round}`,
   `notify 3: LOOKING votes for 1 at 1.6 of epoch ${epoch}, round ${round}`,
@@ -137,8 +137,8 @@ describe('LEADERINFO', () => {
     driver.start();
     driver.learner(20, 2, 4);
     const votes = { leader: 1, zxid: driver.peer.history.last, peerEpoch: 1 };
-    driver.hear(2, votes);
-    assert.deepEqual(driver.hear(3, votes), ['append #1: promise 5 (known committed: 0.0)']);
+    driver.receiveVote(2, votes);
+    assert.deepEqual(driver.receiveVote(3, votes), ['append #1: promise 5 (known committed: 0.0)']);
     assert.deepEqual(driver.durable(), ['send 20: LEADERINFO epoch 5']);
   });
 
@@ -149,7 +149,7 @@ describe('LEADERINFO', () => {
     assert.deepEqual(driver.learner(30, 3, 7), [
       'close 20: server 3 has promised epoch 7',
       'close 30: server 3 has promised epoch 7',
-      ...looks(2),
+      ...startsElection(2),
     ]);
   });
 });
@@ -201,7 +201,7 @@ describe('ACKEPOCH', () => {
     driver.learner(20, 2, 1);
     driver.durable();
     const reason = 'server 2 has a more recent history';
-    assert.deepEqual(driver.ackEpoch(20, 2, '1.1'), [`close 20: ${reason}`, ...looks(2)]);
+    assert.deepEqual(driver.ackEpoch(20, 2, '1.1'), [`close 20: ${reason}`, ...startsElection(2)]);
   });
 
   it('from a follower with a later transaction makes the leader give up', () => {
@@ -209,7 +209,7 @@ describe('ACKEPOCH', () => {
     driver.learner(20, 2, 1);
     driver.durable();
     const reason = 'server 2 has a more recent history';
-    assert.deepEqual(driver.ackEpoch(20, 1, '1.7'), [`close 20: ${reason}`, ...looks(2)]);
+    assert.deepEqual(driver.ackEpoch(20, 1, '1.7'), [`close 20: ${reason}`, ...startsElection(2)]);
   });
 
   it('from an observer with a more recent history does not make the leader give up', () => {
@@ -246,7 +246,7 @@ describe('discovery is abandoned', () => {
   it('after initLimit without FOLLOWERINFO from a quorum', () => {
     const driver = elected();
     for (let ms = 100; ms < 2000; ms += 100) assert.deepEqual(driver.after(100), []);
-    assert.deepEqual(driver.after(100), looks(2));
+    assert.deepEqual(driver.after(100), startsElection(2));
   });
 
   it('after initLimit without ACKEPOCH from a quorum', () => {
@@ -255,7 +255,7 @@ describe('discovery is abandoned', () => {
     driver.durable();
     driver.wait(2000);
     const reason = 'no quorum of learners within initLimit during discovery';
-    assert.deepEqual(driver.after(0), [`close 20: ${reason}`, ...looks(2)]);
+    assert.deepEqual(driver.after(0), [`close 20: ${reason}`, ...startsElection(2)]);
   });
 
   it('and the failed epoch is never reused', () => {
@@ -264,8 +264,8 @@ describe('discovery is abandoned', () => {
     driver.durable();
     driver.wait(2000).after(0);
     const votes = { leader: 1, zxid: driver.peer.history.last, peerEpoch: 1, electionEpoch: 2 };
-    driver.hear(2, votes);
-    driver.hear(3, votes);
+    driver.receiveVote(2, votes);
+    driver.receiveVote(3, votes);
     assert.deepEqual(driver.learner(21, 2, 1), ['append #2: promise 3 (known committed: 0.0)']);
   });
 
@@ -273,6 +273,6 @@ describe('discovery is abandoned', () => {
     const driver = elected();
     driver.learner(20, 2, 1);
     const resigned = driver.step({ type: 'resign', reason: 'the disk is slow' });
-    assert.deepEqual(resigned, ['close 20: the disk is slow', ...looks(2)]);
+    assert.deepEqual(resigned, ['close 20: the disk is slow', ...startsElection(2)]);
   });
 });

@@ -4,12 +4,12 @@ import { describe, it } from 'node:test';
 import { type DriverOptions, PeerDriver } from '../../../helpers/zab/zab-driver.ts';
 
 const HEARTBEAT = { heartbeatMs: 20, heartbeatLimitMs: 100 };
-const LOOKS = [
+const STARTS_ELECTION = [
   'role: looking',
   'notify 2: LOOKING votes for 1 at 1.6 of epoch 2, round 2',
   'notify 3: LOOKING votes for 1 at 1.6 of epoch 2, round 2',
 ];
-const NOT_HEARD = 'lost contact with a quorum of learners';
+const LOST_QUORUM = 'lost contact with a quorum of learners';
 
 /** Peer 1 leads epoch 2 with peer 2, which supports heartbeats. */
 function established(options: DriverOptions = {}, heartbeatMs = 20): PeerDriver {
@@ -53,7 +53,7 @@ describe('a leader keeps serving', () => {
   it('until no quorum has responded within the heartbeat timeout', () => {
     const driver = established();
     beats(driver, 100);
-    assert.deepEqual(driver.after(20), ['send 20: PING 2.0', `close 20: ${NOT_HEARD}`, ...LOOKS]);
+    assert.deepEqual(driver.after(20), ['send 20: PING 2.0', `close 20: ${LOST_QUORUM}`, ...STARTS_ELECTION]);
   });
 
   it('while any data arrives from a quorum', () => {
@@ -87,7 +87,7 @@ describe('a leader keeps serving', () => {
     // The cause of the stall, such as a large transaction, stalls its learners a little later.
     beats(driver, 100);
     assert.equal(driver.peer.isServing, true);
-    assert.deepEqual(driver.after(20), ['send 20: PING 2.0', `close 20: ${NOT_HEARD}`, ...LOOKS]);
+    assert.deepEqual(driver.after(20), ['send 20: PING 2.0', `close 20: ${LOST_QUORUM}`, ...STARTS_ELECTION]);
   });
 
   it('only until syncLimit, however often it stalls', () => {
@@ -116,8 +116,8 @@ it('LEADERINFO announces the heartbeat interval only if heartbeats are enabled',
     driver.learner(20, 2, 1);
     const outputs = driver.peer.step(driver.nowMs, { type: 'durable', token: driver.lastToken });
     const sent = outputs.map((output) => (output.type === 'send' ? output.message : null));
-    const said = { digests: 1, isCumulative: true, followsSuccessor: true, hearsOfBoards: true };
-    const info = { type: 'leaderInfo', epoch: 2, protocolVersion: 0x10000, ...said };
+    const features = { digests: 1, isCumulative: true, followsSuccessor: true, hearsOfBoards: true };
+    const info = { type: 'leaderInfo', epoch: 2, protocolVersion: 0x10000, ...features };
     assert.deepEqual(sent, [
       heartbeatMs === 0 ? info : { ...info, heartbeatMs, earlyHeartbeats: true },
     ]);

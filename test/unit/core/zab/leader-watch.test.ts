@@ -18,7 +18,7 @@ function silent(driver: LearnerDriver, ms: number): void {
   for (let passedMs = 0; passedMs < ms; passedMs += 20) assert.deepEqual(driver.after(20), []);
 }
 
-const gone = (ms: number): string[] => [
+const timedOut = (ms: number): string[] => [
   `close 5: leader 2 did not respond for ${ms} ms`,
   'role: looking',
   'notify 2: LOOKING votes for 1 at 1.2 of epoch 2, round 2',
@@ -29,7 +29,7 @@ describe('a leader that has announced heartbeats', () => {
   it('is abandoned after the heartbeat timeout', () => {
     const driver = serving(20);
     silent(driver, 100);
-    assert.deepEqual(driver.after(1), gone(101));
+    assert.deepEqual(driver.after(1), timedOut(101));
   });
 
   it('is checked as soon as the timeout expires', () => {
@@ -40,30 +40,30 @@ describe('a leader that has announced heartbeats', () => {
   it('is kept alive by any incoming data', () => {
     const driver = serving(20);
     silent(driver, 80);
-    driver.said({ type: 'ping', zxid: 0, sessions: [] });
+    driver.receive({ type: 'ping', zxid: 0, sessions: [] });
     silent(driver, 80);
     driver.step({ type: 'linkActive', link: 5 });
     silent(driver, 100);
-    assert.deepEqual(driver.after(1), gone(101));
+    assert.deepEqual(driver.after(1), timedOut(101));
   });
 
   it('may miss four heartbeats, however short the timeout', () => {
     const driver = serving(50);
     silent(driver, 200);
-    assert.deepEqual(driver.after(1), gone(201));
+    assert.deepEqual(driver.after(1), timedOut(201));
   });
 
   it('has at most syncLimit, however long the timeout', () => {
     const driver = serving(20, { heartbeatMs: 20, heartbeatLimitMs: 60_000 });
     silent(driver, 1000);
-    assert.deepEqual(driver.after(1), gone(1001));
+    assert.deepEqual(driver.after(1), timedOut(1001));
   });
 
   it('is not waited for in the election that follows', () => {
     const driver = serving(20);
     silent(driver, 100);
     driver.after(1);
-    driver.hear(3, { leader: 1, zxid: driver.peer.history.last, peerEpoch: 2, electionEpoch: 2 });
+    driver.receiveVote(3, { leader: 1, zxid: driver.peer.history.last, peerEpoch: 2, electionEpoch: 2 });
     assert.equal(driver.peer.state, PeerState.leading);
   });
 
@@ -71,11 +71,11 @@ describe('a leader that has announced heartbeats', () => {
     const driver = serving(20);
     assert.deepEqual(driver.after(500), [], 'a stall of half a second');
     silent(driver, 100);
-    assert.deepEqual(driver.after(1), gone(601));
+    assert.deepEqual(driver.after(1), timedOut(601));
   });
 
   it('gets no extension beyond syncLimit', () => {
-    assert.deepEqual(serving(20).after(1001), gone(1001));
+    assert.deepEqual(serving(20).after(1001), timedOut(1001));
   });
 });
 
@@ -83,13 +83,13 @@ describe('the timeout is syncLimit', () => {
   it('if the leader has not announced heartbeats', () => {
     const driver = serving();
     silent(driver, 1000);
-    assert.deepEqual(driver.after(1), gone(1001));
+    assert.deepEqual(driver.after(1), timedOut(1001));
   });
 
   it('if this peer has heartbeats disabled', () => {
     const driver = serving(20, { heartbeatMs: 0, heartbeatLimitMs: 100 });
     silent(driver, 1000);
-    assert.deepEqual(driver.after(1), gone(1001));
+    assert.deepEqual(driver.after(1), timedOut(1001));
   });
 });
 

@@ -11,7 +11,7 @@ import {
   LearnerDriver,
   leaderInfo,
   newLeader,
-  say,
+  leaderMessage,
 } from '../../../helpers/zab/zab-driver.ts';
 import { entry } from '../../../helpers/zab/zab-text.ts';
 
@@ -23,17 +23,17 @@ function serving(options: DriverOptions = {}): LearnerDriver {
 }
 
 function together(...zxids: readonly string[]): ZabMessage {
-  const run = zxids.map((zxid) => txnOf(entry(zxid)));
-  const [first] = run;
+  const batch = zxids.map((zxid) => txnOf(entry(zxid)));
+  const [first] = batch;
   assert.ok(first);
-  return { ...first, type: 'proposal', run };
+  return { ...first, type: 'proposal', batch };
 }
 
 describe('a follower', () => {
   it('acknowledges a proposal when it is durable', () => {
     const driver = serving();
-    assert.deepEqual(driver.said(say('PROPOSAL 2.1')), ['append #3: 2.1 (known committed: 1.2)']);
-    assert.deepEqual(driver.said(say('PROPOSAL 2.2')), ['append #4: 2.2 (known committed: 1.2)']);
+    assert.deepEqual(driver.receive(leaderMessage('PROPOSAL 2.1')), ['append #3: 2.1 (known committed: 1.2)']);
+    assert.deepEqual(driver.receive(leaderMessage('PROPOSAL 2.2')), ['append #4: 2.2 (known committed: 1.2)']);
     assert.deepEqual(driver.durable(3), ['send 5: ACK 2.1']);
     assert.deepEqual(driver.durable(4), ['send 5: ACK 2.2']);
   });
@@ -41,69 +41,69 @@ describe('a follower', () => {
   it('logs a batch of proposals in one append, and acknowledges each', () => {
     const driver = serving();
     const all = 'append #3: 2.1-3 (known committed: 1.2)';
-    assert.deepEqual(driver.said(together('2.1', '2.2', '2.3')), [all]);
+    assert.deepEqual(driver.receive(together('2.1', '2.2', '2.3')), [all]);
     assert.deepEqual(driver.durable(3), ['send 5: ACK 2.1', 'send 5: ACK 2.2', 'send 5: ACK 2.3']);
-    const closed = driver.said(together('2.4', '2.6'));
+    const closed = driver.receive(together('2.4', '2.6'));
     assert.equal(closed[0], 'close 5: PROPOSAL 0x200000006 does not follow 0x200000004');
   });
 
   it('applies on COMMIT, even before its own write is durable', () => {
     const driver = serving();
-    driver.said(say('PROPOSAL 2.1'));
-    assert.deepEqual(driver.said(say('COMMIT 2.1')), ['apply 2.1']);
+    driver.receive(leaderMessage('PROPOSAL 2.1'));
+    assert.deepEqual(driver.receive(leaderMessage('COMMIT 2.1')), ['apply 2.1']);
     assert.deepEqual(driver.durable(), ['send 5: ACK 2.1']);
   });
 
   it('stores the committed zxid with each append', () => {
     const driver = serving();
-    driver.said(say('PROPOSAL 2.1'), say('COMMIT 2.1'));
-    assert.deepEqual(driver.said(say('PROPOSAL 2.2')), ['append #4: 2.2 (known committed: 2.1)']);
+    driver.receive(leaderMessage('PROPOSAL 2.1'), leaderMessage('COMMIT 2.1'));
+    assert.deepEqual(driver.receive(leaderMessage('PROPOSAL 2.2')), ['append #4: 2.2 (known committed: 2.1)']);
   });
 
   it('halts on a COMMIT that does not match its oldest pending transaction', () => {
     const halt = 'HALT unmatchedCommit: COMMIT does not match the oldest pending transaction';
     const early = serving();
-    early.said(say('PROPOSAL 2.1'), say('PROPOSAL 2.2'));
-    assert.deepEqual(early.said(say('COMMIT 2.2')), [halt]);
-    assert.deepEqual(early.said(say('COMMIT 2.1')), [], 'a halted peer has no outputs');
+    early.receive(leaderMessage('PROPOSAL 2.1'), leaderMessage('PROPOSAL 2.2'));
+    assert.deepEqual(early.receive(leaderMessage('COMMIT 2.2')), [halt]);
+    assert.deepEqual(early.receive(leaderMessage('COMMIT 2.1')), [], 'a halted peer has no outputs');
     assert.deepEqual(early.durable(), [], 'not even an ACK');
-    assert.deepEqual(serving().said(say('COMMIT 2.1')), [halt]);
+    assert.deepEqual(serving().receive(leaderMessage('COMMIT 2.1')), [halt]);
     const twice = serving();
-    twice.said(say('PROPOSAL 2.1'), say('COMMIT 2.1'));
-    assert.deepEqual(twice.said(say('COMMIT 2.1')), [halt]);
+    twice.receive(leaderMessage('PROPOSAL 2.1'), leaderMessage('COMMIT 2.1'));
+    assert.deepEqual(twice.receive(leaderMessage('COMMIT 2.1')), [halt]);
   });
 
   it('leaves its leader on a gap, and requests a snapshot when it rejoins', () => {
     const driver = serving();
-    const closed = driver.said(say('PROPOSAL 2.2'));
+    const closed = driver.receive(leaderMessage('PROPOSAL 2.2'));
     assert.equal(closed[0], 'close 5: PROPOSAL 0x200000002 does not follow 0x100000002');
     assert.equal(closed[1], 'role: looking');
     driver.follow();
     driver.connect(2);
-    assert.deepEqual(driver.said(leaderInfo(2)), ['send 5: ACKEPOCH current epoch -1, last none']);
+    assert.deepEqual(driver.receive(leaderInfo(2)), ['send 5: ACKEPOCH current epoch -1, last none']);
   });
 
   it('requests no snapshot once the next leader has synchronized it', () => {
     const driver = serving();
-    driver.said(say('PROPOSAL 2.2'));
+    driver.receive(leaderMessage('PROPOSAL 2.2'));
     driver.follow();
     driver.connect(2);
-    driver.said(leaderInfo(3));
+    driver.receive(leaderInfo(3));
     assert.deepEqual(driver.durable(), ['send 5: ACKEPOCH current epoch 2, last 1.2']);
-    driver.said(say('DIFF 1.2'), newLeader(3));
+    driver.receive(leaderMessage('DIFF 1.2'), newLeader(3));
     driver.durable();
-    driver.said({ type: 'upToDate' });
+    driver.receive({ type: 'upToDate' });
     driver.step({ type: 'linkDown', link: 5, reason: 'reset' });
     driver.follow();
     driver.connect(3);
-    assert.deepEqual(driver.said(leaderInfo(3)), ['send 5: ACKEPOCH current epoch -1, last 1.2']);
+    assert.deepEqual(driver.receive(leaderInfo(3)), ['send 5: ACKEPOCH current epoch -1, last 1.2']);
   });
 
   it('does not log a proposal twice', () => {
     const driver = serving();
-    driver.said(say('PROPOSAL 2.1'));
+    driver.receive(leaderMessage('PROPOSAL 2.1'));
     assert.equal(
-      driver.said(say('PROPOSAL 2.1'))[0],
+      driver.receive(leaderMessage('PROPOSAL 2.1'))[0],
       'close 5: PROPOSAL 0x200000001 does not follow 0x200000001',
     );
   });
@@ -115,23 +115,23 @@ describe('a follower', () => {
     const up = driver.step({ type: 'toLeader', message: revalidate });
     assert.deepEqual(up, ['send 5: REVALIDATE']);
     const down = { type: 'revalidated', session, isValid: true } as const;
-    assert.deepEqual(driver.said(down), ['from the leader: REVALIDATED']);
-    assert.deepEqual(driver.said({ type: 'sync' }), ['from the leader: SYNC']);
-    assert.deepEqual(driver.said({ type: 'ping', zxid: 0, sessions: [] }), [
+    assert.deepEqual(driver.receive(down), ['from the leader: REVALIDATED']);
+    assert.deepEqual(driver.receive({ type: 'sync' }), ['from the leader: SYNC']);
+    assert.deepEqual(driver.receive({ type: 'ping', zxid: 0, sessions: [] }), [
       'answer on 5: PING 0.0',
     ]);
   });
 
   it("ignores all links except its leader's", () => {
     const driver = serving();
-    assert.deepEqual(driver.message(6, say('PROPOSAL 2.1')), []);
+    assert.deepEqual(driver.message(6, leaderMessage('PROPOSAL 2.1')), []);
     assert.deepEqual(driver.step({ type: 'linkDown', link: 6, reason: 'reset' }), []);
     assert.deepEqual(driver.step({ type: 'linkAccepted', link: 7 }), ['close 7: not the leader']);
   });
 
   it('starts an election with its full log when the link closes', () => {
     const driver = serving();
-    driver.said(say('PROPOSAL 2.1'));
+    driver.receive(leaderMessage('PROPOSAL 2.1'));
     const text = 'LOOKING votes for 1 at 2.1 of epoch 2, round 2';
     assert.deepEqual(driver.step({ type: 'linkDown', link: 5, reason: 'reset' }), [
       'role: looking',
@@ -143,7 +143,7 @@ describe('a follower', () => {
 
   it('leaves a leader that reconfigures, which is not supported', () => {
     const message = { type: 'activate', zxid: 0, designatedLeader: 1, txn: null } as const;
-    const [closed] = serving().said(message);
+    const [closed] = serving().receive(message);
     assert.match(closed ?? '', /^close 5: the leader is reconfiguring the ensemble/);
   });
 });
@@ -151,7 +151,7 @@ describe('a follower', () => {
 describe('an observer', () => {
   it('logs and applies an INFORM and acknowledges nothing', () => {
     const driver = serving({ sid: 4, observers: 1 });
-    assert.deepEqual(driver.said(say('INFORM 2.1')), [
+    assert.deepEqual(driver.receive(leaderMessage('INFORM 2.1')), [
       'append #3: 2.1 (known committed: 1.2)',
       'apply 2.1',
     ]);
@@ -160,7 +160,7 @@ describe('an observer', () => {
 
   it('leaves its leader on a gap', () => {
     const driver = serving({ sid: 4, observers: 1 });
-    const outputs = driver.said(say('INFORM 2.2'));
+    const outputs = driver.receive(leaderMessage('INFORM 2.2'));
     assert.deepEqual(outputs.slice(0, 2), [
       'close 5: PROPOSAL 0x200000002 does not follow 0x100000002',
       'role: looking',

@@ -5,7 +5,7 @@ import {
   type DriverOptions,
   LearnerDriver,
   leaderInfo,
-  say,
+  leaderMessage,
 } from '../../../helpers/zab/zab-driver.ts';
 
 const OPTIONS: DriverOptions = { log: '1.1-6', committed: '1.4' };
@@ -15,7 +15,7 @@ function learner(options: DriverOptions = {}): LearnerDriver {
 }
 
 /** The outputs of returning to LOOKING with a vote for itself. */
-const looks = (round: number): string[] => [
+const startsElection = (round: number): string[] => [
   'role: looking',
   `notify 2: LOOKING votes for 1 at 1.6 of epoch 1, round ${round}`,
   `notify 3: LOOKING votes for 1 at 1.6 of epoch 1, round ${round}`,
@@ -42,7 +42,7 @@ describe('the dial', () => {
       assert.deepEqual(driver.after(99), []);
       assert.deepEqual(driver.after(1), [`dial 2, attempt ${attempt + 1}`]);
     }
-    assert.deepEqual(driver.step({ type: 'dialFailed', attempt: 5, reason: 'refused' }), looks(2));
+    assert.deepEqual(driver.step({ type: 'dialFailed', attempt: 5, reason: 'refused' }), startsElection(2));
   });
 
   it('counts as failed if the link closes before LEADERINFO', () => {
@@ -58,7 +58,7 @@ describe('the dial', () => {
     const driver = learner();
     driver.follow();
     assert.deepEqual(driver.after(1999), []);
-    assert.deepEqual(driver.after(1), looks(2));
+    assert.deepEqual(driver.after(1), startsElection(2));
   });
 
   it('of an earlier attempt or role is ignored', () => {
@@ -89,7 +89,7 @@ describe('a leader that this peer failed to join', () => {
       assert.deepEqual(outputs, [`dial 2, attempt ${attempt}`]);
       delays.push(driver.nowMs - before);
       driver.connect(attempt);
-      driver.said(leaderInfo(2));
+      driver.receive(leaderInfo(2));
     }
     assert.deepEqual(delays, [0, 100, 200, 200]);
   });
@@ -112,39 +112,39 @@ describe('LEADERINFO', () => {
 
   it('of a newer epoch is promised, and ACKEPOCH waits until the promise is durable', () => {
     const driver = connected();
-    assert.deepEqual(driver.said(leaderInfo(2)), ['append #1: promise 2 (known committed: 1.4)']);
+    assert.deepEqual(driver.receive(leaderInfo(2)), ['append #1: promise 2 (known committed: 1.4)']);
     assert.deepEqual(driver.durable(), ['send 5: ACKEPOCH current epoch 1, last 1.6']);
   });
 
   it('of an already promised epoch is answered with epoch -1', () => {
     const driver = connected({ acceptedEpoch: 2 });
-    assert.deepEqual(driver.said(leaderInfo(2)), ['send 5: ACKEPOCH current epoch -1, last 1.6']);
+    assert.deepEqual(driver.receive(leaderInfo(2)), ['send 5: ACKEPOCH current epoch -1, last 1.6']);
   });
 
   it('of an older epoch closes the link', () => {
     const driver = connected({ acceptedEpoch: 3 });
-    assert.deepEqual(driver.said(leaderInfo(2)), [
+    assert.deepEqual(driver.receive(leaderInfo(2)), [
       "close 5: the leader's epoch 2 is below promised epoch 3",
-      ...looks(2),
+      ...startsElection(2),
     ]);
   });
 
   it('closes the link if it arrives twice', () => {
     const driver = connected();
-    driver.said(leaderInfo(2));
-    assert.deepEqual(driver.said(leaderInfo(3)), ['close 5: unexpected LEADERINFO', ...looks(2)]);
+    driver.receive(leaderInfo(2));
+    assert.deepEqual(driver.receive(leaderInfo(3)), ['close 5: unexpected LEADERINFO', ...startsElection(2)]);
   });
 
   it('leads to a promise that holds even if the leader fails before it is durable', () => {
     const driver = connected();
-    driver.said(leaderInfo(5));
+    driver.receive(leaderInfo(5));
     const token = driver.lastToken;
     driver.step({ type: 'linkDown', link: 5, reason: 'reset' });
     driver.follow();
     driver.after(100);
     assert.deepEqual(driver.connect(2), ['send 5: FOLLOWERINFO sid 1, accepted epoch 5']);
     assert.deepEqual(driver.durable(token), [], 'no ACKEPOCH is sent');
-    assert.deepEqual(driver.said(leaderInfo(4))[0]?.slice(0, 7), 'close 5');
+    assert.deepEqual(driver.receive(leaderInfo(4))[0]?.slice(0, 7), 'close 5');
   });
 });
 
@@ -155,28 +155,28 @@ describe('an unexpected message closes the link', () => {
       driver.follow();
       driver.connect();
       const [type] = text.split(' ');
-      assert.deepEqual(driver.said(say(text)), [`close 5: unexpected ${type}`, ...looks(2)]);
+      assert.deepEqual(driver.receive(leaderMessage(text)), [`close 5: unexpected ${type}`, ...startsElection(2)]);
     });
   }
 
   it('COMMIT before DIFF, which would commit a tail that the leader may truncate', () => {
     const driver = learner();
     driver.promised(2);
-    assert.equal(driver.said(say('COMMIT 1.6'))[0], 'close 5: unexpected COMMIT');
+    assert.equal(driver.receive(leaderMessage('COMMIT 1.6'))[0], 'close 5: unexpected COMMIT');
   });
 
   it('UPTODATE before NEWLEADER', () => {
     const driver = learner();
     driver.promised(2);
     const reason = 'UPTODATE before the ACK of NEWLEADER';
-    assert.equal(driver.said({ type: 'upToDate' })[0], `close 5: ${reason}`);
+    assert.equal(driver.receive({ type: 'upToDate' })[0], `close 5: ${reason}`);
   });
 
   it('a message that only a learner sends', () => {
     const driver = learner();
     driver.promised(2);
     const message = { type: 'ack', zxid: 0 } as const;
-    assert.equal(driver.said(message)[0], 'close 5: unexpected ack from the leader');
+    assert.equal(driver.receive(message)[0], 'close 5: unexpected ack from the leader');
   });
 });
 

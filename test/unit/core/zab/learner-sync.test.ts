@@ -7,7 +7,7 @@ import {
   LearnerDriver,
   leaderInfo,
   newLeader,
-  say,
+  leaderMessage,
 } from '../../../helpers/zab/zab-driver.ts';
 import { parseZxid, zxidText } from '../../../helpers/zab/zab-text.ts';
 
@@ -25,53 +25,53 @@ const following = 'role: following, leader 2, epoch 2';
 describe('DIFF', () => {
   it('that is empty: logs the epoch, acknowledges NEWLEADER, then applies everything', () => {
     const driver = promised();
-    assert.deepEqual(driver.said(say('DIFF 1.6')), []);
-    assert.deepEqual(driver.said(newLeader(2)), [
+    assert.deepEqual(driver.receive(leaderMessage('DIFF 1.6')), []);
+    assert.deepEqual(driver.receive(newLeader(2)), [
       'append #2: epoch 2 from 1.6 (known committed: 1.4)',
     ]);
     assert.deepEqual(driver.durable(), acked);
-    assert.deepEqual(driver.said(upToDate), ['send 5: ACK 2.0', 'apply 1.5-6', following]);
+    assert.deepEqual(driver.receive(upToDate), ['send 5: ACK 2.0', 'apply 1.5-6', following]);
   });
 
   it('with entries: history and then epoch, in one append', () => {
     const driver = promised();
     for (const zxid of ['1.7', '1.8']) {
-      if (zxid === '1.7') driver.said(say('DIFF 1.8'));
-      assert.deepEqual(driver.said(say(`PROPOSAL ${zxid}`)), []);
-      assert.deepEqual(driver.said(say(`COMMIT ${zxid}`)), []);
+      if (zxid === '1.7') driver.receive(leaderMessage('DIFF 1.8'));
+      assert.deepEqual(driver.receive(leaderMessage(`PROPOSAL ${zxid}`)), []);
+      assert.deepEqual(driver.receive(leaderMessage(`COMMIT ${zxid}`)), []);
     }
-    assert.deepEqual(driver.said(newLeader(2)), [
+    assert.deepEqual(driver.receive(newLeader(2)), [
       'append #2: 1.7-8, epoch 2 from 1.8 (known committed: 1.4)',
     ]);
     assert.deepEqual(driver.durable(), acked);
-    assert.deepEqual(driver.said(upToDate), ['send 5: ACK 2.0', 'apply 1.5-8', following]);
+    assert.deepEqual(driver.receive(upToDate), ['send 5: ACK 2.0', 'apply 1.5-8', following]);
   });
 
   it('names the committed zxid, and nothing beyond it is applied', () => {
     const driver = promised();
-    driver.said(say('DIFF 1.5'), newLeader(2));
+    driver.receive(leaderMessage('DIFF 1.5'), newLeader(2));
     driver.durable();
-    assert.deepEqual(driver.said(upToDate), ['send 5: ACK 2.0', 'apply 1.5', following]);
+    assert.deepEqual(driver.receive(upToDate), ['send 5: ACK 2.0', 'apply 1.5', following]);
   });
 
   it('with uncommitted proposals: each is logged after the epoch and acknowledged', () => {
     const driver = promised();
-    driver.said(say('DIFF 1.6'), say('PROPOSAL 1.7'), say('COMMIT 1.7'), say('PROPOSAL 1.8'));
-    assert.deepEqual(driver.said(newLeader(2)), [
+    driver.receive(leaderMessage('DIFF 1.6'), leaderMessage('PROPOSAL 1.7'), leaderMessage('COMMIT 1.7'), leaderMessage('PROPOSAL 1.8'));
+    assert.deepEqual(driver.receive(newLeader(2)), [
       'append #2: 1.7, epoch 2 from 1.7 (known committed: 1.4)',
       'append #3: 1.8 (known committed: 1.4)',
     ]);
     assert.deepEqual(driver.durable(2), acked);
     assert.deepEqual(driver.durable(3), ['send 5: ACK 1.8']);
-    assert.deepEqual(driver.said(upToDate), ['send 5: ACK 2.0', 'apply 1.5-7', following]);
+    assert.deepEqual(driver.receive(upToDate), ['send 5: ACK 2.0', 'apply 1.5-7', following]);
   });
 
   it('from the same leader again logs no second epoch, but the ACK waits for the disk', () => {
     const driver = new LearnerDriver({ log: '1.1-6', currentEpoch: 2 });
     driver.follow();
     driver.connect();
-    driver.said(leaderInfo(2));
-    assert.deepEqual(driver.said(say('DIFF 1.6'), newLeader(2)), [
+    driver.receive(leaderInfo(2));
+    assert.deepEqual(driver.receive(leaderMessage('DIFF 1.6'), newLeader(2)), [
       'append #1: promise 2 (known committed: 0.0)',
     ]);
     assert.deepEqual(driver.durable(), acked);
@@ -79,50 +79,50 @@ describe('DIFF', () => {
 
   it('for an observer: only NEWLEADER is acknowledged', () => {
     const driver = promised({ sid: 4, observers: 1 });
-    driver.said(say('DIFF 1.6'), say('PROPOSAL 1.7'), say('COMMIT 1.7'), say('PROPOSAL 1.8'));
-    driver.said(newLeader(2));
+    driver.receive(leaderMessage('DIFF 1.6'), leaderMessage('PROPOSAL 1.7'), leaderMessage('COMMIT 1.7'), leaderMessage('PROPOSAL 1.8'));
+    driver.receive(newLeader(2));
     assert.deepEqual([...driver.durable(2), ...driver.durable(3)], acked);
     const role = 'role: observing, leader 2, epoch 2';
-    assert.deepEqual(driver.said(upToDate), ['send 5: ACK 2.0', 'apply 1.5-7', role]);
+    assert.deepEqual(driver.receive(upToDate), ['send 5: ACK 2.0', 'apply 1.5-7', role]);
   });
 });
 
 describe('TRUNC', () => {
   it('logs the truncation, the history and the epoch in one append', () => {
     const driver = promised();
-    driver.said(say('TRUNC 1.5'), say('PROPOSAL 2.1'), say('COMMIT 2.1'));
-    assert.deepEqual(driver.said(newLeader(2)), [
+    driver.receive(leaderMessage('TRUNC 1.5'), leaderMessage('PROPOSAL 2.1'), leaderMessage('COMMIT 2.1'));
+    assert.deepEqual(driver.receive(newLeader(2)), [
       'append #2: truncate to 1.5, 2.1, epoch 2 from 2.1 (known committed: 1.4)',
     ]);
     assert.deepEqual(driver.durable(), acked);
-    assert.deepEqual(driver.said(upToDate), ['send 5: ACK 2.0', 'apply 1.5 2.1', following]);
+    assert.deepEqual(driver.receive(upToDate), ['send 5: ACK 2.0', 'apply 1.5 2.1', following]);
   });
 
   it('changes nothing before NEWLEADER', () => {
     const driver = promised();
-    driver.said(say('TRUNC 1.5'), say('PROPOSAL 2.1'));
+    driver.receive(leaderMessage('TRUNC 1.5'), leaderMessage('PROPOSAL 2.1'));
     const closed = driver.step({ type: 'linkDown', link: 5, reason: 'reset' });
     assert.equal(closed[1], 'notify 2: LOOKING votes for 1 at 1.6 of epoch 1, round 2');
   });
 
   it('to the last zxid truncates nothing', () => {
     const driver = promised();
-    driver.said(say('TRUNC 1.6'));
-    assert.deepEqual(driver.said(newLeader(2)), [
+    driver.receive(leaderMessage('TRUNC 1.6'));
+    assert.deepEqual(driver.receive(newLeader(2)), [
       'append #2: epoch 2 from 1.6 (known committed: 1.4)',
     ]);
   });
 
   it('below the committed zxid halts the peer', () => {
-    assert.deepEqual(promised().said(say('TRUNC 1.3')), [
+    assert.deepEqual(promised().receive(leaderMessage('TRUNC 1.3')), [
       'HALT lostWrites: this server holds acknowledged writes that its ensemble has lost',
     ]);
   });
 
   it('to (epoch, 0) keeps the initial history of that epoch', () => {
     const driver = promised({ log: '1.1-6 2.1-2', acceptedEpoch: 1, currentEpoch: 1 });
-    driver.said(say('TRUNC 2.0'));
-    assert.deepEqual(driver.said(newLeader(2)), [
+    driver.receive(leaderMessage('TRUNC 2.0'));
+    assert.deepEqual(driver.receive(newLeader(2)), [
       'append #2: truncate to 1.6, epoch 2 from 1.6 (known committed: 1.4)',
     ]);
   });
@@ -136,7 +136,7 @@ describe('TRUNC', () => {
         ancestry: [{ epoch: 4, base: parseZxid('1.6') }],
       });
       driver.promised(5);
-      const [closed = '', ...rest] = driver.said(say(`TRUNC ${zxid}`));
+      const [closed = '', ...rest] = driver.receive(leaderMessage(`TRUNC ${zxid}`));
       assert.match(closed, /^close 5: TRUNC to 0x[0-9a-f]+, which is not in this log$/);
       assert.deepEqual(rest, []);
     }
@@ -155,13 +155,13 @@ describe('a difference that does not apply', () => {
 
   it('makes the learner request a snapshot on a new link, without a promise', () => {
     const driver = promised(unconfirmed);
-    assert.deepEqual(driver.said(say('TRUNC 1.4')), [
+    assert.deepEqual(driver.receive(leaderMessage('TRUNC 1.4')), [
       'close 5: TRUNC to 0x100000004, which is not in this log',
     ]);
     assert.deepEqual(driver.after(100), ['dial 2, attempt 2']);
     assert.deepEqual(driver.connect(2), ['send 5: FOLLOWERINFO sid 1, accepted epoch 2']);
-    assert.deepEqual(driver.said(leaderInfo(2)), ['send 5: ACKEPOCH current epoch -1, last none']);
-    assert.deepEqual(driver.said(say('SNAP 1.4'), newLeader(2)), [
+    assert.deepEqual(driver.receive(leaderInfo(2)), ['send 5: ACKEPOCH current epoch -1, last none']);
+    assert.deepEqual(driver.receive(leaderMessage('SNAP 1.4'), newLeader(2)), [
       'install #2: 1.4 [tree 1.4] + [] as snapshot 1.4',
     ]);
   });
@@ -169,47 +169,47 @@ describe('a difference that does not apply', () => {
   it('includes a DIFF that lacks the transaction that it names', () => {
     for (const entries of [[], ['1.7'], ['2.1']]) {
       const driver = promised();
-      driver.said(say('DIFF 1.8'), ...entries.map((zxid) => say(`PROPOSAL ${zxid}`)));
+      driver.receive(leaderMessage('DIFF 1.8'), ...entries.map((zxid) => leaderMessage(`PROPOSAL ${zxid}`)));
       const last = entries[0] ?? '1.6';
-      assert.deepEqual(driver.said(newLeader(2)), [
+      assert.deepEqual(driver.receive(newLeader(2)), [
         `close 5: DIFF to 0x100000008 leaves this history at ${formatZxid(parseZxid(last))}`,
       ]);
       assert.deepEqual(driver.after(100), ['dial 2, attempt 2']);
       driver.connect(2);
-      const asked = driver.said(leaderInfo(2));
+      const asked = driver.receive(leaderInfo(2));
       assert.deepEqual(asked, ['send 5: ACKEPOCH current epoch -1, last none']);
     }
   });
 
   it('does not include a DIFF that names the start of an epoch', () => {
     const driver = promised();
-    assert.deepEqual(driver.said(say('DIFF 2.0'), newLeader(2)), [
+    assert.deepEqual(driver.receive(leaderMessage('DIFF 2.0'), newLeader(2)), [
       'append #2: epoch 2 from 1.6 (known committed: 1.4)',
     ]);
   });
 
   it('does not include a DIFF that names a zxid in the local snapshot', () => {
     const driver = promised({ log: '1.5-6', base: '1.4', committed: '1.4' });
-    assert.deepEqual(driver.said(say('DIFF 1.3'), newLeader(2)), [
+    assert.deepEqual(driver.receive(leaderMessage('DIFF 1.3'), newLeader(2)), [
       'append #2: epoch 2 from 1.6 (known committed: 1.4)',
     ]);
   });
 
   it('does not keep a new promise from carrying the real history', () => {
     const driver = promised(unconfirmed);
-    driver.said(say('TRUNC 1.4'));
+    driver.receive(leaderMessage('TRUNC 1.4'));
     driver.step({ type: 'resign', reason: 'test' });
     driver.follow();
     driver.after(100);
     driver.connect(2);
-    driver.said(leaderInfo(3));
+    driver.receive(leaderInfo(3));
     assert.deepEqual(driver.durable(), ['send 5: ACKEPOCH current epoch 1, last 1.6']);
   });
 
   it('includes a PROPOSAL that leaves a gap', () => {
     const driver = promised();
-    driver.said(say('DIFF 1.9'));
-    assert.deepEqual(driver.said(say('PROPOSAL 1.8')), [
+    driver.receive(leaderMessage('DIFF 1.9'));
+    assert.deepEqual(driver.receive(leaderMessage('PROPOSAL 1.8')), [
       'close 5: PROPOSAL 0x100000008 does not follow 0x100000006',
     ]);
     assert.deepEqual(driver.after(100), ['dial 2, attempt 2']);
@@ -217,12 +217,12 @@ describe('a difference that does not apply', () => {
 
   it('includes a DIFF after a snapshot was requested', () => {
     const driver = promised(unconfirmed);
-    driver.said(say('TRUNC 1.4'));
+    driver.receive(leaderMessage('TRUNC 1.4'));
     driver.after(100);
     driver.connect(2);
-    driver.said(leaderInfo(2));
+    driver.receive(leaderInfo(2));
     assert.equal(
-      driver.said(say('DIFF 1.4'))[0],
+      driver.receive(leaderMessage('DIFF 1.4'))[0],
       'close 5: received DIFF after requesting a snapshot',
     );
   });
@@ -230,20 +230,20 @@ describe('a difference that does not apply', () => {
   it('is retried for at most five attempts', () => {
     const driver = promised(unconfirmed);
     for (let attempt = 2; attempt <= 5; attempt += 1) {
-      driver.said(say('TRUNC 1.4'));
+      driver.receive(leaderMessage('TRUNC 1.4'));
       assert.deepEqual(driver.after(100), [`dial 2, attempt ${attempt}`]);
       driver.connect(attempt);
-      driver.said(leaderInfo(2));
+      driver.receive(leaderInfo(2));
     }
-    assert.equal(driver.said(say('TRUNC 1.4'))[1], 'role: looking');
+    assert.equal(driver.receive(leaderMessage('TRUNC 1.4'))[1], 'role: looking');
   });
 });
 
 describe('SNAP', () => {
   /** SNAP 2.3, then 2.4 committed and 2.5 not. */
   function received(driver: LearnerDriver): string[] {
-    driver.said(say('SNAP 2.3'), say('PROPOSAL 2.4'), say('COMMIT 2.4'), say('PROPOSAL 2.5'));
-    return driver.said(newLeader(2));
+    driver.receive(leaderMessage('SNAP 2.3'), leaderMessage('PROPOSAL 2.4'), leaderMessage('COMMIT 2.4'), leaderMessage('PROPOSAL 2.5'));
+    return driver.receive(newLeader(2));
   }
 
   it('is written with the commits that follow it, logged with the epoch, then acknowledged', () => {
@@ -257,7 +257,7 @@ describe('SNAP', () => {
     ]);
     assert.deepEqual(driver.durable(3), acked);
     assert.deepEqual(driver.durable(4), ['send 5: ACK 2.5']);
-    assert.deepEqual(driver.said(upToDate), ['send 5: ACK 2.0', following]);
+    assert.deepEqual(driver.receive(upToDate), ['send 5: ACK 2.0', following]);
     assert.equal(zxidText(driver.peer.history.confirmed), '2.4');
   });
 
@@ -272,8 +272,8 @@ describe('SNAP', () => {
 
   it('may be followed by transactions that it already contains', () => {
     const driver = promised();
-    driver.said(say('SNAP 2.3'), say('PROPOSAL 2.3'), say('COMMIT 2.3'), say('PROPOSAL 2.4'));
-    assert.deepEqual(driver.said(newLeader(2)), [
+    driver.receive(leaderMessage('SNAP 2.3'), leaderMessage('PROPOSAL 2.3'), leaderMessage('COMMIT 2.3'), leaderMessage('PROPOSAL 2.4'));
+    assert.deepEqual(driver.receive(newLeader(2)), [
       'install #2: 2.3 [tree 2.3] + [] as snapshot 2.3',
     ]);
   });
@@ -281,8 +281,8 @@ describe('SNAP', () => {
   it('accepts proposals and commits while it is written', () => {
     const driver = promised();
     received(driver);
-    assert.deepEqual(driver.said(say('COMMIT 2.5')), [], 'the snapshot contents are fixed');
-    assert.deepEqual(driver.said(say('PROPOSAL 2.6')), []);
+    assert.deepEqual(driver.receive(leaderMessage('COMMIT 2.5')), [], 'the snapshot contents are fixed');
+    assert.deepEqual(driver.receive(leaderMessage('PROPOSAL 2.6')), []);
     assert.deepEqual(driver.step({ type: 'snapshotInstalled', token: 2 }), [
       'adopt #2: snapshot 2.4',
       'append #3: reset to snapshot 2.4, epoch 2 from 2.4 (known committed: 1.4)',
@@ -293,7 +293,7 @@ describe('SNAP', () => {
       [...driver.durable(3), ...driver.durable(4), ...driver.durable(5)],
       [...acked, 'send 5: ACK 2.5', 'send 5: ACK 2.6'],
     );
-    assert.deepEqual(driver.said(upToDate), ['send 5: ACK 2.0', 'apply 2.5', following]);
+    assert.deepEqual(driver.receive(upToDate), ['send 5: ACK 2.0', 'apply 2.5', following]);
   });
 
   it('is discarded if the link closes before it is written', () => {
@@ -306,8 +306,8 @@ describe('SNAP', () => {
 
   it('that lacks locally committed transactions halts the peer', () => {
     const driver = promised();
-    driver.said(say('SNAP 1.2'), say('PROPOSAL 1.3'), say('COMMIT 1.3'));
-    assert.deepEqual(driver.said(newLeader(2)), [
+    driver.receive(leaderMessage('SNAP 1.2'), leaderMessage('PROPOSAL 1.3'), leaderMessage('COMMIT 1.3'));
+    assert.deepEqual(driver.receive(newLeader(2)), [
       'HALT lostWrites: this server holds acknowledged writes that its ensemble has lost',
     ]);
   });
@@ -317,24 +317,24 @@ describe('between NEWLEADER and UPTODATE', () => {
   /** NEWLEADER has arrived; nothing is durable yet. */
   function logging(): LearnerDriver {
     const driver = promised();
-    driver.said(say('DIFF 1.6'), newLeader(2));
+    driver.receive(leaderMessage('DIFF 1.6'), newLeader(2));
     return driver;
   }
 
   it('a proposal is logged, and acknowledged after NEWLEADER (ZOOKEEPER-4685)', () => {
     const driver = logging();
-    assert.deepEqual(driver.said(say('PROPOSAL 2.1')), ['append #3: 2.1 (known committed: 1.4)']);
+    assert.deepEqual(driver.receive(leaderMessage('PROPOSAL 2.1')), ['append #3: 2.1 (known committed: 1.4)']);
     assert.deepEqual(driver.durable(2), acked);
     assert.deepEqual(driver.durable(3), ['send 5: ACK 2.1']);
   });
 
   it('a COMMIT is kept until UPTODATE (ZOOKEEPER-4394)', () => {
     const driver = logging();
-    driver.said(say('PROPOSAL 2.1'));
-    assert.deepEqual(driver.said(say('COMMIT 2.1')), []);
+    driver.receive(leaderMessage('PROPOSAL 2.1'));
+    assert.deepEqual(driver.receive(leaderMessage('COMMIT 2.1')), []);
     driver.durable(2);
     assert.deepEqual(driver.durable(3), ['send 5: ACK 2.1']);
-    assert.deepEqual(driver.said(upToDate), ['send 5: ACK 2.0', 'apply 1.5-6 2.1', following]);
+    assert.deepEqual(driver.receive(upToDate), ['send 5: ACK 2.0', 'apply 1.5-6 2.1', following]);
   });
 
   it('no clients are served', () => {
@@ -342,33 +342,33 @@ describe('between NEWLEADER and UPTODATE', () => {
     assert.equal(driver.peer.isServing, false);
     driver.durable();
     assert.equal(driver.peer.isServing, false);
-    driver.said(upToDate);
+    driver.receive(upToDate);
     assert.equal(driver.peer.isServing, true);
   });
 
   it('a COMMIT of a zxid that was not proposed closes the link', () => {
     const driver = logging();
     const reason = 'COMMIT of 0x200000001, which was not proposed';
-    assert.equal(driver.said(say('COMMIT 2.1'))[0], `close 5: ${reason}`);
+    assert.equal(driver.receive(leaderMessage('COMMIT 2.1'))[0], `close 5: ${reason}`);
   });
 
   it('UPTODATE before the ACK of NEWLEADER closes the link', () => {
     const reason = 'UPTODATE before the ACK of NEWLEADER';
-    assert.equal(logging().said(upToDate)[0], `close 5: ${reason}`);
+    assert.equal(logging().receive(upToDate)[0], `close 5: ${reason}`);
   });
 
   it('a second NEWLEADER closes the link (ZOOKEEPER-1324)', () => {
     const driver = logging();
     const reason = 'unexpected NEWLEADER of epoch 2';
-    assert.equal(driver.said(newLeader(2))[0], `close 5: ${reason}`);
+    assert.equal(driver.receive(newLeader(2))[0], `close 5: ${reason}`);
   });
 
   it('a ping is answered once NEWLEADER is acknowledged', () => {
     const driver = logging();
     const ping = { type: 'ping', zxid: parseZxid('1.6'), sessions: [] } as const;
-    assert.deepEqual(driver.said(ping), []);
+    assert.deepEqual(driver.receive(ping), []);
     driver.durable();
-    assert.deepEqual(driver.said(ping), ['answer on 5: PING 1.6']);
+    assert.deepEqual(driver.receive(ping), ['answer on 5: PING 1.6']);
   });
 
   it('requests are not forwarded', () => {
@@ -387,18 +387,18 @@ describe('between NEWLEADER and UPTODATE', () => {
 describe('NEWLEADER', () => {
   it('with a different epoch than LEADERINFO closes the link', () => {
     const driver = promised();
-    driver.said(say('DIFF 1.6'));
-    assert.equal(driver.said(newLeader(3))[0], 'close 5: unexpected NEWLEADER of epoch 3');
+    driver.receive(leaderMessage('DIFF 1.6'));
+    assert.equal(driver.receive(newLeader(3))[0], 'close 5: unexpected NEWLEADER of epoch 3');
   });
 
   it('without DIFF, TRUNC or SNAP closes the link', () => {
     const reason = 'NEWLEADER before DIFF, TRUNC or SNAP';
-    assert.equal(promised().said(newLeader(2))[0], `close 5: ${reason}`);
+    assert.equal(promised().receive(newLeader(2))[0], `close 5: ${reason}`);
   });
 
   it('is not awaited after a second DIFF, which closes the link', () => {
     const driver = promised();
-    driver.said(say('DIFF 1.6'));
-    assert.equal(driver.said(say('DIFF 1.6'))[0], 'close 5: unexpected DIFF');
+    driver.receive(leaderMessage('DIFF 1.6'));
+    assert.equal(driver.receive(leaderMessage('DIFF 1.6'))[0], 'close 5: unexpected DIFF');
   });
 });

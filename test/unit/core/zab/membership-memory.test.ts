@@ -94,7 +94,7 @@ it("a learner reports its leader's lower version only if the voters are the same
   const layout = { participants: [1, 2, 3], observers: [], groups: new Map(), weights: new Map() };
   const verifier = createQuorumVerifier({ ...layout, version: 0x100000000 });
   const members = new MembershipMemory(1, verifier, [], () => 0);
-  members.hears(2, 'server.1=a\nserver.2=b\nserver.3=c\nversion=5');
-  members.hears(3, 'server.1=a\nserver.3=c\nversion=5');
+  members.noteConfig(2, 'server.1=a\nserver.2=b\nserver.3=c\nversion=5');
+  members.noteConfig(3, 'server.1=a\nserver.3=c\nversion=5');
   assert.deepEqual([members.versionFor(2), members.versionFor(3)], [5, 0x100000000]);
 });

@@ -17,11 +17,11 @@ class Ensemble extends ZabCluster {
   private writes = 0;
 
   /** The sid of a server that runs ZooKeeper or an earlier Picket version; -1 for none. */
-  readonly early: number;
+  readonly legacy: number;
 
-  constructor(seed: number, voters: readonly number[], early = -1) {
-    super({ seed, participants: BOARDS, early: new Set([early]) });
-    this.early = early;
+  constructor(seed: number, voters: readonly number[], legacy = -1) {
+    super({ seed, participants: BOARDS, legacy: new Set([legacy]) });
+    this.legacy = legacy;
     this.lists.push(voters);
     this.giveAll(voters);
     this.startAll();
@@ -72,8 +72,8 @@ class Ensemble extends ZabCluster {
   }
 
   /** Changes to this list with a rolling restart, as an operator or a playbook would. */
-  change(voters: readonly number[], away: readonly number[] = []): void {
-    const present = [...this.nodes.keys()].filter((sid) => !away.includes(sid));
+  change(voters: readonly number[], offline: readonly number[] = []): void {
+    const present = [...this.nodes.keys()].filter((sid) => !offline.includes(sid));
     const before = this.list;
     this.replaceLeader(voters, present);
     const isNew = (sid: number): boolean => voters.includes(sid) && !before.includes(sid);
@@ -102,14 +102,14 @@ function without(list: readonly number[], sid: number): number[] {
 }
 
 /** The list with one voter added or removed. */
-function neighbour({ prng }: Ensemble, list: readonly number[]): number[] {
+function neighbor({ prng }: Ensemble, list: readonly number[]): number[] {
   const others = [1, 2, 3, 4, 5].filter((sid) => !list.includes(sid));
   const grows = others.length > 0 && (list.length <= 3 || prng.oneIn(2));
   return grows ? [...list, prng.pick(others)].sort() : without(list, prng.pick([...list]));
 }
 
 /** Crashes, partitions and restarts boards with files of any age, while clients write. */
-function disturb(ensemble: Ensemble): void {
+function injectFaults(ensemble: Ensemble): void {
   const { prng, lists } = ensemble;
   const sids = [...ensemble.nodes.keys()];
   for (let step = 0; step < 25; step += 1) {
@@ -119,7 +119,7 @@ function disturb(ensemble: Ensemble): void {
     if (what === 0) ensemble.crash(sid);
     else if (what === 1) {
       // Nothing protects the others from an earlier version with an outdated file.
-      const list = sid === ensemble.early ? ensemble.list : prng.pick(lists);
+      const list = sid === ensemble.legacy ? ensemble.list : prng.pick(lists);
       const last = Math.max(sid, ...list);
       ensemble.restart(sid, list, prng.oneIn(2) ? last : BOARDS);
     } else if (what === 2) ensemble.partition(sid, prng.pick(without(sids, sid)));
@@ -129,20 +129,20 @@ function disturb(ensemble: Ensemble): void {
 }
 
 /** Makes some changes, possibly with a board offline; then injects faults, and finally recovers. */
-function live(ensemble: Ensemble): void {
+function runScenario(ensemble: Ensemble): void {
   const { prng } = ensemble;
   for (let change = 1 + prng.below(4); change > 0; change -= 1) {
-    const voters = neighbour(ensemble, ensemble.list);
+    const voters = neighbor(ensemble, ensemble.list);
     const spare = ensemble.list.filter((sid) => voters.includes(sid));
     // An earlier version only joins the others if all of them are online.
-    const canSpare = ensemble.list.length > 3 && voters.length > 3 && ensemble.early === -1;
-    const away = canSpare && prng.oneIn(2) ? [prng.pick(spare)] : [];
-    for (const sid of away) ensemble.crash(sid);
-    ensemble.change(voters, away);
-    for (const sid of away) ensemble.restart(sid, voters);
+    const canSpare = ensemble.list.length > 3 && voters.length > 3 && ensemble.legacy === -1;
+    const offline = canSpare && prng.oneIn(2) ? [prng.pick(spare)] : [];
+    for (const sid of offline) ensemble.crash(sid);
+    ensemble.change(voters, offline);
+    for (const sid of offline) ensemble.restart(sid, voters);
     ensemble.untilServed();
   }
-  disturb(ensemble);
+  injectFaults(ensemble);
   ensemble.heal();
   for (const sid of ensemble.nodes.keys()) ensemble.restart(sid, ensemble.list);
   ensemble.untilServed();
@@ -150,12 +150,12 @@ function live(ensemble: Ensemble): void {
 
 describe('voter lists', () => {
   test('boards that return with an old list never form a second ensemble', () => {
-    for (let seed = FIRST; seed < FIRST + SEEDS; seed += 1) live(new Ensemble(seed, [1, 2, 3]));
+    for (let seed = FIRST; seed < FIRST + SEEDS; seed += 1) runScenario(new Ensemble(seed, [1, 2, 3]));
   });
 
   test('that also holds with a server that does not remember lists', () => {
     for (let seed = FIRST; seed < FIRST + SEEDS; seed += 1) {
-      live(new Ensemble(seed, [1, 2, 3], 1 + (seed % BOARDS)));
+      runScenario(new Ensemble(seed, [1, 2, 3], 1 + (seed % BOARDS)));
     }
   });
 
@@ -179,8 +179,8 @@ describe('voter lists', () => {
     ensemble.runFor(20_000);
     assert.equal(ensemble.agreed.length, before);
     for (const sid of [1, 2]) assert.notEqual(ensemble.node(sid).role, 'leading');
-    const said = ensemble.log.filter((line) => line.includes('waiting for a majority of both'));
-    assert.match(said.join('\n'), /voters 1, 2, 3, 4, 5, but its zoo\.cfg lists 1, 2, 3/);
+    const warnings = ensemble.log.filter((line) => line.includes('waiting for a majority of both'));
+    assert.match(warnings.join('\n'), /voters 1, 2, 3, 4, 5, but its zoo\.cfg lists 1, 2, 3/);
   });
 
   for (const [from, to] of [

@@ -6,7 +6,7 @@ import {
   type DriverOptions,
   LearnerDriver,
   PeerDriver,
-  say,
+  leaderMessage,
 } from '../../../helpers/zab/zab-driver.ts';
 
 const STALL = { stallLimitMs: 300 };
@@ -104,7 +104,7 @@ describe('a LOOKING peer', () => {
 it('a follower with a stalled journal stays, because it acknowledges nothing unwritten', () => {
   const driver = new LearnerDriver({ log: '1.1-2', config: STALL });
   driver.serving(2);
-  driver.said(say('PROPOSAL 2.1'));
+  driver.receive(leaderMessage('PROPOSAL 2.1'));
   assert.deepEqual(driver.after(900), []);
   assert.equal(driver.peer.isServing, true);
 });

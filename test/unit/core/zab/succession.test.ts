@@ -3,14 +3,14 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { PeerState } from '../../../../node/core/zab/election/vote.ts';
 import type { ZabMessage } from '../../../../node/core/zab/messages.ts';
-import { LearnerDriver, leaderInfo, newLeader, say } from '../../../helpers/zab/zab-driver.ts';
+import { LearnerDriver, leaderInfo, newLeader, leaderMessage } from '../../../helpers/zab/zab-driver.ts';
 import { parseZxid } from '../../../helpers/zab/zab-text.ts';
 
 describe('during a leadership transfer, a follower', () => {
-  function told(sid: number): LearnerDriver {
+  function withSuccessor(sid: number): LearnerDriver {
     const driver = new LearnerDriver({ log: '1.1-6', sid: 1, committed: '1.6' });
     driver.serving(2);
-    assert.deepEqual(driver.said({ type: 'successor', sid, epoch: 3 }), [
+    assert.deepEqual(driver.receive({ type: 'successor', sid, epoch: 3 }), [
       'append #3: promise 3 (known committed: 1.6)',
     ]);
     return driver;
@@ -19,10 +19,10 @@ describe('during a leadership transfer, a follower', () => {
   const succeed = (zxid: string): ZabMessage => ({ type: 'succeed', zxid: parseZxid(zxid) });
 
   it('leads if it is the successor, and admits learners that connected early', () => {
-    const driver = told(1);
+    const driver = withSuccessor(1);
     assert.deepEqual(driver.durable(), ['send 5: ACK 3.0']);
     assert.deepEqual(driver.learner(30, 3, 3), []);
-    assert.deepEqual(driver.said(succeed('1.6')), [
+    assert.deepEqual(driver.receive(succeed('1.6')), [
       'close 5: leader 2 transferred leadership',
       'role: looking',
       'role: leading, leader 1, epoch 3',
@@ -40,17 +40,17 @@ describe('during a leadership transfer, a follower', () => {
   });
 
   it('waits for the ACKEPOCH of a learner that connects later', () => {
-    const driver = told(1);
+    const driver = withSuccessor(1);
     driver.durable();
-    driver.said(succeed('1.6'));
+    driver.receive(succeed('1.6'));
     assert.deepEqual(driver.learner(30, 3, 3), ['send 30: LEADERINFO epoch 3']);
     assert.equal(driver.ackEpoch(30, -1, '1.4')[0], 'send 30: DIFF 1.6');
   });
 
   it('gives its followers a grace period, and steps down if they do not join', () => {
-    const driver = told(1);
+    const driver = withSuccessor(1);
     driver.durable();
-    driver.said(succeed('1.6'));
+    driver.receive(succeed('1.6'));
     driver.learner(30, 3, 3);
     driver.ackEpoch(30, -1, '1.6');
     let passedMs = 0;
@@ -59,16 +59,16 @@ describe('during a leadership transfer, a follower', () => {
   });
 
   it('follows the successor over the link that it opened in advance', () => {
-    const driver = told(3);
+    const driver = withSuccessor(3);
     assert.deepEqual(driver.durable(), ['dial 3, attempt 2']);
     assert.deepEqual(driver.step({ type: 'linkUp', attempt: 2, link: 6 }), [
       'send 6: FOLLOWERINFO sid 1, accepted epoch 3',
       'send 5: ACK 3.0',
     ]);
     // The successor received SUCCEED first.
-    const early = [leaderInfo(3), say('DIFF 1.6'), newLeader(3), say('PROPOSAL 3.1')];
+    const early = [leaderInfo(3), leaderMessage('DIFF 1.6'), newLeader(3), leaderMessage('PROPOSAL 3.1')];
     for (const message of early) assert.deepEqual(driver.message(6, message), []);
-    assert.deepEqual(driver.said(succeed('1.6')), [
+    assert.deepEqual(driver.receive(succeed('1.6')), [
       'close 5: leader 2 transferred leadership',
       'role: looking',
       'send 6: ACKEPOCH current epoch -1, last 1.6',
@@ -88,17 +88,17 @@ describe('during a leadership transfer, a follower', () => {
     const config = { heartbeatMs: 50, initLimitTicks: 100 };
     const driver = new LearnerDriver({ log: '1.1-6', committed: '1.6', config });
     driver.serving(2);
-    driver.said({ type: 'successor', sid: 3, epoch: 3 });
+    driver.receive({ type: 'successor', sid: 3, epoch: 3 });
     driver.durable();
     driver.step({ type: 'linkUp', attempt: 2, link: 6 });
-    driver.said(succeed('1.6'));
+    driver.receive(succeed('1.6'));
     assert.equal(driver.peer.leaderSid, 3);
     for (let i = 0; i < 13; i += 1) driver.after(50);
     assert.equal(driver.peer.state, PeerState.looking);
   });
 
   it('closes the link to a successor that sends too much data early', () => {
-    const driver = told(3);
+    const driver = withSuccessor(3);
     driver.durable();
     driver.step({ type: 'linkUp', attempt: 2, link: 6 });
     const txn = new Uint8Array(600_000);
@@ -106,65 +106,65 @@ describe('during a leadership transfer, a follower', () => {
     assert.deepEqual(driver.message(6, proposal), []);
     const reason = 'the successor sent too much data before the transfer completed';
     assert.deepEqual(driver.message(6, proposal), [`close 6: ${reason}`]);
-    assert.equal(driver.said(succeed('1.6')).at(-1), 'dial 3, attempt 3');
+    assert.equal(driver.receive(succeed('1.6')).at(-1), 'dial 3, attempt 3');
   });
 
   it('does not keep its leader waiting if dialing the successor fails', () => {
-    const driver = told(3);
+    const driver = withSuccessor(3);
     driver.durable();
     const failed = { type: 'dialFailed', attempt: 2, reason: 'refused' } as const;
     assert.deepEqual(driver.step(failed), ['send 5: ACK 3.0']);
-    assert.equal(driver.said(succeed('1.6')).at(-1), 'dial 3, attempt 3');
+    assert.equal(driver.receive(succeed('1.6')).at(-1), 'dial 3, attempt 3');
   });
 
   it('starts an election if it is behind', () => {
-    const driver = told(1);
+    const driver = withSuccessor(1);
     driver.durable();
-    driver.said(say('PROPOSAL 2.1'));
-    const outputs = driver.said(succeed('2.1'));
+    driver.receive(leaderMessage('PROPOSAL 2.1'));
+    const outputs = driver.receive(succeed('2.1'));
     assert.ok(outputs.includes('notify 2: LOOKING votes for 1 at 2.1 of epoch 2, round 2'));
   });
 
   it('finds the successor if SUCCEED is lost', () => {
-    const driver = told(3);
+    const driver = withSuccessor(3);
     driver.durable();
     driver.step({ type: 'linkDown', link: 5, reason: 'reset' });
     const theirs = { state: PeerState.leading, leader: 3, zxid: driver.peer.history.last };
-    driver.hear(3, { ...theirs, peerEpoch: 2 });
+    driver.receiveVote(3, { ...theirs, peerEpoch: 2 });
     assert.equal(driver.peer.state, PeerState.looking, 'not yet: it leads another epoch');
-    assert.deepEqual(driver.hear(3, { ...theirs, peerEpoch: 3 }), ['dial 3, attempt 3']);
+    assert.deepEqual(driver.receiveVote(3, { ...theirs, peerEpoch: 3 }), ['dial 3, attempt 3']);
     assert.equal(driver.peer.leaderSid, 3);
   });
 
   it('does not lead an epoch that another peer has established in the meantime', () => {
-    const driver = told(1);
+    const driver = withSuccessor(1);
     driver.durable();
     // Its leader fails, and a quorum that never received SUCCESSOR establishes epoch 3 under peer
     // 2.
     driver.step({ type: 'linkDown', link: 5, reason: 'reset' });
     driver.follow();
     driver.connect(2);
-    driver.said(leaderInfo(3), say('DIFF 1.6'), newLeader(3));
+    driver.receive(leaderInfo(3), leaderMessage('DIFF 1.6'), newLeader(3));
     driver.durable();
-    driver.said({ type: 'upToDate' });
+    driver.receive({ type: 'upToDate' });
     assert.equal(driver.peer.epoch, 3);
     // That leader also transfers leadership, but this peer joined too late to receive SUCCESSOR.
-    driver.said(succeed('1.6'));
+    driver.receive(succeed('1.6'));
     assert.equal(driver.peer.state, PeerState.looking);
   });
 
   it('does not promise an epoch again', () => {
-    const driver = told(1);
-    assert.deepEqual(driver.said({ type: 'successor', sid: 3, epoch: 3 }), []);
+    const driver = withSuccessor(1);
+    assert.deepEqual(driver.receive({ type: 'successor', sid: 3, epoch: 3 }), []);
   });
 
   it('starts an election if the successor turns out to be LOOKING', () => {
-    const driver = told(3);
+    const driver = withSuccessor(3);
     driver.durable();
     driver.step({ type: 'linkUp', attempt: 2, link: 6 });
-    driver.said(succeed('1.6'));
+    driver.receive(succeed('1.6'));
     const theirs = { leader: 3, zxid: driver.peer.history.last, peerEpoch: 2 };
-    assert.deepEqual(driver.hear(3, { ...theirs, electionEpoch: 1 }).length, 1);
-    assert.ok(driver.hear(3, { ...theirs, electionEpoch: 2 }).includes('role: looking'));
+    assert.deepEqual(driver.receiveVote(3, { ...theirs, electionEpoch: 1 }).length, 1);
+    assert.ok(driver.receiveVote(3, { ...theirs, electionEpoch: 2 }).includes('role: looking'));
   });
 });

@@ -7,57 +7,57 @@ import { PeerDriver } from '../../../helpers/zab/zab-driver.ts';
 describe('a leader that is not established', () => {
   it('gives up when the remaining voters are not a quorum (ZOOKEEPER-3109)', () => {
     const driver = elected();
-    driver.hear(2, { leader: 3 });
+    driver.receiveVote(2, { leader: 3 });
     assert.equal(driver.peer.state, PeerState.leading);
-    const outputs = driver.hear(3, { leader: 3 });
+    const outputs = driver.receiveVote(3, { leader: 3 });
     assert.equal(driver.peer.state, PeerState.looking);
     assert.equal(outputs[0], 'role: looking');
   });
 
   it('gives up when they are LOOKING in a later round, even if they vote for it', () => {
     const driver = elected();
-    driver.hear(2, { leader: 1, electionEpoch: 2 });
-    const outputs = driver.hear(3, { leader: 1, electionEpoch: 2 });
+    driver.receiveVote(2, { leader: 1, electionEpoch: 2 });
+    const outputs = driver.receiveVote(3, { leader: 1, electionEpoch: 2 });
     assert.ok(outputs.includes('role: looking'), `${outputs}`);
   });
 
   it('waits for voters that are still resending the same vote', () => {
     const driver = elected();
     for (let i = 0; i < 3; i += 1) {
-      driver.hear(2, { leader: 1 });
-      driver.hear(3, { leader: 1 });
+      driver.receiveVote(2, { leader: 1 });
+      driver.receiveVote(3, { leader: 1 });
     }
     assert.equal(driver.peer.state, PeerState.leading);
   });
 
   it('waits for one voter when it is enough', () => {
     const driver = elected();
-    for (let i = 0; i < 3; i += 1) driver.hear(2, { leader: 3 });
+    for (let i = 0; i < 3; i += 1) driver.receiveVote(2, { leader: 3 });
     assert.equal(driver.peer.state, PeerState.leading);
   });
 
   it('continues with the voters that have connected, regardless of the others', () => {
     const driver = elected();
-    driver.hear(2, { leader: 3 });
+    driver.receiveVote(2, { leader: 3 });
     driver.learner(20, 2, 0);
-    driver.hear(3, { leader: 3 });
+    driver.receiveVote(3, { leader: 3 });
     assert.equal(driver.peer.state, PeerState.leading);
   });
 
   it('does not count the still open link of a voter that is LOOKING again', () => {
     const driver = elected();
-    driver.hear(3, { leader: 3 });
+    driver.receiveVote(3, { leader: 3 });
     driver.learner(20, 2, 0);
     assert.equal(driver.peer.state, PeerState.leading);
-    driver.hear(2, { leader: 2, electionEpoch: 2 });
+    driver.receiveVote(2, { leader: 2, electionEpoch: 2 });
     assert.equal(driver.peer.state, PeerState.looking);
   });
 
   it('does not count a link that has not sent FOLLOWERINFO', () => {
     const driver = elected();
     driver.step({ type: 'linkAccepted', link: 20 });
-    driver.hear(2, { leader: 3 });
-    driver.hear(3, { leader: 3 });
+    driver.receiveVote(2, { leader: 3 });
+    driver.receiveVote(3, { leader: 3 });
     assert.equal(driver.peer.state, PeerState.looking);
   });
 });
@@ -66,8 +66,8 @@ it('an established leader ignores LOOKING peers and relies on its heartbeat time
   const driver = new PeerDriver();
   driver.established();
   driver.step({ type: 'linkDown', link: 20, reason: 'reset' });
-  driver.hear(2, { leader: 3, electionEpoch: 2 });
-  driver.hear(3, { leader: 3, electionEpoch: 2 });
+  driver.receiveVote(2, { leader: 3, electionEpoch: 2 });
+  driver.receiveVote(3, { leader: 3, electionEpoch: 2 });
   assert.equal(driver.peer.state, PeerState.leading);
 });
 

@@ -3,11 +3,11 @@ import type { VNode } from 'preact';
 import type { BoardRole, BoardView } from '../../../../core/boards/board-report.ts';
 import { durationText } from '../../../../core/boards/board-words.ts';
 import { printable } from '../../../../core/printable.ts';
-import type { Boards } from '../../answers.ts';
+import type { BoardsResponse } from '../../answers.ts';
 import { boards, outage } from '../live.ts';
 import { Ago } from '../parts/time.tsx';
 import { cardText, counted, sentence } from '../parts/words.ts';
-import { stateOf, TONES, verdictOf } from './verdict.ts';
+import { stateOf, TONES, ensembleHealth } from './verdict.ts';
 
 const ROLES: Readonly<Record<BoardRole, string>> = {
   leading: 'Leader',
@@ -26,7 +26,7 @@ export function BoardsView(): VNode {
     title: `Lost connection to server ${view.askedSid}`,
     text: 'Showing the last known state. Try the web UI of another server.',
   };
-  const { tone, title, text } = outage.value === null ? verdictOf(view) : lost;
+  const { tone, title, text } = outage.value === null ? ensembleHealth(view) : lost;
   const rank = (board: BoardView): number => TONES.indexOf(stateOf(board, view).tone);
   return (
     <>
@@ -53,7 +53,7 @@ export function BoardsView(): VNode {
   );
 }
 
-function BoardCard({ board, view }: { board: BoardView; view: Boards }): VNode {
+function BoardCard({ board, view }: { board: BoardView; view: BoardsResponse }): VNode {
   const { sid, host, role, reason, sinceMs, celsius, card, facts, behind } = board;
   const { tone, title } = stateOf(board, view);
   const { rejoinsAtMs } = board;

@@ -1,7 +1,7 @@
 /** Maps board and ensemble health to a color and a label. */
 import type { BoardView } from '../../../../core/boards/board-report.ts';
 import { serversText } from '../../../../core/boards/domains.ts';
-import type { Boards } from '../../answers.ts';
+import type { BoardsResponse } from '../../answers.ts';
 import { counted, sentence } from '../parts/words.ts';
 
 /** Most severe first. */
@@ -13,7 +13,7 @@ export interface State {
 }
 
 /** An Apache ZooKeeper leader does not report on other servers, so unknown state is no fault. */
-export function stateOf({ role, health }: BoardView, { leaderSid }: Boards): State {
+export function stateOf({ role, health }: BoardView, { leaderSid }: BoardsResponse): State {
   if (health === 'failed') return { tone: 'bad', title: 'Stopped' };
   if (role === 'offline') return { tone: 'bad', title: 'Offline' };
   if (role === null && leaderSid === null) return { tone: 'bad', title: 'Unreachable' };
@@ -24,7 +24,7 @@ export function stateOf({ role, health }: BoardView, { leaderSid }: Boards): Sta
   return { tone: 'good', title: 'Healthy' };
 }
 
-export function verdictOf(view: Boards): State & { readonly text: string } {
+export function ensembleHealth(view: BoardsResponse): State & { readonly text: string } {
   const { boards, leaderSid, mayFail, askedSid, waitsFor } = view;
   if (leaderSid === null) {
     const text = `No quorum. Server ${askedSid} has no leader and cannot accept writes.`;

@@ -5,7 +5,7 @@ import { printable } from '../../../../core/printable.ts';
 import { parentOf } from '../../../../core/tree/path.ts';
 import type { SubtreeCount } from '../../answers.ts';
 import { refresh, remove } from '../api.ts';
-import { Shown, useAnswer } from '../parts/answer.tsx';
+import { Loaded, useFetch } from '../parts/answer.tsx';
 import { Form, finish } from '../parts/dialog.tsx';
 import { Field } from '../parts/fields.tsx';
 import { PathList } from '../parts/path-list.tsx';
@@ -13,7 +13,7 @@ import { counted } from '../parts/words.ts';
 import { linkTo } from '../route.ts';
 
 export function DeleteSubtree({ path }: { readonly path: string }): VNode {
-  const answer = useAnswer<SubtreeCount>('count', { path });
+  const answer = useFetch<SubtreeCount>('count', { path });
   const [typed, setTyped] = useState('');
   const submit = async (zxid: string): Promise<void> => {
     await remove('subtree', { path, zxid }).catch((error) => {
@@ -26,7 +26,7 @@ export function DeleteSubtree({ path }: { readonly path: string }): VNode {
     finish(`Deleted ${path}`);
   };
   return (
-    <Shown answer={answer}>
+    <Loaded answer={answer}>
       {({ count, ephemerals, isUndoable, endsLogin, zxid }) => (
         <Form
           action={`Delete ${counted(count, 'znode')}`}
@@ -62,6 +62,6 @@ export function DeleteSubtree({ path }: { readonly path: string }): VNode {
           )}
         </Form>
       )}
-    </Shown>
+    </Loaded>
   );
 }

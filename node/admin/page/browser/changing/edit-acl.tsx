@@ -2,20 +2,20 @@
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import { Perms } from '../../../../core/tree/acl/acl.ts';
-import type { AclEntry, ZnodeAnswer } from '../../answers.ts';
+import type { AclEntry, ZnodeResponse } from '../../answers.ts';
 import { me, put } from '../api.ts';
-import { PERMISSIONS, whoText } from '../data/acl-words.ts';
-import { Difference } from '../data/difference.tsx';
-import { Shown, useAnswer } from '../parts/answer.tsx';
+import { PERMISSIONS, identityText } from '../data/acl-words.ts';
+import { Diff } from '../data/difference.tsx';
+import { Loaded, useFetch } from '../parts/answer.tsx';
 import { Form, finish } from '../parts/dialog.tsx';
 import { Field } from '../parts/fields.tsx';
 
 export function EditAcl({ path }: { readonly path: string }): VNode {
-  const answer = useAnswer<ZnodeAnswer>('znode', { path });
-  return <Shown answer={answer}>{(read) => <Editor key={read} read={read} />}</Shown>;
+  const answer = useFetch<ZnodeResponse>('znode', { path });
+  return <Loaded answer={answer}>{(read) => <Editor key={read} read={read} />}</Loaded>;
 }
 
-function Editor({ read }: { readonly read: ZnodeAnswer }): VNode {
+function Editor({ read }: { readonly read: ZnodeResponse }): VNode {
   const { path, aversion: version, czxid } = read;
   const [acl, setAcl] = useState(read.acl);
   const [isReviewing, setReviewing] = useState(false);
@@ -26,7 +26,7 @@ function Editor({ read }: { readonly read: ZnodeAnswer }): VNode {
   if (isReviewing) {
     return (
       <Form key="review" action="Save" onSubmit={save} onBack={() => setReviewing(false)}>
-        <Difference before={{ acl: read.acl }} after={{ acl }} />
+        <Diff before={{ acl: read.acl }} after={{ acl }} />
         <p class="quiet">The ACL applies only to this znode, not to its children.</p>
       </Form>
     );
@@ -75,7 +75,7 @@ function Entry({ entry, onChange }: EntryProps): VNode {
   const set = (part: Partial<AclEntry>): void => onChange({ ...entry, ...part });
   return (
     <fieldset>
-      <legend>{whoText(entry)}</legend>
+      <legend>{identityText(entry)}</legend>
       {scheme === 'ip' && (
         <Field
           label="IP address or range, such as 192.168.1.0/24"
@@ -95,14 +95,14 @@ function Entry({ entry, onChange }: EntryProps): VNode {
         </>
       )}
       <div class="buttons">
-        {PERMISSIONS.map(([bit, words]) => (
+        {PERMISSIONS.map(([bit, label]) => (
           <label key={bit} class="check">
             <input
               type="checkbox"
               checked={(perms & bit) !== 0}
               onChange={() => set({ perms: perms ^ bit })}
             />
-            {words}
+            {label}
           </label>
         ))}
         <button type="button" class="link" onClick={() => onChange(null)}>

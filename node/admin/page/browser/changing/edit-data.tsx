@@ -4,27 +4,27 @@
  */
 import type { VNode } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
-import { jsonMistake } from '../../../../http/json-mistake.ts';
-import type { Content, ZnodeAnswer } from '../../answers.ts';
+import { jsonSyntaxError } from '../../../../http/json-mistake.ts';
+import type { Content, ZnodeResponse } from '../../answers.ts';
 import { textOf } from '../../content.ts';
-import { PAGE_LIMITS } from '../../limits.ts';
-import { CallError, get, put } from '../api.ts';
-import { allOf, type Bytes, base64Of, gzip, utf8Of } from '../data/bytes.ts';
-import { Difference } from '../data/difference.tsx';
+import { WEB_UI_LIMITS } from '../../limits.ts';
+import { ApiError, get, put } from '../api.ts';
+import { readAll, type Bytes, base64Of, gzip, utf8Of } from '../data/bytes.ts';
+import { Diff } from '../data/difference.tsx';
 import { hexOf, indentedJson, parseHex } from '../data/forms.ts';
 import { type Unpacked, useUnpacked } from '../data/unpacked.ts';
-import { Shown, useAnswer } from '../parts/answer.tsx';
+import { Loaded, useFetch } from '../parts/answer.tsx';
 import { Form, finish } from '../parts/dialog.tsx';
 import { FileField, TextField } from '../parts/fields.tsx';
 import { sizeText } from '../parts/words.ts';
 
 export function EditData({ path }: { readonly path: string }): VNode {
-  const answer = useAnswer<ZnodeAnswer>('znode', { path });
+  const answer = useFetch<ZnodeResponse>('znode', { path });
   const data = useUnpacked(answer.value ?? {});
-  return <Shown answer={answer}>{(read) => data && <Editor read={read} {...data} />}</Shown>;
+  return <Loaded answer={answer}>{(read) => data && <Editor read={read} {...data} />}</Loaded>;
 }
 
-function Editor({ read, stored, bytes }: Unpacked & { readonly read: ZnodeAnswer }): VNode {
+function Editor({ read, stored, bytes }: Unpacked & { readonly read: ZnodeResponse }): VNode {
   const notation = useMemo(() => notationOf(bytes), [bytes]);
   const [text, setText] = useState(notation.text);
   const [file, setFile] = useState<File>();
@@ -37,18 +37,18 @@ function Editor({ read, stored, bytes }: Unpacked & { readonly read: ZnodeAnswer
       const typed = notation.parse(text);
       return setDraft({ base64: base64Of(bytes === stored ? typed : await gzip(typed)) });
     }
-    if (file.size > PAGE_LIMITS.subtreeBytesMax) {
+    if (file.size > WEB_UI_LIMITS.subtreeBytesMax) {
       throw new Error(`A file of ${sizeText(file.size)} is too large for a znode`);
     }
-    setDraft({ base64: base64Of(await allOf(file)) });
+    setDraft({ base64: base64Of(await readAll(file)) });
   };
   const save = async (): Promise<void> => {
     try {
       await put('data', { path, version, czxid }, draft);
       finish(`Saved ${path}`);
     } catch (error) {
-      if (!(error instanceof CallError && error.status === 409)) throw error;
-      setLatest(await get<ZnodeAnswer>('znode', { path }));
+      if (!(error instanceof ApiError && error.status === 409)) throw error;
+      setLatest(await get<ZnodeResponse>('znode', { path }));
     }
   };
   const back = (): void => {
@@ -92,21 +92,21 @@ function Editor({ read, stored, bytes }: Unpacked & { readonly read: ZnodeAnswer
             Not saved: someone else has changed this znode since you opened it.
           </p>
           <h3>Their change</h3>
-          <Difference before={dataOf(read)} after={dataOf(latest)} />
+          <Diff before={dataOf(read)} after={dataOf(latest)} />
         </>
       )}
       <h3>Your change</h3>
-      <Difference before={dataOf(latest)} after={draft} />
+      <Diff before={dataOf(latest)} after={draft} />
       {breaksJson && (
         <p class="note warn">
-          The new data is no longer valid JSON: {jsonMistake(text) ?? 'not an object or array'}.
+          The new data is no longer valid JSON: {jsonSyntaxError(text) ?? 'not an object or array'}.
         </p>
       )}
     </Form>
   );
 }
 
-function dataOf({ acl: _, ...content }: ZnodeAnswer): Content {
+function dataOf({ acl: _, ...content }: ZnodeResponse): Content {
   return content;
 }
 

@@ -3,26 +3,26 @@ import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import { printable } from '../../../../core/printable.ts';
 import { nameOf } from '../../../../core/tree/path.ts';
-import { jsonMistake } from '../../../../http/json-mistake.ts';
+import { jsonSyntaxError } from '../../../../http/json-mistake.ts';
 import type { Export, ImportPlan } from '../../answers.ts';
-import { PAGE_LIMITS } from '../../limits.ts';
+import { WEB_UI_LIMITS } from '../../limits.ts';
 import { put } from '../api.ts';
 import { download } from '../data/bytes.ts';
-import { Shown, useAnswer } from '../parts/answer.tsx';
+import { Loaded, useFetch } from '../parts/answer.tsx';
 import { closeDialog, Form, finish } from '../parts/dialog.tsx';
 import { FileField } from '../parts/fields.tsx';
 import { PathList } from '../parts/path-list.tsx';
 import { counted, sizeText } from '../parts/words.ts';
 
 export function ExportSubtree({ path }: { readonly path: string }): VNode {
-  const answer = useAnswer<Export>('subtree', { path });
+  const answer = useFetch<Export>('subtree', { path });
   const save = (znodes: Export['znodes']): void => {
     const lines = znodes.map((znode) => JSON.stringify(znode)).join(',\n');
     download(`${nameOf(path) || 'root'}.json`, `{"znodes": [\n${lines}\n]}\n`);
     closeDialog();
   };
   return (
-    <Shown answer={answer}>
+    <Loaded answer={answer}>
       {({ znodes, skipped }) => (
         <Form action="Download" onSubmit={() => save(znodes)}>
           <p>The JSON file will contain {counted(znodes.length, 'znode')}.</p>
@@ -30,7 +30,7 @@ export function ExportSubtree({ path }: { readonly path: string }): VNode {
           <PathList paths={skipped} />
         </Form>
       )}
-    </Shown>
+    </Loaded>
   );
 }
 
@@ -75,7 +75,7 @@ export function ImportSubtree({ path }: { readonly path: string }): VNode {
 
 async function jsonOf(file: File): Promise<unknown> {
   // Allow for indentation, which is not sent. The server enforces the exact limit.
-  if (file.size > 4 * PAGE_LIMITS.subtreeBytesMax) {
+  if (file.size > 4 * WEB_UI_LIMITS.subtreeBytesMax) {
     throw new Error(`A file of ${sizeText(file.size)} is too large: import it in parts`);
   }
   const bytes = await file.arrayBuffer();
@@ -91,6 +91,6 @@ async function jsonOf(file: File): Promise<unknown> {
     if (!/^\s*[{/#]/.test(text)) {
       throw new Error(`The file ${file.name} is not JSON: choose a file created by Export`);
     }
-    throw new Error(`The file ${file.name} has invalid JSON at ${jsonMistake(text)}`);
+    throw new Error(`The file ${file.name} has invalid JSON at ${jsonSyntaxError(text)}`);
   }
 }

@@ -15,10 +15,10 @@ export const PERMISSIONS: readonly (readonly [bit: number, words: string])[] = [
 export function permsText(perms: number): string {
   if ((perms & Perms.all) === Perms.all) return 'all permissions';
   const granted = PERMISSIONS.filter(([bit]) => (perms & bit) !== 0);
-  return granted.map(([, words]) => words).join(', ') || 'no permissions';
+  return granted.map(([, label]) => label).join(', ') || 'no permissions';
 }
 
-export function whoText({ scheme, id }: AclEntry): string {
+export function identityText({ scheme, id }: AclEntry): string {
   if (scheme === 'world') return 'Anyone';
   if (scheme === 'digest' || scheme === 'auth') return printable(`User ${id.split(':', 1)[0]}`);
   return printable(scheme === 'ip' ? `IP address ${id}` : `${scheme}:${id}`);
@@ -28,8 +28,8 @@ export function whoText({ scheme, id }: AclEntry): string {
 export function aclText(acl: readonly AclEntry[]): string {
   const lineOf = (entry: AclEntry): string => {
     const hash = entry.scheme === 'digest' ? (entry.id.split(':')[1] ?? '') : '';
-    const proof = hash.length > 1 ? ` (${hash.slice(0, 4)}…)` : '';
-    return `${whoText(entry)}${proof}: ${permsText(entry.perms)}\n`;
+    const hashPrefix = hash.length > 1 ? ` (${hash.slice(0, 4)}…)` : '';
+    return `${identityText(entry)}${hashPrefix}: ${permsText(entry.perms)}\n`;
   };
   return acl.map(lineOf).join('');
 }

@@ -43,17 +43,17 @@ export async function gunzip(bytes: Bytes): Promise<Bytes | null> {
     },
   });
   try {
-    return await allOf(parts.pipeThrough(new DecompressionStream('gzip')).pipeThrough(limit));
+    return await readAll(parts.pipeThrough(new DecompressionStream('gzip')).pipeThrough(limit));
   } catch {
     return null;
   }
 }
 
 export function gzip(bytes: Bytes): Promise<Bytes> {
-  return allOf(new Blob([bytes]).stream().pipeThrough(new CompressionStream('gzip')));
+  return readAll(new Blob([bytes]).stream().pipeThrough(new CompressionStream('gzip')));
 }
 
-export async function allOf(source: ReadableStream | Blob): Promise<Bytes> {
+export async function readAll(source: ReadableStream | Blob): Promise<Bytes> {
   return new Uint8Array(await new Response(source).arrayBuffer());
 }
 

@@ -19,7 +19,7 @@ interface Part {
   readonly removed?: boolean;
 }
 
-export function Difference({ before, after }: { before: Values; after: Values }): VNode | null {
+export function Diff({ before, after }: { before: Values; after: Values }): VNode | null {
   const from = useUnpacked(before.acl ? { text: aclText(before.acl) } : before)?.bytes;
   const to = useUnpacked(after.acl ? { text: aclText(after.acl) } : after)?.bytes;
   const parts = useMemo(() => from && to && partsOf(...comparable(from, to)), [from, to]);

@@ -2,7 +2,7 @@
 import { textOf } from '../../content.ts';
 import type { Bytes } from './bytes.ts';
 
-const BYTES_A_LINE = 8;
+const BYTES_PER_LINE = 8;
 const DEPTH_MAX = 20;
 const JSON_TOKEN = /"[^"\\]*(?:\\.[^"\\]*)*"|\{\s*\}|\[\s*\]|[{}[\],:]|\s+/g;
 
@@ -36,7 +36,7 @@ export function hexDump(bytes: Bytes): string {
     byte < 32 || byte > 126 ? '·' : String.fromCharCode(byte);
   return linesOf(bytes, (line, at) => {
     const chars = Array.from(line, charOf).join('');
-    return `${at.toString(16).padStart(4, '0')} ${pairsOf(line).padEnd(3 * BYTES_A_LINE)}${chars}`;
+    return `${at.toString(16).padStart(4, '0')} ${pairsOf(line).padEnd(3 * BYTES_PER_LINE)}${chars}`;
   });
 }
 
@@ -63,8 +63,8 @@ export function comparable(before: Bytes, after: Bytes): readonly [string, strin
 
 function linesOf(bytes: Bytes, write: (line: Bytes, at: number) => string): string {
   const lines: string[] = [];
-  for (let at = 0; at < bytes.length; at += BYTES_A_LINE) {
-    lines.push(write(bytes.subarray(at, at + BYTES_A_LINE), at));
+  for (let at = 0; at < bytes.length; at += BYTES_PER_LINE) {
+    lines.push(write(bytes.subarray(at, at + BYTES_PER_LINE), at));
   }
   return lines.join('\n');
 }

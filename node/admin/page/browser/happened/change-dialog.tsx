@@ -2,17 +2,17 @@
 import type { VNode } from 'preact';
 import type { ChangeDetail } from '../../answers.ts';
 import { me, put, refresh } from '../api.ts';
-import { Difference } from '../data/difference.tsx';
-import { Shown, useAnswer } from '../parts/answer.tsx';
+import { Diff } from '../data/difference.tsx';
+import { Loaded, useFetch } from '../parts/answer.tsx';
 import { Form, finish } from '../parts/dialog.tsx';
 import { askForLogin } from '../parts/login.tsx';
-import { Moment } from '../parts/time.tsx';
+import { Timestamp } from '../parts/time.tsx';
 import { counted, sentence } from '../parts/words.ts';
 import { linkTo } from '../route.ts';
 
 export function ChangeDialog({ id, path }: { readonly id: string; readonly path: string }): VNode {
-  const answer = useAnswer<ChangeDetail>('change', { id, path });
-  return <Shown answer={answer}>{(change) => <Detail change={change} />}</Shown>;
+  const answer = useFetch<ChangeDetail>('change', { id, path });
+  return <Loaded answer={answer}>{(change) => <Detail change={change} />}</Loaded>;
 }
 
 function Detail({ change }: { readonly change: ChangeDetail }): VNode {
@@ -42,9 +42,9 @@ function Detail({ change }: { readonly change: ChangeDetail }): VNode {
       onSubmit={undo}
     >
       <p>
-        <Moment timeMs={timeMs} /> <span class="quiet">· by session {session}</span>
+        <Timestamp timeMs={timeMs} /> <span class="quiet">· by session {session}</span>
       </p>
-      <Difference before={before ?? {}} after={after ?? {}} />
+      <Diff before={before ?? {}} after={after ?? {}} />
       <p>
         {sentence(obstacle ?? undoText(change))}{' '}
         {now !== null && <a href={linkTo('tree', path)}>Open the znode</a>}
@@ -58,7 +58,7 @@ function Detail({ change }: { readonly change: ChangeDetail }): VNode {
       {obstacle === null && isSuperseded && (
         <>
           <p class="note warn">The znode has changed again. Undo would apply this change:</p>
-          <Difference before={now ?? {}} after={before ?? {}} />
+          <Diff before={now ?? {}} after={before ?? {}} />
         </>
       )}
     </Form>

@@ -3,7 +3,7 @@ import type { VNode } from 'preact';
 import { printable } from '../../../../core/printable.ts';
 import type { ChangeKind, Changes, PeerEvent } from '../../answers.ts';
 import { eventSerial, newestChange, useLive } from '../live.ts';
-import { type Answer, Shown, useAnswer } from '../parts/answer.tsx';
+import { type FetchResult, Loaded, useFetch } from '../parts/answer.tsx';
 import { openDialog } from '../parts/dialog.tsx';
 import { Freshness } from '../parts/freshness.tsx';
 import { RowList } from '../parts/row-list.tsx';
@@ -28,9 +28,9 @@ const EVENTS: Readonly<Record<PeerEvent['kind'], Label>> = {
   warning: ['Warning', 'warn'],
 };
 
-export function HappenedView({ path }: { readonly path: string }): VNode {
+export function HistoryView({ path }: { readonly path: string }): VNode {
   useLive(path);
-  const answer = useAnswer<Changes>('changes', { path });
+  const answer = useFetch<Changes>('changes', { path });
   const newest = newestChange.value;
   const isMissing = answer.value?.changes.every(({ id }) => id !== newest) === true;
   return (
@@ -40,7 +40,7 @@ export function HappenedView({ path }: { readonly path: string }): VNode {
           History{path !== '/' && ' of '}
           {path !== '/' && <a href={linkTo('tree', path)}>{printable(path)}</a>}
         </h1>
-        <Freshness hasNews={newest !== null && isMissing} />
+        <Freshness isStale={newest !== null && isMissing} />
       </div>
       <div class="halves">
         <ChangesCard answer={answer} />
@@ -50,15 +50,15 @@ export function HappenedView({ path }: { readonly path: string }): VNode {
   );
 }
 
-function ChangesCard({ answer }: { readonly answer: Answer<Changes> }): VNode {
+function ChangesCard({ answer }: { readonly answer: FetchResult<Changes> }): VNode {
   const { changes = [], hasMore } = answer.value ?? {};
   const rows = changes.map(({ id, kind, path, timeMs }, index) => {
-    const [word, tone] = CHANGES[kind];
-    const open = (): void => openDialog(`${word}: ${path}`, <ChangeDialog id={id} path={path} />);
+    const [label, tone] = CHANGES[kind];
+    const open = (): void => openDialog(`${label}: ${path}`, <ChangeDialog id={id} path={path} />);
     return (
       <li key={id}>
         <button type="button" tabIndex={index === 0 ? 0 : -1} onClick={open}>
-          <span class={`pill ${tone}`}>{word}</span>
+          <span class={`pill ${tone}`}>{label}</span>
           <span class="name">{printable(path)}</span>
           <span class="quiet age">
             <Ago timeMs={timeMs} />
@@ -70,7 +70,7 @@ function ChangesCard({ answer }: { readonly answer: Answer<Changes> }): VNode {
   return (
     <section class="card" aria-label="Recent changes">
       <h2>Recent changes</h2>
-      <Shown answer={answer}>
+      <Loaded answer={answer}>
         {() =>
           rows.length === 0 ? (
             <p class="empty">No recent changes that you have permission to see.</p>
@@ -81,19 +81,19 @@ function ChangesCard({ answer }: { readonly answer: Answer<Changes> }): VNode {
             </>
           )
         }
-      </Shown>
+      </Loaded>
       {hasMore && <p class="quiet">For older changes, open a znode and select History.</p>}
     </section>
   );
 }
 
 function EventsCard(): VNode {
-  const answer = useAnswer<{ events: PeerEvent[] }>('events', {}, eventSerial.value);
+  const answer = useFetch<{ events: PeerEvent[] }>('events', {}, eventSerial.value);
   return (
     <section class="card" aria-label="Faults, elections and warnings">
       <h2>Faults, elections and warnings</h2>
       <p class="quiet">Recorded by this server since it started.</p>
-      <Shown answer={answer}>
+      <Loaded answer={answer}>
         {({ events }) => (
           <ul class="rows">
             {events.map(({ timeMs, kind, text, count }) => (
@@ -111,7 +111,7 @@ function EventsCard(): VNode {
             ))}
           </ul>
         )}
-      </Shown>
+      </Loaded>
     </section>
   );
 }

@@ -6,11 +6,11 @@ import type { VNode } from 'preact';
 import { refresh } from '../api.ts';
 import { boards, liveZnode, outage } from '../live.ts';
 
-export function Freshness({ hasNews }: { readonly hasNews: boolean }): VNode {
+export function Freshness({ isStale }: { readonly isStale: boolean }): VNode {
   const isLive = liveZnode.value !== null && outage.value === null;
   return (
     <span class="freshness" aria-live="polite">
-      {hasNews ? (
+      {isStale ? (
         <button type="button" class="news" onClick={refresh}>
           Show changes
         </button>
@@ -21,7 +21,7 @@ export function Freshness({ hasNews }: { readonly hasNews: boolean }): VNode {
   );
 }
 
-export function OldTreeNote(): VNode | null {
+export function StaleTreeWarning(): VNode | null {
   if ((boards.value?.tree ?? 'current') === 'current') return null;
   return (
     <p class="note warn" role="status">

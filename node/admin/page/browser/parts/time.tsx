@@ -9,7 +9,7 @@ export function Ago({ timeMs }: { readonly timeMs: number }): VNode {
   return <time title={localTime(timeMs)}>{text}</time>;
 }
 
-export function Moment({ timeMs }: { readonly timeMs: number }): VNode {
+export function Timestamp({ timeMs }: { readonly timeMs: number }): VNode {
   return (
     <>
       <Ago timeMs={timeMs} /> <span class="quiet">· {localTime(timeMs)}</span>

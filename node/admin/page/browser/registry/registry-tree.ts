@@ -15,7 +15,7 @@ export interface Branch {
   readonly shown: readonly Branch[];
 }
 
-const TOP = '/ISoS';
+const REGISTRY_ROOT = '/ISoS';
 
 export class RegistryTree {
   private readonly root = new Map<string, Entry>();
@@ -34,13 +34,13 @@ export class RegistryTree {
   }
 
   get isHidden(): boolean {
-    return this.root.get(nameOf(TOP))?.isHidden === true;
+    return this.root.get(nameOf(REGISTRY_ROOT))?.isHidden === true;
   }
 
   /** The number of systems, CES, services and instances. */
   counts(): number[] {
     const counts: number[] = [];
-    let level = [...(this.below(TOP)?.values() ?? [])];
+    let level = [...(this.below(REGISTRY_ROOT)?.values() ?? [])];
     for (; level.length > 0; level = level.flatMap(({ below }) => [...below.values()])) {
       counts.push(level.length);
     }
@@ -49,11 +49,11 @@ export class RegistryTree {
 
   /** The first `limit` leaves, sorted by name, whose path or endpoint contains `text`. */
   select(text: string, limit: number): { systems: Branch[]; hasMore: boolean } {
-    const needle = text.toLowerCase();
+    const query = text.toLowerCase();
     let found = 0;
-    const isTaken = ({ path, instance }: Entry): boolean => {
-      const words = `${path.slice(TOP.length)} ${instance?.endpoint ?? ''}`;
-      if (!words.toLowerCase().includes(needle)) return false;
+    const isSelected = ({ path, instance }: Entry): boolean => {
+      const searchable = `${path.slice(REGISTRY_ROOT.length)} ${instance?.endpoint ?? ''}`;
+      if (!searchable.toLowerCase().includes(query)) return false;
       found += 1;
       return found <= limit;
     };
@@ -63,11 +63,11 @@ export class RegistryTree {
         .flatMap((entry) => {
           if (found > limit) return [];
           const shown = branchesOf(entry.below);
-          return (entry.below.size === 0 ? isTaken(entry) : shown.length > 0)
+          return (entry.below.size === 0 ? isSelected(entry) : shown.length > 0)
             ? { entry, shown }
             : [];
         });
-    const systems = branchesOf(this.below(TOP) ?? new Map());
+    const systems = branchesOf(this.below(REGISTRY_ROOT) ?? new Map());
     return { systems, hasMore: found > limit };
   }
 

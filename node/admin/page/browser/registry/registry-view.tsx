@@ -3,24 +3,24 @@ import type { VNode } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import { printable } from '../../../../core/printable.ts';
 import { nameOf } from '../../../../core/tree/path.ts';
-import { PAGE_LIMITS } from '../../limits.ts';
+import { WEB_UI_LIMITS } from '../../limits.ts';
 import { VERBATIM } from '../parts/fields.tsx';
 import { counted, sentence } from '../parts/words.ts';
 import { linkTo } from '../route.ts';
-import { follow } from '../stream.ts';
+import { subscribe } from '../stream.ts';
 import { type Branch, type Entry, RegistryTree } from './registry-tree.ts';
 
 /** An idle stream sends a heartbeat every 15 seconds. */
-const SILENCE_MS = 35_000;
+const IDLE_TIMEOUT_MS = 35_000;
 
 /** The label of each level, and the badge for an entry without children. */
 const LEVELS = [
-  { kind: 'System', lack: 'incomplete: no CES', tone: 'warn' },
-  { kind: 'CES', lack: 'incomplete: no service', tone: 'warn' },
-  { kind: 'Service', lack: 'no instances', tone: 'bad' },
+  { kind: 'System', emptyLabel: 'incomplete: no CES', tone: 'warn' },
+  { kind: 'CES', emptyLabel: 'incomplete: no service', tone: 'warn' },
+  { kind: 'Service', emptyLabel: 'no instances', tone: 'bad' },
 ];
 
-interface Heard {
+interface RegistryState {
   readonly tree?: RegistryTree | undefined;
   readonly problem?: string;
 }
@@ -28,7 +28,7 @@ interface Heard {
 export function RegistryView(): VNode {
   const { tree, problem } = useRegistry();
   const [text, setText] = useState('');
-  const [limit, setLimit] = useState<number>(PAGE_LIMITS.rowsMax);
+  const [limit, setLimit] = useState<number>(WEB_UI_LIMITS.rowsMax);
   const [systemCount = 0, , services = 0, instances = 0] = tree?.counts() ?? [];
   const { systems = [], hasMore } = tree?.select(text, limit) ?? {};
   const counts = [
@@ -68,7 +68,7 @@ export function RegistryView(): VNode {
         ))}
       </div>
       {hasMore && (
-        <button type="button" onClick={() => setLimit(limit + PAGE_LIMITS.rowsMax)}>
+        <button type="button" onClick={() => setLimit(limit + WEB_UI_LIMITS.rowsMax)}>
           Show more
         </button>
       )}
@@ -76,21 +76,21 @@ export function RegistryView(): VNode {
   );
 }
 
-function useRegistry(): Heard {
-  const [heard, setHeard] = useState<Heard>({});
+function useRegistry(): RegistryState {
+  const [state, setState] = useState<RegistryState>({});
   useEffect(() => {
-    return follow(() => {
+    return subscribe(() => {
       let tree: RegistryTree | undefined;
       const onEvent = (name: string, json: string): void => {
         if (name === 'tree') tree = new RegistryTree(JSON.parse(json));
         else for (const change of JSON.parse(json)) tree?.apply(change);
-        setHeard({ tree });
+        setState({ tree });
       };
-      const onLost = (problem: string): void => setHeard({ tree, problem });
-      return { call: 'registry', query: {}, silenceMs: SILENCE_MS, onEvent, onLost };
+      const onLost = (problem: string): void => setState({ tree, problem });
+      return { call: 'registry', query: {}, idleTimeoutMs: IDLE_TIMEOUT_MS, onEvent, onLost };
     });
   }, []);
-  return heard;
+  return state;
 }
 
 function emptyText(tree: RegistryTree | undefined): string {
@@ -109,7 +109,7 @@ function Element({ entry, shown, depth }: Branch & { readonly depth: number }): 
         <span class="quiet">{level.kind}</span>
         <Name entry={entry} />
         {entry.below.size === 0 && !entry.isHidden && (
-          <span class={`pill ${level.tone}`}>{level.lack}</span>
+          <span class={`pill ${level.tone}`}>{level.emptyLabel}</span>
         )}
       </div>
       {shown.length > 0 && (

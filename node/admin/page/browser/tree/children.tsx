@@ -2,16 +2,16 @@
 import type { VNode } from 'preact';
 import { Perms } from '../../../../core/tree/acl/acl.ts';
 import { nameOf } from '../../../../core/tree/path.ts';
-import type { Children, ZnodeAnswer } from '../../answers.ts';
+import type { Children, ZnodeResponse } from '../../answers.ts';
 import { AddChild } from '../changing/add-child.tsx';
-import { type Answer, Shown } from '../parts/answer.tsx';
+import { type FetchResult, Loaded } from '../parts/answer.tsx';
 import { ChangeButton } from '../parts/login.tsx';
 import { counted } from '../parts/words.ts';
 import { ZnodeRows } from './rows.tsx';
 
 interface Props {
-  readonly znode: ZnodeAnswer;
-  readonly answer: Answer<Children>;
+  readonly znode: ZnodeResponse;
+  readonly answer: FetchResult<Children>;
   readonly pages: readonly string[];
   readonly onPages: (pages: readonly string[]) => void;
 }
@@ -34,9 +34,9 @@ export function ChildrenCard({ znode, answer, pages, onPages }: Props): VNode {
           />
         )}
       </div>
-      <Shown answer={answer}>
+      <Loaded answer={answer}>
         {() => rows.length > 0 && <ZnodeRows key={rows[0]?.path} rows={rows} labelOf={nameOf} />}
-      </Shown>
+      </Loaded>
       {(hasMore || pages.length > 0) && (
         <div class="bar">
           <button

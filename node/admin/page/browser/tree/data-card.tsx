@@ -4,7 +4,7 @@ import { useMemo, useState } from 'preact/hooks';
 import { printableLines } from '../../../../core/printable.ts';
 import { Perms } from '../../../../core/tree/acl/acl.ts';
 import { nameOf } from '../../../../core/tree/path.ts';
-import type { ZnodeAnswer } from '../../answers.ts';
+import type { ZnodeResponse } from '../../answers.ts';
 import { textOf } from '../../content.ts';
 import { EditData } from '../changing/edit-data.tsx';
 import { type Bytes, download } from '../data/bytes.ts';
@@ -16,7 +16,7 @@ import { sizeText } from '../parts/words.ts';
 /** Larger text takes seconds to render on a phone. */
 const SHOWN_CHARS_MAX = 200_000;
 
-export function DataCard({ znode }: { readonly znode: ZnodeAnswer }): VNode {
+export function DataCard({ znode }: { readonly znode: ZnodeResponse }): VNode {
   const { path, perms } = znode;
   const data = useUnpacked(znode);
   const isEmpty = data?.stored.length === 0;
@@ -37,23 +37,23 @@ export function DataCard({ znode }: { readonly znode: ZnodeAnswer }): VNode {
 }
 
 function Data({ stored, bytes, name }: Unpacked & { readonly name: string }): VNode {
-  const forms = useMemo(() => formsOf(bytes), [bytes]);
+  const formats = useMemo(() => formatsOf(bytes), [bytes]);
   const [chosen, choose] = useState('');
-  const [form, text = ''] = forms.find(([each]) => each === chosen) ?? forms[0] ?? [];
+  const [format, text = ''] = formats.find(([each]) => each === chosen) ?? formats[0] ?? [];
   return (
     <>
-      <pre class={form === 'Hex' ? 'hex' : ''}>
+      <pre class={format === 'Hex' ? 'hex' : ''}>
         {printableLines(text.slice(0, SHOWN_CHARS_MAX))}
       </pre>
       {text.length > SHOWN_CHARS_MAX && <p class="quiet">Download the data to see the rest.</p>}
       {bytes !== stored && <p class="quiet">Stored as gzip, shown decompressed.</p>}
       <div class="bar wraps">
         <span class="choice">
-          {forms.map(([each]) => (
+          {formats.map(([each]) => (
             <button
               key={each}
               type="button"
-              aria-pressed={each === form}
+              aria-pressed={each === format}
               onClick={() => choose(each)}
             >
               {each}
@@ -69,11 +69,11 @@ function Data({ stored, bytes, name }: Unpacked & { readonly name: string }): VN
 }
 
 /** Most readable format first. */
-function formsOf(bytes: Bytes): [form: string, text: string][] {
-  const forms: [string, string][] = [['Hex', hexDump(bytes.subarray(0, SHOWN_CHARS_MAX / 4))]];
+function formatsOf(bytes: Bytes): [form: string, text: string][] {
+  const formats: [string, string][] = [['Hex', hexDump(bytes.subarray(0, SHOWN_CHARS_MAX / 4))]];
   const text = textOf(bytes);
-  if (text === null) return forms;
-  forms.unshift(['Text', text]);
+  if (text === null) return formats;
+  formats.unshift(['Text', text]);
   const json = indentedJson(text);
-  return json === null ? forms : [['JSON', json], ...forms];
+  return json === null ? formats : [['JSON', json], ...formats];
 }

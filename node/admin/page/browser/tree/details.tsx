@@ -2,18 +2,18 @@
 import type { VNode } from 'preact';
 import { durationText } from '../../../../core/boards/board-words.ts';
 import { Perms } from '../../../../core/tree/acl/acl.ts';
-import type { ZnodeAnswer } from '../../answers.ts';
+import type { ZnodeResponse } from '../../answers.ts';
 import { me } from '../api.ts';
 import { DeleteSubtree } from '../changing/delete.tsx';
 import { EditAcl } from '../changing/edit-acl.tsx';
 import { ExportSubtree, ImportSubtree } from '../changing/transfer.tsx';
-import { permsText, whoText } from '../data/acl-words.ts';
+import { permsText, identityText } from '../data/acl-words.ts';
 import { openDialog } from '../parts/dialog.tsx';
 import { ChangeButton } from '../parts/login.tsx';
-import { Moment } from '../parts/time.tsx';
+import { Timestamp } from '../parts/time.tsx';
 import { linkTo } from '../route.ts';
 
-export function AccessCard({ znode }: { readonly znode: ZnodeAnswer }): VNode {
+export function AccessCard({ znode }: { readonly znode: ZnodeResponse }): VNode {
   const { path, acl, perms } = znode;
   const { user, isWritable } = me.value;
   return (
@@ -30,7 +30,7 @@ export function AccessCard({ znode }: { readonly znode: ZnodeAnswer }): VNode {
       <dl>
         {acl.map((entry) => (
           <>
-            <dt>{whoText(entry)}</dt>
+            <dt>{identityText(entry)}</dt>
             <dd>{permsText(entry.perms)}</dd>
           </>
         ))}
@@ -49,7 +49,7 @@ export function AccessCard({ znode }: { readonly znode: ZnodeAnswer }): VNode {
   );
 }
 
-export function DetailsCard({ znode }: { readonly znode: ZnodeAnswer }): VNode {
+export function DetailsCard({ znode }: { readonly znode: ZnodeResponse }): VNode {
   const { path, ctime, mtime, mzxid, version, parentPerms } = znode;
   return (
     <section class="card" aria-label="Details">
@@ -61,9 +61,9 @@ export function DetailsCard({ znode }: { readonly znode: ZnodeAnswer }): VNode {
         <dt>Type</dt>
         <dd>{kindText(znode)}</dd>
         <dt>Created</dt>
-        <dd>{ctime === 0 ? 'with the ensemble' : <Moment timeMs={ctime} />}</dd>
+        <dd>{ctime === 0 ? 'with the ensemble' : <Timestamp timeMs={ctime} />}</dd>
         <dt>Modified</dt>
-        <dd>{mtime === 0 || version === 0 ? 'never' : <Moment timeMs={mtime} />}</dd>
+        <dd>{mtime === 0 || version === 0 ? 'never' : <Timestamp timeMs={mtime} />}</dd>
         <dt>Version</dt>
         <dd>
           {version} <span class="quiet">· zxid {mzxid}</span>
@@ -95,7 +95,7 @@ export function DetailsCard({ znode }: { readonly znode: ZnodeAnswer }): VNode {
   );
 }
 
-function kindText({ owner, session, ttlMs }: ZnodeAnswer): string {
+function kindText({ owner, session, ttlMs }: ZnodeResponse): string {
   return {
     none: 'Persistent',
     session: `Ephemeral (session ${session})`,

@@ -4,9 +4,9 @@ import { useLayoutEffect, useState } from 'preact/hooks';
 import { printable } from '../../../../core/printable.ts';
 import { validatePath } from '../../../../core/tree/path.ts';
 import type { Rows } from '../../answers.ts';
-import { Shown, useAnswer } from '../parts/answer.tsx';
+import { Loaded, useFetch } from '../parts/answer.tsx';
 import { VERBATIM } from '../parts/fields.tsx';
-import { OldTreeNote } from '../parts/freshness.tsx';
+import { StaleTreeWarning } from '../parts/freshness.tsx';
 import { counted } from '../parts/words.ts';
 import { linkTo } from '../route.ts';
 import { ZnodeRows } from './rows.tsx';
@@ -39,16 +39,16 @@ export function SearchBox({ path, search }: Props): VNode {
 }
 
 export function SearchResults({ path, search }: Props): VNode {
-  const answer = useAnswer<Rows>('search', { path, text: search });
+  const answer = useFetch<Rows>('search', { path, text: search });
   return (
     <section class="card" aria-label="Search results">
       {validatePath(search, false) === null && (
         <a href={linkTo('tree', search)}>Go to {printable(search)}</a>
       )}
-      <Shown answer={answer}>
+      <Loaded answer={answer}>
         {({ rows, hasMore }) => (
           <>
-            <OldTreeNote />
+            <StaleTreeWarning />
             <div class="bar">
               <h2>
                 {hasMore && 'First '}
@@ -63,7 +63,7 @@ export function SearchResults({ path, search }: Props): VNode {
             )}
           </>
         )}
-      </Shown>
+      </Loaded>
     </section>
   );
 }

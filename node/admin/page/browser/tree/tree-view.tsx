@@ -3,10 +3,10 @@ import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import { printable } from '../../../../core/printable.ts';
 import { nameOf } from '../../../../core/tree/path.ts';
-import type { Children, LiveZnode, ZnodeAnswer } from '../../answers.ts';
+import type { Children, LiveZnode, ZnodeResponse } from '../../answers.ts';
 import { changedPaths, liveZnode, useLive } from '../live.ts';
-import { type Answer, Shown, useAnswer } from '../parts/answer.tsx';
-import { Freshness, OldTreeNote } from '../parts/freshness.tsx';
+import { type FetchResult, Loaded, useFetch } from '../parts/answer.tsx';
+import { Freshness, StaleTreeWarning } from '../parts/freshness.tsx';
 import { linkTo, route } from '../route.ts';
 import { ChildrenCard } from './children.tsx';
 import { DataCard } from './data-card.tsx';
@@ -20,24 +20,24 @@ export function TreeView({ path }: { readonly path: string }): VNode {
   /** Pagination cursors: the last name on each previous page of children. */
   const [pages, setPages] = useState<readonly string[]>([]);
   // Refetch when read permission is lost, to remove the content from the screen immediately.
-  const znode = useAnswer<ZnodeAnswer>('znode', { path }, live === 'forbidden');
+  const znode = useFetch<ZnodeResponse>('znode', { path }, live === 'forbidden');
   const query = { path, after: pages.at(-1) ?? '' };
-  const children = useAnswer<Children>('children', query, live === 'forbidden');
-  const hasNews = changedPaths.value.length > 0 || isOutdated(live, znode, children);
+  const children = useFetch<Children>('children', query, live === 'forbidden');
+  const isStale = changedPaths.value.length > 0 || isOutdated(live, znode, children);
   return (
     <>
       <div class="bar">
-        <Crumbs path={path} />
-        <Freshness hasNews={hasNews} />
+        <Breadcrumbs path={path} />
+        <Freshness isStale={isStale} />
       </div>
       <SearchBox path={path} search={search} />
       {search !== '' ? (
         <SearchResults key={search} path={path} search={search} />
       ) : (
-        <Shown answer={znode}>
+        <Loaded answer={znode}>
           {(value) => (
             <>
-              <OldTreeNote />
+              <StaleTreeWarning />
               <div class="columns">
                 <ChildrenCard znode={value} answer={children} pages={pages} onPages={setPages} />
                 <div class="stack">
@@ -48,7 +48,7 @@ export function TreeView({ path }: { readonly path: string }): VNode {
               </div>
             </>
           )}
-        </Shown>
+        </Loaded>
       )}
       {znode.error?.status === 404 && <a href={linkTo('happened', path)}>Show its history</a>}
     </>
@@ -57,8 +57,8 @@ export function TreeView({ path }: { readonly path: string }): VNode {
 
 function isOutdated(
   live: LiveZnode | null,
-  { value, error }: Answer<ZnodeAnswer>,
-  children: Answer<Children>,
+  { value, error }: FetchResult<ZnodeResponse>,
+  children: FetchResult<Children>,
 ): boolean {
   if (live === null) return false;
   if (typeof live === 'string') return value !== undefined;
@@ -67,7 +67,7 @@ function isOutdated(
   return live.mzxid !== value.mzxid || live.aversion !== value.aversion || live.pzxid !== pzxid;
 }
 
-function Crumbs({ path }: { readonly path: string }): VNode {
+function Breadcrumbs({ path }: { readonly path: string }): VNode {
   if (path === '/') return <h1 class="crumbs">Root</h1>;
   const ancestors = Array.from(path.matchAll(/\//g), ({ index }) => path.slice(0, index) || '/');
   return (
