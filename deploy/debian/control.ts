@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto';
 import fs from 'node:fs';
 import { NODE_VERSION } from './architectures.ts';
 import { inCheckout } from './checkout.ts';
-import { type PackageTarget, MAINTAINER } from './edition.ts';
+import { MAINTAINER, type PackageTarget } from './package-target.ts';
 import { EXECUTABLE, type Staging } from './staging.ts';
 
 /** Every Debian system with apt and systemd has these, so `dpkg -i` needs no network. */

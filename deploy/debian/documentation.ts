@@ -4,8 +4,8 @@ import { commandLine } from '../../node/cli/command-line.ts';
 import { NODE_VERSION } from './architectures.ts';
 import { bashCompletion } from './bash-completion.ts';
 import { checkoutText, inCheckout } from './checkout.ts';
-import { type PackageTarget, MAINTAINER } from './edition.ts';
 import { manPage } from './man-page.ts';
+import { MAINTAINER, type PackageTarget } from './package-target.ts';
 import type { Staging } from './staging.ts';
 
 const DOC = 'usr/share/doc/picket';

@@ -2,7 +2,7 @@
 import type { Command } from 'commander';
 import { exitCodeTable } from '../../node/runtime/exit-codes.ts';
 import { allCommands, type NamedCommand } from './command-tree.ts';
-import type { PackageTarget } from './edition.ts';
+import type { PackageTarget } from './package-target.ts';
 
 const SERVICES = {
   'picket.service': 'the server; "systemctl status picket" shows its state',

@@ -2,7 +2,7 @@
 import fs from 'node:fs';
 import { ARCHITECTURES } from './architectures.ts';
 import { checkoutText, inCheckout } from './checkout.ts';
-import type { PackageTarget } from './edition.ts';
+import type { PackageTarget } from './package-target.ts';
 import { EXECUTABLE, type Staging } from './staging.ts';
 import { strip } from './tools.ts';
 

@@ -10,7 +10,11 @@ import type { Timers } from '../../node/core/clock.ts';
 import type { Log } from '../../node/core/log-sink.ts';
 import type { DatagramPort, Network } from '../../node/net/network.ts';
 import { encodeGasp } from '../../node/net/peer/gasp-port.ts';
-import { IncarnationTracker, type IncarnationReport, type Incarnation } from './last-words.ts';
+import {
+  type Incarnation,
+  type IncarnationReport,
+  IncarnationTracker,
+} from './incarnation-tracker.ts';
 
 export interface AnnouncerOptions {
   readonly config: Pick<PeerConfig, 'sid' | 'servers'>;
@@ -92,7 +96,9 @@ export class Announcer {
     }
     // Log after the datagrams are sent, because a slow log reader can block the process.
     timers.afterIteration(() => {
-      log.warn(`sent a dying gasp for server ${incarnation.sid}: ${reason}`, { run: incarnation.boot });
+      log.warn(`sent a dying gasp for server ${incarnation.sid}: ${reason}`, {
+        run: incarnation.boot,
+      });
     });
   }
 }

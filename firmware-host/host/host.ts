@@ -16,9 +16,9 @@ import { lockOwner } from '../../node/log/lock/lock-file.ts';
 import type { Network } from '../../node/net/network.ts';
 import { systemNetwork } from '../../node/net/system-network.ts';
 import { Announcer } from './announcer.ts';
-import { ManagedServer } from './board-peer.ts';
-import { acquireHostLock } from './host-place.ts';
-import type { HostContext, HostComponent } from './part.ts';
+import type { HostComponent, HostContext } from './component.ts';
+import { acquireHostLock } from './host-lock.ts';
+import { ManagedServer } from './local-server.ts';
 import { PeerStarter } from './peer-starter.ts';
 import { WatchedProcess } from './watched-process.ts';
 

@@ -2,7 +2,7 @@
 import type { Timers } from '../../node/core/clock.ts';
 import type { RelayOutput } from './output.ts';
 import { RelayError } from './relay.ts';
-import { type SerialExchange, withSerialDevice } from './serial-talk.ts';
+import { type SerialExchange, withSerialDevice } from './serial-exchange.ts';
 
 /** Add the relay number to these opcodes. */
 const ON = 0x64;

@@ -4,7 +4,7 @@
  */
 import type { Timers } from '../../node/core/clock.ts';
 import type { RelayOutput } from './output.ts';
-import { withSerialDevice } from './serial-talk.ts';
+import { withSerialDevice } from './serial-exchange.ts';
 
 const START = 0xa0;
 /** The bytes take 4 ms, then the contacts move. An immediate next command could be lost. */

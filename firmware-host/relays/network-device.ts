@@ -2,8 +2,8 @@
 import type { NetworkAccess } from '../../node/config/keys/power-line.ts';
 import { readSecret } from '../../node/config/secret-file.ts';
 import type { Timers } from '../../node/core/clock.ts';
+import { reasonOf } from './device-response.ts';
 import { DigestLogin } from './digest-login.ts';
-import { reasonOf } from './fields.ts';
 import { RelayError } from './relay.ts';
 
 export interface NetworkDevice {

@@ -1,9 +1,9 @@
 /** Driver for Numato USB modules with 1 to 64 relays: text commands, each followed by a prompt. */
 import type { Timers } from '../../node/core/clock.ts';
-import { sanitized } from './fields.ts';
+import { sanitized } from './device-response.ts';
 import type { RelayOutput } from './output.ts';
 import { RelayError } from './relay.ts';
-import { type SerialExchange, withSerialDevice } from './serial-talk.ts';
+import { type SerialExchange, withSerialDevice } from './serial-exchange.ts';
 
 export function numatoOutput(port: string, relay: string, timers: Timers): RelayOutput {
   const name = `relay ${relay} of the Numato at ${port}`;

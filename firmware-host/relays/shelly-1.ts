@@ -1,7 +1,7 @@
 /** Driver for generation 1 Shelly devices, over HTTP. With `timer`, the device reverts itself. */
-import { withDeviceLock } from '../serial/turns.ts';
-import { fieldOf } from './fields.ts';
-import { requestOverHttp } from './http-question.ts';
+import { withDeviceLock } from '../serial/device-queue.ts';
+import { fieldOf } from './device-response.ts';
+import { requestOverHttp } from './http-request.ts';
 import type { NetworkDevice } from './network-device.ts';
 import type { RelayOutput } from './output.ts';
 import { RelayError } from './relay.ts';

@@ -3,11 +3,11 @@
  * `toggle_after`, the device reverts by itself.
  */
 import { randomBytes } from 'node:crypto';
-import { withDeviceLock } from '../serial/turns.ts';
-import { fieldOf, parsed, sanitized } from './fields.ts';
-import { requestOverHttp } from './http-question.ts';
-import { requestOverMqtt } from './mqtt-question.ts';
-import { type NetworkDevice, deviceAddress } from './network-device.ts';
+import { withDeviceLock } from '../serial/device-queue.ts';
+import { fieldOf, parsed, sanitized } from './device-response.ts';
+import { requestOverHttp } from './http-request.ts';
+import { requestOverMqtt } from './mqtt-request.ts';
+import { deviceAddress, type NetworkDevice } from './network-device.ts';
 import type { RelayOutput } from './output.ts';
 import { RelayError } from './relay.ts';
 
@@ -35,8 +35,10 @@ export function shellyOutput(device: NetworkDevice, relay: number): RelayOutput 
   return {
     name,
     hasTimer: true,
-    read: () => withDeviceLock(deviceAddress(device), device.timers, async () => (await status()).isOn),
-    set: (isOn, forMs) => withDeviceLock(deviceAddress(device), device.timers, () => set(isOn, forMs)),
+    read: () =>
+      withDeviceLock(deviceAddress(device), device.timers, async () => (await status()).isOn),
+    set: (isOn, forMs) =>
+      withDeviceLock(deviceAddress(device), device.timers, () => set(isOn, forMs)),
   };
 }
 

@@ -2,11 +2,11 @@
  * Driver for Tasmota plugs and relays, over MQTT or HTTP. `TimedPower` (Tasmota 13.4 and later)
  * switches immediately and reverts on a timer in the device.
  */
-import { withDeviceLock } from '../serial/turns.ts';
-import { fieldOf, parsed, sanitized } from './fields.ts';
-import { requestOverHttp } from './http-question.ts';
-import { requestOverMqtt } from './mqtt-question.ts';
-import { type NetworkDevice, deviceAddress } from './network-device.ts';
+import { withDeviceLock } from '../serial/device-queue.ts';
+import { fieldOf, parsed, sanitized } from './device-response.ts';
+import { requestOverHttp } from './http-request.ts';
+import { requestOverMqtt } from './mqtt-request.ts';
+import { deviceAddress, type NetworkDevice } from './network-device.ts';
 import type { RelayOutput } from './output.ts';
 import { RelayError } from './relay.ts';
 
@@ -20,7 +20,11 @@ export function tasmotaOutput(device: NetworkDevice, relay: number): RelayOutput
       `${name} does not support ${command}; update it to Tasmota 13.4 or later`,
     );
   };
-  const sendCommand = async (command: string, argument: string, wanted?: boolean): Promise<boolean> => {
+  const sendCommand = async (
+    command: string,
+    argument: string,
+    wanted?: boolean,
+  ): Promise<boolean> => {
     const answer = await ask(device, `${command}${relay}`, argument, (json) => {
       const state = stateIn(json, relay);
       // Over MQTT, responses to other clients arrive too: accept only one with the requested state.
@@ -53,9 +57,11 @@ export function tasmotaOutput(device: NetworkDevice, relay: number): RelayOutput
   return {
     name,
     hasTimer: true,
-    read: () => withDeviceLock(deviceAddress(device), device.timers, () => sendCommand('Power', '')),
+    read: () =>
+      withDeviceLock(deviceAddress(device), device.timers, () => sendCommand('Power', '')),
     checkOff: () => withDeviceLock(deviceAddress(device), device.timers, checkOff),
-    set: (isOn, forMs) => withDeviceLock(deviceAddress(device), device.timers, () => set(isOn, forMs)),
+    set: (isOn, forMs) =>
+      withDeviceLock(deviceAddress(device), device.timers, () => set(isOn, forMs)),
   };
 }
 
@@ -90,7 +96,9 @@ async function ask<Answer>(
   const answer = answerIn(json);
   if (answer !== undefined) return answer;
   const excerpt = sanitized(JSON.stringify(json));
-  throw new RelayError(`${device.url} responded ${excerpt}; check the password and the relay number`);
+  throw new RelayError(
+    `${device.url} responded ${excerpt}; check the password and the relay number`,
+  );
 }
 
 /** Returns undefined if the message is not about this relay. */

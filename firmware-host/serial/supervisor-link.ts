@@ -7,7 +7,7 @@
  */
 import type { Cancel, Timers } from '../../node/core/clock.ts';
 import type { Log } from '../../node/core/log-sink.ts';
-import { PowerLossDetector } from './fall-watch.ts';
+import { withDeviceLock } from './device-queue.ts';
 import { encodeFrame, FrameReader } from './frames.ts';
 import {
   type BoardPower,
@@ -15,15 +15,15 @@ import {
   encodeCommand,
   encodeHello,
   type PowerLossMessage,
-  type SupervisorRefusal,
   readMessage,
-  type SupervisorStatus,
   type SupervisorMessage,
+  type SupervisorRefusal,
+  type SupervisorStatus,
 } from './messages.ts';
+import { PowerLossDetector } from './power-loss-detector.ts';
 import { RelayError } from './relay-error.ts';
 import { type PortSource, SerialLine } from './serial-line.ts';
 import { later } from './supervisor-clock.ts';
-import { withDeviceLock } from './turns.ts';
 
 const BAUD_RATE = 115_200;
 const HELLO_MS = 500;
@@ -253,7 +253,8 @@ export class SupervisorLink {
     const isAnswer = to === options.sid && seq === hello.seq;
     if (to === options.sid && seq !== 0) this.answeredMs = receivedAtMs;
     const isFresh = isAnswer && receivedAtMs - hello.atMs < FRESH_MS;
-    for (const board of this.detector.status(status, receivedAtMs, isFresh)) options.onPowerLoss(board);
+    for (const board of this.detector.status(status, receivedAtMs, isFresh))
+      options.onPowerLoss(board);
     // The status may be stale; the response to the next hello decides.
     if (this.detector.clock?.boot !== boot) return;
     this.known = { boot, errors, boards };

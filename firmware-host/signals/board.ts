@@ -22,7 +22,7 @@ import { findMains } from './sources/mains.ts';
 import { findMemory } from './sources/memory.ts';
 import { findPeerTime, type LongestMs } from './sources/peer-time.ts';
 import { findPoe } from './sources/poe.ts';
-import { type SourceLookup, type SignalSource, unknown } from './sources/source.ts';
+import { type SignalSource, type SourceLookup, unknown } from './sources/source.ts';
 import { findThrottling } from './sources/throttling.ts';
 import type { RunProgram } from './sources/vcgencmd.ts';
 import { findVoltage } from './sources/voltage.ts';

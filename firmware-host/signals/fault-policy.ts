@@ -193,7 +193,8 @@ function merged(found: readonly Finding[]): Finding[] {
   const bySignal = new Map<SignalName, Finding>();
   for (const finding of found) {
     const other = bySignal.get(finding.signal) ?? finding;
-    const { endsInMs: _ofOneRow, ...moreSevere } = severity(finding) > severity(other) ? finding : other;
+    const { endsInMs: _ofOneRow, ...moreSevere } =
+      severity(finding) > severity(other) ? finding : other;
     const endsInMs = Math.max(finding.endsInMs ?? Infinity, other.endsInMs ?? Infinity);
     bySignal.set(finding.signal, {
       ...moreSevere,

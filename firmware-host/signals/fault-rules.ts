@@ -11,7 +11,11 @@ export interface FaultRules {
 }
 
 /** The defaults, used if `zoo.cfg` sets no fault keys. */
-export const DEFAULT_FAULT_RULES: FaultRules = { isTrial: false, most: new Map(), limits: new Map() };
+export const DEFAULT_FAULT_RULES: FaultRules = {
+  isTrial: false,
+  most: new Map(),
+  limits: new Map(),
+};
 
 export const ACTIONS: readonly FaultAction[] = ['observe', 'degrade', 'halt'];
 

@@ -10,7 +10,7 @@
  * not be skipped.
  */
 import fs from 'node:fs';
-import { InputBuffer } from '../jute/inflow.ts';
+import { InputBuffer } from '../jute/input-buffer.ts';
 import { TXN_HEADER_BYTES } from '../jute/txns.ts';
 import { adler32 } from './adler32.ts';
 import { ApacheDataDamagedError, NotApacheDataError } from './errors.ts';

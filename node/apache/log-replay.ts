@@ -13,7 +13,7 @@ import { JuteError } from '../jute/errors.ts';
 import { type DecodedTxn, decodeTxn } from '../jute/txns.ts';
 import { ApacheDataDamagedError } from './errors.ts';
 import { ApacheLogReader } from './log-file.ts';
-import type { SnapshotDigest, ApacheSnapshotInfo } from './snapshot-file.ts';
+import type { ApacheSnapshotInfo, SnapshotDigest } from './snapshot-file.ts';
 import { readTxnDigest, type TreeDigest } from './tree-digest.ts';
 
 interface Difference {

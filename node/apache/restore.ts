@@ -26,7 +26,7 @@ import { type ApacheFile, type ApacheFiles, findApacheFiles } from './files.ts';
 import { writerOf } from './live-server.ts';
 import { LogReplay } from './log-replay.ts';
 import { expectCompleteLog } from './missing-log.ts';
-import { readApacheSnapshot, type ApacheSnapshotInfo } from './snapshot-file.ts';
+import { type ApacheSnapshotInfo, readApacheSnapshot } from './snapshot-file.ts';
 
 export interface RestoreOptions {
   readonly dataDir: string;

@@ -6,7 +6,7 @@ import { Transform, type TransformCallback } from 'node:stream';
 import { snappyUncompressor } from 'hysnappy';
 import { errorMessage } from '../core/system-error.ts';
 import { JuteError } from '../jute/errors.ts';
-import { InputBuffer } from '../jute/inflow.ts';
+import { InputBuffer } from '../jute/input-buffer.ts';
 
 const MAGIC = Buffer.from('\x82SNAPPY\0', 'latin1');
 /** The magic and two versions. */

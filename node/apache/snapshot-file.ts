@@ -20,7 +20,7 @@ import { errorCode, errorMessage } from '../core/system-error.ts';
 import { BadTreeImageError } from '../core/tree/tree-image.ts';
 import type { Zxid } from '../core/zxid.ts';
 import { JuteError } from '../jute/errors.ts';
-import { InputBuffer } from '../jute/inflow.ts';
+import { InputBuffer } from '../jute/input-buffer.ts';
 import { JuteReader } from '../jute/reader.ts';
 import { SnapshotBody, type SnapshotParts } from '../jute/snapshot-body.ts';
 import { readZxid } from '../jute/zxid-field.ts';

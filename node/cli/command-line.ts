@@ -5,7 +5,7 @@
 import fs from 'node:fs';
 import process from 'node:process';
 import { Argument, Command } from 'commander';
-import { OFF_MS_MAX, OFF_MS_MIN } from '../../firmware-host/host/power/orders.ts';
+import { OFF_MS_MAX, OFF_MS_MIN } from '../../firmware-host/host/power/protocol.ts';
 import { DEFAULT_BASE } from '../config/keys/mqtt-base.ts';
 import { suggestSpelling } from '../config/spelling.ts';
 import { printableLines } from '../core/printable.ts';
@@ -25,7 +25,9 @@ import { BASE_PORT_DEFAULT, DIR_DEFAULT, PEERS_DEFAULT, PEERS_MAX, PORT_MAX } fr
 import type { UpArguments } from './up/up-command.ts';
 import { wholeNumber } from './whole-number.ts';
 
-/** `name` is the command as the user types it. `setExitCode` receives the subcommand's exit code. */
+/**
+ * `name` is the command as the user types it. `setExitCode` receives the subcommand's exit code.
+ */
 export function commandLine(name: string, setExitCode: (exitCode: number) => void): Command {
   const program = new Command(name)
     .description('A ZooKeeper-compatible coordination service for single-board computers')

@@ -5,7 +5,7 @@
  * zkCli. Paths and all other arguments are left unchanged.
  */
 import type { Command, Option } from 'commander';
-import { plainPunctuation } from '../config/written-text.ts';
+import { plainPunctuation } from '../config/text-file.ts';
 
 export function plainArguments(program: Command, words: readonly string[]): string[] {
   const plain: string[] = [];

@@ -3,7 +3,7 @@
  * the connection, so the reason must be requested with `srvr`.
  */
 import type { HostPort } from '../client/connect-string.ts';
-import { sendFourLetterWord, parseMode } from '../client/four-letter-word.ts';
+import { parseMode, sendFourLetterWord } from '../client/four-letter-word.ts';
 import { printable } from '../core/printable.ts';
 
 const TIMEOUT_MS = 1000;

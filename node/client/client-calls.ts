@@ -15,7 +15,6 @@ import type { JuteReader } from '../jute/reader.ts';
 import { decodeEmptyReply, decodeWatcherEvent } from '../jute/reply-decoder.ts';
 import { hasCode, ZooKeeperError } from './client-error.ts';
 import { pathProblem, prependChroot, stripChroot } from './client-path.ts';
-import type { ZooKeeperSession } from './client-session.ts';
 import { isSequentialMode } from './create-request.ts';
 import {
   type WatchEvent,
@@ -24,6 +23,7 @@ import {
   type WatchGroup,
   WatchRegistry,
 } from './watch-registry.ts';
+import type { ZooKeeperSession } from './zookeeper-session.ts';
 
 /** A watcher for this call, or `true` for the client's default watcher. */
 export type Watch = Watcher | boolean;

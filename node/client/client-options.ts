@@ -1,8 +1,8 @@
 /** Options for the client and for create. */
 import type { AclList } from '../core/tree/acl/acl.ts';
-import type { SessionEvent } from './client-session.ts';
 import type { Dial } from './transport.ts';
 import type { Watcher } from './watch-registry.ts';
+import type { SessionEvent } from './zookeeper-session.ts';
 
 export interface ZooKeeperClientOptions {
   /** `host:port,host:port/chroot`; see `parseConnectString`. */

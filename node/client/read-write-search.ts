@@ -84,6 +84,11 @@ const afterDelay: After = (delayMs, action) => {
 
 /** Never rejects. */
 export async function isReadWrite({ host, port }: HostPort, dial = dialTcp): Promise<boolean> {
-  const answer = await sendFourLetterWord('isro', { host, port, timeoutMs: ANSWER_TIMEOUT_MS, dial });
+  const answer = await sendFourLetterWord('isro', {
+    host,
+    port,
+    timeoutMs: ANSWER_TIMEOUT_MS,
+    dial,
+  });
   return answer.trimEnd() === 'rw';
 }

@@ -47,11 +47,11 @@ import {
   shuffled,
   type ZooKeeperClientOptions,
 } from './client-options.ts';
-import { ZooKeeperSession, type ClientState, type SessionEvent } from './client-session.ts';
 import { parseConnectString } from './connect-string.ts';
-import { toData, createRequest } from './create-request.ts';
+import { createRequest, toData } from './create-request.ts';
 import { dialTcp } from './transport.ts';
 import type { Watcher, WatchGroup } from './watch-registry.ts';
+import { type ClientState, type SessionEvent, ZooKeeperSession } from './zookeeper-session.ts';
 
 export type { Watch } from './client-calls.ts';
 

@@ -47,12 +47,12 @@ import { CLUSTER_KEY } from './secret-file.ts';
 import { parseRole } from './server-line.ts';
 import { Findings, Settings } from './settings.ts';
 import {
-  readTextIfExists,
+  findWithExtension,
   readFileBytes,
   readTextFile,
-  findWithExtension,
+  readTextIfExists,
   TextFileError,
-} from './written-text.ts';
+} from './text-file.ts';
 
 export interface LoadOptions extends Partial<Machine> {
   /** Name of the file, for messages. */

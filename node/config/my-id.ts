@@ -10,7 +10,7 @@ import type { ReadMembership } from './membership.ts';
 import { nearMiss } from './near-misses.ts';
 import type { Settings } from './settings.ts';
 import { myIdLine, parseSid, SID_RANGE } from './sid.ts';
-import { findWithExtension, TextFileError } from './written-text.ts';
+import { findWithExtension, TextFileError } from './text-file.ts';
 
 /** Returns the text of a file, or undefined if it does not exist. May throw TextFileError. */
 export type ReadText = (file: string) => string | undefined;

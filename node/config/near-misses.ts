@@ -7,7 +7,7 @@
 import { isUtf8 } from 'node:buffer';
 import process from 'node:process';
 import type { Property } from './properties.ts';
-import { plainPunctuation } from './written-text.ts';
+import { plainPunctuation } from './text-file.ts';
 
 const TEMPLATES = [
   /\{[{%].{0,80}?[}%]\}/, // Jinja, Go

@@ -8,7 +8,7 @@ import {
   plainPunctuation,
   readFileBytes,
   TextFileError,
-} from './written-text.ts';
+} from './text-file.ts';
 
 const SECRET_BYTES_MAX = 4096;
 

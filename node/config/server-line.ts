@@ -5,7 +5,7 @@
  */
 
 import type { ServerRole, ServerSpec } from './peer-config.ts';
-import { plainPunctuation } from './written-text.ts';
+import { plainPunctuation } from './text-file.ts';
 
 export interface ParsedServerLine {
   readonly server: ServerSpec;

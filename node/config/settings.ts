@@ -7,7 +7,7 @@ import { type ConfigProblem, type FindingCode, formatProblem } from './config-er
 import { canonicalKey, findKnownKey } from './keys/known-keys.ts';
 import { nearMiss, placeholderHint, windowsPathIn } from './near-misses.ts';
 import { type Property, parseProperties } from './properties.ts';
-import { plainPunctuation } from './written-text.ts';
+import { plainPunctuation } from './text-file.ts';
 
 const SECRETS = new Set(['DigestAuthenticationProvider.superDigest']);
 

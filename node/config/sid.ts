@@ -1,6 +1,6 @@
 /** Parses a server id from `myid` or from the suffix of a key like `server.N`. */
 import { SID_MAX } from '../core/tree/sessions/session-id-generator.ts';
-import { plainPunctuation } from './written-text.ts';
+import { plainPunctuation } from './text-file.ts';
 
 export const SID_RANGE = `from 0 to ${SID_MAX}`;
 

@@ -99,7 +99,10 @@ const PACKET_HEADER_BYTES = 64;
 
 /** Maximum packet size in either direction, except for transactions that predate the limit. */
 export function packetBytesMaxOf(limits: Limits, frameBytesMax: number): number {
-  return Math.max(frameBytesMax + limits.packetExtraBytes, limits.txnBytesMax + PACKET_HEADER_BYTES);
+  return Math.max(
+    frameBytesMax + limits.packetExtraBytes,
+    limits.txnBytesMax + PACKET_HEADER_BYTES,
+  );
 }
 
 /** Size of the recent transactions that a learner receives in one burst when it connects. */

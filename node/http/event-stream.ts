@@ -50,7 +50,8 @@ export class EventStream {
     const { transport } = this;
     const { response } = transport;
     if (response.writableEnded || response.destroyed) return;
-    if (response.writableLength > this.bytesMax || !transport.hold(event.length)) response.destroy();
+    if (response.writableLength > this.bytesMax || !transport.hold(event.length))
+      response.destroy();
     else response.write(event, () => transport.release(event.length));
   }
 

@@ -6,7 +6,7 @@ import { isUtf8 } from 'node:buffer';
 import type { IncomingMessage, OutgoingHttpHeaders, ServerResponse } from 'node:http';
 import { EventStream } from './event-stream.ts';
 import { HttpError } from './http-error.ts';
-import { jsonSyntaxError } from './json-mistake.ts';
+import { jsonSyntaxError } from './json-syntax-error.ts';
 import type { HttpLimits } from './limits.ts';
 import type { Caller, Logins } from './logins.ts';
 import { type Source, sourceOf } from './source.ts';

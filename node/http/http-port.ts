@@ -56,7 +56,11 @@ export class HttpPort {
     const { connectionsMax } = this.options;
     const address = socket.remoteAddress ?? '';
     const addressCount = this.perAddress.get(address) ?? 0;
-    if (address === '' || this.sockets.size >= connectionsMax || addressCount >= connectionsMax / 2) {
+    if (
+      address === '' ||
+      this.sockets.size >= connectionsMax ||
+      addressCount >= connectionsMax / 2
+    ) {
       socket.destroy();
       return;
     }

@@ -9,12 +9,12 @@ import { InvariantError } from '../core/invariant.ts';
 import type { Log } from '../core/log-sink.ts';
 import { LogBurst } from '../net/log-burst.ts';
 import { systemTimers } from '../net/system-clock.ts';
-import { toHttpError } from './client-refusals.ts';
+import { toHttpError } from './client-errors.ts';
 import { Exchange, type PortState } from './exchange.ts';
 import { HttpError } from './http-error.ts';
 import { HTTP_LIMITS, type HttpLimits } from './limits.ts';
 import type { Logins } from './logins.ts';
-import type { OriginGuard } from './own-names.ts';
+import type { OriginGuard } from './origin-guard.ts';
 
 /**
  * The request handler of a port. A site may modify the tree only on PUT and DELETE: browsers send

@@ -7,7 +7,7 @@ import { createHash } from 'node:crypto';
 import type { Timers } from '../core/clock.ts';
 import type { Ids } from '../core/request/requests.ts';
 import { type AuthenticationOptions, digestOf } from '../sessions/authentication.ts';
-import type { Identity } from '../sessions/inner-clients.ts';
+import type { Identity } from '../sessions/in-process-clients.ts';
 import { HttpError } from './http-error.ts';
 import { HTTP_LIMITS } from './limits.ts';
 import type { Source } from './source.ts';

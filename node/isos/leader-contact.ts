@@ -6,7 +6,7 @@
 import type { ZooKeeperClient } from '../client/zookeeper-client.ts';
 import { HttpError } from '../http/http-error.ts';
 import type { PeerRuntime } from '../runtime/peer-runtime.ts';
-import type { InProcessClients } from '../sessions/inner-clients.ts';
+import type { InProcessClients } from '../sessions/in-process-clients.ts';
 
 /** How long requests wait for an election. Elections normally take less. */
 const ELECTION_MS = 3000;

@@ -24,7 +24,10 @@ export function znodePathOf(urlPath: string): string {
   }
   const names = urlPath.replace(/\/$/, '').split('/').slice(2);
   if (names.length > Level.instance) {
-    throw new HttpError(400, `The longest path is ${INSTANCE_PATH_TEMPLATE}; a name cannot contain a slash.`);
+    throw new HttpError(
+      400,
+      `The longest path is ${INSTANCE_PATH_TEMPLATE}; a name cannot contain a slash.`,
+    );
   }
   return [ROOT, ...names.map(decodedName)].join('/');
 }

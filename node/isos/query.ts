@@ -6,7 +6,10 @@ const USES = new Map([
   ['any', 'must be used alone, with GET on a service, /ISoS/SYSTEM/CES/SERVICE'],
   ['depth', 'must be used alone, with GET on /ISoS, a system, a CES or a service'],
   ['live', 'must be used alone, with GET on /ISoS, a system, a CES or a service'],
-  ['ttl', `applies only to PUT on an instance, whose path ends with its id: ${INSTANCE_PATH_TEMPLATE}`],
+  [
+    'ttl',
+    `applies only to PUT on an instance, whose path ends with its id: ${INSTANCE_PATH_TEMPLATE}`,
+  ],
 ]);
 export const TTL_MS_DEFAULT = 15_000;
 export const DEPTH_MAX = Level.instance;

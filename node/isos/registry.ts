@@ -14,17 +14,17 @@ import { HttpError } from '../http/http-error.ts';
 import type { Site } from '../http/http-service.ts';
 import type { Caller } from '../http/logins.ts';
 import type { PeerRuntime } from '../runtime/peer-runtime.ts';
-import type { InProcessClients } from '../sessions/inner-clients.ts';
-import { RegistryWriter, type Lease, type Outcome } from './entries.ts';
-import { Semaphore } from './gate.ts';
+import type { InProcessClients } from '../sessions/in-process-clients.ts';
 import { classOf } from './java-readers.ts';
 import { checkedBody, type JsonObject } from './json.ts';
 import { LeaderContact } from './leader-contact.ts';
 import { REGISTRY_LIMITS } from './limits.ts';
 import { LiveChanges, type LiveReader } from './live-changes.ts';
-import { RegistryLookup, notFound } from './look-up.ts';
+import { notFound, RegistryLookup } from './lookup.ts';
 import { INSTANCE_PATH_TEMPLATE, Level, levelOf, ROOT, znodePathOf } from './paths.ts';
 import { allowOnly, DEPTH_MAX, parseDepth, parseTtlMs } from './query.ts';
+import { type Lease, type Outcome, RegistryWriter } from './registry-writer.ts';
+import { Semaphore } from './semaphore.ts';
 import { registrationOf } from './service-instance.ts';
 
 /** Errors caused by a concurrent write or an election. The request is retried. */
@@ -158,7 +158,8 @@ export class Registry implements Site {
       try {
         return await this.leader.whileServing(work);
       } catch (error) {
-        if (attempt === ATTEMPTS_MAX || !RETRYABLE.some((code) => hasCode(error, code))) throw error;
+        if (attempt === ATTEMPTS_MAX || !RETRYABLE.some((code) => hasCode(error, code)))
+          throw error;
       }
     }
   }

@@ -6,8 +6,8 @@ import { isIPv6 } from 'node:net';
 import { isDeepStrictEqual } from 'node:util';
 import { nameOf, parentOf } from '../core/tree/path.ts';
 import { HttpError } from '../http/http-error.ts';
-import type { Instance } from './answers.ts';
-import { classOf, checkJavaReadable, javaUri } from './java-readers.ts';
+import type { Instance } from './api-types.ts';
+import { checkJavaReadable, classOf, javaUri } from './java-readers.ts';
 import { fieldsOf, isObject, type JsonObject } from './json.ts';
 import { REGISTRY_LIMITS } from './limits.ts';
 

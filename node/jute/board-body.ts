@@ -7,8 +7,8 @@ import { boardFactsOf } from '../core/boards/board-facts.ts';
 import {
   BOARD_ROLES,
   type BoardHalt,
-  type BoardSummary,
   type BoardReport,
+  type BoardSummary,
   HEALTHS,
   type Health,
 } from '../core/boards/board-report.ts';
@@ -21,7 +21,12 @@ const TEXT_CHARS_MAX = 300;
 
 export function encodeBoardBody(report: BoardReport): Uint8Array {
   const ends = report.ends.map((end) => ({ ...end, reason: truncate(end.reason) }));
-  return codec.encode({ ...report, reason: truncate(report.reason), card: truncate(report.card), ends });
+  return codec.encode({
+    ...report,
+    reason: truncate(report.reason),
+    card: truncate(report.card),
+    ends,
+  });
 }
 
 export function decodeBoardBody(bytes: Uint8Array): BoardReport {

@@ -6,10 +6,10 @@
 import { invariant } from '../core/invariant.ts';
 import type { SnapMessage, ZabMessage } from '../core/zab/messages.ts';
 import { JuteError } from './errors.ts';
-import { InputBuffer } from './inflow.ts';
+import { InputBuffer } from './input-buffer.ts';
 import { decodeFromLeader, decodeFromLearner } from './quorum-packet.ts';
 import { type RecordLayout, RecordScanner } from './record-scanner.ts';
-import { SnapshotBody, type SnapStreamSink } from './snapshot-body.ts';
+import { type SnapStreamSink, SnapshotBody } from './snapshot-body.ts';
 
 export interface QuorumStreamOptions {
   /** Which side sends this stream. */
@@ -21,7 +21,11 @@ export interface QuorumStreamOptions {
 }
 
 /** int type, long zxid, buffer data, vector<Id> authinfo. */
-const PACKET: RecordLayout = { name: 'QuorumPacket', head: [12, 'bytes'], items: ['bytes', 'bytes'] };
+const PACKET: RecordLayout = {
+  name: 'QuorumPacket',
+  head: [12, 'bytes'],
+  items: ['bytes', 'bytes'],
+};
 
 export class QuorumStream {
   private readonly options: QuorumStreamOptions;

@@ -19,7 +19,7 @@ import { type AclList, OPEN_ACL_UNSAFE } from '../core/tree/acl/acl.ts';
 import type { ZnodeRecord } from '../core/tree/table/znode.ts';
 import type { Zxid } from '../core/zxid.ts';
 import { JuteError } from './errors.ts';
-import type { InputBuffer } from './inflow.ts';
+import type { InputBuffer } from './input-buffer.ts';
 import { JuteReader } from './reader.ts';
 import { type RecordLayout, RecordScanner } from './record-scanner.ts';
 import { readAclList } from './records.ts';

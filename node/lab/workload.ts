@@ -9,7 +9,7 @@ import type { Board, CapturedVote, ValueOrReason } from './boards/boards.ts';
 import type { Fault } from './boards/faults.ts';
 import type { Finding, RunEvent, TimedRequest } from './record.ts';
 import type { Exhibit } from './report/exhibit.ts';
-import type { Znodes } from './run/own-tree.ts';
+import type { Znodes } from './run/lab-tree.ts';
 import type { Recorder } from './run/recorder.ts';
 import type { Maybe } from './run/run-clock.ts';
 

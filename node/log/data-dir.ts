@@ -22,7 +22,7 @@ import {
   JournalElsewhereError,
 } from './errors.ts';
 import { nearestExisting } from './file-system.ts';
-import { isHighWaterMarkFile } from './journal/journal-witness.ts';
+import { isHighWaterMarkFile } from './journal/high-water-mark.ts';
 import { segmentSeq } from './journal/segment-header.ts';
 import { type DirectoryLock, type LockOptions, lockDirectories } from './lock/lock-file.ts';
 import { OsDisk } from './os-disk.ts';

@@ -91,7 +91,11 @@ export class ApacheDataError extends StorageError {
 /** The journal is missing, although the file or directory `evidence` shows that it existed. */
 export class JournalElsewhereError extends StorageError {
   constructor(journal: string, evidence: string, remedy = missingJournalRemedy(evidence)) {
-    super('JournalElsewhereError', `${journal} contains no journal, but ${evidence} exists`, remedy);
+    super(
+      'JournalElsewhereError',
+      `${journal} contains no journal, but ${evidence} exists`,
+      remedy,
+    );
   }
 }
 

@@ -4,7 +4,10 @@
  */
 import type { MetricsRegistry } from './metrics.ts';
 
-/** In a batch of at least `LARGE_BATCH` commits, the clock is read once per `COMMITS_PER_SAMPLE` commits. */
+/**
+ * In a batch of at least `LARGE_BATCH` commits, the clock is read once per `COMMITS_PER_SAMPLE`
+ * commits.
+ */
 const LARGE_BATCH = 32;
 const COMMITS_PER_SAMPLE = 8;
 
@@ -55,7 +58,8 @@ export class CommitMeter {
     const waitedMs = Math.max(0, this.sampledMs - this.arrivedMs);
     const { locals, unsampled } = this;
     if (locals > 0) detailed.local_write_committed_time_ms.record(waitedMs, locals);
-    if (unsampled > locals) detailed.server_write_committed_time_ms.record(waitedMs, unsampled - locals);
+    if (unsampled > locals)
+      detailed.server_write_committed_time_ms.record(waitedMs, unsampled - locals);
     const nowMs = this.nowMs();
     detailed.write_final_proc_time_ms.record((nowMs - this.sampledMs) / unsampled, unsampled);
     this.sampledMs = nowMs;

@@ -31,7 +31,10 @@ export class BoardTopics {
   private mayPublish = false;
   private view: EnsembleView | null = null;
   /** By sid: the current status, when it began, and whether it was sent on this connection. */
-  private readonly statuses = new Map<number, { fingerprint: string; sinceMs: number; isPublished: boolean }>();
+  private readonly statuses = new Map<
+    number,
+    { fingerprint: string; sinceMs: number; isPublished: boolean }
+  >();
   private publishedCelsius: number | null = null;
   private cancel: Cancel | null = null;
 
@@ -88,7 +91,8 @@ export class BoardTopics {
     let dueMs = Number.POSITIVE_INFINITY;
     for (const board of this.view.boards) {
       const status = this.messageFor(board, this.view);
-      const atMs = status === null ? this.forget(board.sid) : this.publishWhenDue(board.sid, status, nowMs);
+      const atMs =
+        status === null ? this.forget(board.sid) : this.publishWhenDue(board.sid, status, nowMs);
       dueMs = Math.min(dueMs, atMs);
     }
     if (dueMs === Number.POSITIVE_INFINITY) return;
@@ -101,7 +105,11 @@ export class BoardTopics {
     const isOwn = sid === this.sid;
     const fingerprint = `${role === 'offline'} ${health} ${reason}`;
     if (isOwn) {
-      const status = { payload: encodeBoard(board), fingerprint: fingerprint + this.readingsOf(board), delayMs: 0 };
+      const status = {
+        payload: encodeBoard(board),
+        fingerprint: fingerprint + this.readingsOf(board),
+        delayMs: 0,
+      };
       return health === null ? null : status;
     }
     if (leaderSid !== this.sid) return null;
@@ -126,9 +134,16 @@ export class BoardTopics {
   }
 
   /** Publishes a new status once its delay has passed. Returns when it is due, or Infinity. */
-  private publishWhenDue(sid: number, { payload, fingerprint, delayMs }: BoardStatusMessage, nowMs: number): number {
+  private publishWhenDue(
+    sid: number,
+    { payload, fingerprint, delayMs }: BoardStatusMessage,
+    nowMs: number,
+  ): number {
     const before = this.statuses.get(sid);
-    const status = before?.fingerprint === fingerprint ? before : { fingerprint, sinceMs: nowMs, isPublished: false };
+    const status =
+      before?.fingerprint === fingerprint
+        ? before
+        : { fingerprint, sinceMs: nowMs, isPublished: false };
     this.statuses.set(sid, status);
     if (status.isPublished) return Number.POSITIVE_INFINITY;
     if (nowMs < status.sinceMs + delayMs) return status.sinceMs + delayMs;

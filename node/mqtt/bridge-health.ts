@@ -83,9 +83,14 @@ export class BridgeHealth {
     if (newest <= this.cursorZxid) this.progressDueSinceMs = this.clock.monotonicMs();
   }
 
-  report(bridge: BridgeState, cursor: Cursor | undefined, publisher: Publisher | undefined): BridgeReport {
+  report(
+    bridge: BridgeState,
+    cursor: Cursor | undefined,
+    publisher: Publisher | undefined,
+  ): BridgeReport {
     const lag = this.lag(bridge);
-    const [state, reason] = this.connectionState(bridge) ?? this.streamState(cursor, publisher, lag);
+    const [state, reason] =
+      this.connectionState(bridge) ?? this.streamState(cursor, publisher, lag);
     return { state, reason, lag, resyncs: bridge.resyncs };
   }
 

@@ -21,9 +21,9 @@ import { BoardTopics } from './board-topics.ts';
 import { BridgeHealth } from './bridge-health.ts';
 import {
   type BrokerLink,
+  type ConnectionLoss,
   isBrokerUrl,
   type LinkEvents,
-  type ConnectionLoss,
   type Retained,
 } from './broker-link.ts';
 import { ChangeRing } from './change-ring.ts';
@@ -36,7 +36,7 @@ import { BRIDGE_LIMITS, type BridgeLimits } from './limits.ts';
 import { MqttLink } from './link.ts';
 import { Outbox } from './outbox.ts';
 import { type Leadership, Publisher } from './publisher.ts';
-import { RefusedPackets } from './refusals.ts';
+import { RefusedPackets } from './refused-packets.ts';
 import { type Ownership, TopicOwner } from './topic-owner.ts';
 import { checkBase, cursorTopic, enclosingBase, peerStateTopic } from './topics.ts';
 

@@ -11,7 +11,7 @@ import type { IClientOptions, MqttClient } from 'mqtt';
 import { withIpv6Brackets } from '../core/broker-url.ts';
 import type { Log } from '../core/log-sink.ts';
 import { errorMessage } from '../core/system-error.ts';
-import type { BrokerLink, LinkEvents, ConnectionLoss, Retained } from './broker-link.ts';
+import type { BrokerLink, ConnectionLoss, LinkEvents, Retained } from './broker-link.ts';
 import type { BridgeLimits } from './limits.ts';
 
 /** Delay before a requested reconnect. */

@@ -184,7 +184,8 @@ export class OrphanSweep {
   private *sweepBelow(topic: string): Plan {
     const children = yield* this.list(`${topic}/+`);
     if (this.mayBeTruncated(children)) this.crowded = topic;
-    if (children.count > FEW_CHILDREN && !this.mayBeTruncated(yield* this.list(`${topic}/+/+/#`))) return;
+    if (children.count > FEW_CHILDREN && !this.mayBeTruncated(yield* this.list(`${topic}/+/+/#`)))
+      return;
     for (const child of children.topics) {
       // A slow broker can deliver messages from an earlier listing.
       if (child.slice(0, child.lastIndexOf('/')) !== topic) continue;
@@ -197,7 +198,8 @@ export class OrphanSweep {
     for (let repeats = 0; ; repeats += 1) {
       const result = yield filter;
       const { orphans } = result;
-      const hidesMore = this.mayBeTruncated(result) || orphans > this.options.limits.sweepOrphansMax;
+      const hidesMore =
+        this.mayBeTruncated(result) || orphans > this.options.limits.sweepOrphansMax;
       if (orphans === 0 || !hidesMore || repeats === REPEATS_MAX) return result;
     }
   }

@@ -5,7 +5,7 @@
  */
 import type { Timers } from '../core/clock.ts';
 import type { BrokerLink } from './broker-link.ts';
-import type { Attempt, RefusedPackets } from './refusals.ts';
+import type { Attempt, RefusedPackets } from './refused-packets.ts';
 
 interface Packet extends Attempt {
   readonly kind: 'znode' | 'status' | 'subscribe' | 'unsubscribe';
@@ -27,7 +27,12 @@ export class Outbox {
   private isOutage = false;
   private readonly onCapacity: () => void;
 
-  constructor(link: BrokerLink, refusedPackets: RefusedPackets, timers: Timers, onCapacity: () => void) {
+  constructor(
+    link: BrokerLink,
+    refusedPackets: RefusedPackets,
+    timers: Timers,
+    onCapacity: () => void,
+  ) {
     this.link = link;
     this.refusedPackets = refusedPackets;
     this.timers = timers;

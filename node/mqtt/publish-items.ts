@@ -3,7 +3,7 @@
  * change its retained state, then its event. A resync interleaves the state of every znode.
  */
 import type { Zxid } from '../core/zxid.ts';
-import type { ChangeRing, ChangePosition } from './change-ring.ts';
+import type { ChangePosition, ChangeRing } from './change-ring.ts';
 import {
   type CommittedChange,
   isPublishedPath,

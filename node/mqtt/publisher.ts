@@ -321,7 +321,12 @@ export class Publisher {
     if (!this.isStopped && displaced?.isWaitOver && displaced.hasCommitted) {
       this.resyncNow('the leader has reclaimed the topic');
     }
-    while (this.isPublishing && this.isPositioned && this.options.outbox.hasCapacity && !sweep.isListing) {
+    while (
+      this.isPublishing &&
+      this.isPositioned &&
+      this.options.outbox.hasCapacity &&
+      !sweep.isListing
+    ) {
       const isListingDue = sweep.wantsToList && this.sentSinceListing >= ITEMS_BETWEEN_LISTINGS;
       const item = isListingDue && !this.hasToClaim ? undefined : this.nextItem();
       if (item !== undefined) this.send(item);

@@ -45,7 +45,11 @@ export async function findListenAddress(
   const problem = `${host} leads to ${best} here (see /etc/hosts), which other machines cannot reach`;
   if (others.length === 0) return { isAvailable: true, address: best, warning: problem };
   if (await areAllLocal(others, names)) return { isAvailable: true, address: best };
-  return { isAvailable: true, address: '', warning: `${problem}: listening on all addresses instead` };
+  return {
+    isAvailable: true,
+    address: '',
+    warning: `${problem}: listening on all addresses instead`,
+  };
 }
 
 export function isName(host: string): boolean {

@@ -7,7 +7,7 @@ import type { Cancel, Timers } from '../core/clock.ts';
 import type { Log } from '../core/log-sink.ts';
 import { errorCode, errorMessage } from '../core/system-error.ts';
 import { findListenAddress, isName } from './listen-address.ts';
-import { RESOLVE_INTERVAL_MS, type Names } from './names.ts';
+import { type Names, RESOLVE_INTERVAL_MS } from './names.ts';
 import type { ListenAt, Server } from './network.ts';
 import { closeServer } from './sockets.ts';
 import { systemTimers } from './system-clock.ts';
@@ -146,7 +146,8 @@ export class Listener {
     this.lastFailure = null;
     this.attempts = 0;
     if (warning !== undefined) this.warnOnce(warning, warning);
-    if (shouldLog) log.info(`the ${purpose} port ${this.port} now listens on ${formatHost(address)}`);
+    if (shouldLog)
+      log.info(`the ${purpose} port ${this.port} now listens on ${formatHost(address)}`);
     onChange?.();
   }
 

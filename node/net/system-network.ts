@@ -8,7 +8,7 @@ import dgram from 'node:dgram';
 import net from 'node:net';
 import type { Cancel, Timers } from '../core/clock.ts';
 import { isName } from './listen-address.ts';
-import { dial, RESOLVE_INTERVAL_MS, type Names, systemNames } from './names.ts';
+import { dial, type Names, RESOLVE_INTERVAL_MS, systemNames } from './names.ts';
 import type { DatagramPort, Network } from './network.ts';
 import type { NetAddress } from './sockets.ts';
 import { systemTimers } from './system-clock.ts';

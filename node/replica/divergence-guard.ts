@@ -8,7 +8,7 @@ import type { Cancel, Timers } from '../core/clock.ts';
 import type { Log } from '../core/log-sink.ts';
 import { isCheckpoint } from '../core/tree/digest/digest-log.ts';
 import { TreeScrub } from '../core/tree/digest/tree-scrub.ts';
-import { DigestQuorum, type DigestVerdict } from '../core/zab/digest-jury.ts';
+import { DigestQuorum, type DigestVerdict } from '../core/zab/digest-quorum.ts';
 import type { ZabMessage } from '../core/zab/messages.ts';
 import type { Role } from '../core/zab/outputs.ts';
 import type { QuorumVerifier } from '../core/zab/quorum-verifier.ts';
@@ -139,7 +139,10 @@ export class DivergenceGuard {
     if (link !== undefined) send(link, { type: 'diverged', zxid, digest });
   }
 
-  private undecided({ zxid, digests }: Extract<DigestVerdict, { readonly type: 'undecided' }>): void {
+  private undecided({
+    zxid,
+    digests,
+  }: Extract<DigestVerdict, { readonly type: 'undecided' }>): void {
     const each = [...digests].map(([sid, digest]) => `${sid}: ${digest}`).join(', ');
     this.options.log.error('trees differ, and no quorum agrees on one of them', {
       zxid: formatZxid(zxid),
@@ -149,7 +152,9 @@ export class DivergenceGuard {
 
   private diverged(zxid: Zxid, own: string, quorum: string): void {
     const at = formatZxid(zxid);
-    this.markAndHalt(`the tree differs from that of a quorum at ${at}: ${own} here, ${quorum} there`);
+    this.markAndHalt(
+      `the tree differs from that of a quorum at ${at}: ${own} here, ${quorum} there`,
+    );
   }
 
   private schedulePoll(): void {

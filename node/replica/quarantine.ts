@@ -4,8 +4,8 @@
  * lead. The journal stays in use, so a resynchronized server keeps its promises and
  * acknowledgments.
  *
- * The state is the name of a marker file: `found`, `copied` or `markResynchronized`. Only the copy from
- * the last divergence is kept.
+ * The state is the name of a marker file: `found`, `copied` or `markResynchronized`. Only the copy
+ * from the last divergence is kept.
  */
 import path from 'node:path';
 import type { Disk } from '../log/disk.ts';

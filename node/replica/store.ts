@@ -22,9 +22,9 @@ import { snapshotIsDue } from '../log/snapshots/retention.ts';
 import type { SnapshotSource } from '../log/snapshots/snapshot-format.ts';
 import { writeSnapshot } from '../log/snapshots/snapshot-writer.ts';
 import type { MetricsRegistry } from '../metrics/metrics.ts';
+import { type Append, AppendBatcher } from './append-batcher.ts';
 import { RecoveredTree } from './recovered-tree.ts';
-import { SnapshotHeldError, SnapshotThrottle } from './snapshot-pace.ts';
-import { type Append, AppendBatcher } from './turn-appends.ts';
+import { SnapshotHeldError, SnapshotThrottle } from './snapshot-throttle.ts';
 
 export interface StoreOptions {
   readonly disk: Disk;
@@ -155,7 +155,8 @@ export class Store {
     this.isSnapshotting = true;
     const walk = tree.startWalk();
     const { zxid } = walk;
-    const throttle: SnapshotSource['throttle'] = (bytes, done) => this.throttle.next(bytes, walk.backlog, done);
+    const throttle: SnapshotSource['throttle'] = (bytes, done) =>
+      this.throttle.next(bytes, walk.backlog, done);
     this.writeWalk(walk, { throttle }, (error) => {
       this.isSnapshotting = false;
       if (this.isClosed) return;

@@ -158,7 +158,9 @@ export class EnsembleNet {
 
   /** Why a port is not open yet; null if no bind is pending. */
   get pendingReason(): string | null {
-    return this.listeners.find(({ pendingReason: waitsFor }) => waitsFor !== null)?.pendingReason ?? null;
+    return (
+      this.listeners.find(({ pendingReason: waitsFor }) => waitsFor !== null)?.pendingReason ?? null
+    );
   }
 
   /**

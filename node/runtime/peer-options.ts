@@ -12,9 +12,9 @@ import type { Disk } from '../log/disk.ts';
 import type { ClientConnection } from '../net/client/client-connection.ts';
 import type { Network } from '../net/network.ts';
 import type { ChangeListener } from '../replica/replica.ts';
-import type { BoardSource } from './board/board-watch.ts';
+import type { BoardSource } from './board/board-monitor.ts';
 import type { FaultMemory } from './board/fault-memory.ts';
-import type { RejoinTimes } from './board/way-back.ts';
+import type { RejoinTimes } from './board/rejoin-backoff.ts';
 import type { ExitCode } from './exit-codes.ts';
 
 export interface PeerHooks {

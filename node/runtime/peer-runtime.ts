@@ -27,6 +27,7 @@ import type { IdConflict } from '../net/peer/election-identity.ts';
 import type { LinkStats } from '../net/peer/link-stats.ts';
 import { systemNetwork } from '../net/system-network.ts';
 import type { LeaderService } from '../proposals/leader-service.ts';
+import { removeBootstrapMarker } from '../replica/bootstrap-marker.ts';
 import type { DivergenceGuard } from '../replica/divergence-guard.ts';
 import { ENSEMBLE_NAME, ensembleText } from '../replica/ensemble-file.ts';
 import { LeaderSnapshot } from '../replica/leader-snapshot.ts';
@@ -35,12 +36,11 @@ import { StateFile } from '../replica/state-file.ts';
 import type { Store } from '../replica/store.ts';
 import type { TransientAges } from '../replica/transient-ages.ts';
 import { VOTERS_NAME, votersText } from '../replica/voters-file.ts';
-import { removeBootstrapMarker } from '../replica/vouching.ts';
 import { ClientService } from '../sessions/client-service.ts';
 import { clientOptionsOf } from '../sessions/client-service-options.ts';
-import type { InProcessClients } from '../sessions/inner-clients.ts';
+import type { InProcessClients } from '../sessions/in-process-clients.ts';
 import type { ReadOnlyMode } from '../sessions/reads/read-only-mode.ts';
-import { BoardHealth } from './board/board-duty.ts';
+import { BoardHealth } from './board/board-health.ts';
 import type { FaultCause } from './board/fault-memory.ts';
 import { lostWritesAdvice } from './data-advice.ts';
 import { EnsembleNet } from './ensemble-net.ts';
@@ -57,7 +57,7 @@ import {
 } from './peer-parts.ts';
 import { RoleService } from './role-service.ts';
 import { SlowFlushes } from './waiting/slow-flushes.ts';
-import { WaitMonitor } from './waiting/wait-watch.ts';
+import { WaitMonitor } from './waiting/wait-monitor.ts';
 
 export class PeerRuntime {
   readonly config: PeerConfig;
@@ -279,7 +279,7 @@ export class PeerRuntime {
    * components never loads the client.
    */
   async openInProcessClients(): Promise<InProcessClients> {
-    const { InProcessClients: InProcessClients } = await import('../sessions/inner-clients.ts');
+    const { InProcessClients } = await import('../sessions/in-process-clients.ts');
     this.inProcessClients ??= new InProcessClients({
       port: this.clientPort,
       clientsMax: this.limits.inProcessClientsMax,

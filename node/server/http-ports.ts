@@ -4,7 +4,7 @@
  */
 import { isIPv6 } from 'node:net';
 import os from 'node:os';
-import { ChangeLog } from '../admin/page/memory/change-memory.ts';
+import { ChangeLog } from '../admin/page/memory/change-log.ts';
 import { type AdminConfig, isOnNetwork } from '../config/keys/http-keys.ts';
 import type { PeerConfig } from '../config/peer-config.ts';
 import { errorMessage } from '../core/system-error.ts';
@@ -44,7 +44,7 @@ export class HttpPorts {
   private async startRegistry(number: number): Promise<void> {
     const { runtime, log } = this.parts;
     const { config } = runtime;
-    const { keepSelfRegistered: keepOwnEntry } = await import('../isos/own-entry.ts');
+    const { keepSelfRegistered: keepOwnEntry } = await import('../isos/self-registration.ts');
     const { Registry } = await import('../isos/registry.ts');
     const registry = new Registry(runtime, await runtime.openInProcessClients());
     const host = listenHost(config.clientPortAddress);

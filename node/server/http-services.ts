@@ -1,8 +1,8 @@
 /** The services behind a server's HTTP ports, and the logins and host names that they share. */
 import { AdminSite } from '../admin/admin-site.ts';
 import { CommandSite } from '../admin/commands/command-site.ts';
-import type { ChangeLog } from '../admin/page/memory/change-memory.ts';
-import type { EventLog } from '../admin/page/memory/event-memory.ts';
+import type { ChangeLog } from '../admin/page/memory/change-log.ts';
+import type { EventLog } from '../admin/page/memory/event-log.ts';
 import type { ServerControl, ServerView } from '../admin/view/view-types.ts';
 import type { AdminConfig } from '../config/keys/http-keys.ts';
 import { localNames } from '../config/local-names.ts';
@@ -11,7 +11,7 @@ import { bufferBytes } from '../core/memory-budget.ts';
 import { HttpService, type Site } from '../http/http-service.ts';
 import { HTTP_LIMITS, type HttpLimits } from '../http/limits.ts';
 import { Logins } from '../http/logins.ts';
-import { OriginGuard } from '../http/own-names.ts';
+import { OriginGuard } from '../http/origin-guard.ts';
 import { systemTimers } from '../net/system-clock.ts';
 import type { PeerRuntime } from '../runtime/peer-runtime.ts';
 
@@ -57,7 +57,11 @@ export class HttpServices {
 
   /** Loads the web UI on its first request. */
   private async openPage(changes: ChangeLog): Promise<Site> {
-    const { WebUi } = await import('../admin/page/page.ts');
-    return new WebUi({ ...this.parts, changes, inner: await this.parts.runtime.openInProcessClients() });
+    const { WebUi } = await import('../admin/page/web-ui.ts');
+    return new WebUi({
+      ...this.parts,
+      changes,
+      inner: await this.parts.runtime.openInProcessClients(),
+    });
   }
 }

@@ -12,7 +12,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { BoardSensors } from '../../firmware-host/signals/board.ts';
 import { FlashMonitor } from '../../firmware-host/signals/flash-monitor.ts';
 import { HostReadings } from '../../firmware-host/signals/sources/host-readings.ts';
-import { EventLog } from '../admin/page/memory/event-memory.ts';
+import { EventLog } from '../admin/page/memory/event-log.ts';
 import type { PrometheusPort } from '../admin/prometheus.ts';
 import { PeerControl } from '../admin/view/peer-control.ts';
 import { viewOf } from '../admin/view/server-view.ts';
@@ -30,7 +30,7 @@ import { explainOwnership } from '../log/errors.ts';
 import type { DirectoryLock } from '../log/lock/lock-file.ts';
 import { OsDisk, writtenBytes } from '../log/os-disk.ts';
 import type { MqttBridge } from '../mqtt/bridge.ts';
-import { ChangeNumbering, assignEnsembleId } from '../mqtt/peer-bridge.ts';
+import { assignEnsembleId, ChangeNumbering } from '../mqtt/peer-bridge.ts';
 import type { ServiceManager } from '../net/local/service-manager.ts';
 import { connectionsWithin, openFilesMax } from '../net/open-files.ts';
 import { systemClock } from '../net/system-clock.ts';
@@ -39,17 +39,17 @@ import { ExitCode } from '../runtime/exit-codes.ts';
 import { exitCodeOf, HaltError, startPort } from '../runtime/halt.ts';
 import { watchPauses } from '../runtime/pause-monitor.ts';
 import { PeerRuntime } from '../runtime/peer-runtime.ts';
-import {
-  exitOnUncaughtError,
-  Shutdown,
-  shutDownOnSignal,
-  exitSoon,
-  reportFailedStart,
-} from './ending.ts';
-import { HostAgentSocket } from './host-port.ts';
+import { HostAgentSocket } from './host-agent-socket.ts';
 import { filesForHttp, HttpPorts } from './http-ports.ts';
 import { newBridge, newMetricsPort } from './optional-parts.ts';
 import { peerStatus } from './peer-status.ts';
+import {
+  exitOnUncaughtError,
+  exitSoon,
+  reportFailedStart,
+  Shutdown,
+  shutDownOnSignal,
+} from './shutdown.ts';
 
 /** How long a graceful shutdown may take before the process exits anyway. */
 const STOP_TIMEOUT_MS = 10_000;

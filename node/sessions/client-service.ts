@@ -82,7 +82,9 @@ export class ClientService implements SessionHost, HandshakeHost, Downstream {
     this.replyBytesMax = options.limits.replyBytesMax;
     const names = new SharedNames(this.replyBytesMax);
     this.names = names;
-    this.slices = new SlicedWork(options.clock, options.limits.iterationUnitsMax, () => names.clear());
+    this.slices = new SlicedWork(options.clock, options.limits.iterationUnitsMax, () =>
+      names.clear(),
+    );
     this.throttle = new ConnectionThrottle(
       options.connectionThrottle,
       options.clock.monotonicMs(),
@@ -155,7 +157,10 @@ export class ClientService implements SessionHost, HandshakeHost, Downstream {
   beginReadOnly(): void {
     this.readOnly = new ReadOnlyService(this, this.ownSessions ?? this.newLocalSessions());
     // Keep clients that are waiting for a new session: they may accept a read-only server.
-    this.disconnectClients('this server is now read-only', (client) => !client.requestedSession.isNone);
+    this.disconnectClients(
+      'this server is now read-only',
+      (client) => !client.requestedSession.isNone,
+    );
     this.resume(this.readOnly);
   }
 

@@ -105,7 +105,9 @@ export class Handshake {
     const problem = connectProblem(request, { tree: host.replica.tree, epoch, isReadOnly });
     if (problem !== null) {
       // In-process clients retry every second until there is a quorum, which would flood the log.
-      host.log[connection.isInProcess ? 'debug' : 'info'](`refused ${connection.remote}: ${problem}`);
+      host.log[connection.isInProcess ? 'debug' : 'info'](
+        `refused ${connection.remote}: ${problem}`,
+      );
       connection.close(problem);
       return;
     }
@@ -163,7 +165,8 @@ export class Handshake {
 
   /** Unbinds the session from this connection. */
   forget(client: Client): void {
-    if (this.bySession.get(client.requestedSession) === client) this.bySession.delete(client.requestedSession);
+    if (this.bySession.get(client.requestedSession) === client)
+      this.bySession.delete(client.requestedSession);
   }
 
   private admit({ session }: Client, request: ConnectRequest): boolean {

@@ -106,7 +106,9 @@ export class LocalSessions {
     const { clock, tickTimeMs } = this.options;
     this.cancelExpiry?.();
     // Read any input that arrived during a process pause before expiring sessions.
-    this.cancelExpiry = clock.after(tickTimeMs / 2, () => clock.afterIteration(() => this.expire()));
+    this.cancelExpiry = clock.after(tickTimeMs / 2, () =>
+      clock.afterIteration(() => this.expire()),
+    );
   }
 
   private expire(): void {

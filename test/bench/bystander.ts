@@ -77,7 +77,12 @@ async function main({ port, path }: { port: number; path: string }): Promise<voi
   const data = new Uint8Array(10);
   const [reader, writer] = [
     new RequestLoop(await LightClient.open(port), { type: OpCode.exists, path, watch: false }),
-    new RequestLoop(await LightClient.open(port), { type: OpCode.setData, path, data, version: -1 }),
+    new RequestLoop(await LightClient.open(port), {
+      type: OpCode.setData,
+      path,
+      data,
+      version: -1,
+    }),
   ];
   parentPort?.on('message', () => {
     parentPort?.postMessage({ readMs: reader.take(), writeMs: writer.take() } satisfies Waits);

@@ -16,7 +16,7 @@ import {
   serving,
 } from './server-kind.ts';
 import { withUnit } from './table.ts';
-import { measureDevice, TESTS, type BenchContext, warmUp } from './tests.ts';
+import { type BenchContext, measureDevice, TESTS, warmUp } from './tests.ts';
 
 /** Selected like other tests, but these start their own servers. */
 export const START = 'start';

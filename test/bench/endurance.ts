@@ -9,13 +9,13 @@ import { pathToFileURL } from 'node:url';
 import { parseArgs } from 'node:util';
 import { BenchTree } from '../../node/cli/bench/bench-tree.ts';
 import type { LoadResult } from '../../node/cli/bench/load-driver.ts';
-import { prepare, type WorkloadSettings, type Workload } from '../../node/cli/bench/workloads.ts';
+import { prepare, type Workload, type WorkloadSettings } from '../../node/cli/bench/workloads.ts';
 import { parseConnectString } from '../../node/client/connect-string.ts';
 import { systemTimers } from '../../node/net/system-clock.ts';
 import { fourLetter, parseMntr } from '../helpers/admin/four-letter.ts';
 import { PicketEnsemble } from '../helpers/servers/picket.ts';
 import { type MemorySample, RISE_MAX, trendOf } from './memory-trend.ts';
-import { longestPauseMs, recordPauses, PAUSES_DIR } from './pause-probe.ts';
+import { longestPauseMs, PAUSES_DIR, recordPauses } from './pause-probe.ts';
 import { residentMb } from './process-usage.ts';
 import { useScratchDirectory } from './scratch.ts';
 import { SERVERS } from './server-kind.ts';
@@ -80,7 +80,11 @@ function count(name: 'minutes' | 'znodes' | 'reads' | 'writes'): number {
   return value;
 }
 
-function shapeOf(workload: Workload, rate: number | null, minutes: number): Omit<WorkloadSettings, 'servers'> {
+function shapeOf(
+  workload: Workload,
+  rate: number | null,
+  minutes: number,
+): Omit<WorkloadSettings, 'servers'> {
   const shape = { connections: 16, outstanding: 64, dataBytes: DATA_BYTES, warmupMs: 0 };
   return { ...shape, workload, rate, durationMs: minutes * MINUTE_MS };
 }

@@ -8,7 +8,7 @@ import { randomBytes } from 'node:crypto';
 import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
-import { roundRobin, type OpenLoadClient } from '../../node/cli/bench/load-client.ts';
+import { type OpenLoadClient, roundRobin } from '../../node/cli/bench/load-client.ts';
 import { LoadDriver } from '../../node/cli/bench/load-driver.ts';
 import type { HostPort } from '../../node/client/connect-string.ts';
 import { systemTimers } from '../../node/net/system-clock.ts';

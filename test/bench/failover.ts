@@ -57,7 +57,8 @@ function count(name: 'rounds' | 'writers' | 'bytes'): number {
 function chosenFailures(): LeaderFailure[] {
   const known = Object.keys(FAILURE_SIGNALS);
   return values.ends.split(',').map((name) => {
-    if (!isLeaderFailure(name)) throw new Error(`--ends takes a list of ${known.join(', ')}, not "${name}"`);
+    if (!isLeaderFailure(name))
+      throw new Error(`--ends takes a list of ${known.join(', ')}, not "${name}"`);
     return name;
   });
 }

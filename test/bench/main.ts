@@ -11,11 +11,11 @@ import { errorMessage } from '../../node/core/system-error.ts';
 import { REPO_DIR } from '../helpers/servers/picket.ts';
 import { Campaign, RATE_FIGURE, TEST_NAMES } from './campaign.ts';
 import { asSvg } from './chart.ts';
+import { filledIn, PAGE } from './docs-page.ts';
 import { etcd } from './etcd-kind.ts';
 import { parseResults, type Results } from './results.ts';
 import { useScratchDirectory } from './scratch.ts';
 import type { ServerKind } from './server-kind.ts';
-import { filledIn, PAGE } from './speed-page.ts';
 import { asMarkdown, asText } from './table.ts';
 import { picket, zookeeper } from './zookeeper-kinds.ts';
 

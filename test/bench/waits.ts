@@ -9,7 +9,7 @@ import { ApacheEnsemble, apacheMissing } from '../helpers/apache/apache.ts';
 import type { Ensemble } from '../helpers/servers/ensemble.ts';
 import { PicketEnsemble } from '../helpers/servers/picket.ts';
 import { Bystander, type Waits } from './bystander.ts';
-import { HEAVY_WORKLOADS, type HeavyWorkloadName } from './crowds.ts';
+import { HEAVY_WORKLOADS, type HeavyWorkloadName } from './heavy-workloads.ts';
 import { LightClient } from './light-client.ts';
 import { medianOf } from './results.ts';
 import { useScratchDirectory } from './scratch.ts';

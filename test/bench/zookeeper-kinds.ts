@@ -37,7 +37,9 @@ export const zookeeper: ServerKind = {
   launch: async (options) => {
     const more = { ...DEFAULTS, ...options, jvmSize: [HEAP] };
     // `3.8.0-<commit>, built on ...`
-    return running(await ApacheEnsemble.start(SERVERS, more), (reported) => reported.replace(/-.*/, ''));
+    return running(await ApacheEnsemble.start(SERVERS, more), (reported) =>
+      reported.replace(/-.*/, ''),
+    );
   },
 };
 
@@ -52,7 +54,8 @@ function running(ensemble: Ensemble, versionOf: (reported: string) => string): R
       const report = await serverReport(ensemble.server(1).clientPort);
       return versionOf(report?.version ?? 'unknown');
     },
-    probe: (index, _attempt, events) => new RequestLoad(roundRobin(hosts, index), NO_REQUESTS, events),
+    probe: (index, _attempt, events) =>
+      new RequestLoad(roundRobin(hosts, index), NO_REQUESTS, events),
     prepare: async (work) => {
       const tree = await BenchTree.make(connectString);
       const driver = await prepare({ ...work, servers: hosts }, tree, systemTimers);

@@ -5,7 +5,13 @@ import net from 'node:net';
 import { it } from 'node:test';
 import { type Boards, BoardsError } from '../../node/lab/boards/boards.ts';
 import type { Fault } from '../../node/lab/boards/faults.ts';
-import { boardOf, during, leaderAmong, WAIT_MS, sendFourLetterWord } from '../helpers/lab/lab-boards.ts';
+import {
+  boardOf,
+  during,
+  leaderAmong,
+  sendFourLetterWord,
+  WAIT_MS,
+} from '../helpers/lab/lab-boards.ts';
 import { RawSocket } from '../helpers/net/ports.ts';
 import { until } from '../helpers/system/processes.ts';
 

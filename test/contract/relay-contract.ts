@@ -42,7 +42,10 @@ export function relayContract(name: string, make: () => Promise<RelayUnderTest>)
     await on.relay.on();
     await powerIs(on, true);
     reported.push(await on.relay.isOn());
-    assert.ok([`${[true, false, true]}`, `${[null, null, null]}`].includes(`${reported}`), `${reported}`);
+    assert.ok(
+      [`${[true, false, true]}`, `${[null, null, null]}`].includes(`${reported}`),
+      `${reported}`,
+    );
   });
 
   check('commands are idempotent', async (on) => {

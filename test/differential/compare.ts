@@ -42,7 +42,9 @@ export class Comparison {
   async run(steps: readonly Step[]): Promise<Difference | null> {
     await this.both((target) => begin(target));
     for (let slot = 0; slot < SLOTS; slot += 1) {
-      const difference = await this.compareResults(-1, 'a new session', null, (it) => it.open(slot));
+      const difference = await this.compareResults(-1, 'a new session', null, (it) =>
+        it.open(slot),
+      );
       if (difference !== null) return difference;
     }
     for (const [at, step] of steps.entries()) {
@@ -57,7 +59,9 @@ export class Comparison {
     for (let slot = 0; slot < SLOTS; slot += 1) {
       const ping: Request = { op: Op.ping, fields: [] };
       const step: Step = { kind: 'requests', slot, requests: [ping] };
-      const difference = await this.compareResults(at, 'events left over', step, (it) => it.perform(step));
+      const difference = await this.compareResults(at, 'events left over', step, (it) =>
+        it.perform(step),
+      );
       if (difference !== null) return difference;
     }
     const tree = await this.compareResults(at, 'the tree', null, wholeTree);

@@ -44,7 +44,11 @@ function randomStep(prng: Prng, hasQuotas: boolean): Step {
   const first = randomRequest(prng);
   const more = prng.oneIn(2) && !mustBeSentAlone(first) ? 1 + prng.below(BATCH_MAX - 1) : 0;
   const behind = Array.from({ length: more }, () => randomRequest(prng));
-  return { kind: 'requests', slot, requests: [first, ...behind.filter((it) => !mustBeSentAlone(it))] };
+  return {
+    kind: 'requests',
+    slot,
+    requests: [first, ...behind.filter((it) => !mustBeSentAlone(it))],
+  };
 }
 
 /**

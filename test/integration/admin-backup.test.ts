@@ -13,8 +13,8 @@ import { digestOf } from '../../node/sessions/authentication.ts';
 import {
   ADMIN_CONFIG,
   adminPortOf,
-  httpRequest,
   type HttpCall,
+  httpRequest,
   loggedIn,
   open,
   SUPER_LOGIN,

@@ -17,7 +17,7 @@ import { makeCard } from '../../node/lab/boards/virtual/card.ts';
 import { virtualMissing } from '../../node/lab/boards/virtual/requirements.ts';
 import { fourLetter } from '../helpers/admin/four-letter.ts';
 import { type BoardTree, POE_HAT, PRESSURE, UPS } from '../helpers/boards/board-tree.ts';
-import { MountedBoard, mountedBoardsMissing } from '../helpers/boards/own-board.ts';
+import { MountedBoard, mountedBoardsMissing } from '../helpers/boards/mounted-board.ts';
 import { retained, TestBroker } from '../helpers/mqtt/mqtt.ts';
 import { awaitLeader, logsOf } from '../helpers/servers/ensemble.ts';
 import { PicketEnsemble } from '../helpers/servers/picket.ts';
@@ -277,7 +277,8 @@ describe('board signals on real servers', { skip: missing() }, () => {
     it(`"${row.signal}" is only logged`, { skip: row.skip ?? false }, async () => {
       const sid = await awaitLeader(ensemble);
       await row.makeBad(sid, () => false);
-      const isLogged = (): boolean => loggedReason(sid, row, 'observes it (log only)') !== undefined;
+      const isLogged = (): boolean =>
+        loggedReason(sid, row, 'observes it (log only)') !== undefined;
       await until(`"${row.signal}" in the log`, WAIT_MS, isLogged);
       row.makeGood(treeOf(sid));
       await awaitRecovery(sid, row.signal);

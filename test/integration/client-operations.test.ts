@@ -4,8 +4,8 @@
  */
 import { describe, test } from 'node:test';
 import {
-  type OneServer,
   extendedReads,
+  type OneServer,
   persistentWatches,
 } from '../helpers/clients/client-operations.ts';
 import { turns } from '../helpers/net/ports.ts';

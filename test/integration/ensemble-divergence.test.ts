@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
 import { test } from 'node:test';
-import { corruptSnapshot } from '../../node/lab/course/false-snapshot.ts';
+import { corruptSnapshot } from '../../node/lab/course/corrupt-snapshot.ts';
 import { ExitCode } from '../../node/runtime/exit-codes.ts';
 import { assertEqualTrees, clientOf } from '../helpers/clients/client-tree.ts';
 import { awaitEqualZxids, awaitLeader } from '../helpers/servers/ensemble.ts';

@@ -1,7 +1,7 @@
 /**
  * Eight clients write while the leader is killed three times. Every acknowledged write exists
  * exactly once on every server, and the trees have equal digests. PICKET_WRITES sets the number of
- * writes; `npm run test:durability` uses 100,000.
+ * writes; `npm run suite -- durability` uses 100,000.
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';

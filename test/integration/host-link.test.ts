@@ -3,16 +3,16 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import net from 'node:net';
 import { it, type TestContext } from 'node:test';
-import { AgentPort } from '../../firmware-host/host/power/order-port.ts';
+import { AgentPort } from '../../firmware-host/host/power/agent-port.ts';
+import { signCommand } from '../../firmware-host/host/power/authentication.ts';
 import {
+  HEARTBEAT_TIMEOUT_MS,
+  outcome,
   type PowerCommand,
   type PowerOutcome,
-  outcome,
   plainCommand,
-  HEARTBEAT_TIMEOUT_MS,
-} from '../../firmware-host/host/power/orders.ts';
-import { RemoteAgents } from '../../firmware-host/host/power/other-hosts.ts';
-import { signCommand } from '../../firmware-host/host/power/sealed.ts';
+} from '../../firmware-host/host/power/protocol.ts';
+import { RemoteAgents } from '../../firmware-host/host/power/remote-agents.ts';
 import { eventually, ManualTimers, RecordingLog } from '../helpers/net/ports.ts';
 import { claimPorts } from '../helpers/system/processes.ts';
 

@@ -6,7 +6,7 @@
 import assert from 'node:assert/strict';
 import process from 'node:process';
 import { after, before, test } from 'node:test';
-import { MountedBoard, mountedBoardsMissing } from '../helpers/boards/own-board.ts';
+import { MountedBoard, mountedBoardsMissing } from '../helpers/boards/mounted-board.ts';
 import { clientOf, readTree } from '../helpers/clients/client-tree.ts';
 import { LIGHT_MS, LOAD, Writer } from '../helpers/clients/writer.ts';
 import { picketStatus } from '../helpers/commands/status-command.ts';

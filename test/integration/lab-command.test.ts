@@ -8,7 +8,7 @@ import path from 'node:path';
 import { after, before, describe, it } from 'node:test';
 import { openBoards } from '../../node/lab/boards/open-boards.ts';
 import type { RunRecord } from '../../node/lab/record.ts';
-import { addressOf } from '../../node/lab/run/own-tree.ts';
+import { addressOf } from '../../node/lab/run/lab-tree.ts';
 import { boardOf, leaderAmong, withClient } from '../helpers/lab/lab-boards.ts';
 import { REPO_DIR } from '../helpers/servers/picket.ts';
 import { killAll, killOnExit, until, within } from '../helpers/system/processes.ts';

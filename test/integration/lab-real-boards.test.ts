@@ -6,17 +6,29 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { after, before, describe, it } from 'node:test';
 import { formatHostPort } from '../../node/client/connect-string.ts';
-import { shellQuote } from '../../node/config/shell-word.ts';
+import { shellQuote } from '../../node/config/shell-quote.ts';
 import { REGISTRY_SERVICE } from '../../node/isos/paths.ts';
-import type { OperatorPrompt, Boards, Injected, Layout, RealOptions } from '../../node/lab/boards/boards.ts';
+import type {
+  Boards,
+  Injected,
+  Layout,
+  OperatorPrompt,
+  RealOptions,
+} from '../../node/lab/boards/boards.ts';
 import { isInstalled } from '../../node/lab/boards/commands.ts';
 import { openBoards } from '../../node/lab/boards/open-boards.ts';
-import { Guarantee } from '../../node/lab/promises/catalogue.ts';
-import { LAB_ZNODE } from '../../node/lab/run/own-tree.ts';
+import { Guarantee } from '../../node/lab/guarantees/catalog.ts';
+import { LAB_ZNODE } from '../../node/lab/run/lab-tree.ts';
 import { runScenario } from '../../node/lab/run/run-scenario.ts';
 import { parseScenario } from '../../node/lab/scenario/read-scenario.ts';
 import { boardsContract } from '../contract/boards-contract.ts';
-import { boardOf, leaderAmong, WAIT_MS, withClient, sendFourLetterWord } from '../helpers/lab/lab-boards.ts';
+import {
+  boardOf,
+  leaderAmong,
+  sendFourLetterWord,
+  WAIT_MS,
+  withClient,
+} from '../helpers/lab/lab-boards.ts';
 import { Program, until } from '../helpers/system/processes.ts';
 import { Scratch } from '../lab/killed/scratch.ts';
 

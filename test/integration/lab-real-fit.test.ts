@@ -4,11 +4,11 @@ import { type TestContext, test } from 'node:test';
 import type { BoardPlan } from '../../node/lab/boards/boards.ts';
 import { openBoards } from '../../node/lab/boards/open-boards.ts';
 import type { RunRecord } from '../../node/lab/record.ts';
-import { addressOf, LAB_ZNODE } from '../../node/lab/run/own-tree.ts';
-import { incompatibilityOf } from '../../node/lab/run/real-fit.ts';
+import { addressOf, LAB_ZNODE } from '../../node/lab/run/lab-tree.ts';
+import { incompatibilityOf } from '../../node/lab/run/real-compatibility.ts';
 import { runScenario } from '../../node/lab/run/run-scenario.ts';
 import { parseScenario } from '../../node/lab/scenario/read-scenario.ts';
-import { WAIT_MS, sendFourLetterWord } from '../helpers/lab/lab-boards.ts';
+import { sendFourLetterWord, WAIT_MS } from '../helpers/lab/lab-boards.ts';
 import { until } from '../helpers/system/processes.ts';
 
 const FAILOVER = 'steps: unplug the leader for 1s\nmust hold: another board takes the lead';
@@ -28,7 +28,9 @@ async function startEnsemble(t: TestContext, boards: readonly BoardPlan[]): Prom
   t.after(() => ensemble.close());
   await ensemble.start();
   for (const { sid } of ensemble.all)
-    await until('a role', WAIT_MS, async () => /^Mode: /m.test(await sendFourLetterWord(ensemble, sid)));
+    await until('a role', WAIT_MS, async () =>
+      /^Mode: /m.test(await sendFourLetterWord(ensemble, sid)),
+    );
   const from = { addresses: ensemble.all.map(addressOf).join() };
   const switching = { ask: (request: string) => assert.fail(request) };
   return async (text, why) => {

@@ -16,8 +16,11 @@ import {
   SessionScenario,
   sessionCounts,
   type WireSession,
-} from '../helpers/clients/session-story.ts';
-import { linesWithoutUpgrading, linesWithUpgrading } from '../helpers/clients/session-story-lines.ts';
+} from '../helpers/clients/session-scenario.ts';
+import {
+  linesWithoutUpgrading,
+  linesWithUpgrading,
+} from '../helpers/clients/session-scenario-lines.ts';
 import { awaitLeader } from '../helpers/servers/ensemble.ts';
 import { PicketEnsemble } from '../helpers/servers/picket.ts';
 import { until } from '../helpers/system/processes.ts';

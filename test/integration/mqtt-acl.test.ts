@@ -78,7 +78,9 @@ describe('MQTT bridge and ACLs', () => {
     tree.set('/closed', 'opened');
     tree.setPrivate('/closed', false);
     await cursorAt(url, tree.zxid);
-    await listener.until('the last state', () => listener.received.some((it) => /"opened"/.test(it.payload)));
+    await listener.until('the last state', () =>
+      listener.received.some((it) => /"opened"/.test(it.payload)),
+    );
     assert.doesNotMatch(JSON.stringify(listener.received), /secret/);
     assert.deepEqual(
       listener.events().map(({ data, reason }) => data ?? reason),

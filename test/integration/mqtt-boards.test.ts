@@ -97,7 +97,10 @@ describe('the board topic', () => {
     assert.deepEqual(topics.of(1), [], 'it reports no other board');
     const later = await listen(topics.broker.url, 'picket/peer/3/board');
     await later.until('what is retained', () => later.received.length === 1);
-    assert.deepEqual([later.received[0]?.isRetained, later.received[0]?.payload], [true, topics.of(3)[1]]);
+    assert.deepEqual(
+      [later.received[0]?.isRetained, later.received[0]?.payload],
+      [true, topics.of(3)[1]],
+    );
   });
 
   it('tracks the temperature and includes the rejoin time', async () => {
@@ -120,7 +123,9 @@ describe('the board topic', () => {
     const leader = await topics.peer(2, new ManualClock());
     leader.boards(seenBy(2));
     leader.boards(seenBy(2, { ...GONE, health: 'failed', reason: 'no power', sinceMs: 9 }));
-    await topics.expectMessages(3, [{ state: 'failed', sid: 3, reason: 'no power', since: 9, by: 2 }]);
+    await topics.expectMessages(3, [
+      { state: 'failed', sid: 3, reason: 'no power', since: 9, by: 2 },
+    ]);
   });
 
   it('reports an offline board after a grace period, and only from the leader', async () => {

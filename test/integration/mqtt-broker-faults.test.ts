@@ -114,7 +114,9 @@ describe('MQTT bridge with a faulty broker', () => {
     await cursorAt(again.url, tree.zxid);
     await assertRetainedEquals(again.url, tree);
     assert.equal(one.status().resyncs, 2);
-    await listener.until('a resync event', () => listener.events().some((e) => e.event === 'resync'));
+    await listener.until('a resync event', () =>
+      listener.events().some((e) => e.event === 'resync'),
+    );
   });
 
   test('a message that makes the broker disconnect does not block the stream', async () => {

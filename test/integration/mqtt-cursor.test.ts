@@ -46,7 +46,9 @@ describe('MQTT bridge when other clients modify the cursor', { skip: mosquittoMi
     const { url, tree } = await publishing({ sweepQuietMs: 1000 });
     const listener = await listen(url, 'picket/state/b');
     await retain(url, CURSOR, '');
-    await listener.until('the resync', () => listener.received.some(({ isRetained }) => !isRetained));
+    await listener.until('the resync', () =>
+      listener.received.some(({ isRetained }) => !isRetained),
+    );
     await Promise.all(['state/b', 'peer/1/state'].map((it) => retain(url, `picket/${it}`, '')));
     await cursorAt(url, tree.zxid);
     await assertRetainedEquals(url, tree);

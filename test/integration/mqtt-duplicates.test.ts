@@ -73,7 +73,13 @@ describe("the manual's deduplication rule", () => {
     await leadingBridge(url, restored);
     restored.create('/restored');
     await listener.until('the third', () => listener.zxids().length === 3);
-    assert.deepEqual(kept(listener.events()), ['resync', '/in-15', '/in-16', 'resync', '/restored']);
+    assert.deepEqual(kept(listener.events()), [
+      'resync',
+      '/in-15',
+      '/in-16',
+      'resync',
+      '/restored',
+    ]);
   });
 
   test('loses nothing when two leaders delete the ephemerals of a session in different orders', async () => {

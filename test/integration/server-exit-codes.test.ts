@@ -83,7 +83,12 @@ test('a missing or invalid configuration is reported with file, line and remedy'
   assertExit(await home.end(missing), ExitCode.invalidInvocation, /none\.cfg.*cannot be read/);
   home.configure('abc', ['tickTime=-1']);
   const end = await home.end();
-  assertExit(end, ExitCode.invalidInvocation, /zoo\.cfg:3: clientPort.*abc/, /zoo\.cfg:5: tickTime/);
+  assertExit(
+    end,
+    ExitCode.invalidInvocation,
+    /zoo\.cfg:3: clientPort.*abc/,
+    /zoo\.cfg:5: tickTime/,
+  );
   home.configure(clientPort);
   const env = { PICKET_LOG_LEVEL: 'loud' };
   assertExit(await home.end(home.configFile, env), ExitCode.invalidInvocation, /PICKET_LOG_LEVEL/);
@@ -247,7 +252,11 @@ test('an unreadable myid is not reported as missing', async () => {
   const file = path.join(home.dataDir, 'myid');
   fs.chmodSync(home.dir, 0o755);
   fs.chmodSync(file, 0);
-  assertExit(await runAsNobody(), ExitCode.invalidInvocation, new RegExp(`${file}: .*give .* read`));
+  assertExit(
+    await runAsNobody(),
+    ExitCode.invalidInvocation,
+    new RegExp(`${file}: .*give .* read`),
+  );
 });
 
 test('a dataDir on a read-only file system', { skip: mountMissing() }, async () => {

@@ -94,7 +94,10 @@ describe('picket status', () => {
     ];
     const first = await server(ensemble({ leaderSid: null, mayFail: null, boards }));
     const status = await statusJson(first.clientPort);
-    assert.deepEqual([status.code, status.toldBySid, status.leaderSid, status.mayFail], [30, 2, 2, 1]);
+    assert.deepEqual(
+      [status.code, status.toldBySid, status.leaderSid, status.mayFail],
+      [30, 2, 2, 1],
+    );
     const actual = status.boards.map(({ role, behind }) => [role, behind]);
     assert.deepEqual(actual, [
       ['looking', 5],

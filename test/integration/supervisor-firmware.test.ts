@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import { afterEach, beforeEach, describe, it } from 'node:test';
-import { type SupervisorOutput, SupervisorBoard } from '../helpers/boards/supervisor-board.ts';
+import { SupervisorBoard, type SupervisorOutput } from '../helpers/boards/supervisor-board.ts';
 import { built, missing } from '../helpers/boards/supervisor-programs.ts';
 
 const STATUS = 16;
@@ -192,7 +192,8 @@ describe('the supervisor firmware', { skip: missing('board') }, () => {
       await supervisor.run(3 + time);
       supervisor.repairWire(1);
       supervisor.joinGround(1);
-      for (let sample = 0; sample < 3; sample += 1) assert.notEqual(await stateOf(1), HAS_LOST_POWER);
+      for (let sample = 0; sample < 3; sample += 1)
+        assert.notEqual(await stateOf(1), HAS_LOST_POWER);
     }
     assert.deepEqual(ofKind(FELL, supervisor.messages.slice(before)), []);
   });

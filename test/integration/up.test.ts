@@ -228,7 +228,8 @@ describe('picket up', () => {
 
   test('a second Ctrl-C kills a server that ignores the stop request during startup', async () => {
     const plan = await freePlan(1);
-    const stubborn = 'process.on("SIGTERM", () => {}); console.log("deaf"); setInterval(() => {}, 1e6)';
+    const stubborn =
+      'process.on("SIGTERM", () => {}); console.log("deaf"); setInterval(() => {}, 1e6)';
     const printed: string[] = [];
     const stop = new AbortController();
     const kill = new AbortController();

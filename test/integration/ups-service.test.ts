@@ -1,7 +1,7 @@
 /** The host agent's UPS client on real sockets: valid responses and protocol errors. */
 import assert from 'node:assert/strict';
 import { afterEach, beforeEach, describe, it } from 'node:test';
-import { SupplySensor } from '../../firmware-host/host/senses/supply-sense.ts';
+import { SupplySensor } from '../../firmware-host/host/senses/supply-sensor.ts';
 import { HostReadings } from '../../firmware-host/signals/sources/host-readings.ts';
 import type { HostReading } from '../../node/net/local/host-messages.ts';
 import { UpsServer } from '../helpers/boards/ups-server.ts';
@@ -59,10 +59,17 @@ describe('a UPS', () => {
 
   it('may omit its charge', async () => {
     service.variables = { 'ups.status': 'OL' };
-    assert.equal((await readingTexts())[1], 'battery unsupported: the UPS does not report its charge');
+    assert.equal(
+      (await readingTexts())[1],
+      'battery unsupported: the UPS does not report its charge',
+    );
     for (const charge of ['', '-1', '400', 'full']) {
       service.variables = { ...HEALTHY, 'battery.charge': charge };
-      assert.equal((await readingTexts())[1], 'battery unknown: the sensor does not respond', charge);
+      assert.equal(
+        (await readingTexts())[1],
+        'battery unknown: the sensor does not respond',
+        charge,
+      );
     }
   });
 

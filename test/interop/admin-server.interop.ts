@@ -43,7 +43,8 @@ interface Side {
 interopTest('AdminServer: standalone', ['zookeeper', 'adminServer'], () =>
   withBoth(1, async (apache, picket) => {
     await compareAs('standalone', apache, picket);
-    const index = async ({ ports: [port = 0] }: Side) => (await httpRequest(port, '/commands')).text;
+    const index = async ({ ports: [port = 0] }: Side) =>
+      (await httpRequest(port, '/commands')).text;
     const ours = (await index(picket)).replace(/.*>(snapshot|restore)<.*\n.*\n/g, '');
     assert.equal(ours, await index(apache));
   }),

@@ -1,6 +1,6 @@
 /**
- * `npm run test:packages`: runs lintian on all three release packages, and runs the armhf package
- * on Debian 13's Node.js under emulation. Takes minutes and needs a Debian mirror.
+ * `npm run suite -- packages`: runs lintian on all three release packages, and runs the armhf
+ * package on Debian 13's Node.js under emulation. Takes minutes and needs a Debian mirror.
  */
 import path from 'node:path';
 import { ARCH_NAMES } from '../../deploy/debian/architectures.ts';

@@ -20,7 +20,7 @@ import {
   withEnsemble,
   withTempDir,
 } from './harness.ts';
-import { KILLS, type Load, LOAD_TIMEOUT_MS, ProgramLoad, underKills } from './load.ts';
+import { KILLS, LOAD_TIMEOUT_MS, type Load, ProgramLoad, underKills } from './load.ts';
 import { closeAllNodeClients } from './node-client.ts';
 import { startCluster, withPatroni } from './patroni-database.ts';
 import type { SoftwareName } from './software.ts';

@@ -5,7 +5,13 @@ import path from 'node:path';
 import { PICKET_MAIN } from '../../node/lab/boards/commands.ts';
 import { openBoards } from '../../node/lab/boards/open-boards.ts';
 import { parseScenario } from '../../node/lab/scenario/read-scenario.ts';
-import { during, leaderAmong, read, WAIT_MS, sendFourLetterWord } from '../helpers/lab/lab-boards.ts';
+import {
+  during,
+  leaderAmong,
+  read,
+  sendFourLetterWord,
+  WAIT_MS,
+} from '../helpers/lab/lab-boards.ts';
 import { run, until } from '../helpers/system/processes.ts';
 import { Scratch } from '../lab/killed/scratch.ts';
 import { interopTest } from './harness.ts';

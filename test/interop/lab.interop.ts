@@ -9,7 +9,7 @@ import { Program, run } from '../helpers/system/processes.ts';
 import { killedRuns, localSubject } from '../lab/killed/killed-runs.ts';
 import { eachFaultOnce, KINDS } from '../lab/lab-plan.ts';
 import { runPlan } from '../lab/lab-run.ts';
-import { missing as supervisorMissing } from '../supervised/space.ts';
+import { missing as supervisorMissing } from '../supervised/namespaces.ts';
 
 const BY_RELAYS = path.join(import.meta.dirname, '../supervised/lab.js');
 const { PICKET_REQUIRE_INTEROP } = process.env;

@@ -151,7 +151,10 @@ export async function underKills(
     }
     const seconds = Math.round((performance.now() - startedMs) / 1000);
     const summaries = await Promise.all(loads.map((load) => load.finish()));
-    printStatistics([`killed: servers ${killer.killedSids.join(', ')} in ${seconds} s`, ...summaries]);
+    printStatistics([
+      `killed: servers ${killer.killedSids.join(', ')} in ${seconds} s`,
+      ...summaries,
+    ]);
     return summaries;
   } finally {
     for (const load of loads) load.abandon();

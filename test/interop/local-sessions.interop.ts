@@ -6,8 +6,11 @@ import assert from 'node:assert/strict';
 import { ErrorCode } from '../../node/core/request/error-code.ts';
 import { ApacheEnsemble } from '../helpers/apache/apache.ts';
 import { MixedEnsemble } from '../helpers/apache/mixed.ts';
-import { SessionScenario } from '../helpers/clients/session-story.ts';
-import { linesWithoutUpgrading, linesWithUpgrading } from '../helpers/clients/session-story-lines.ts';
+import { SessionScenario } from '../helpers/clients/session-scenario.ts';
+import {
+  linesWithoutUpgrading,
+  linesWithUpgrading,
+} from '../helpers/clients/session-scenario-lines.ts';
 import { awaitEqualZxids, awaitLeader, type Ensemble } from '../helpers/servers/ensemble.ts';
 import { interopTest, withEnsemble } from './harness.ts';
 
@@ -34,7 +37,9 @@ function scenariosOn(
           const away = sids.find((sid) => sid !== home && sid !== leader) ?? leader;
           const lines = await new SessionScenario(ensemble, home, away, `/from-${home}`).run();
           const isApacheFollower = home !== leader && kindOf(ensemble, home) === 'apache';
-          const without = linesWithoutUpgrading(isApacheFollower ? ErrorCode.sessionExpired : undefined);
+          const without = linesWithoutUpgrading(
+            isApacheFollower ? ErrorCode.sessionExpired : undefined,
+          );
           const expected = config === UPGRADING ? linesWithUpgrading() : without;
           assert.deepEqual(lines, expected, `from ${home} to ${away}, ${leader} leads`);
         }

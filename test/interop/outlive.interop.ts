@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import { MixedEnsemble, type MixedPlan } from '../helpers/apache/mixed.ts';
-import { killLeaderUnder } from '../helpers/clients/steadfast-client.ts';
+import { killLeaderUnder } from '../helpers/clients/pinned-client.ts';
 import { awaitLeader } from '../helpers/servers/ensemble.ts';
 import { interopTest, onApache, withEnsemble } from './harness.ts';
 

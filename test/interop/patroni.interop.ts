@@ -13,7 +13,14 @@ import {
   type PatroniCluster,
   type PatroniNode,
 } from './patroni-cluster.ts';
-import { startCluster, holds, PATRONI_TIMEOUT_MS, rows, withPatroni, write } from './patroni-database.ts';
+import {
+  holds,
+  PATRONI_TIMEOUT_MS,
+  rows,
+  startCluster,
+  withPatroni,
+  write,
+} from './patroni-database.ts';
 
 interopTest('Patroni: failover, return, loss of the store leader, switchover', ['patroni'], () =>
   withEnsemble(startThree(), (ensemble) =>

@@ -1,4 +1,4 @@
-/** The short playbook trials. `npm run test:provisioning` also runs the long ones. */
+/** The short playbook trials. `npm run suite -- provisioning` also runs the long ones. */
 import { describe, test } from 'node:test';
 import { rigMissing, runTrial } from '../provisioning/rig/run-trial.ts';
 

@@ -7,7 +7,7 @@ import { ApacheEnsemble } from '../helpers/apache/apache.ts';
 import { type Ensemble, hostPort } from '../helpers/servers/ensemble.ts';
 import { PicketEnsemble } from '../helpers/servers/picket.ts';
 import { interopTest, kazoo, onApache, withEnsemble } from './harness.ts';
-import { recordResponses, isolateFirst, prepare } from './read-only-conversation.ts';
+import { isolateFirst, prepare, recordResponses } from './read-only-conversation.ts';
 import { ZkCliSession } from './zkcli-session.ts';
 
 /** Without local sessions, ZooKeeper sends a new read-only client a truncated response. */

@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { buildReleased, RELEASES, releasedMissing } from '../helpers/apache/released.ts';
-import { MountedBoard, mountedBoardsMissing } from '../helpers/boards/own-board.ts';
+import { MountedBoard, mountedBoardsMissing } from '../helpers/boards/mounted-board.ts';
 import { LOAD, Writer } from '../helpers/clients/writer.ts';
 import { awaitEqualZxids, awaitLeader, connectStringOf } from '../helpers/servers/ensemble.ts';
 import { PicketEnsemble } from '../helpers/servers/picket.ts';

@@ -6,7 +6,7 @@ import path from 'node:path';
 import { adminPortOf } from '../helpers/admin/admin-port.ts';
 import { openBrowser } from '../helpers/admin/browser.ts';
 import { WEB_UI_CONFIG } from '../helpers/admin/web-ui.ts';
-import { MountedBoard, mountedBoardsMissing } from '../helpers/boards/own-board.ts';
+import { MountedBoard, mountedBoardsMissing } from '../helpers/boards/mounted-board.ts';
 import { PicketEnsemble, REPO_DIR } from '../helpers/servers/picket.ts';
 
 const CELSIUS = [48, 52, 61];
@@ -20,7 +20,10 @@ const boards = CELSIUS.map((celsius) => {
   return board;
 });
 const ensemble = await PicketEnsemble.start(boards.length, {
-  config: [...WEB_UI_CONFIG, ...['a', 'b', 'c'].map((it, i) => `picket.domain.${i + 1}=power=${it}`)],
+  config: [
+    ...WEB_UI_CONFIG,
+    ...['a', 'b', 'c'].map((it, i) => `picket.domain.${i + 1}=power=${it}`),
+  ],
   within: (sid) => boards[sid - 1]?.within ?? [],
 });
 try {

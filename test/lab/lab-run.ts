@@ -15,7 +15,7 @@ import { until } from '../helpers/system/processes.ts';
 import { Workload } from '../sim/workload.ts';
 import { SimClient } from '../sim/world/sim-client.ts';
 import { LabBoard } from './lab-board.ts';
-import { LabNemesis, type NemesisContext, leaderOf } from './lab-nemesis.ts';
+import { LabNemesis, leaderOf, type NemesisContext } from './lab-nemesis.ts';
 import type { LabPlan } from './lab-plan.ts';
 import { RealTime, realNetwork } from './real-time.ts';
 import { verifyRun } from './verdict.ts';

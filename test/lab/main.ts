@@ -1,7 +1,7 @@
 /**
- * `npm run test:lab`: runs real servers in network namespaces under faults, one seed at a time. `--
- * --minutes N --seed S` sets the duration and the first seed. `--gap N` instead pulls the leader's
- * cable N times and prints how long writes were paused.
+ * `npm run suite -- lab`: runs real servers in network namespaces under faults, one seed at a time.
+ * `-- --minutes N --seed S` sets the duration and the first seed. `--gap N` instead pulls the
+ * leader's cable N times and prints how long writes were paused.
  */
 import { parseArgs } from 'node:util';
 import { virtualMissing } from '../../node/lab/boards/virtual/requirements.ts';
@@ -31,7 +31,7 @@ async function soak(seed: number, minutes: number): Promise<void> {
       print(`${await runPlan(labPlanOf(next))}\n`);
     } catch (error) {
       print(`${error}\n`);
-      print(`seed ${next} failed; repeat with: npm run test:lab -- --seed ${next} --minutes 0\n`);
+      print(`seed ${next} failed; repeat with: npm run suite -- lab --seed ${next} --minutes 0\n`);
       process.exitCode = 1;
       return;
     }

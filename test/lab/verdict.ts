@@ -11,7 +11,11 @@ import type { NemesisContext } from './lab-nemesis.ts';
  * Kills the servers and resolves to the number of committed transactions, or rejects with a
  * Violation. `last` is the zxid that all servers have applied, so everything up to it is committed.
  */
-export async function verifyRun(context: NemesisContext, history: ClientHistory, last: Zxid): Promise<number> {
+export async function verifyRun(
+  context: NemesisContext,
+  history: ClientHistory,
+  last: Zxid,
+): Promise<number> {
   const journals = new Map<number, Journal>();
   for (const [sid, journal] of await context.lab.journals()) {
     if ('whyNot' in journal) throw new Error(journal.whyNot);

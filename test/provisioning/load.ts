@@ -83,7 +83,9 @@ export class Load {
       this.lastWriteMs = performance.now();
       return !this.isDone;
     };
-    this.runs = Promise.allSettled(this.writers.map((writer) => writer.run(shouldContinue, PAUSE_MS)));
+    this.runs = Promise.allSettled(
+      this.writers.map((writer) => writer.run(shouldContinue, PAUSE_MS)),
+    );
   }
 
   private async verify(boards: readonly Board[]): Promise<string> {

@@ -1,7 +1,7 @@
 /**
- * `npm run test:provisioning`: runs the files in `trials/` on virtual boards that boot systemd. `--
- * NAME…` selects trials, and `--only PATTERN` selects tests in them. `-- --boards N [--zookeeper]
- * --hold` boots boards and keeps them running for manual experiments.
+ * `npm run suite -- provisioning`: runs the files in `trials/` on virtual boards that boot systemd.
+ * `-- NAME…` selects trials, and `--only PATTERN` selects tests in them. `-- --boards N
+ * [--zookeeper] --hold` boots boards and keeps them running for manual experiments.
  */
 
 import fs from 'node:fs';

@@ -51,7 +51,11 @@ export class Site {
     fs.writeFileSync(this.inventory, ['[picket]', ...lines, ...variables].join('\n'));
   }
 
-  startPlay(playbook: string, args: readonly string[] = [], onOutput?: (line: string) => void): Play {
+  startPlay(
+    playbook: string,
+    args: readonly string[] = [],
+    onOutput?: (line: string) => void,
+  ): Play {
     this.takenDown = [];
     const onLine = (line: string): void => {
       const turn = TAKE_DOWN_TASK.exec(line);

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { CreateMode, WatcherType } from '../../node/core/request/requests.ts';
 import type { WatchTable } from '../../node/core/tree/watches/watches.ts';
 import { CLOSE, create, multi, remove, setData } from '../helpers/tree/tree-driver.ts';
-import { WatchRecorder, setUp } from '../helpers/tree/watch-recorder.ts';
+import { setUp, WatchRecorder } from '../helpers/tree/watch-recorder.ts';
 
 const NONE = {
   dataWatches: [],

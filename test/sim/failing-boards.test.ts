@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import type { BoardView, EnsembleView } from '../../node/core/boards/board-report.ts';
 import { OpCode } from '../../node/core/request/op-code.ts';
-import { findingOf } from '../helpers/boards/set-board.ts';
+import { findingOf } from '../helpers/boards/fake-board.ts';
 import { Boards } from './boards.ts';
 import { boardPlanOf } from './plan.ts';
 import { run } from './run.ts';
@@ -152,7 +152,10 @@ describe('failing boards', () => {
     assert.deepEqual(halts, [{ exitCode: 26, reason: TOO_HOT.reason }]);
     const gone = one.halts.length > 0 ? one : other;
     const view = five.view(five.leader);
-    assert.deepEqual([statusIn(view, gone), view.mayFail], [['waiting', 'failed', TOO_HOT.reason], 1]);
+    assert.deepEqual(
+      [statusIn(view, gone), view.mayFail],
+      [['waiting', 'failed', TOO_HOT.reason], 1],
+    );
   });
 
   it('report why they halted, even without the cluster key', async () => {
@@ -163,7 +166,8 @@ describe('failing boards', () => {
     while (hot.halts.length === 0) await cluster.after(50);
     await cluster.after(500);
     const gone = ['offline', 'failed', TOO_HOT.reason];
-    for (const viewer of cluster.followers) assert.deepEqual(statusIn(cluster.view(viewer), hot), gone);
+    for (const viewer of cluster.followers)
+      assert.deepEqual(statusIn(cluster.view(viewer), hot), gone);
     broken.drive.failAfter(0, 'EIO');
     cluster.boards.client(cluster.leader.sid).request(CREATE);
     while (broken.halts.length === 0) await cluster.after(50);
@@ -258,13 +262,16 @@ describe('a critical reading on all boards', () => {
   const heat = (cluster: Cluster, celsius: number): void => {
     for (const board of cluster.all) board.heat(celsius);
   };
-  const CAUSES: readonly (readonly [name: string, signal: string, begin: (cluster: Cluster) => void])[] =
-    [
-      ['106 °C', 'heat', (cluster) => heat(cluster, 106)],
-      ['OB LB at 31 %', 'battery', (cluster) => cluster.ups('OB LB', 31)],
-      ['OB at 9 %', 'battery', (cluster) => cluster.ups('OB DISCHRG', 9)],
-      ['FSD', 'battery', (cluster) => cluster.ups('FSD OL', 100)],
-    ];
+  const CAUSES: readonly (readonly [
+    name: string,
+    signal: string,
+    begin: (cluster: Cluster) => void,
+  ])[] = [
+    ['106 °C', 'heat', (cluster) => heat(cluster, 106)],
+    ['OB LB at 31 %', 'battery', (cluster) => cluster.ups('OB LB', 31)],
+    ['OB at 9 %', 'battery', (cluster) => cluster.ups('OB DISCHRG', 9)],
+    ['FSD', 'battery', (cluster) => cluster.ups('FSD OL', 100)],
+  ];
 
   for (const [name, signal, begin] of CAUSES) {
     it(`keeps them down past the time limit and a reboot, until it clears: ${name}`, async () => {

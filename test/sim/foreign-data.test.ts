@@ -178,7 +178,8 @@ describe('writes lost by a quorum with a stale SD card', () => {
         one.halts[0]?.reason ?? '',
         /picket log dump \/data --after 0x.*picket set-aside/,
       );
-      for (const viewer of [two, three]) assert.match(reasonFor(one, viewer), /writes that .* lost/);
+      for (const viewer of [two, three])
+        assert.match(reasonFor(one, viewer), /writes that .* lost/);
       for (const board of [one, two, three]) board.kill();
       one.start();
       assert.ok(has(one, '/lost'));
@@ -194,7 +195,8 @@ describe('the `initialize` file', () => {
     board.drive.disk.makeDirectorySync('/data');
     board.drive.disk.openSync('/data/initialize', 'create').closeSync();
   }
-  const isMarked = ({ drive: medium }: SimBoard) => medium.disk.listSync('/data').includes('initialize');
+  const isMarked = ({ drive: medium }: SimBoard) =>
+    medium.disk.listSync('/data').includes('initialize');
 
   async function serving() {
     const all = await stopped();

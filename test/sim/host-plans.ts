@@ -1,9 +1,9 @@
 /** Plans in which servers are declared dead, by false dying gasps or by host agents. */
 import { Prng } from '../../node/core/prng.ts';
 import { type Fault, type Plan, planOf, type TimedFault } from './plan.ts';
-import { HOST_AGENT_FAULTS } from './world/board-host.ts';
-import { GASP_FAULTS } from './world/false-words.ts';
+import { GASP_FAULTS } from './world/false-gasps.ts';
 import { CABLE_FAULTS } from './world/serial-cable.ts';
+import { HOST_AGENT_FAULTS } from './world/sim-host-agent.ts';
 import { SUPERVISOR_FAULTS } from './world/sim-supervisor.ts';
 
 /** A fast network and disks, and a light load. */
@@ -21,7 +21,7 @@ const CALM = {
 
 /**
  * False dying gasps and real fail-stops. Odd seeds have no other faults, so that
- * `checkers/relief.ts` applies. One seed in four has host agents.
+ * `checkers/gasp-recovery.ts` applies. One seed in four has host agents.
  */
 export function dyingGaspPlanOf(seed: number, durationMs = 30_000): Plan {
   const plan = planOf(seed, durationMs);
@@ -50,7 +50,11 @@ function gaspFaultOf(
 ): Untimed | { readonly kind: 'failStop'; readonly target: number | 'leader' } {
   const target = prng.oneIn(2) ? 'leader' : 1 + prng.below(boards);
   if (prng.oneIn(4)) return { kind: 'failStop', target };
-  return { kind: 'lastWords', target, how: prng.pick([...GASP_FAULTS, 'forged', 'forged'] as const) };
+  return {
+    kind: 'lastWords',
+    target,
+    how: prng.pick([...GASP_FAULTS, 'forged', 'forged'] as const),
+  };
 }
 
 /** Server faults; repeated entries are more likely. */

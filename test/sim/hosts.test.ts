@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { Boards } from './boards.ts';
-import { hostPlanOf, dyingGaspPlanOf } from './host-plans.ts';
+import { dyingGaspPlanOf, hostPlanOf } from './host-plans.ts';
 import type { Plan } from './plan.ts';
 import { type RunResult, run } from './run.ts';
 

@@ -7,13 +7,13 @@ import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import { parseArgs } from 'node:util';
+import { coverageGaps } from './campaign/coverage-gaps.ts';
 import { WorkerPool } from './campaign/pool.ts';
 import { CampaignReport } from './campaign/report.ts';
 import { shrink } from './campaign/shrink.ts';
-import { coverageGaps } from './campaign/unseen.ts';
 import { asVerdict, type Verdict, verdictOf } from './campaign/verdict.ts';
 import { identityPlanOf } from './foreign-data.ts';
-import { hostPlanOf, dyingGaspPlanOf } from './host-plans.ts';
+import { dyingGaspPlanOf, hostPlanOf } from './host-plans.ts';
 import { linkPlanOf, soakPlanOf } from './link-plans.ts';
 import {
   boardPlanOf,
@@ -176,7 +176,8 @@ async function soak(): Promise<void> {
   if (values.json !== undefined) fs.writeFileSync(values.json, report.json(nowMs));
   const hasAllFaults = subject === '' || subject === 'cards';
   const hasHosts = subject === 'hosts';
-  const never = hasAllFaults || hasHosts ? coverageGaps(report.sightings, report.seeds, hasHosts) : [];
+  const never =
+    hasAllFaults || hasHosts ? coverageGaps(report.sightings, report.seeds, hasHosts) : [];
   if (never.length > 0) print(`FAILED: these expected events never occurred: ${never.join(', ')}`);
   if (failed.length + never.length > 0) process.exitCode = 1;
 }

@@ -4,9 +4,9 @@
  */
 import { Prng } from '../../node/core/prng.ts';
 import type { LinkFault } from './link-faults.ts';
-import type { HostAgentFault } from './world/board-host.ts';
-import type { GaspFault } from './world/false-words.ts';
+import type { GaspFault } from './world/false-gasps.ts';
 import type { CableFault } from './world/serial-cable.ts';
+import type { HostAgentFault } from './world/sim-host-agent.ts';
 import type { SupervisorFault } from './world/sim-supervisor.ts';
 
 /** A sid, or the leader at the time of the fault. */
@@ -94,11 +94,11 @@ export type Fault =
   | { readonly kind: 'upsAll'; readonly status: string; readonly percent: number }
   /** Low voltage for `forMs`. */
   | { readonly kind: 'sag'; readonly target: Target }
-  /** False dying gasps for `forMs`, some about `target`: see world/false-words.ts. */
+  /** False dying gasps for `forMs`, some about `target`: see world/false-gasps.ts. */
   | { readonly kind: 'lastWords'; readonly target: Target; readonly how: GaspFault }
   /** The server is running but unresponsive for `forMs`. */
   | { readonly kind: 'busy'; readonly target: Target }
-  /** A fault of the board's host agent: see world/board-host.ts. */
+  /** A fault of the board's host agent: see world/sim-host-agent.ts. */
   | { readonly kind: 'host'; readonly target: Target; readonly how: HostAgentFault }
   /** A fault of one of the two cables between the supervisor and the host agents. */
   | { readonly kind: 'cable'; readonly index: number; readonly how: CableFault }

@@ -17,7 +17,7 @@ import { SupervisorBoard } from '../helpers/boards/supervisor-board.ts';
 import { REPO_DIR } from '../helpers/servers/picket.ts';
 import { killOnExit, SOURCE_MAPS, until } from '../helpers/system/processes.ts';
 import { command } from '../helpers/system/system-commands.ts';
-import { BOARDS } from './space.ts';
+import { BOARDS } from './namespaces.ts';
 
 const MAIN = path.join(REPO_DIR, 'dist/node/cli/main.js');
 const CLIENT_PORT = 2181;

@@ -1,5 +1,5 @@
 /**
- * `npm run test:supervised`: real servers, host agents and supervisor firmware under random,
+ * `npm run suite -- supervised`: real servers, host agents and supervisor firmware under random,
  * possibly concurrent faults. No live server may be announced as dead, none may be killed for being
  * busy, and the ensemble must work at the end.
  */
@@ -10,8 +10,8 @@ import { Prng } from '../../node/core/prng.ts';
 import { OpCode } from '../../node/core/request/op-code.ts';
 import { CreateMode } from '../../node/core/request/requests.ts';
 import { type SupervisedBoard, SupervisedBoards } from './boards.ts';
-import { IncarnationLog } from './lives.ts';
-import { enter, missing } from './space.ts';
+import { IncarnationLog } from './incarnations.ts';
+import { enter, missing } from './namespaces.ts';
 
 const CLIENT_PORT = 2181;
 /** Enough to block a server's event loop for a while. */

@@ -1,7 +1,7 @@
 /**
- * `npm run bench:unplug`: measures the write outage when a board fails, with a host agent on each
- * board and a supervisor that monitors their power. The failure kinds alternate within one run, so
- * that they are comparable.
+ * `npm run suite -- bench-unplug`: measures the write outage when a board fails, with a host agent
+ * on each board and a supervisor that monitors their power. The failure kinds alternate within one
+ * run, so that they are comparable.
  */
 import { parseArgs } from 'node:util';
 import { gapOf } from '../bench/failover-gap.ts';
@@ -9,9 +9,9 @@ import { haveWritten, startWriters, WRITES_AFTER } from '../bench/failover-round
 import { medianOf } from '../bench/results.ts';
 import { until } from '../helpers/system/processes.ts';
 import { SupervisedBoards } from './boards.ts';
-import { enter, missing } from './space.ts';
+import { enter, missing } from './namespaces.ts';
 
-const HELP = `usage: npm run bench:unplug -- [--rounds N]
+const HELP = `usage: npm run suite -- bench-unplug [--rounds N]
 Times are milliseconds without an acknowledged write at the other boards; "before" is the longest
 gap just before the failure: the machine's baseline.`;
 const CLIENT_PORT = 2181;

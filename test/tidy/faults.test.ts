@@ -4,7 +4,7 @@ import { describe, it } from 'node:test';
 import { boardModelOf, KNOWN_MODELS } from '../../firmware-host/signals/board-model.ts';
 import { DEFAULT_FAULT_RULES } from '../../firmware-host/signals/fault-rules.ts';
 import { faultTable } from '../../firmware-host/signals/fault-table.ts';
-import { formatPolicyRow } from '../../firmware-host/signals/policy-words.ts';
+import { formatPolicyRow } from '../../firmware-host/signals/signal-format.ts';
 import { codesIn, rowsOf } from '../manual/pages.ts';
 import { readFile } from './source-files.ts';
 

@@ -21,7 +21,12 @@ import { Perms } from '../../node/core/tree/acl/acl.ts';
 import { formatZxid } from '../../node/core/zxid.ts';
 import { fourLetter, serverReport } from '../helpers/admin/four-letter.ts';
 import { clientOf } from '../helpers/clients/client-tree.ts';
-import { asSeenByClients, contentOf, sessionText, readZnodes } from '../helpers/servers/peer-content.ts';
+import {
+  asSeenByClients,
+  contentOf,
+  readZnodes,
+  sessionText,
+} from '../helpers/servers/peer-content.ts';
 import { PicketEnsemble } from '../helpers/servers/picket.ts';
 import { run, until } from '../helpers/system/processes.ts';
 
@@ -153,7 +158,10 @@ async function keep(
     tools.href
   );
   const content = contentOf(readPicketData({ dataDir, dataLogDir: dataDir }).tree);
-  assert.deepEqual({ ...content, znodes: asSeenByClients(content.znodes) }, { lastZxid, sessions, znodes });
+  assert.deepEqual(
+    { ...content, znodes: asSeenByClients(content.znodes) },
+    { lastZxid, sessions, znodes },
+  );
   const folder = path.join(target, name);
   fs.rmSync(folder, { recursive: true, force: true });
   // Git cannot store the socket that a killed server leaves.

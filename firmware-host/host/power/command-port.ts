@@ -5,15 +5,15 @@ import type { Timers } from '../../../node/core/clock.ts';
 import { type Fields, LocalLink, localAddress } from '../../../node/net/local/local-link.ts';
 import { closeServer } from '../../../node/net/sockets.ts';
 import {
-  HEARTBEAT_MS,
   decodePowerCommand,
+  HEARTBEAT_MS,
+  HEARTBEAT_TIMEOUT_MS,
+  POWER_SOCKET,
   type PowerCommand,
   type PowerOutcome,
-  POWER_SOCKET,
-  type ReportProgress,
-  HEARTBEAT_TIMEOUT_MS,
   progressMessage,
-} from './orders.ts';
+  type ReportProgress,
+} from './protocol.ts';
 
 export interface CommandPortOptions {
   /** The server's dataDir. No other host agent uses it. */
@@ -76,7 +76,9 @@ export class CommandPort {
       cancel = timers.after(HEARTBEAT_MS, heartbeat);
     };
     heartbeat();
-    const result = await execute(command, (text, isProgress) => link.send(progressMessage(text, isProgress)));
+    const result = await execute(command, (text, isProgress) =>
+      link.send(progressMessage(text, isProgress)),
+    );
     cancel();
     link.send({ type: 'outcome', outcome: result });
   }

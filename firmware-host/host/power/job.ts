@@ -1,7 +1,7 @@
 /** A power command in progress: it reports what it waits for, and another command can cancel it. */
 import type { Cancel } from '../../../node/core/clock.ts';
-import type { PowerCommand, ReportProgress } from './orders.ts';
-import { inWords, type SwitchContext } from './workbench.ts';
+import type { PowerCommand, ReportProgress } from './protocol.ts';
+import { inWords, type SwitchContext } from './switch-context.ts';
 
 /** Polls between two progress lines: ten seconds. */
 const POLLS_PER_LINE = 20;

@@ -3,8 +3,8 @@
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { errorMessage } from '../../../node/core/system-error.ts';
-import type { HostContext } from '../part.ts';
-import { type PowerOutcome, outcome } from './orders.ts';
+import type { HostContext } from '../component.ts';
+import { outcome, type PowerOutcome } from './protocol.ts';
 
 const PROGRAM_MS_MAX = 30_000;
 /** The service name is the one in docs/host-agent.md. */

@@ -3,9 +3,9 @@ import { errorMessage } from '../../../node/core/system-error.ts';
 import type { Relay } from '../../relays/relay.ts';
 import type { BoardProbeResult } from './ensemble.ts';
 import { howToCancel, type PowerJob } from './job.ts';
-import { type PowerCommand, type PowerOutcome, outcome, plainCommand } from './orders.ts';
-import { AgentUnreachableError } from './other-hosts.ts';
-import { inWords, pause, type SwitchContext } from './workbench.ts';
+import { outcome, type PowerCommand, type PowerOutcome, plainCommand } from './protocol.ts';
+import { AgentUnreachableError } from './remote-agents.ts';
+import { inWords, pause, type SwitchContext } from './switch-context.ts';
 
 const NOT_CUT = 'Its power was not cut; --now cuts it without a shutdown.';
 /** Upper bound for the next pause plus poll. */
@@ -14,7 +14,11 @@ const NEXT_POLL_MS = 2500;
 const RETRY_POLLS = 4;
 
 /** Each step except the last returns an outcome to stop, or null to continue. */
-export async function switchOff(order: PowerCommand, context: SwitchContext, job: PowerJob): Promise<PowerOutcome> {
+export async function switchOff(
+  order: PowerCommand,
+  context: SwitchContext,
+  job: PowerJob,
+): Promise<PowerOutcome> {
   const { relay, isOn } = await context.relays.reach(order.sid);
   const before = await context.ensemble.probe(order.sid);
   const wrong = wiringFault(order.sid, isOn, before);
@@ -44,7 +48,13 @@ class SwitchOffSteps {
   private readonly incarnationBefore: string | null;
   private isShutDown = false;
 
-  constructor(order: PowerCommand, context: SwitchContext, job: PowerJob, relay: Relay, before: BoardProbeResult) {
+  constructor(
+    order: PowerCommand,
+    context: SwitchContext,
+    job: PowerJob,
+    relay: Relay,
+    before: BoardProbeResult,
+  ) {
     this.order = order;
     this.context = context;
     this.job = job;
@@ -223,7 +233,11 @@ class SwitchOffSteps {
     const { sid } = this.order;
     const machine = await findMachine(sid);
     try {
-      const { end, text } = await others.request(sid, plainCommand('shutDown', sid), this.job.report);
+      const { end, text } = await others.request(
+        sid,
+        plainCommand('shutDown', sid),
+        this.job.report,
+      );
       if (end !== 'done') return `${text} ${NOT_CUT}`;
     } catch (error) {
       if (!(error instanceof AgentUnreachableError)) throw error;
@@ -256,7 +270,11 @@ export function restartText(sid: number): string {
 }
 
 /** Fails if the relay reports off while the board responds: `on` might then cut its power. */
-export function wiringFault(sid: number, isOn: boolean | null, probe: BoardProbeResult): PowerOutcome | null {
+export function wiringFault(
+  sid: number,
+  isOn: boolean | null,
+  probe: BoardProbeResult,
+): PowerOutcome | null {
   if (isOn !== false || !probe.answers) return null;
   const what = `The relay of board ${sid} reports that it is off, but its server responds`;
   return outcome('failed', `${what}. ${invertedWiringText(sid)} Nothing was switched.`);

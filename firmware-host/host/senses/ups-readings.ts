@@ -30,7 +30,8 @@ export function statusOf(text: string): Pick<UpsReadings, 'mains' | 'alarmReason
   const isNearlyEmpty = source === 'OB' && flags.includes('LB');
   let end = isNearlyEmpty ? 'mains power is lost, and the UPS is nearly empty' : null;
   if (flags.includes('FSD')) end ??= 'the UPS service has announced a shutdown';
-  if (source === undefined) return { mains: unknown('the UPS does not report it'), alarmReason: end };
+  if (source === undefined)
+    return { mains: unknown('the UPS does not report it'), alarmReason: end };
   return { mains: source === 'OB' ? known(0, 'lost') : known(1, 'present'), alarmReason: end };
 }
 

@@ -2,7 +2,7 @@
 import path from 'node:path';
 import { readNumber } from '../kernel-files.ts';
 import { findPowerSupplies, NO_UPS } from './power-supplies.ts';
-import { type SourceLookup, known, unknown } from './source.ts';
+import { known, type SourceLookup, unknown } from './source.ts';
 
 export async function findBattery(root: string): Promise<SourceLookup> {
   const { battery } = await findPowerSupplies(root);

@@ -5,7 +5,7 @@
 import path from 'node:path';
 import type { BlockDevice } from '../flash-device.ts';
 import { readNumber, readText } from '../kernel-files.ts';
-import { type SourceLookup, known, unknown, unsupported } from './source.ts';
+import { known, type SourceLookup, unknown, unsupported } from './source.ts';
 
 export async function findFileSystem(
   root: string,

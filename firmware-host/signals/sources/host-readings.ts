@@ -58,7 +58,8 @@ export class HostReadings {
   current(signal: HostSignal | typeof ALARM): Reading | undefined {
     const toAgentReading = this.latest.get(signal);
     if (toAgentReading === undefined) return undefined;
-    if (this.timers.nowMs() - toAgentReading.atMs < READING_EXPIRES_MS) return toAgentReading.reading;
+    if (this.timers.nowMs() - toAgentReading.atMs < READING_EXPIRES_MS)
+      return toAgentReading.reading;
     return toAgentReading.reading.state === 'unsupported' ? undefined : EXPIRED;
   }
 }

@@ -1,11 +1,11 @@
 /** The input voltage of a Raspberry Pi 5, after its protection circuit: 4.9 V is still normal. */
 import type { BoardModel } from '../board-model.ts';
-import { type SourceLookup, known, unsupported } from './source.ts';
+import { known, type SourceLookup, unsupported } from './source.ts';
 import {
+  NO_RESPONSE,
   PROGRAM_EVERY_MS,
   parseInputVoltage,
   type RunProgram,
-  NO_RESPONSE,
   vcgencmdOf,
 } from './vcgencmd.ts';
 

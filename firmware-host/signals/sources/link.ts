@@ -2,7 +2,7 @@
 import fs from 'node:fs';
 import path from 'node:path';
 import { namesIn, readText } from '../kernel-files.ts';
-import { type SourceLookup, known, unknown, unsupported } from './source.ts';
+import { known, type SourceLookup, unknown, unsupported } from './source.ts';
 
 /** Some drivers only ever report `unknown`. */
 const HAS_LINK = / (?:up|unknown)$/;

@@ -2,7 +2,7 @@
 import path from 'node:path';
 import { namesIn, readText } from '../kernel-files.ts';
 import { findPowerSupplies, NO_UPS } from './power-supplies.ts';
-import { type SourceLookup, known, unknown, unsupported } from './source.ts';
+import { known, type SourceLookup, unknown, unsupported } from './source.ts';
 
 /** Maps the battery's status to whether mains power is present. `Unknown` has no entry. */
 const HAS_MAINS: Readonly<Record<string, boolean>> = {

@@ -1,7 +1,7 @@
 /** Memory pressure: the percentage of the last ten seconds in which all processes were stalled. */
 import path from 'node:path';
 import { readText } from '../kernel-files.ts';
-import { type SourceLookup, known, unknown, unsupported } from './source.ts';
+import { known, type SourceLookup, unknown, unsupported } from './source.ts';
 
 export async function findMemory(root: string): Promise<SourceLookup> {
   const file = path.join(root, 'proc/pressure/memory');

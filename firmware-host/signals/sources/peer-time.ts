@@ -1,5 +1,5 @@
 /** Signals that only a running server measures: its longest event-loop pause and journal flush. */
-import { type SourceLookup, known, unsupported } from './source.ts';
+import { known, type SourceLookup, unsupported } from './source.ts';
 
 /**
  * Returns the longest duration since the previous call. An operation in progress counts too, or a

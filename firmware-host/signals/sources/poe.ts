@@ -5,7 +5,7 @@
 import path from 'node:path';
 import { readNumber, readText } from '../kernel-files.ts';
 import { suppliesIn } from './power-supplies.ts';
-import { type SourceLookup, known, unknown, unsupported } from './source.ts';
+import { known, type SourceLookup, unknown, unsupported } from './source.ts';
 
 export async function findPoe(root: string): Promise<SourceLookup> {
   const hat = path.join(suppliesIn(root), 'rpi-poe');

@@ -3,12 +3,12 @@
  * Raspberry Pi 3+ at 60 °C is normal and does not count.
  */
 import type { BoardModel } from '../board-model.ts';
-import { type SourceLookup, known, unsupported } from './source.ts';
+import { known, type SourceLookup, unsupported } from './source.ts';
 import {
+  NO_RESPONSE,
   PROGRAM_EVERY_MS,
   parseThrottled,
   type RunProgram,
-  NO_RESPONSE,
   vcgencmdOf,
 } from './vcgencmd.ts';
 

@@ -2,7 +2,7 @@
 import path from 'node:path';
 import type { BoardModel } from '../board-model.ts';
 import { devicesIn, readNumber } from '../kernel-files.ts';
-import { type SourceLookup, known, unknown, unsupported } from './source.ts';
+import { known, type SourceLookup, unknown, unsupported } from './source.ts';
 
 export async function findVoltage(root: string, model: BoardModel): Promise<SourceLookup> {
   // The file also exists on these models, but always reads 0.

@@ -6,7 +6,7 @@
 import path from 'node:path';
 import { type BlockDevice, usedPercentOf } from '../flash-device.ts';
 import { readText } from '../kernel-files.ts';
-import { type SourceLookup, known, unknown, unsupported } from './source.ts';
+import { known, type SourceLookup, unknown, unsupported } from './source.ts';
 
 /** More than 90 % of the reserved blocks are used. */
 const URGENT = '0x03';

@@ -19,7 +19,10 @@ export interface Command {
 }
 
 /** A command that resets statistics and returns an empty response. */
-export function resetCommand(names: Command['names'], reset: (call: AdminCommandContext) => void): Command {
+export function resetCommand(
+  names: Command['names'],
+  reset: (call: AdminCommandContext) => void,
+): Command {
   return {
     names,
     run: (call) => {

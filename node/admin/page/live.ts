@@ -6,13 +6,13 @@
 import type { DataTree } from '../../core/tree/data-tree.ts';
 import { formatZxid } from '../../core/zxid.ts';
 import type { EventStream } from '../../http/event-stream.ts';
-import type { BoardsResponse, LiveMessage, LiveZnode } from './answers.ts';
+import type { BoardsResponse, LiveMessage, LiveZnode } from './api-types.ts';
+import type { WebUiDependencies } from './dependencies.ts';
 import { WEB_UI_LIMITS } from './limits.ts';
-import { boardsOf } from './looking/boards.ts';
-import { ChangeHistory, idOf, withoutSelfRegistrations } from './looking/history.ts';
-import type { AccessChecker } from './looking/rights.ts';
-import type { RecordedChange } from './memory/change-memory.ts';
-import type { WebUiDependencies } from './page-parts.ts';
+import type { RecordedChange } from './memory/change-log.ts';
+import type { AccessChecker } from './queries/access-checker.ts';
+import { boardsOf } from './queries/boards.ts';
+import { ChangeHistory, idOf, withoutSelfRegistrations } from './queries/history.ts';
 
 /** Interval for readings such as temperature. Role and health changes go out on the next tick. */
 const READINGS_INTERVAL_MS = 5000;
@@ -44,7 +44,15 @@ export class LiveStreams {
 
   add(stream: EventStream, access: AccessChecker, path: string | null): void {
     const since = this.deps.changes.end;
-    const subscriber = { stream, access, path, since, sentBoards: '', sentEvents: -1, sentZnode: '' };
+    const subscriber = {
+      stream,
+      access,
+      path,
+      since,
+      sentBoards: '',
+      sentEvents: -1,
+      sentZnode: '',
+    };
     if (this.subscribers.size === 0) {
       this.since = since;
       this.timer = setInterval(() => this.tick(), WEB_UI_LIMITS.liveIntervalMs).unref();
@@ -95,7 +103,13 @@ export class LiveStreams {
 /** A fingerprint that changes whenever the board state must be resent. */
 function stateOf({ timeMs, leaderSid, mayFail, tree, boards }: BoardsResponse): string {
   const states = boards.map(({ role, health, reason }) => [role, health, reason]);
-  return JSON.stringify([Math.floor(timeMs / READINGS_INTERVAL_MS), leaderSid, mayFail, tree, states]);
+  return JSON.stringify([
+    Math.floor(timeMs / READINGS_INTERVAL_MS),
+    leaderSid,
+    mayFail,
+    tree,
+    states,
+  ]);
 }
 
 function latestOfEachPath(changes: readonly RecordedChange[]): RecordedChange[] {
@@ -118,7 +132,11 @@ function addChangedPaths(message: Message, changes: Iterable<RecordedChange>, si
     message.newest ??= idOf(change);
     if (change.serial < since) break;
     chars += change.path.length;
-    if (paths.push(change.path) === WEB_UI_LIMITS.changedPathsMax || chars > CHANGED_PATHS_CHARS_MAX) break;
+    if (
+      paths.push(change.path) === WEB_UI_LIMITS.changedPathsMax ||
+      chars > CHANGED_PATHS_CHARS_MAX
+    )
+      break;
   }
   if (paths.length > 0) message.paths = paths;
 }

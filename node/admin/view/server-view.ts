@@ -23,8 +23,8 @@ import type {
   ConfView,
   ConnectionView,
   LeaderView,
-  QuorumConfView,
   MemoryUsageView,
+  QuorumConfView,
   ServerMode,
   ServerView,
 } from './view-types.ts';

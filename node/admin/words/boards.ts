@@ -6,7 +6,7 @@
 import { quorumVerifierOf } from '../../config/config-text.ts';
 import type { PeerConfig } from '../../config/peer-config.ts';
 import type { EnsembleView } from '../../core/boards/board-report.ts';
-import { type DomainFindings, analyzeDomains } from '../../core/boards/domains.ts';
+import { analyzeDomains, type DomainFindings } from '../../core/boards/domains.ts';
 import type { BridgeReport } from '../../core/bridge-report.ts';
 import type { ForeignServer } from '../../core/zab/election/affiliations.ts';
 import type { MembershipMemory } from '../../core/zab/membership-memory.ts';

@@ -8,7 +8,7 @@ import type { ClientConnection } from '../../net/client/client-connection.ts';
 import { LogBurst } from '../../net/log-burst.ts';
 import { systemTimers } from '../../net/system-clock.ts';
 import { type SlicedJob, type SlicedWork, WorkUnits } from '../../sessions/sliced-work.ts';
-import { runFourLetterWord, type FourLetterServer } from './four-letter.ts';
+import { type FourLetterServer, runFourLetterWord } from './four-letter.ts';
 
 export class FourLetterService {
   private readonly server: FourLetterServer;

@@ -10,10 +10,10 @@ import { systemTimers } from '../../net/system-clock.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { ownCommand } from '../invocation.ts';
 import { refusalReason } from '../refusal-reason.ts';
-import { HEADING, resultsJson, resultLine, type Measurement, caveatFor } from './bench-report.ts';
+import { caveatFor, HEADING, type Measurement, resultLine, resultsJson } from './bench-report.ts';
 import { BenchTree } from './bench-tree.ts';
 import { LoadSession } from './load-session.ts';
-import { prepare, WORKLOADS, type WorkloadSettings, type Workload } from './workloads.ts';
+import { prepare, WORKLOADS, type Workload, type WorkloadSettings } from './workloads.ts';
 
 const PROGRESS_MS = 250;
 const WARMUP_MS_MAX = 1000;
@@ -102,7 +102,11 @@ async function measureAll(
   return all.some(({ result }) => result.latency.count === 0) ? ExitCode.unexpected : ExitCode.ok;
 }
 
-async function measure(work: WorkloadSettings, tree: BenchTree, stopping: AbortSignal): Promise<Measurement> {
+async function measure(
+  work: WorkloadSettings,
+  tree: BenchTree,
+  stopping: AbortSignal,
+): Promise<Measurement> {
   const driver = await prepare(work, tree, systemTimers);
   const stop = (): void => driver.stop();
   stopping.addEventListener('abort', stop);
@@ -121,7 +125,10 @@ async function measure(work: WorkloadSettings, tree: BenchTree, stopping: AbortS
   }
 }
 
-function workloadSettings(options: BenchOptions, servers: readonly HostPort[]): Omit<WorkloadSettings, 'workload'> {
+function workloadSettings(
+  options: BenchOptions,
+  servers: readonly HostPort[],
+): Omit<WorkloadSettings, 'workload'> {
   const { connections, outstanding, size, duration, rate } = options;
   const durationMs = duration * 1000;
   return {

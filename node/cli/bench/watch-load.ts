@@ -6,7 +6,7 @@
 import { randomBytes } from 'node:crypto';
 import type { HostPort } from '../../client/connect-string.ts';
 import { OpCode } from '../../core/request/op-code.ts';
-import { roundRobin, type LoadClient, type LoadEvents } from './load-client.ts';
+import { type LoadClient, type LoadEvents, roundRobin } from './load-client.ts';
 import { LoadSession, requestFrame } from './load-session.ts';
 
 const ZERO = 0x30;

@@ -7,7 +7,7 @@
 import type { HostPort } from '../../client/connect-string.ts';
 import type { Timers } from '../../core/clock.ts';
 import type { BenchTree } from './bench-tree.ts';
-import { roundRobin, type OpenLoadClient } from './load-client.ts';
+import { type OpenLoadClient, roundRobin } from './load-client.ts';
 import { LoadDriver, type LoadShape } from './load-driver.ts';
 import { RequestLoad } from './request-load.ts';
 import {
@@ -41,7 +41,11 @@ export interface WorkloadSettings extends LoadShape {
 }
 
 /** Creates the workload's znodes in `tree` and returns its driver. */
-export async function prepare(work: WorkloadSettings, tree: BenchTree, timers: Timers): Promise<LoadDriver> {
+export async function prepare(
+  work: WorkloadSettings,
+  tree: BenchTree,
+  timers: Timers,
+): Promise<LoadDriver> {
   const shape = work.workload === 'watch' ? { ...work, connections: 1 } : work;
   return new LoadDriver(shape, await clientsOf(work, tree), timers);
 }
@@ -52,7 +56,8 @@ async function clientsOf(work: WorkloadSettings, tree: BenchTree): Promise<OpenL
     return (index, attempt, events) =>
       new RequestLoad(roundRobin(servers, index + attempt), roundRobin(requests, index), events);
   };
-  const populate = (count: number): Promise<readonly string[]> => tree.populate(workload, count, dataBytes);
+  const populate = (count: number): Promise<readonly string[]> =>
+    tree.populate(workload, count, dataBytes);
   switch (workload) {
     case 'write':
       return spread(new EncodedRequests(writes(await populate(ZNODES), dataBytes)));

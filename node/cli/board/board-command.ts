@@ -13,10 +13,10 @@ import type { Health } from '../../core/boards/board-report.ts';
 import { printable } from '../../core/printable.ts';
 import { errorMessage } from '../../core/system-error.ts';
 import { clearFaultsOfBoard, type Fault } from '../../runtime/board/fault-memory.ts';
-import { overrideText } from '../../runtime/board/way-back.ts';
+import { overrideText } from '../../runtime/board/rejoin-backoff.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { withOwnCommand } from '../invocation.ts';
-import { inspectBoard } from './board-look.ts';
+import { inspectBoard } from './board-inspection.ts';
 import { boardLines } from './board-text.ts';
 
 export interface BoardCommandOptions {

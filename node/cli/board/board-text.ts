@@ -1,9 +1,9 @@
 /** The text output of `picket board`: the health, each signal, and the fault policy. */
 import os from 'node:os';
-import { formatAction } from '../../../firmware-host/signals/policy-words.ts';
 import type { Reading } from '../../../firmware-host/signals/signal.ts';
+import { formatAction } from '../../../firmware-host/signals/signal-format.ts';
 import { printable } from '../../core/printable.ts';
-import type { BoardInspection } from './board-look.ts';
+import type { BoardInspection } from './board-inspection.ts';
 import { tableLines } from './table-lines.ts';
 
 export function boardLines(report: BoardInspection): string[] {

@@ -1,6 +1,6 @@
 /** Formats the fault policy for the local board as a table. */
 import { BoardSensors, type BoardSensorsOptions } from '../../../firmware-host/signals/board.ts';
-import { formatPolicyRow } from '../../../firmware-host/signals/policy-words.ts';
+import { formatPolicyRow } from '../../../firmware-host/signals/signal-format.ts';
 import {
   HOST_READS,
   type HostSignal,

@@ -18,7 +18,7 @@ import { policyLines } from '../board/policy-lines.ts';
 import { withOwnCommand } from '../invocation.ts';
 import { checkData } from './data-findings.ts';
 import { checkPortNumbers, tryPorts } from './port-findings.ts';
-import { powerWarnings } from './power-lines.ts';
+import { powerWarnings } from './power-warnings.ts';
 
 const WORDS_KEY = '4lw.commands.whitelist';
 const NO_KEY =
@@ -74,7 +74,9 @@ export function listFindings({ config, findings, note }: ConfigReadResult): Chec
   return [
     ...problems.map((it) => toFinding('error', it)),
     ...warningDetails.map((it) => toFinding('warning', it)),
-    ...[...powerWarnings(config), ...domains].map((text) => ({ severity: 'warning', text }) as const),
+    ...[...powerWarnings(config), ...domains].map(
+      (text) => ({ severity: 'warning', text }) as const,
+    ),
     ...(note === undefined ? [] : [{ severity: 'note', text: note } as const]),
   ];
 }
@@ -91,7 +93,12 @@ export function domainLines(config: PeerConfig): { warnings: string[]; summary: 
 }
 
 function toFinding(severity: CheckFinding['severity'], problem: ConfigProblem): CheckFinding {
-  return { severity, key: problem.key, ...problem.id, text: withOwnCommand(formatProblem(problem)) };
+  return {
+    severity,
+    key: problem.key,
+    ...problem.id,
+    text: withOwnCommand(formatProblem(problem)),
+  };
 }
 
 async function summaryLines({ config, ownSid }: ConfigReadResult): Promise<string[]> {

@@ -25,7 +25,10 @@ export function checkData({ config, settings, ownSid }: ConfigReadResult): 'in u
   for (const key of ['dataDir', 'dataLogDir'] as const) {
     const existing = nearestExisting(config[key]);
     if (fs.statSync(existing, { throwIfNoEntry: false })?.isDirectory() !== true) {
-      settings.problemWithTarget(key, `${existing} is not a directory; move it, or correct the path`);
+      settings.problemWithTarget(
+        key,
+        `${existing} is not a directory; move it, or correct the path`,
+      );
       return 'free';
     }
   }

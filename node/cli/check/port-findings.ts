@@ -128,7 +128,10 @@ function ownPorts({ config, settings, ownSid }: ConfigReadResult): OwnPort[] {
 }
 
 function addressOf(host: string, others: readonly string[], names?: Names): Promise<ListenAddress> {
-  const timedOut: ListenAddress = { isAvailable: false, reason: `no name server answers for ${host}` };
+  const timedOut: ListenAddress = {
+    isAvailable: false,
+    reason: `no name server answers for ${host}`,
+  };
   return Promise.race([
     findListenAddress(host, others, names),
     delay(LOOKUP_TIMEOUT_MS, timedOut, { ref: false }),

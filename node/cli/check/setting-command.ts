@@ -6,7 +6,7 @@
  */
 import process from 'node:process';
 import { Findings, Settings } from '../../config/settings.ts';
-import { readTextFile, TextFileError } from '../../config/written-text.ts';
+import { readTextFile, TextFileError } from '../../config/text-file.ts';
 import { printable } from '../../core/printable.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 

@@ -2,12 +2,12 @@
 
 import process from 'node:process';
 import type { Announcer } from '../../../firmware-host/host/announcer.ts';
+import type { HostComponent, HostContext } from '../../../firmware-host/host/component.ts';
 import { HostAgent } from '../../../firmware-host/host/host.ts';
-import { HostLockedError } from '../../../firmware-host/host/host-place.ts';
-import type { HostContext, HostComponent } from '../../../firmware-host/host/part.ts';
-import { PowerControl } from '../../../firmware-host/host/power/power-part.ts';
-import { HostSensors } from '../../../firmware-host/host/senses/senses.ts';
-import { SupervisorComponent } from '../../../firmware-host/host/supervisor-part.ts';
+import { HostLockedError } from '../../../firmware-host/host/host-lock.ts';
+import { PowerControl } from '../../../firmware-host/host/power/power-control.ts';
+import { HostSensors } from '../../../firmware-host/host/senses/host-sensors.ts';
+import { SupervisorComponent } from '../../../firmware-host/host/supervisor-component.ts';
 import { openRelay } from '../../../firmware-host/relays/open-relay.ts';
 import { readClusterKey } from '../../config/cluster-key.ts';
 import { loadConfigFile } from '../../config/load-config.ts';
@@ -16,11 +16,11 @@ import { ServiceManager } from '../../net/local/service-manager.ts';
 import { systemClock } from '../../net/system-clock.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { exitCodeOf } from '../../runtime/halt.ts';
-import { exitSoon, reportFailedStart } from '../../server/ending.ts';
+import { exitSoon, reportFailedStart } from '../../server/shutdown.ts';
 import { onStopSignal } from '../../server/signals.ts';
 import { withOwnCommand } from '../invocation.ts';
 import { MAIN_FILE } from '../package-files.ts';
-import { createEnsembleProbe } from '../spare/ensemble-eyes.ts';
+import { createEnsembleProbe } from '../spare/ensemble-probe.ts';
 import { setUpDaemon } from './daemon.ts';
 
 export interface HostCommandOptions {

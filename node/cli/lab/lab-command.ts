@@ -4,14 +4,14 @@ import os from 'node:os';
 import path from 'node:path';
 import process from 'node:process';
 import readline from 'node:readline';
-import { TextFileError } from '../../config/written-text.ts';
+import { TextFileError } from '../../config/text-file.ts';
 import { printableLines } from '../../core/printable.ts';
-import { type OperatorPrompt, BoardsError } from '../../lab/boards/boards.ts';
+import { BoardsError, type OperatorPrompt } from '../../lab/boards/boards.ts';
 import { cleanUp } from '../../lab/boards/cleanup/clean.ts';
 import { checkOther, usesOther } from '../../lab/boards/local/other-version.ts';
 import type { RunRecord } from '../../lab/record.ts';
+import { formatLabDuration } from '../../lab/report/format.ts';
 import { liveView } from '../../lab/report/live-view.ts';
-import { formatLabDuration } from '../../lab/report/words.ts';
 import { runScenario } from '../../lab/run/run-scenario.ts';
 import { findScenario, namesIn, ScenarioError } from '../../lab/scenario/read-scenario.ts';
 import type { Scenario } from '../../lab/scenario/scenario.ts';
@@ -22,10 +22,10 @@ import { PACKAGE_DIR, packageVersion } from '../package-files.ts';
 import { prepareReports, ReportError, writeReport } from './report-file.ts';
 import {
   type LabRunOptions,
-  waitTimeoutMsOf,
   problemOf,
   realOptionsOf,
   repeatCommand,
+  waitTimeoutMsOf,
 } from './run-options.ts';
 
 const BUNDLED = path.join(PACKAGE_DIR, 'deploy/lab');

@@ -1,8 +1,8 @@
 /** Validates the options of `picket lab run` and builds the command line that repeats a run. */
 
-import { shellQuote } from '../../config/shell-word.ts';
-import type { OperatorPrompt, BoardKind, RealOptions } from '../../lab/boards/boards.ts';
-import { LAB_ZNODE } from '../../lab/run/own-tree.ts';
+import { shellQuote } from '../../config/shell-quote.ts';
+import type { BoardKind, OperatorPrompt, RealOptions } from '../../lab/boards/boards.ts';
+import { LAB_ZNODE } from '../../lab/run/lab-tree.ts';
 import { ownCommand } from '../invocation.ts';
 
 export interface LabRunOptions {

@@ -8,9 +8,14 @@ import path from 'node:path';
 import process from 'node:process';
 import { flashDeviceOf } from '../../../firmware-host/signals/flash-device.ts';
 import { estimateWear } from '../../../firmware-host/signals/flash-wear.ts';
-import { stripVersionDirectory, isApacheLog, isApacheSnapshot, VERSION_DIRECTORY } from '../../apache/files.ts';
+import {
+  isApacheLog,
+  isApacheSnapshot,
+  stripVersionDirectory,
+  VERSION_DIRECTORY,
+} from '../../apache/files.ts';
 import { loadConfigFile } from '../../config/load-config.ts';
-import { shellQuote } from '../../config/shell-word.ts';
+import { shellQuote } from '../../config/shell-quote.ts';
 import { printable, printableLines } from '../../core/printable.ts';
 import { lockOwner } from '../../log/lock/lock-file.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
@@ -19,7 +24,7 @@ import { Progress } from '../storage/progress.ts';
 import { runTool } from '../storage/tool-errors.ts';
 import { dumpFile, dumpJournal, isDumpable } from './dump.ts';
 import { type DumpFields, formatDumpLine } from './fields.ts';
-import { stableReport } from './settled-report.ts';
+import { stableReport } from './stable-report.ts';
 import { type DataReport, type FileReport, verifyData, verifyFile } from './verify.ts';
 import { journalCost, wearLines } from './wear.ts';
 
@@ -43,7 +48,9 @@ export function runDump(target: string, options: LogOptions): Promise<number> {
     const { session, zxid } = fields;
     const isTxn = session !== undefined && zxid !== undefined;
     if (options.after !== undefined && !(isTxn && Number(zxid) > options.after)) return;
-    const line = options.json ? JSON.stringify({ place, ...fields }) : `${place} ${formatDumpLine(fields)}`;
+    const line = options.json
+      ? JSON.stringify({ place, ...fields })
+      : `${place} ${formatDumpLine(fields)}`;
     process.stdout.write(`${printable(line)}\n`);
   };
   return runTool(new Progress(), async () => {
@@ -130,7 +137,10 @@ function isFile(target: string): boolean {
   const stat = fs.statSync(target, { throwIfNoEntry: false });
   if (stat === undefined) throw new NotPicketDataError(`${target} does not exist`, SPECIFY_TARGET);
   if (stat.isFile() && !isDumpable(path.basename(target))) {
-    throw new NotPicketDataError(`${target} is not a Picket or ZooKeeper file name`, SPECIFY_TARGET);
+    throw new NotPicketDataError(
+      `${target} is not a Picket or ZooKeeper file name`,
+      SPECIFY_TARGET,
+    );
   }
   return stat.isFile();
 }

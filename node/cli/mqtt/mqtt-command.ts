@@ -11,7 +11,7 @@ import { BrokerError } from '../../mqtt/cursor-client.ts';
 import { isEnsembleId } from '../../mqtt/ensemble-id.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { loadOwnConfig, NotAllowedError } from '../power/own-config.ts';
-import { fetchEnsembleId, openCursor, takeOverCommand } from './topic-questions.ts';
+import { fetchEnsembleId, openCursor, takeOverCommand } from './topic-queries.ts';
 
 export interface MqttOptions {
   readonly ensemble?: string;
@@ -66,7 +66,9 @@ async function act(action: Action, file: string, { ensemble }: MqttOptions): Pro
       return print(`${topic} now belongs to this ensemble (${own}).`);
     }
     if (owner === undefined) return print(`${topic} does not belong to any ensemble yet.`);
-    print(`${topic} belongs to another ensemble (${owner}), so this one (${own}) publishes nothing.`);
+    print(
+      `${topic} belongs to another ensemble (${owner}), so this one (${own}) publishes nothing.`,
+    );
     print('To keep both, set a different picket.mqtt.topic.');
     print(`To replace the other ensemble's retained znodes: ${takeOverCommand(file)}`);
     return ExitCode.invalidInvocation;

@@ -4,7 +4,7 @@
  */
 import { loadConfigFile } from '../../config/load-config.ts';
 import type { PeerConfig } from '../../config/peer-config.ts';
-import { decodeText, readFileBytes } from '../../config/written-text.ts';
+import { decodeText, readFileBytes } from '../../config/text-file.ts';
 import { errorCode } from '../../core/system-error.ts';
 
 /** Names the file and the remedy. */

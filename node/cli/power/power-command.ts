@@ -4,24 +4,24 @@
  */
 
 import process from 'node:process';
+import { CONFIRMATION_MINUTES } from '../../../firmware-host/host/power/confirmations.ts';
 import {
-  type PowerResult,
   type PowerCommand,
   type PowerOutcome,
+  type PowerResult,
   type PowerState,
   plainCommand,
-} from '../../../firmware-host/host/power/orders.ts';
-import { CONFIRMATION_MINUTES } from '../../../firmware-host/host/power/refusals.ts';
-import { inWords } from '../../../firmware-host/host/power/workbench.ts';
+} from '../../../firmware-host/host/power/protocol.ts';
+import { inWords } from '../../../firmware-host/host/power/switch-context.ts';
 import { ConfigError } from '../../config/config-error.ts';
 import type { PeerConfig } from '../../config/peer-config.ts';
-import { shellQuote } from '../../config/shell-word.ts';
+import { shellQuote } from '../../config/shell-quote.ts';
 import { boardNamed } from '../../core/boards/board-name.ts';
 import { printableLines } from '../../core/printable.ts';
 import { errorMessage } from '../../core/system-error.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { withOwnCommand } from '../invocation.ts';
-import { sendToLocalAgent } from './ask-own-host.ts';
+import { sendToLocalAgent } from './local-agent.ts';
 import { loadOwnConfig, NotAllowedError } from './own-config.ts';
 
 export type PowerCliAction = 'status' | 'off' | 'on' | 'cycle';
@@ -128,7 +128,10 @@ function linesOf(
     return powerLines(shown, boards);
   }
   if (number === null) return [text];
-  const invocation = { configFile: file === CONFIG_DEFAULT ? undefined : file, isSudo: isUnderSudo() };
+  const invocation = {
+    configFile: file === CONFIG_DEFAULT ? undefined : file,
+    isSudo: isUnderSudo(),
+  };
   const how = `To override, run this command within ${CONFIRMATION_MINUTES} minutes:`;
   return [text, how, `  ${repeatCommand(command, number, invocation)}`];
 }
@@ -178,12 +181,7 @@ export function repeatCommand(
   number: number,
   { configFile, isSudo }: Invocation,
 ): string {
-  const args = [
-    isSudo ? 'sudo picket power' : 'picket power',
-    deed,
-    sid,
-    `--for ${forMs / 1000}s`,
-  ];
+  const args = [isSudo ? 'sudo picket power' : 'picket power', deed, sid, `--for ${forMs / 1000}s`];
   if (isNow) args.push('--now');
   if (configFile !== undefined) args.push(`--config ${shellQuote(configFile)}`);
   return `${args.join(' ')} --anyway ${number}`;

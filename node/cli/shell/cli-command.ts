@@ -6,7 +6,7 @@
 
 import readline from 'node:readline';
 import { Readable } from 'node:stream';
-import { decodeText } from '../../config/written-text.ts';
+import { decodeText } from '../../config/text-file.ts';
 import { errorMessage } from '../../core/system-error.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { readClientConfiguration } from './client-configuration.ts';

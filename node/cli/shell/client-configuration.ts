@@ -4,7 +4,7 @@
  */
 
 import { parseProperties } from '../../config/properties.ts';
-import { readTextFile } from '../../config/written-text.ts';
+import { readTextFile } from '../../config/text-file.ts';
 import { errorMessage } from '../../core/system-error.ts';
 import { CliError } from './cli-error.ts';
 

@@ -2,7 +2,7 @@
 
 import type { Reconfiguration } from '../../client/zookeeper-client.ts';
 import { parseProperties } from '../../config/properties.ts';
-import { readTextFile, TextFileError } from '../../config/written-text.ts';
+import { readTextFile, TextFileError } from '../../config/text-file.ts';
 import { CliError } from './cli-error.ts';
 import { type Command, printLines, usageError } from './command.ts';
 import type { Flags } from './flags.ts';

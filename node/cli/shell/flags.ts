@@ -3,7 +3,7 @@
  * position; they can be combined (`-se`) and can take a value (`-v 3` or `-v3`). A few are words
  * with a value (`-add x`). `--` terminates the flags, so that data can start with a dash.
  */
-import { plainPunctuation } from '../../config/written-text.ts';
+import { plainPunctuation } from '../../config/text-file.ts';
 import { plainValue } from '../pasted-options.ts';
 import { CliError } from './cli-error.ts';
 

@@ -1,6 +1,6 @@
 /** The options of `picket cli`: zkCli's, with one or two dashes, then an optional command. */
 
-import { plainPunctuation } from '../../config/written-text.ts';
+import { plainPunctuation } from '../../config/text-file.ts';
 import { ownCommand } from '../invocation.ts';
 import { plainValue } from '../pasted-options.ts';
 

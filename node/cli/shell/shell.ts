@@ -7,10 +7,10 @@
  */
 
 import { hasCode } from '../../client/client-error.ts';
-import type { SessionEvent } from '../../client/client-session.ts';
 import { parseConnectString } from '../../client/connect-string.ts';
 import type { WatchEventType } from '../../client/watch-registry.ts';
 import { ZooKeeperClient } from '../../client/zookeeper-client.ts';
+import type { SessionEvent } from '../../client/zookeeper-session.ts';
 import { ErrorCode } from '../../core/request/error-code.ts';
 import { packageVersion } from '../package-files.ts';
 import { refusalReason } from '../refusal-reason.ts';
@@ -18,10 +18,10 @@ import { CliError, EXIT_NOT_FOUND, errorText, NotConnectedError } from './cli-er
 import { type CliOutput, type Command, runCommand } from './command.ts';
 import { ENSEMBLE_COMMANDS } from './ensemble-commands.ts';
 import { parseFlags } from './flags.ts';
+import { explainSystemError, ROOM } from './memory-usage.ts';
 import { CLI_USAGE, type CliOptions } from './options.ts';
 import { QUOTA_COMMANDS } from './quota-commands.ts';
 import { READ_COMMANDS } from './read-commands.ts';
-import { ROOM, explainSystemError } from './room.ts';
 import { WATCH_COMMANDS } from './watch-commands.ts';
 import { splitWords } from './words.ts';
 import { WRITE_COMMANDS } from './write-commands.ts';

@@ -7,13 +7,13 @@ import type { BrdsResponse } from '../../admin/words/boards.ts';
 import type { HostPort } from '../../client/connect-string.ts';
 import { boardNamed } from '../../core/boards/board-name.ts';
 import type { BoardRole } from '../../core/boards/board-report.ts';
-import { queryAny } from '../status/ask-any.ts';
-import { queryServer } from '../status/ask-server.ts';
 import {
   type BoardStatus,
   type EnsembleStatus,
   ensembleStatus,
 } from '../status/ensemble-status.ts';
+import { queryAny } from '../status/query-any.ts';
+import { queryServer } from '../status/query-server.ts';
 import { type Outlook, outlookWithout } from './outlook.ts';
 
 export interface SpareAnswer extends Outlook {

@@ -7,7 +7,7 @@ import { formatHostPort, type HostPort, parseConnectString } from '../../client/
 import { printableLines } from '../../core/printable.ts';
 import { errorMessage } from '../../core/system-error.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
-import { noResponseText } from '../status/ask-any.ts';
+import { noResponseText } from '../status/query-any.ts';
 import { querySpare } from './spare-answer.ts';
 import { adviceText, spareText } from './spare-text.ts';
 

@@ -17,7 +17,8 @@ export function spareText(answer: SpareAnswer): string {
 function yes(answer: SpareAnswer, name: string): string {
   const { isObserver, left, role } = answer;
   const who = serversText(left);
-  if (isObserver) return `${capital(name)} is an observer: ${who} ${continueVerb(left)} without it.`;
+  if (isObserver)
+    return `${capital(name)} is an observer: ${who} ${continueVerb(left)} without it.`;
   const offlinePrefix = role === 'offline' ? `${capital(name)} is already offline: ` : '';
   const others = `${offlinePrefix}${who} ${continueVerb(left)} without ${offlinePrefix === '' ? name : 'it'}.`;
   return `${capital(others)} ${nextFailure(answer)}`;

@@ -12,7 +12,7 @@ import type { DomainFindings } from '../../core/boards/domains.ts';
 import { mayFail } from '../../core/boards/spare.ts';
 import { MajorityVerifier } from '../../core/zab/quorum-verifier.ts';
 import { type BridgeStatus, bridgesOf } from '../mqtt/bridge-status.ts';
-import { type StatusResponse, queryServer } from './ask-server.ts';
+import { queryServer, type StatusResponse } from './query-server.ts';
 
 export interface BoardStatus extends Omit<BoardView, 'sinceMs' | 'rejoinsAtMs'> {
   /** Time since its health last changed. */
@@ -142,7 +142,11 @@ async function queryIndividually(first: BrdsResponse, port: number): Promise<Res
   return answers;
 }
 
-function statusOf(board: BoardView, view: BrdsResponse, answer: StatusResponse | undefined): BoardStatus {
+function statusOf(
+  board: BoardView,
+  view: BrdsResponse,
+  answer: StatusResponse | undefined,
+): BoardStatus {
   if (answer?.kind === 'boards') {
     const { boards, timeMs } = answer.boards;
     const own = boards.find(({ sid }) => sid === board.sid) ?? board;

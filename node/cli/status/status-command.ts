@@ -6,9 +6,9 @@
 import { formatHostPort, type HostPort, parseConnectString } from '../../client/connect-string.ts';
 import { errorMessage } from '../../core/system-error.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
-import { queryAny, noResponseText } from './ask-any.ts';
 import { type EnsembleStatus, ensembleStatus } from './ensemble-status.ts';
-import { srvrStatusLines } from './plain-answer.ts';
+import { noResponseText, queryAny } from './query-any.ts';
+import { srvrStatusLines } from './srvr-response.ts';
 import { statusLines } from './status-text.ts';
 
 export interface StatusOptions {

@@ -1,7 +1,7 @@
 /** The text output of `picket status`: a headline, a table of the boards, and notes. */
 
+import { durationText } from '../../core/boards/board-format.ts';
 import type { BoardRole } from '../../core/boards/board-report.ts';
-import { durationText } from '../../core/boards/board-words.ts';
 import { criticalDomainText, serversText, sharedText } from '../../core/boards/domains.ts';
 import { AWAITING_ALL_SERVERS } from '../../core/zab/amnesia.ts';
 import { formatVoters } from '../../core/zab/voter-list.ts';
@@ -139,7 +139,9 @@ function* notesOn(status: EnsembleStatus, askedSid: number): Generator<string> {
   if (waitsFor !== undefined) yield `Server ${askedSid} is not serving: ${waitsFor}.`;
   const unreported = boards.filter(({ role, health }) => health === null && role !== 'offline');
   for (const isWorking of [true, false]) {
-    const sids = unreported.filter(({ role }) => SERVING_ROLES.has(role) === isWorking).map(({ sid }) => sid);
+    const sids = unreported
+      .filter(({ role }) => SERVING_ROLES.has(role) === isWorking)
+      .map(({ sid }) => sid);
     const why = isWorking
       ? 'Apache ZooKeeper and earlier versions of Picket do not report it'
       : `no leader has reported it to server ${toldBySid}; use --server to query it directly`;

@@ -6,10 +6,10 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { ApacheDataMissingError } from '../../apache/errors.ts';
 import {
-  stripVersionDirectory,
   isApacheLog,
   isApacheSnapshot,
   listOrEmpty,
+  stripVersionDirectory,
   VERSION_DIRECTORY,
 } from '../../apache/files.ts';
 import { ConfigError } from '../../config/config-error.ts';

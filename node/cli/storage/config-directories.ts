@@ -6,7 +6,7 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { ConfigError } from '../../config/config-error.ts';
 import { parseProperties } from '../../config/properties.ts';
-import { decodeText } from '../../config/written-text.ts';
+import { decodeText } from '../../config/text-file.ts';
 import { explainDirectoryError } from '../../log/errors.ts';
 import type { PicketDirectories } from './picket-data.ts';
 
@@ -56,7 +56,10 @@ const WHOLE_FILE = { line: undefined, key: 'file', value: undefined };
  * The directories of a Picket server, or of the target of an export. `location` is a zoo.cfg or a
  * dataDir.
  */
-export function picketDirectoriesOf(location: string, logDir: string | undefined): PicketDirectories {
+export function picketDirectoriesOf(
+  location: string,
+  logDir: string | undefined,
+): PicketDirectories {
   const isConfig = isFile(location);
   // Otherwise the data would be written to a new directory with that name.
   if (!isConfig && location.endsWith('.cfg') && !fs.existsSync(location)) {

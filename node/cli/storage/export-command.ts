@@ -15,7 +15,7 @@ import { ExitCode } from '../../runtime/exit-codes.ts';
 import { picketDirectoriesOf } from './config-directories.ts';
 import { readPicketData } from './picket-data.ts';
 import { Progress } from './progress.ts';
-import { stageAndPublish, TargetExistsError, stagingDirectoryOf } from './staging.ts';
+import { stageAndPublish, stagingDirectoryOf, TargetExistsError } from './staging.ts';
 import { runTool } from './tool-errors.ts';
 import { TreeCheck } from './tree-check.ts';
 import type { Epochs } from './write-picket-data.ts';

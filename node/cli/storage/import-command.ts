@@ -10,7 +10,7 @@ import { ApacheDataMissingError, ServerRunsError } from '../../apache/errors.ts'
 import { type RestoredTree, type RestoreOptions, restoreApacheTree } from '../../apache/restore.ts';
 import { readMyId } from '../../config/my-id.ts';
 import { SID_RANGE } from '../../config/sid.ts';
-import { readTextIfExists } from '../../config/written-text.ts';
+import { readTextIfExists } from '../../config/text-file.ts';
 import { printable } from '../../core/printable.ts';
 import { SID_MAX } from '../../core/tree/sessions/session-id-generator.ts';
 import { formatZxid } from '../../core/zxid.ts';
@@ -98,7 +98,11 @@ function targetOf(location: string, { to, toLogDir, logDir }: ImportOptions): Pi
 }
 
 /** Returns the sid, or an error message. The target's `myid` takes precedence. */
-function sidOf(dataDir: string, requested: number | undefined, defaultSid: number | null): number | string {
+function sidOf(
+  dataDir: string,
+  requested: number | undefined,
+  defaultSid: number | null,
+): number | string {
   const file = path.join(dataDir, 'myid');
   const sid = readMyId(file, readTextIfExists) ?? requested ?? defaultSid;
   if (sid === null)

@@ -7,15 +7,15 @@ import path from 'node:path';
 import process from 'node:process';
 import { loadConfigFile } from '../../config/load-config.ts';
 import type { PeerConfig } from '../../config/peer-config.ts';
-import { shellQuote } from '../../config/shell-word.ts';
+import { shellQuote } from '../../config/shell-quote.ts';
 import { printableLines } from '../../core/printable.ts';
 import { errorMessage } from '../../core/system-error.ts';
 import { JournalElsewhereError, StorageError } from '../../log/errors.ts';
 import { lockDirectories } from '../../log/lock/lock-file.ts';
 import { OsDisk } from '../../log/os-disk.ts';
+import { BOOTSTRAP_MARKER } from '../../replica/bootstrap-marker.ts';
 import { ENSEMBLE_NAME } from '../../replica/ensemble-file.ts';
 import { VOTERS_NAME } from '../../replica/voters-file.ts';
-import { BOOTSTRAP_MARKER } from '../../replica/vouching.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { withOwnCommand } from '../invocation.ts';
 import { Progress } from './progress.ts';
@@ -68,7 +68,9 @@ function setAside({ dataDir, dataLogDir, mode }: PeerConfig): string[] {
   const isSelfContained = targets.length === 1 && sources.includes(journal);
   return [
     `Moved the data to ${targets.join(' and ')}. Nothing was deleted.`,
-    ...(isSelfContained ? [withOwnCommand(`To read it: picket log dump ${shellQuote(targets[0] ?? '')}`)] : []),
+    ...(isSelfContained
+      ? [withOwnCommand(`To read it: picket log dump ${shellQuote(targets[0] ?? '')}`)]
+      : []),
     mode === 'standalone'
       ? 'This server is standalone, so it starts with an empty tree.'
       : 'Start the server. It copies the tree from the leader of its ensemble.',

@@ -8,7 +8,10 @@ import type { ImportOptions } from './import-command.ts';
 
 const TARGET = 'a Picket dataDir, or a single Picket or ZooKeeper data file';
 
-export function addStorageCommands(program: Command, setExitCode: (exitCode: number) => void): void {
+export function addStorageCommands(
+  program: Command,
+  setExitCode: (exitCode: number) => void,
+): void {
   const example = (args: string): string => `\nExample:\n  ${program.name()} ${args}`;
 
   program

@@ -40,7 +40,10 @@ export async function writePicketData(
   const paths = [snapshotDirectoryOf(directories), journalDirectoryOf(directories)];
   if (!fs.existsSync(idFile)) paths.unshift(idFile);
   await stageAndPublish(paths, async () => {
-    const staged = { dataDir: stagingDirectoryOf(dataDir), dataLogDir: stagingDirectoryOf(dataLogDir) };
+    const staged = {
+      dataDir: stagingDirectoryOf(dataDir),
+      dataLogDir: stagingDirectoryOf(dataLogDir),
+    };
     await write(staged, sid, tree, epochs);
     check(staged, tree);
     fs.writeFileSync(path.join(staged.dataDir, 'myid'), `${sid}\n`, { flush: true });

@@ -1,10 +1,10 @@
 /** The messages of `picket up`. */
 import path from 'node:path';
-import { shellQuote } from '../../config/shell-word.ts';
+import { shellQuote } from '../../config/shell-quote.ts';
 import { exitCodeTable } from '../../runtime/exit-codes.ts';
-import { withOwnCommand, ownCommand, displayPath } from '../invocation.ts';
+import { displayPath, ownCommand, withOwnCommand } from '../invocation.ts';
 import type { Login } from './login.ts';
-import type { PeerProcess, ExitStatus } from './peer-process.ts';
+import type { ExitStatus, PeerProcess } from './peer-process.ts';
 import { DIR_DEFAULT, majorityOf, type PeerPlan, type UpOptions, type UpPlan } from './plan.ts';
 
 export function banner(
@@ -45,7 +45,9 @@ export function exitMessage(
   rest: number[],
 ): string {
   const { peer, pid } = died;
-  const lines = [`server ${peer.sid} (pid ${pid}) ${describeExit(end)}; ${survivorsText(plan, rest)}`];
+  const lines = [
+    `server ${peer.sid} (pid ${pid}) ${describeExit(end)}; ${survivorsText(plan, rest)}`,
+  ];
   if (end.signal === null) lines.push(`  its log:  ${displayPath(peer.logFile)}`);
   lines.push(`  restart it in another terminal:  ${restartCommand(peer)}`);
   return lines.join('\n');
@@ -108,7 +110,9 @@ function failHint(
 ): readonly string[] {
   if (plan.peers.length < 3) return [];
   const leaderProcess = processes.find(({ peer }) => peer.sid === leader);
-  return leaderProcess === undefined ? [] : [`Kill the leader     ${killCommand([leaderProcess.pid], '-9')}`];
+  return leaderProcess === undefined
+    ? []
+    : [`Kill the leader     ${killCommand([leaderProcess.pid], '-9')}`];
 }
 
 export function count(n: number, noun: string): string {

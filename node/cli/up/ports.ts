@@ -31,7 +31,10 @@ const IN_USE = 'is in use';
 const TIMEOUT_MS = 1000;
 
 /** Returns the plan with free ports, and prints each non-default port. Throws UpError. */
-export async function choosePorts(defaults: UpPlan, print: (text: string) => void): Promise<UpPlan> {
+export async function choosePorts(
+  defaults: UpPlan,
+  print: (text: string) => void,
+): Promise<UpPlan> {
   await checkPorts(defaults);
   const saved = defaults.options.basePort === undefined ? readSavedPorts(defaults) : {};
   const { ports } = makePlan(defaults.options, saved);
@@ -106,7 +109,9 @@ function savedPortsFile({ dir }: UpPlan): string {
 /** Ignores unreadable or invalid entries, so those ports are chosen again. */
 function readSavedPorts(plan: UpPlan): ChosenPorts {
   try {
-    const entries = Object.entries<number>(JSON.parse(fs.readFileSync(savedPortsFile(plan), 'utf8')));
+    const entries = Object.entries<number>(
+      JSON.parse(fs.readFileSync(savedPortsFile(plan), 'utf8')),
+    );
     return Object.fromEntries(
       entries.filter(([, port]) => Number.isInteger(port) && port >= PORT_MIN && port <= PORT_MAX),
     );

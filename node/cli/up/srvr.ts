@@ -1,5 +1,5 @@
 /** Queries a local server with the four-letter word `srvr`. */
-import { sendFourLetterWord, parseMode } from '../../client/four-letter-word.ts';
+import { parseMode, sendFourLetterWord } from '../../client/four-letter-word.ts';
 
 export interface ServerState {
   /** Also true for a server without a quorum. */
@@ -14,7 +14,10 @@ export async function queryState(port: number, timeoutMs: number): Promise<Serve
 }
 
 /** Describes the Picket or ZooKeeper server on the port; undefined for any other program. */
-export async function identifyProduct(port: number, timeoutMs: number): Promise<string | undefined> {
+export async function identifyProduct(
+  port: number,
+  timeoutMs: number,
+): Promise<string | undefined> {
   const answer = await sendFourLetterWord('srvr', { host: '127.0.0.1', port, timeoutMs });
   if (/^Zookeeper version: \S+-picket-/.test(answer)) return 'another Picket server';
   const version = /^Zookeeper version: ([\d.]{1,16})/.exec(answer)?.[1];

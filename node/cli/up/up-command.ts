@@ -17,13 +17,13 @@ import {
   writeFiles,
   writeRecord,
 } from './directory.ts';
+import { checkMqttOptions, queryTopicOwner, warnAboutForeignTopic } from './external-broker.ts';
 import { banner, count, describeExit, killCommand } from './messages.ts';
-import { queryTopicOwner, checkMqttOptions, warnAboutForeignTopic } from './outside-broker.ts';
+import { EnsembleMonitor, pollServers } from './monitor.ts';
 import { PeerProcess } from './peer-process.ts';
 import { makePlan, PEERS_DEFAULT, type PeerPlan, type UpOptions, type UpPlan } from './plan.ts';
 import { choosePorts } from './ports.ts';
 import { UpError } from './up-error.ts';
-import { pollServers, EnsembleMonitor } from './watch.ts';
 
 const START_TIMEOUT_MS = 30_000;
 const START_POLL_MS = 50;
@@ -165,7 +165,9 @@ async function stopAll(
   for (const child of running) child.requestStop();
   const allExited = Promise.all(running.map((child) => child.ended));
   const cancelTimeout = new AbortController();
-  const timeUp = pause(STOP_TIMEOUT_MS, undefined, { signal: cancelTimeout.signal }).catch(() => {});
+  const timeUp = pause(STOP_TIMEOUT_MS, undefined, { signal: cancelTimeout.signal }).catch(
+    () => {},
+  );
   await Promise.race([allExited, timeUp, stopping.killed]);
   cancelTimeout.abort();
   for (const child of running) {

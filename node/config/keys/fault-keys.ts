@@ -4,7 +4,7 @@
  * maximum in `fault-table.ts`.
  */
 import { ACTIONS, type FaultRules } from '../../../firmware-host/signals/fault-rules.ts';
-import { maxActionOf, LIMITS } from '../../../firmware-host/signals/fault-table.ts';
+import { LIMITS, maxActionOf } from '../../../firmware-host/signals/fault-table.ts';
 import {
   type FaultAction,
   SIGNALS,

@@ -68,11 +68,7 @@ export function readPower(
 }
 
 /** Returns the parsed line, or an error message. */
-function readLine(
-  settings: Settings,
-  text: string,
-  context: PowerContext,
-): PowerLine | string {
+function readLine(settings: Settings, text: string, context: PowerContext): PowerLine | string {
   const [name = '', ...parts] = text.split(',');
   const driver = DRIVERS.find((it) => it === name.trim().toLowerCase());
   if (driver === undefined) {
@@ -200,7 +196,10 @@ function checkTopic(options: PowerLineOptions, topic: string): void {
 }
 
 /** The server that already uses the same switch, if any. */
-function findSharedSwitch(power: ReadonlyMap<number, PowerLine>, line: PowerLine): number | undefined {
+function findSharedSwitch(
+  power: ReadonlyMap<number, PowerLine>,
+  line: PowerLine,
+): number | undefined {
   return [...power].find(([, other]) => switchOf(other) === switchOf(line))?.[0];
 }
 

@@ -3,7 +3,7 @@ import { isIP } from 'node:net';
 import type { PeerConfig, ServerSpec } from '../peer-config.ts';
 import { isHost } from '../server-line.ts';
 import type { Settings } from '../settings.ts';
-import { plainPunctuation } from '../written-text.ts';
+import { plainPunctuation } from '../text-file.ts';
 
 const INT_MAX = 2 ** 31 - 1;
 /** ZooKeeper treats any negative number as "no limit". */

@@ -30,7 +30,9 @@ export function analyzeDomains(verifier: QuorumVerifier, domains: Domains): Doma
   for (const [kind, domainOf] of byKind(verifier, domains)) {
     const found: Omit<CriticalDomain, 'remedy'>[] = [];
     for (const name of new Set(domainOf.values())) {
-      const sids = [...domainOf].filter(([, domainName]) => domainName === name).map(([sid]) => sid);
+      const sids = [...domainOf]
+        .filter(([, domainName]) => domainName === name)
+        .map(([sid]) => sid);
       const domain = `${kind}=${name}`;
       if (sids.length === verifier.participants.size) shared.push(domain);
       else if (!survivesLossOf(verifier, new Set(sids))) found.push({ domain, sids });
@@ -92,15 +94,18 @@ function movesText(kind: string, moves: readonly Move[]): string {
     const sids = moves.filter(({ to }) => to === target).map(({ sid }) => sid);
     const servers = serversText(sids.sort((a, b) => a - b));
     const exists = typeof target === 'string';
-    return exists
-      ? `move ${servers} to ${kind}=${target}`
-      : `add another ${kind}=… for ${servers}`;
+    return exists ? `move ${servers} to ${kind}=${target}` : `add another ${kind}=… for ${servers}`;
   });
   return clauses.join(', and ');
 }
 
 /** Counts the failure domains that two boards share, except those that contain every board. */
-export function sharedDomainCount(domains: Domains, sids: readonly number[], a: number, b: number): number {
+export function sharedDomainCount(
+  domains: Domains,
+  sids: readonly number[],
+  a: number,
+  b: number,
+): number {
   let shared = 0;
   for (const [kind, name] of domains.get(a) ?? []) {
     const isIn = (sid: number): boolean => domains.get(sid)?.get(kind) === name;

@@ -19,7 +19,7 @@
  *   candidate after t, when the incarnation that lost its data had already exited. That incarnation
  *   cannot have promised C anything. (In a leadership transfer, followers keep acknowledging after
  *   they have promised. In that case, however, the leader of t has confirmed to the successor that
- *   it lacks nothing: see hand-over.ts.)
+ *   it lacks nothing: see leadership-transfer.ts.)
  *
  * The rule uses only standard ZooKeeper messages, so it also holds under a ZooKeeper leader.
  * However, such a leader counts every peer's ACK of NEWLEADER while it establishes its epoch.

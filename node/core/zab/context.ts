@@ -9,7 +9,6 @@ import { type HeartbeatConfig, Heartbeats } from './heartbeats.ts';
 import type { History, WindowLimits } from './history.ts';
 import { type EnsembleId, EnsembleIdentity } from './identity.ts';
 import type { JournalRecord } from './journal-record.ts';
-import type { SuccessorLink } from './link-ahead.ts';
 import { AheadOfLeader } from './lost-writes.ts';
 import { MembershipMemory } from './membership-memory.ts';
 import type {
@@ -20,6 +19,7 @@ import type {
   ZabMessage,
 } from './messages.ts';
 import type { HaltCause, Output } from './outputs.ts';
+import type { SuccessorLink } from './successor-link.ts';
 import type { VoterList } from './voter-list.ts';
 
 export interface ZabConfig extends HeartbeatConfig {
@@ -136,7 +136,9 @@ export class ZabContext {
     this.isBootstrapping = stored.isBootstrapping ?? false;
     this.config = config;
     this.heartbeats = new Heartbeats(config);
-    const keep = config.isStandalone ? null : (lists: readonly VoterList[]) => this.storeLists(lists);
+    const keep = config.isStandalone
+      ? null
+      : (lists: readonly VoterList[]) => this.storeLists(lists);
     this.members = new MembershipMemory(config.sid, config.verifier, remembered, keep);
     this.history = history;
     this.assumesFirstStart = config.mayStartEmpty && !history.hasVote && history.last === 0;

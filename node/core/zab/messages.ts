@@ -3,7 +3,7 @@
  * FIFO connection. The codec in `jute/` converts them to and from QuorumPackets. The packet numbers
  * are ZooKeeper's (Leader.java).
  */
-import type { BoardSummary, BoardReport } from '../boards/board-report.ts';
+import type { BoardReport, BoardSummary } from '../boards/board-report.ts';
 import type { SessionId } from '../session-id.ts';
 import type { Id } from '../tree/acl/acl.ts';
 import type { Zxid } from '../zxid.ts';

@@ -9,7 +9,7 @@
  */
 import { assertNever } from '../invariant.ts';
 import type { Zxid } from '../zxid.ts';
-import { reportsTransactions, NO_VOTE_WARNING } from './amnesia.ts';
+import { NO_VOTE_WARNING, reportsTransactions } from './amnesia.ts';
 import { isOnlyVoter, type StoredState, type ZabConfig, ZabContext } from './context.ts';
 import { EarlyLinks } from './early-links.ts';
 import type { ForeignServer } from './election/affiliations.ts';
@@ -21,7 +21,7 @@ import {
   type ElectionConfig,
   NOTIFICATION_VERSION,
 } from './election/election.ts';
-import { LeaderProbe } from './election/onlooker.ts';
+import { LeaderProbe } from './election/leader-probe.ts';
 import { Supporters } from './election/supporters.ts';
 import {
   AMNESIAC_ZXID,
@@ -32,6 +32,7 @@ import {
 } from './election/vote.ts';
 import { History, type HistoryState } from './history.ts';
 import type { EnsembleId } from './identity.ts';
+import { PeerIncarnations } from './incarnations.ts';
 import type { Input } from './inputs.ts';
 import { Leader } from './leader/leader.ts';
 import { DialBackoff } from './learner/leader-dial.ts';
@@ -41,7 +42,6 @@ import type { MembershipMemory } from './membership-memory.ts';
 import type { Successor, ZabMessage } from './messages.ts';
 import type { Output } from './outputs.ts';
 import type { QuorumVerifier } from './quorum-verifier.ts';
-import { PeerIncarnations } from './runs.ts';
 import { formatVoters, type VoterList } from './voter-list.ts';
 
 /** Delay before warning that a remembered list blocks the election. Most finish sooner. */
@@ -328,7 +328,8 @@ export class ZabPeer {
       return;
     }
     this.lose(sid);
-    if (this.learner?.leader === sid) return this.startElection(`leader ${sid} is stopping: ${reason}`);
+    if (this.learner?.leader === sid)
+      return this.startElection(`leader ${sid} is stopping: ${reason}`);
     this.ctx.log('info', `server ${sid} is stopping: ${reason}`);
     this.leader?.failStop(sid, `it is stopping: ${reason}`);
     this.reviewCandidates();
@@ -392,7 +393,8 @@ export class ZabPeer {
     if (!ctx.config.verifier.isParticipant(from)) return;
     if (ctx.assumesFirstStart && reportsTransactions(notification)) {
       ctx.assumesFirstStart = false;
-      if (!this.isServing) this.startElection(`server ${from} has transactions, and this server has none`);
+      if (!this.isServing)
+        this.startElection(`server ${from} has transactions, and this server has none`);
     }
     if (this.election === null || notification.zxid !== AMNESIAC_ZXID || amnesiacs.has(from))
       return;
@@ -554,7 +556,8 @@ export class ZabPeer {
   }
 
   private mayLeadAgain(): void {
-    if (this.election !== null && this.candidacy.hasBecomeEligible) this.startElection('eligible to lead again');
+    if (this.election !== null && this.candidacy.hasBecomeEligible)
+      this.startElection('eligible to lead again');
   }
 
   private stop(): void {

@@ -3,7 +3,7 @@
  * covers permission bits, the ACL that is stored for a request, and what getAcl reveals.
  */
 import type { Acl, AclList } from '../../core/tree/acl/acl.ts';
-import type { ClientIdentity } from '../clients/who.ts';
+import type { ClientIdentity } from '../clients/identity.ts';
 
 export const AclBit = { read: 1, write: 2, create: 4, delete: 8, admin: 16 } as const;
 

@@ -10,7 +10,7 @@ import type { Data, Txn } from '../../core/tree/txn.ts';
 import type { HistoryEntry } from '../../core/zab/history.ts';
 import type { Zxid } from '../../core/zxid.ts';
 import type { Operation } from '../clients/history.ts';
-import { ANONYMOUS } from '../clients/who.ts';
+import { ANONYMOUS } from '../clients/identity.ts';
 import { storedAclFor, textOfAcl } from './access-model.ts';
 import { decodedOf } from './decoded.ts';
 

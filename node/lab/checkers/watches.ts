@@ -1,17 +1,18 @@
 /**
  * Checks watch delivery. A read registers a one-shot watch on its connection at the zxid of its
- * response. The committed changes (`ResponseChecker`) determine which events are due. The client must
- * receive exactly those events, in zxid order, each before any response that reflects the change.
- * Events may be lost only when the connection closes; the client may then restore its watches on
- * the next connection (`restored.ts`). A client without read permission receives no event.
+ * response. The committed changes (`ResponseChecker`) determine which events are due. The client
+ * must receive exactly those events, in zxid order, each before any response that reflects the
+ * change. Events may be lost only when the connection closes; the client may then restore its
+ * watches on the next connection (`restored.ts`). A client without read permission receives no
+ * event.
  */
 import { OpCode } from '../../core/request/op-code.ts';
 import type { AclList } from '../../core/tree/acl/acl.ts';
 import { formatZxid, type Zxid } from '../../core/zxid.ts';
 import type { ClientHistory, Operation, SeenEvent } from '../clients/history.ts';
-import { ANONYMOUS, type ClientIdentity } from '../clients/who.ts';
-import { isAllowed, AclBit } from './access-model.ts';
-import type { ResponseChecker } from './answers.ts';
+import { ANONYMOUS, type ClientIdentity } from '../clients/identity.ts';
+import { AclBit, isAllowed } from './access-model.ts';
+import type { ResponseChecker } from './responses.ts';
 import { type Due, EventType, type Restored } from './restored.ts';
 import { Violation } from './violation.ts';
 import { type Change, parentOf } from './znode-model.ts';
@@ -99,7 +100,8 @@ function dueOf(replies: readonly Operation[], { changes, restored }: Outcomes): 
   const runTo = (zxid: Zxid): void => {
     for (; (changes[next]?.zxid ?? Infinity) <= zxid; next += 1) {
       const change = changes[next];
-      if (change !== undefined && data.size + child.size > 0) fire(change, data, child, identity, due);
+      if (change !== undefined && data.size + child.size > 0)
+        fire(change, data, child, identity, due);
     }
   };
   for (const reply of replies) {
@@ -136,7 +138,13 @@ function setAgain(again: Restored, data: Set<string>, child: Set<string>, due: D
   for (const path of again.child) child.add(path);
 }
 
-function fire(change: Change, data: Set<string>, child: Set<string>, identity: ClientIdentity, due: Due[]): void {
+function fire(
+  change: Change,
+  data: Set<string>,
+  child: Set<string>,
+  identity: ClientIdentity,
+  due: Due[],
+): void {
   const { type, path, zxid, acl, aclAbove } = change;
   const expectEvent = (event: number, about: string, guard: AclList | undefined): void => {
     if (guard === undefined || isAllowed(guard, AclBit.read, identity)) {

@@ -12,8 +12,8 @@ import type { AclList } from '../../core/tree/acl/acl.ts';
 import type { Stat } from '../../core/tree/stat.ts';
 import type { Data } from '../../core/tree/txn.ts';
 import type { Zxid } from '../../core/zxid.ts';
-import { ANONYMOUS, type ClientIdentity } from '../clients/who.ts';
-import { isAllowed, AclBit, storedAclFor } from './access-model.ts';
+import { ANONYMOUS, type ClientIdentity } from '../clients/identity.ts';
+import { AclBit, isAllowed, storedAclFor } from './access-model.ts';
 
 export interface ModelZnode extends Omit<Stat, 'dataLength' | 'numChildren'> {
   readonly data: Data;

@@ -3,7 +3,7 @@ import type { Request } from '../../core/request/requests.ts';
 import type { SessionId } from '../../core/session-id.ts';
 import type { Zxid } from '../../core/zxid.ts';
 import type { ReplyBody } from './decode-reply.ts';
-import type { ClientIdentity } from './who.ts';
+import type { ClientIdentity } from './identity.ts';
 
 export interface SessionRecord {
   readonly client: string;

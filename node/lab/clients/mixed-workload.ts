@@ -10,9 +10,9 @@ import { OpCode } from '../../core/request/op-code.ts';
 import { CreateMode, type Request } from '../../core/request/requests.ts';
 import { BoardsError } from '../boards/boards.ts';
 import { isWrite } from '../checkers/attribution.ts';
-import { checkClientGuarantees, LEDGER, ClientGuarantee } from '../promises/to-clients.ts';
-import { LAB_ZNODE } from '../run/own-tree.ts';
-import type { RunningWorkload, WorkloadContext, Workload, WorkloadResult } from '../workload.ts';
+import { ClientGuarantee, checkClientGuarantees, LEDGER } from '../guarantees/client-guarantees.ts';
+import { LAB_ZNODE } from '../run/lab-tree.ts';
+import type { RunningWorkload, Workload, WorkloadContext, WorkloadResult } from '../workload.ts';
 import { ClientHistory, type Operation } from './history.ts';
 import { RandomRequests, type RandomRequestsOptions } from './random-requests.ts';
 import { RecordingClient } from './recording-client.ts';
@@ -79,9 +79,14 @@ class MixedClients implements RunningWorkload {
       client.request({ type: OpCode.closeSession });
     }
     if (areBack)
-      await context.until(context.waitTimeoutMs, () => clients.every(({ pending }) => pending === 0));
+      await context.until(context.waitTimeoutMs, () =>
+        clients.every(({ pending }) => pending === 0),
+      );
     this.stop();
-    return { findings: {}, checkFinalState: (finalState) => checkClientGuarantees(history, finalState) };
+    return {
+      findings: {},
+      checkFinalState: (finalState) => checkClientGuarantees(history, finalState),
+    };
   }
 
   private stop(): void {

@@ -15,10 +15,10 @@ import { decodeReplyHeader, decodeWatcherEvent } from '../../jute/reply-decoder.
 import { encodeRequestFrame } from '../../jute/requests.ts';
 import { JuteWriter } from '../../jute/writer.ts';
 import type { Socket } from '../../net/network.ts';
+import { ClientWatches } from './client-watches.ts';
 import { decodeReplyOf } from './decode-reply.ts';
 import type { ClientHistory, Operation, Outcome, SessionRecord } from './history.ts';
-import { ClientWatches } from './own-watches.ts';
-import { userOf, type ClientIdentity } from './who.ts';
+import { type ClientIdentity, userOf } from './identity.ts';
 
 const FRAME_BYTES_MAX = 4 * 1024 * 1024;
 const CONNECT_TIMEOUT_MS = 1000;

@@ -6,7 +6,10 @@ import { boardsText } from '../run/fault-text.ts';
 import type { Maybe } from '../run/run-clock.ts';
 import type { WorkloadContext } from '../workload.ts';
 
-export function stateOf({ events }: WorkloadContext, board: number | undefined): BoardState | undefined {
+export function stateOf(
+  { events }: WorkloadContext,
+  board: number | undefined,
+): BoardState | undefined {
   return eventsOf(events, 'board').findLast((it) => it.board === board)?.state;
 }
 

@@ -41,7 +41,9 @@ export class CourseClient {
   /** Retries until there is a response, so the request must be idempotent. */
   async retry<T>(type: TimedRequest['type'], call: Call<T>): Promise<T> {
     const boxed: Call<{ value: T }> = async (session) => ({ value: await call(session) });
-    const answer = await this.context.until(this.context.waitTimeoutMs, () => this.attempt(type, boxed));
+    const answer = await this.context.until(this.context.waitTimeoutMs, () =>
+      this.attempt(type, boxed),
+    );
     if (answer === null) throw new BoardsError(`${this.name} got no response from the boards`);
     return answer.value;
   }

@@ -3,15 +3,15 @@
  * faulty memory would, and checks that the digest comparison detects it.
  */
 import { ExitCode } from '../../runtime/exit-codes.ts';
-import { findingOf, notTried } from '../promises/findings.ts';
+import { findingOf, notTried } from '../guarantees/findings.ts';
 import type { Finding } from '../record.ts';
+import { formatRunTime } from '../report/format.ts';
 import { type EventOf, eventsOf } from '../report/spans.ts';
-import { formatRunTime } from '../report/words.ts';
 import { exitText } from '../run/board-states.ts';
-import type { WorkloadContext, Workload } from '../workload.ts';
+import type { Workload, WorkloadContext } from '../workload.ts';
 import { stateOf } from './board-waits.ts';
+import { corruptSnapshot } from './corrupt-snapshot.ts';
 import { CourseClient } from './course-client.ts';
-import { corruptSnapshot } from './false-snapshot.ts';
 
 const IS_CAUGHT = 'a board with a wrong value stops itself';
 const NONE_LOST = 'the right value is not lost';
@@ -82,7 +82,10 @@ export const DIGESTS: Workload = {
 };
 
 /** Waits until all corrupted boards have halted, or they have outvoted a correct board. */
-async function awaitComparison(context: WorkloadContext, corrupted: readonly number[]): Promise<void> {
+async function awaitComparison(
+  context: WorkloadContext,
+  corrupted: readonly number[],
+): Promise<void> {
   await context.until(context.waitTimeoutMs, () => {
     const caught = caughtOn(context).map(({ board }) => board);
     return (

@@ -3,12 +3,12 @@
  * and the other boards five, and then triggers an election.
  */
 import { counterOf } from '../../core/zxid.ts';
-import { findingOf, notTried } from '../promises/findings.ts';
+import { findingOf, notTried } from '../guarantees/findings.ts';
 import type { Finding } from '../record.ts';
-import type { WorkloadContext, Workload } from '../workload.ts';
+import type { Workload, WorkloadContext } from '../workload.ts';
 import { awaitState, stateOf, waitFor, zxidOf } from './board-waits.ts';
 import { CourseClient } from './course-client.ts';
-import { type Ballot, diagramOf, checkVoteChanges, checkWinner } from './votes.ts';
+import { type Ballot, checkVoteChanges, checkWinner, diagramOf } from './votes.ts';
 
 const BEST_WINS = 'the newest history among the voters wins';
 const ONLY_BETTER = 'a board changes its vote only for a better one';

@@ -1,7 +1,7 @@
 /** The `generals` workload: runs the Byzantine generals model with four army sizes. */
 import type { Finding } from '../record.ts';
 import type { Exhibit, MessageStep } from '../report/exhibit.ts';
-import { counted, formatCount } from '../report/words.ts';
+import { counted, formatCount } from '../report/format.ts';
 import type { Workload } from '../workload.ts';
 import { type Battle, battleOf, type Campaign, COMMANDER, campaignOf } from './oral-messages.ts';
 
@@ -18,11 +18,15 @@ export const GENERALS: Workload = {
   name: 'generals',
   isModel: true,
   guarantees: SIZES.map(guaranteeOf),
-  expectedToBreak: SIZES.filter(({ generals, traitors }) => generals <= 3 * traitors).map(guaranteeOf),
+  expectedToBreak: SIZES.filter(({ generals, traitors }) => generals <= 3 * traitors).map(
+    guaranteeOf,
+  ),
   async start(context) {
     context.note('This is a model: the generals are function calls, and no server runs');
     const campaigns = SIZES.map((size) => campaignOf(size.generals, size.traitors, context.prng));
-    const findings = Object.fromEntries(campaigns.map((it) => [guaranteeOf(it), checkCampaign(it)]));
+    const findings = Object.fromEntries(
+      campaigns.map((it) => [guaranteeOf(it), checkCampaign(it)]),
+    );
     const order = 'attack';
     const drawn = [
       battleOf({ generals: 3, traitors: [2], order }, () => true),

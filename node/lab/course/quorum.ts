@@ -9,11 +9,11 @@ import { ENSEMBLE_NAME } from '../../replica/ensemble-file.ts';
 import { VOTERS_NAME } from '../../replica/voters-file.ts';
 import { BoardsError } from '../boards/boards.ts';
 import type { Fault } from '../boards/faults.ts';
-import { findingOf, notTried } from '../promises/findings.ts';
+import { findingOf, notTried } from '../guarantees/findings.ts';
 import type { Finding } from '../record.ts';
 import type { Exhibit } from '../report/exhibit.ts';
-import { formatRunTime } from '../report/words.ts';
-import type { WorkloadContext, Workload } from '../workload.ts';
+import { formatRunTime } from '../report/format.ts';
+import type { Workload, WorkloadContext } from '../workload.ts';
 import { stateOf, waitFor } from './board-waits.ts';
 import { CourseClient, unless } from './course-client.ts';
 
@@ -57,8 +57,15 @@ export const QUORUM: Workload = {
     await Promise.all([first.latest('/'), second.latest('/')]);
     const writes: Write[] = [];
     const noteWrite = (path: string, board: number, isStored: boolean): void => {
-      writes.push({ path, board, storedMs: isStored ? context.nowMs() : null, cuts: cutsOf(context) });
-      const outcome = isStored ? `gets an acknowledgment for ${path}` : `gets no response for ${path}`;
+      writes.push({
+        path,
+        board,
+        storedMs: isStored ? context.nowMs() : null,
+        cuts: cutsOf(context),
+      });
+      const outcome = isStored
+        ? `gets an acknowledgment for ${path}`
+        : `gets no response for ${path}`;
       context.note(`The client of board ${board} ${outcome}`);
     };
     return {
@@ -138,7 +145,10 @@ function checkLoss(writes: readonly Traced[]): Finding {
   const stored = writes.filter(({ storedMs }) => storedMs !== null);
   const violations = stored
     .filter(({ lacking }) => lacking.length > 0)
-    .map((it) => `${acknowledgmentText(it)} At the end it is missing on boards ${it.lacking.join(', ')}.`);
+    .map(
+      (it) =>
+        `${acknowledgmentText(it)} At the end it is missing on boards ${it.lacking.join(', ')}.`,
+    );
   const proof = `${writes.map(acknowledgmentText).join(' ')} Every board has all acknowledged writes.`;
   return { ...findingOf(stored.length, violations, proof), isAboutLoss: true };
 }

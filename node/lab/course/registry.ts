@@ -1,20 +1,20 @@
 /** The `registry` workload: services renew their entries while clients query every board. */
 
-import { notTried } from '../promises/findings.ts';
+import { notTried } from '../guarantees/findings.ts';
 import type { Exhibit } from '../report/exhibit.ts';
 import { eventsOf } from '../report/spans.ts';
-import type { RunningWorkload, WorkloadContext, Workload, WorkloadResult } from '../workload.ts';
+import type { RunningWorkload, Workload, WorkloadContext, WorkloadResult } from '../workload.ts';
 import { waitFor, zxidOf } from './board-waits.ts';
 import { Loops } from './loops.ts';
 import { REGISTRY_PORT_KEY, RegistryCaller } from './registry-caller.ts';
 import {
+  checkExpiry,
   checkLiveServices,
   checkRenewals,
-  checkExpiry,
   type Lookup,
   type Round,
   type Service,
-} from './registry-promises.ts';
+} from './registry-guarantees.ts';
 
 const NONE_MISSING = 'no living service is missing from a look-up';
 const ENTRY_EXPIRES = 'a silent service goes within its ttl and two ticks';
@@ -67,7 +67,9 @@ class RegistryRun implements RunningWorkload {
     });
     this.tickMs = Number(/^tickTime=(\d+)$/m.exec(conf)?.[1]) || null;
     for (let number = 1; number <= context.clientCount; number += 1) this.addService(`pi${number}`);
-    await waitFor(context, 'the services to register', () => services.every((it) => it.renewals > 1));
+    await waitFor(context, 'the services to register', () =>
+      services.every((it) => it.renewals > 1),
+    );
     for (const board of context.boards) {
       const caller = new RegistryCaller(context, `lookup ${board.sid}`, [board]);
       this.lookupLoops.repeat(POLL_MS, async () => {
@@ -100,7 +102,9 @@ class RegistryRun implements RunningWorkload {
     const { context, services, lookups } = this;
     await this.lookupLoops.stop();
     await Promise.all(services.map(({ loops }) => loops.stop()));
-    await new RegistryCaller(context, 'cleanup', context.boards).remove(services.map((it) => it.name));
+    await new RegistryCaller(context, 'cleanup', context.boards).remove(
+      services.map((it) => it.name),
+    );
     const last = services.at(-1);
     const electionsMs = eventsOf(context.events, 'board')
       .filter(({ state }) => state === 'leading')

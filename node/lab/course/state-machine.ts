@@ -3,11 +3,11 @@
  * The state depends on the order of the inputs, so replicas agree only if they see the same order.
  */
 
-import { findingOf, notTried } from '../promises/findings.ts';
+import { findingOf, notTried } from '../guarantees/findings.ts';
 import type { Finding } from '../record.ts';
 import type { Exhibit } from '../report/exhibit.ts';
-import { counted, formatCount } from '../report/words.ts';
-import type { WorkloadContext, Workload } from '../workload.ts';
+import { counted, formatCount } from '../report/format.ts';
+import type { Workload, WorkloadContext } from '../workload.ts';
 import { CourseClient } from './course-client.ts';
 import { addClock, append, type ClockEvent, readOn } from './event-log.ts';
 import { Loops } from './loops.ts';
@@ -80,7 +80,12 @@ interface Sent {
   repetitions: number;
 }
 
-async function startClock(context: WorkloadContext, loops: Loops, clock: number, sent: Sent): Promise<void> {
+async function startClock(
+  context: WorkloadContext,
+  loops: Loops,
+  clock: number,
+  sent: Sent,
+): Promise<void> {
   const client = new CourseClient(context, `clock ${clock}`);
   await addClock(client, clock);
   const eventAt = (tick: number): ClockEvent => {

@@ -1,10 +1,10 @@
 /** The `vector` workload: runs both vector services and checks whether their sums stay constant. */
 import type { Prng } from '../../core/prng.ts';
-import { findingOf, notTried } from '../promises/findings.ts';
+import { findingOf, notTried } from '../guarantees/findings.ts';
 import type { Finding } from '../record.ts';
 import type { Exhibit } from '../report/exhibit.ts';
-import { counted, formatCount, formatRunTime } from '../report/words.ts';
-import type { WorkloadContext, Workload } from '../workload.ts';
+import { counted, formatCount, formatRunTime } from '../report/format.ts';
+import type { Workload, WorkloadContext } from '../workload.ts';
 import { CourseClient } from './course-client.ts';
 import { Loops } from './loops.ts';
 import {
@@ -60,7 +60,11 @@ export const VECTOR: Workload = {
   },
 };
 
-async function startTrial(context: WorkloadContext, loops: Loops, service: VectorService): Promise<Trial> {
+async function startTrial(
+  context: WorkloadContext,
+  loops: Loops,
+  service: VectorService,
+): Promise<Trial> {
   const prefix = service === NAIVE ? 'naive ' : '';
   const reader = new CourseClient(context, `${prefix}reader`);
   const readings: Trial['readings'] = [];

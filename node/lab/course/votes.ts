@@ -2,10 +2,10 @@
 import { isGreaterVote, PeerState, type Vote } from '../../core/zab/election/vote.ts';
 import { counterOf, epochOf, formatZxid } from '../../core/zxid.ts';
 import type { CapturedVote } from '../boards/boards.ts';
-import { findingOf } from '../promises/findings.ts';
+import { findingOf } from '../guarantees/findings.ts';
 import type { Finding } from '../record.ts';
 import type { MessageStep, MessagesExhibit } from '../report/exhibit.ts';
-import { counted } from '../report/words.ts';
+import { counted } from '../report/format.ts';
 
 export interface Ballot {
   readonly boards: readonly number[];

@@ -3,6 +3,15 @@
  * answers, and the terminal output ends with their headlines.
  */
 import type { RunRecord } from '../record.ts';
+import { describeEvent, isUnrequestedExit } from './event-text.ts';
+import {
+  capitalize,
+  counted,
+  formatLabDuration,
+  formatRunTime,
+  type Tone,
+  toSentence,
+} from './format.ts';
 import {
   type BoardSpan,
   eventsOf,
@@ -12,9 +21,7 @@ import {
   longestFirst,
   type Span,
 } from './spans.ts';
-import { isUnrequestedExit, describeEvent } from './story.ts';
 import { clientNames, clientWaits, latenciesOf, writeGaps } from './waits.ts';
-import { capitalize, counted, formatLabDuration, formatRunTime, toSentence, type Tone } from './words.ts';
 
 export interface SummaryAnswer {
   readonly question: string;
@@ -86,7 +93,8 @@ function leaderAnswer(record: RunRecord): SummaryAnswer {
   }
   const named = turns.join(', then ') || 'no leader';
   const many = `${turns.length - 1} leader changes, ending with ${turns.at(-1)}`;
-  const both = overlapMs >= OVERLAP_MS_MIN ? `; two leaders for ${formatLabDuration(overlapMs)}` : '';
+  const both =
+    overlapMs >= OVERLAP_MS_MIN ? `; two leaders for ${formatLabDuration(overlapMs)}` : '';
   const headline = capitalize(turns.length > LEADERS_NAMED_MAX ? many : named) + both;
   return { question: 'Who was the leader?', headline, details, tone: 'plain' };
 }
@@ -155,11 +163,14 @@ function waitAnswer(record: RunRecord): SummaryAnswer {
   const [gap] = writeGaps(requests, record);
   const details = [
     wait && `${wait.name} waited from ${period(wait)}`,
-    gap && `all writes stalled for ${formatLabDuration(lengthOf(gap))}, at ${formatRunTime(gap.atMs)}`,
+    gap &&
+      `all writes stalled for ${formatLabDuration(lengthOf(gap))}, at ${formatRunTime(gap.atMs)}`,
     medianMs !== undefined && `the median latency was ${formatLabDuration(medianMs)}`,
     unanswered > 0 && `${counted(unanswered, 'request')} got no response; that is not data loss`,
   ].flatMap((text) => (text ? toSentence(text) : []));
   // Name the client: one on a dead board may wait a long time while all others continue.
-  const most = wait ? `${formatLabDuration(lengthOf(wait))} (${wait.name})` : formatLabDuration(longestMs);
+  const most = wait
+    ? `${formatLabDuration(lengthOf(wait))} (${wait.name})`
+    : formatLabDuration(longestMs);
   return { question, headline: `Up to ${most}`, details, tone: 'plain' };
 }

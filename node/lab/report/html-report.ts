@@ -3,27 +3,27 @@
  * prior knowledge: the summary comes first, then the evidence, then a glossary.
  */
 import type { GuaranteeResult, RunEvent, RunRecord, TimedRequest } from '../record.ts';
-import { type SummaryAnswer, summaryAnswersOf, period } from './answers.ts';
+import { period, type SummaryAnswer, summaryAnswersOf } from './answers.ts';
+import { describeEvent, isHeadline, toneOf } from './event-text.ts';
 import { exhibitHtml } from './exhibit-html.ts';
+import {
+  counted,
+  formatCount,
+  formatLabDuration,
+  formatRunTime,
+  guaranteeText,
+  OUTCOME_LABELS,
+  OUTCOME_TONES,
+  paragraphsOf,
+  setupText,
+  toSentence,
+  VERDICT_TONES,
+} from './format.ts';
 import { type Content, type Html, html, table } from './html.ts';
 import { faultSpans, lengthOf } from './spans.ts';
-import { isHeadline, describeEvent, toneOf } from './story.ts';
 import { STYLE } from './style.ts';
 import { timeline } from './timeline.ts';
 import { clientNames, latenciesOf, WAIT_MS_MIN, writeGaps } from './waits.ts';
-import {
-  counted,
-  formatLabDuration,
-  formatCount,
-  formatRunTime,
-  OUTCOME_TONES,
-  OUTCOME_LABELS,
-  paragraphsOf,
-  guaranteeText,
-  toSentence,
-  setupText,
-  VERDICT_TONES,
-} from './words.ts';
 
 /** Longer lists are collapsed. */
 const LINES_MAX = 4;
@@ -118,7 +118,9 @@ function latencySection(record: RunRecord): Content {
     const requests = record.requests.filter(isIn);
     if (requests.length === 0) return [];
     const { answered, unanswered, medianMs, p99Ms, longestMs } = latenciesOf(requests);
-    const times = [medianMs, p99Ms, longestMs].map((ms) => (ms === undefined ? '–' : formatLabDuration(ms)));
+    const times = [medianMs, p99Ms, longestMs].map((ms) =>
+      ms === undefined ? '–' : formatLabDuration(ms),
+    );
     return [[name, ...times, formatCount(answered), formatCount(unanswered)]];
   };
   const rows = [
@@ -140,7 +142,11 @@ function gapsSection(record: RunRecord): Content {
   const faults = faultSpans(record);
   const rows = gaps.slice(0, GAPS_MAX).map((gap) => {
     const during = faults.filter(({ atMs, endMs }) => atMs <= gap.endMs && endMs >= gap.atMs);
-    return [formatLabDuration(lengthOf(gap)), period(gap), during.map(describeEvent).join(' ') || 'none'];
+    return [
+      formatLabDuration(lengthOf(gap)),
+      period(gap),
+      during.map(describeEvent).join(' ') || 'none',
+    ];
   });
   const caption =
     `Periods of ${formatLabDuration(WAIT_MS_MIN)} or more in which clients waited and no write completed` +

@@ -1,10 +1,10 @@
 /** The live status panel at the bottom of the terminal: boards, clients and the operator prompt. */
 import type { BoardState, RunEvent, RunHeading, RunMoment } from '../record.ts';
+import { PHASE_LABELS, stateText } from './event-text.ts';
+import { byName, counted, formatLabDuration, formatRunTime } from './format.ts';
 import { type BoardSpan, boardSpans, eventsOf, faultSpans, type History } from './spans.ts';
-import { PHASE_LABELS, stateText } from './story.ts';
 import type { Piece, Style, Terminal } from './terminal.ts';
 import { WAIT_MS_MIN } from './waits.ts';
-import { byName, counted, formatLabDuration, formatRunTime } from './words.ts';
 
 export interface PanelState {
   readonly heading: RunHeading;
@@ -87,7 +87,9 @@ function clientLines(terminal: Terminal, { clients }: RunMoment, rows: number): 
   const lines = shown.map(({ name, board, answered, waitingMs }) => {
     const isWaiting = waitOf(waitingMs) > 0;
     const style: Style = isWaiting ? 'open' : 'plain';
-    const doing = isWaiting ? `waiting ${formatLabDuration(waitingMs)}` : counted(answered, 'response');
+    const doing = isWaiting
+      ? `waiting ${formatLabDuration(waitingMs)}`
+      : counted(answered, 'response');
     return terminal.line(
       [name.padEnd(nameColumns), 'plain'],
       [`${doing.padEnd(17)} `, style],

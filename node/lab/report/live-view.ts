@@ -3,11 +3,11 @@
  * times a second. On a pipe, every event and every long client wait is printed as a plain line.
  */
 import type { RunEvent, RunHeading, RunListener, RunMoment, RunRecord } from '../record.ts';
+import { describeEvent, isHeadline, toneOf } from './event-text.ts';
+import { formatLabDuration, formatRunTime, setupText, toSentence } from './format.ts';
 import { panelLines, requestLines } from './live-panel.ts';
-import { isHeadline, describeEvent, toneOf } from './story.ts';
 import { summaryLines } from './summary.ts';
 import { type Piece, type Screen, Terminal } from './terminal.ts';
-import { formatLabDuration, formatRunTime, toSentence, setupText } from './words.ts';
 
 const REDRAW_MS = 100;
 const LONG_WAIT_MS = 500;
@@ -80,7 +80,10 @@ class LiveView implements RunListener {
       const beforeMs = this.waitsMs.get(name) ?? 0;
       this.waitsMs.set(name, waitingMs);
       if (waitingMs >= beforeMs || beforeMs < LONG_WAIT_MS) continue;
-      this.printAt(atMs, [toSentence(`${name} waited about ${formatLabDuration(beforeMs)}`), 'open']);
+      this.printAt(atMs, [
+        toSentence(`${name} waited about ${formatLabDuration(beforeMs)}`),
+        'open',
+      ]);
     }
   }
 

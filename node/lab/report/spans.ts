@@ -65,7 +65,8 @@ export function leaderSpans(history: History): BoardSpan[] {
   for (const id of new Set(eventsOf(history.events, 'board').map(({ board }) => board))) {
     for (const span of boardSpans(history, id).filter(({ state }) => state === 'leading')) {
       const last = spans.at(-1);
-      const isContinuation = last?.board === id && last.endMs === span.atMs && last.epoch === span.epoch;
+      const isContinuation =
+        last?.board === id && last.endMs === span.atMs && last.epoch === span.epoch;
       if (isContinuation) spans[spans.length - 1] = { ...last, endMs: span.endMs };
       else spans.push(span);
     }

@@ -1,8 +1,8 @@
 /** The terminal summary at the end of a run: verdicts, headlines and the outcome. */
 import type { GuaranteeResult, RunRecord } from '../record.ts';
 import { summaryAnswersOf } from './answers.ts';
+import { guaranteeText, OUTCOME_TONES, toSentence, VERDICT_TONES } from './format.ts';
 import type { Terminal } from './terminal.ts';
-import { OUTCOME_TONES, guaranteeText, toSentence, VERDICT_TONES } from './words.ts';
 
 const EVIDENCE_MAX = 3;
 const VERDICT_COLUMNS = 11;

@@ -4,7 +4,7 @@
  */
 import process from 'node:process';
 import { printable } from '../../core/printable.ts';
-import { paragraphsOf, type Tone } from './words.ts';
+import { paragraphsOf, type Tone } from './format.ts';
 
 export type Screen = Partial<Pick<NodeJS.WriteStream, 'isTTY' | 'columns' | 'rows'>> & {
   write(text: string): unknown;

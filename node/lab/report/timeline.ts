@@ -1,6 +1,8 @@
 /** The report's timeline: faults, leaders, boards, clients and writes on one time axis. */
 import type { BoardHeading, RunRecord } from '../record.ts';
 import { period } from './answers.ts';
+import { describeEvent, stateText } from './event-text.ts';
+import { BOARD_STATE_LABELS, formatCount, formatLabDuration } from './format.ts';
 import { type Content, type Html, html, percent } from './html.ts';
 import {
   boardSpans,
@@ -15,10 +17,8 @@ import {
   type Span,
   untilNext,
 } from './spans.ts';
-import { stateText, describeEvent } from './story.ts';
 import { timeAxis } from './time-axis.ts';
 import { clientNames, clientWaits, isAnswered, spanOf } from './waits.ts';
-import { formatLabDuration, formatCount, BOARD_STATE_LABELS } from './words.ts';
 
 interface Bar extends Span {
   /** Both a CSS class and a key of `LEGEND`. */
@@ -49,7 +49,12 @@ const COLUMN_MS_MIN = 100;
 
 export function timeline(record: RunRecord): Html {
   const groups = [
-    [...noteLanes(record), ...faultLanes(record), ...violationLanes(record), ...leaderLanes(record)],
+    [
+      ...noteLanes(record),
+      ...faultLanes(record),
+      ...violationLanes(record),
+      ...leaderLanes(record),
+    ],
     record.boards.map((board) => boardLane(record, board)),
     clientNames(record).map((name) => clientLane(record, name)),
   ];
@@ -102,7 +107,12 @@ function violationLanes({ promises }: RunRecord): Lane[] {
 
 function leaderLanes(record: RunRecord): Lane[] {
   const bars = leaderSpans(record).map((span) => {
-    return { ...span, kind: 'leading', label: `board ${span.board}`, explanation: describeEvent(span) };
+    return {
+      ...span,
+      kind: 'leading',
+      label: `board ${span.board}`,
+      explanation: describeEvent(span),
+    };
   });
   return stacked('Leader', bars);
 }
@@ -117,7 +127,12 @@ function boardLane(record: RunRecord, { id, rack, supply }: BoardHeading): Lane 
   });
   const affected = faultSpans(record)
     .filter(({ boards }) => boards.includes(id))
-    .map((fault) => ({ ...fault, kind: 'fault struck', label: '', explanation: describeEvent(fault) }));
+    .map((fault) => ({
+      ...fault,
+      kind: 'fault struck',
+      label: '',
+      explanation: describeEvent(fault),
+    }));
   const note = [rack && `rack ${rack}`, supply && `supply ${supply}`].filter(Boolean).join(', ');
   return { name: `Board ${id}`, note, bars: [...bars, ...affected] };
 }

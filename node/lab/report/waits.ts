@@ -1,7 +1,7 @@
 /** Computes client waiting times: latencies, and gaps in which no write completed. */
 import type { RunRecord, TimedRequest } from '../record.ts';
+import { byName } from './format.ts';
 import { clientSpans, eventsOf, type History, lengthOf, longestFirst, type Span } from './spans.ts';
-import { byName } from './words.ts';
 
 /** Shorter waits are normal latency and are not shown individually. */
 export const WAIT_MS_MIN = 100;

@@ -71,7 +71,11 @@ export class BoardStates {
     while (!this.isOver && !signal.aborted) {
       const [askedMs, before] = [this.clock.nowMs(), this.seen.get(sid)];
       if (before?.state !== 'off' && before?.state !== 'stopped') {
-        const answer = await sendFourLetterWord('srvr', { ...client, timeoutMs: ANSWER_TIMEOUT_MS, signal });
+        const answer = await sendFourLetterWord('srvr', {
+          ...client,
+          timeoutMs: ANSWER_TIMEOUT_MS,
+          signal,
+        });
         if (this.seen.get(sid) === before) this.answered(sid, answer, askedMs);
       }
       await this.clock.pause(POLL_MS);

@@ -1,6 +1,6 @@
 /** Describes faults and repairs for the terminal and the report. */
 import { type Fault, sidsOf } from '../boards/faults.ts';
-import { capitalize, counted, formatLabDuration } from '../report/words.ts';
+import { capitalize, counted, formatLabDuration } from '../report/format.ts';
 
 const AND = new Intl.ListFormat('en-GB');
 
@@ -70,9 +70,17 @@ function describeFault(
         'the network partition is repaired',
       ];
     case 'kill':
-      return ['killed', `${part('server', subject)} killed`, `${part('server', plainSubject)} started again`];
+      return [
+        'killed',
+        `${part('server', subject)} killed`,
+        `${part('server', plainSubject)} started again`,
+      ];
     case 'hang':
-      return ['frozen', `${part('server', subject)} frozen`, `${part('server', plainSubject)} resumed`];
+      return [
+        'frozen',
+        `${part('server', subject)} frozen`,
+        `${part('server', plainSubject)} resumed`,
+      ];
     case 'stop': {
       const { program, servers } = fault.change ?? {};
       const [label, version] =

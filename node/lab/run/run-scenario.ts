@@ -9,30 +9,30 @@ import {
   type Boards,
   BoardsError,
   type BoardsOptions,
-  LayoutError,
   type CapturedVote,
+  LayoutError,
 } from '../boards/boards.ts';
 import { checkDiskSpace } from '../boards/local/disk-space.ts';
 import { openBoards } from '../boards/open-boards.ts';
-import { checkBoardGuarantees, noCrash, recovery } from '../promises/after-the-run.ts';
-import { Guarantee } from '../promises/catalogue.ts';
-import { conclude, type RunFindings } from '../promises/conclusion.ts';
-import { logLines } from '../promises/findings.ts';
+import { checkBoardGuarantees, noCrash, recovery } from '../guarantees/after-run.ts';
+import { Guarantee } from '../guarantees/catalog.ts';
+import { conclude, type RunFindings } from '../guarantees/conclusion.ts';
+import { logLines } from '../guarantees/findings.ts';
 import type { Phase, RunHeading, RunListener, RunRecord } from '../record.ts';
-import { formatLabDuration, formatCount, toSentence } from '../report/words.ts';
+import { formatCount, formatLabDuration, toSentence } from '../report/format.ts';
 import { type PlannedStep, planOf } from '../scenario/plan.ts';
 import type { Scenario } from '../scenario/scenario.ts';
 import { DOMAIN } from '../scenario/targets.ts';
 import type { RunningWorkload, WorkloadContext } from '../workload.ts';
 import { BoardStates } from './board-states.ts';
-import { StepExecutor } from './director.ts';
 import { boardsText } from './fault-text.ts';
-import { LAB_ZNODE, resetLabTree } from './own-tree.ts';
-import { incompatibilityOf } from './real-fit.ts';
+import { LAB_ZNODE, resetLabTree } from './lab-tree.ts';
+import { incompatibilityOf } from './real-compatibility.ts';
 import { Recorder } from './recorder.ts';
 import { RunClock } from './run-clock.ts';
-import { awaitAllBoards, type RunState } from './scene.ts';
-import { createWorkloadContext } from './stage.ts';
+import { awaitAllBoards, type RunState } from './run-state.ts';
+import { StepExecutor } from './step-executor.ts';
+import { createWorkloadContext } from './workload-context.ts';
 
 /** All requests are kept in memory until the final checks. */
 const REQUESTS_MAX = 400_000;
@@ -158,7 +158,9 @@ class Run {
     const plan = planOf(scenario.steps, boards?.all.map(({ sid }) => sid) ?? [], seed);
     if (boards === null) {
       this.enter('running');
-      const model = await scenario.workload.start(createWorkloadContext({ ...shared, inject: async () => null }));
+      const model = await scenario.workload.start(
+        createWorkloadContext({ ...shared, inject: async () => null }),
+      );
       await this.executePlan(plan, null, model);
       return await model.finish();
     }
@@ -221,7 +223,10 @@ class Run {
     const result = await workload.finish();
 
     this.enter('judging');
-    const findings = { ...(await checkBoardGuarantees(run, result)), [Guarantee.recovery]: recovered };
+    const findings = {
+      ...(await checkBoardGuarantees(run, result)),
+      [Guarantee.recovery]: recovered,
+    };
     if (boards.kind === 'real' && !(await resetLabTree(boards.all, 'absent', clock.signal))) {
       context.note(`${LAB_ZNODE} could not be removed; the next run will remove it.`);
     }

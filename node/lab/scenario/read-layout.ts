@@ -3,8 +3,8 @@
 import { findKnownKey, nearestKnownKey } from '../../config/keys/known-keys.ts';
 import type { BoardPlan, Layout } from '../boards/boards.ts';
 import { BOARDS_MAX, refusedSettings } from '../boards/local/zoo-cfg.ts';
-import { ScenarioValueError, quote, suggestion } from './mistake.ts';
 import { DOMAIN, parseTarget } from './targets.ts';
+import { quote, ScenarioValueError, suggestion } from './value-error.ts';
 import { countOf, sentenceOf, textOf, type Value, type YamlValues } from './yaml-values.ts';
 
 export const LAYOUT_KEYS = [
@@ -55,7 +55,9 @@ export function readLayout(yaml: YamlValues, keys: ReadonlyMap<string, Value>): 
   yaml.read(keys.get('observers'), (value) => {
     const names = yaml.list(value, sentenceOf).join(', ');
     if (/^\d+$/.test(names))
-      throw new ScenarioValueError(`list which boards are observers, not how many: "board ${length}"`);
+      throw new ScenarioValueError(
+        `list which boards are observers, not how many: "board ${length}"`,
+      );
     if (names === '') return;
     change(numbersOf(names, boards), () => ({ isObserver: true }));
     if (boards.filter(({ isObserver }) => !isObserver).length < 2)
@@ -73,7 +75,9 @@ export function readLayout(yaml: YamlValues, keys: ReadonlyMap<string, Value>): 
         );
       change(listed(value), ({ domains = {} }, sid) => {
         if (domain in domains)
-          throw new ScenarioValueError(`board ${sid} is listed twice under "${key}"; remove one entry`);
+          throw new ScenarioValueError(
+            `board ${sid} is listed twice under "${key}"; remove one entry`,
+          );
         return { domains: { ...domains, [domain]: name } };
       });
     });
@@ -82,7 +86,9 @@ export function readLayout(yaml: YamlValues, keys: ReadonlyMap<string, Value>): 
     const name = sentenceOf(value);
     const program = PROGRAMS.find((known) => known === name);
     if (program === undefined)
-      throw new ScenarioValueError(`the lab cannot run ${quote(name)}; ${suggestion(name, PROGRAMS)}`);
+      throw new ScenarioValueError(
+        `the lab cannot run ${quote(name)}; ${suggestion(name, PROGRAMS)}`,
+      );
     change(numbersOf(target, boards), () => ({ program }));
   });
   eachEntry('server lists', 'boards 1 and 2: boards 1, 2 and 3', (target, value) => {

@@ -2,7 +2,7 @@
 import fs from 'node:fs';
 import path from 'node:path';
 import { templateIn } from '../../config/near-misses.ts';
-import { readTextFile } from '../../config/written-text.ts';
+import { readTextFile } from '../../config/text-file.ts';
 import type { BoardPlan } from '../boards/boards.ts';
 import { BUSY, MIXED } from '../clients/mixed-workload.ts';
 import { DIGESTS } from '../course/digests.ts';
@@ -12,14 +12,14 @@ import { QUORUM } from '../course/quorum.ts';
 import { REGISTRY } from '../course/registry.ts';
 import { STATE_MACHINE } from '../course/state-machine.ts';
 import { VECTOR } from '../course/vector.ts';
-import { Guarantee, expandGuarantees, DEFAULT_GUARANTEES } from '../promises/catalogue.ts';
-import { ClientGuarantee } from '../promises/to-clients.ts';
+import { DEFAULT_GUARANTEES, expandGuarantees, Guarantee } from '../guarantees/catalog.ts';
+import { ClientGuarantee } from '../guarantees/client-guarantees.ts';
 import type { Workload } from '../workload.ts';
-import { didYouMean, ScenarioValueError, quote, suggestion } from './mistake.ts';
 import { sizeOf } from './plan.ts';
 import { LAYOUT_KEYS, readLayout } from './read-layout.ts';
 import type { Action, FaultStep, Scenario, Step } from './scenario.ts';
 import { parseAction } from './sentences.ts';
+import { didYouMean, quote, ScenarioValueError, suggestion } from './value-error.ts';
 import { countOf, hasEntries, sentenceOf, textOf, type Value, YamlValues } from './yaml-values.ts';
 
 export const SCENARIO_KEYS = [
@@ -121,7 +121,9 @@ function scenarioOf(yaml: YamlValues, name: string, text: string): Scenario {
   yaml.read(keys.get('steps'), () => {
     const { count, ms } = sizeOf(steps, boards.length);
     if (count > STEPS_MAX)
-      throw new ScenarioValueError(`the scenario has more than ${STEPS_MAX} steps; use fewer repetitions`);
+      throw new ScenarioValueError(
+        `the scenario has more than ${STEPS_MAX} steps; use fewer repetitions`,
+      );
     if (ms > MINUTES_MAX * 60_000)
       throw new ScenarioValueError(`the steps take more than ${MINUTES_MAX} minutes; shorten them`);
   });
@@ -167,8 +169,11 @@ function readGuarantees(
     .list(keys.get('must hold'), (value) => {
       const sentence = sentenceOf(value);
       const named = expandGuarantees(sentence, workload);
-      if (sentence === DEFAULT_GUARANTEES || !named.some((promise) => broken.includes(promise))) return named;
-      throw new ScenarioValueError(`${quote(sentence)} is also listed under "must break"; remove one entry`);
+      if (sentence === DEFAULT_GUARANTEES || !named.some((promise) => broken.includes(promise)))
+        return named;
+      throw new ScenarioValueError(
+        `${quote(sentence)} is also listed under "must break"; remove one entry`,
+      );
     })
     .flat();
   const all = new Set([

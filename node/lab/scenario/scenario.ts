@@ -17,7 +17,10 @@ export interface Scenario {
   /** Injected before the servers start. */
   readonly firstFaults: readonly FaultStep[];
   readonly steps: readonly Step[];
-  readonly guarantees: readonly { readonly promise: string; readonly expected: 'held' | 'broken' }[];
+  readonly guarantees: readonly {
+    readonly promise: string;
+    readonly expected: 'held' | 'broken';
+  }[];
 }
 
 export type Step =

@@ -1,10 +1,10 @@
 /** Parses the step sentences of a scenario and maps them to faults. */
 import { isTypo } from '../../config/spelling.ts';
 import type { BoardPlan } from '../boards/boards.ts';
-import { didYouMean, ScenarioValueError, quote, suggestion } from './mistake.ts';
 import { type Action, type FaultStep, FIXED_SENTENCES } from './scenario.ts';
 import { parseTarget } from './targets.ts';
 import { parseTime, parseTimeRange } from './times.ts';
+import { didYouMean, quote, ScenarioValueError, suggestion } from './value-error.ts';
 
 const CELSIUS_MAX = 125;
 const CARD_DELAY_MS_MAX = 10_000;
@@ -81,7 +81,9 @@ const FAULT_SENTENCES: readonly FaultSentence[] = [
     pattern: /^roll back (?<who>.+)$/,
     read: (_amount, boards) => {
       if (!boards.some(({ program }) => program === 'other')) {
-        throw new ScenarioValueError('there is no version to roll back to; add "software: {board 1: other}"');
+        throw new ScenarioValueError(
+          'there is no version to roll back to; add "software: {board 1: other}"',
+        );
       }
       return (sids) => ({ kind: 'stop', sids, change: { program: 'other' } });
     },
@@ -171,19 +173,24 @@ function parseFault(
     };
     const twice = step.other.find((part) => typeof part === 'number' && step.target.includes(part));
     if (twice === undefined) return step;
-    throw new ScenarioValueError(`board ${twice} is on both sides of the cut; list it on one side only`);
+    throw new ScenarioValueError(
+      `board ${twice} is on both sides of the cut; list it on one side only`,
+    );
   }
   if (REPAIR.test(clause)) {
     const remedy = 'to end a fault, add a duration such as "for 3s", or write "repair everything"';
     throw new ScenarioValueError(`${quote(clause)} is not a step; ${remedy}`);
   }
   const meant = correctedStep(clause) ?? correctedStep(sentence);
-  if (meant !== undefined) throw new ScenarioValueError(`${quote(clause)} is not a step; ${didYouMean(meant)}`);
+  if (meant !== undefined)
+    throw new ScenarioValueError(`${quote(clause)} is not a step; ${didYouMean(meant)}`);
   // Put the user's target into the examples, so that the suggestion can be pasted as is.
   const [who = 'the leader'] =
     /board \d+|a follower|any board|that board|all boards/.exec(clause) ?? [];
   const examples = STEP_EXAMPLES.map((example) => example.replace('the leader', who));
-  throw new ScenarioValueError(`${quote(clause)} is not a step; ${suggestion(clause, [...examples, ...own])}`);
+  throw new ScenarioValueError(
+    `${quote(clause)} is not a step; ${suggestion(clause, [...examples, ...own])}`,
+  );
 }
 
 /** The step with one typo corrected. Its targets and amounts are left unchanged. */
@@ -211,6 +218,7 @@ function clockJump(amount: string, sign: number): FaultStep['faultOf'] {
 }
 
 function atMost(value: number, max: number, maxText: string): number {
-  if (value > max) throw new ScenarioValueError(`this value is too large; the maximum is ${maxText}`);
+  if (value > max)
+    throw new ScenarioValueError(`this value is too large; the maximum is ${maxText}`);
   return value;
 }

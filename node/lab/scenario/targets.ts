@@ -5,7 +5,7 @@
 import type { Prng } from '../../core/prng.ts';
 import type { Board, BoardPlan, Domains } from '../boards/boards.ts';
 import type { BoardState } from '../record.ts';
-import { ScenarioValueError, quote, suggestion } from './mistake.ts';
+import { quote, ScenarioValueError, suggestion } from './value-error.ts';
 
 const PHRASES = [
   'the leader',
@@ -34,7 +34,9 @@ function parsePart(text: string, boards: readonly BoardPlan[]): Part {
   const [, number] = /^(?:boards? ?)?(\d+)$/.exec(text) ?? [];
   if (number !== undefined) {
     if (boards[Number(number) - 1] !== undefined) return Number(number);
-    throw new ScenarioValueError(`there is no board ${number}; use a number from 1 to ${boards.length}`);
+    throw new ScenarioValueError(
+      `there is no board ${number}; use a number from 1 to ${boards.length}`,
+    );
   }
   const [, word, name] = /^(?:the leader's )?(rack|supply)(?: (\S+))?$/.exec(text) ?? [];
   if (word === 'rack' || word === 'supply') {
@@ -54,7 +56,9 @@ function parsePart(text: string, boards: readonly BoardPlan[]): Part {
   // There is no phrase for all observers, and suggesting "an observer" would target only one.
   if (text.endsWith('observers')) throw new ScenarioValueError('list the observers by number');
   const choices = [`board ${/\d+/.exec(text)?.[0] ?? 1}`, ...PHRASES];
-  throw new ScenarioValueError(`${quote(text)} does not identify a board; ${suggestion(text, choices)}`);
+  throw new ScenarioValueError(
+    `${quote(text)} does not identify a board; ${suggestion(text, choices)}`,
+  );
 }
 
 /** The part of the target that can never match these boards, such as `board 4` or `follower`. */

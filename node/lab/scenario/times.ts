@@ -1,5 +1,5 @@
 /** Parses durations in scenario sentences: `500ms`, `1.5 seconds`, `1s to 3s`. */
-import { ScenarioValueError, quote } from './mistake.ts';
+import { quote, ScenarioValueError } from './value-error.ts';
 
 /** The plan picks a random duration from this range. */
 export interface TimeRange {
@@ -27,6 +27,7 @@ export function parseTime(text: string): number {
 export function parseTimeRange(text: string): TimeRange {
   const [, from = text, to = from] = /^(.+?) to (.+)$/.exec(text) ?? [];
   const [minMs, maxMs] = [parseTime(from), parseTime(to)];
-  if (minMs > maxMs) throw new ScenarioValueError(`${quote(text)} is reversed; write "${to} to ${from}"`);
+  if (minMs > maxMs)
+    throw new ScenarioValueError(`${quote(text)} is reversed; write "${to} to ${from}"`);
   return { minMs, maxMs };
 }

@@ -1,7 +1,7 @@
 /** Reads YAML values with their line numbers, and collects errors to report them together. */
 import { isAlias, isMap, isNode, isScalar, isSeq, LineCounter, parseDocument } from 'yaml';
-import { plainPunctuation } from '../../config/written-text.ts';
-import { ScenarioValueError, quote } from './mistake.ts';
+import { plainPunctuation } from '../../config/text-file.ts';
+import { quote, ScenarioValueError } from './value-error.ts';
 
 const SENTENCE_MAX = 200;
 
@@ -48,12 +48,16 @@ export class YamlValues {
     }
   }
 
-  /** Undefined if the value is absent or `read` throws a `ScenarioValueError`, which is recorded. */
+  /**
+   * Undefined if the value is absent or `read` throws a `ScenarioValueError`, which is recorded.
+   */
   read<T>(value: Value | undefined, read: (value: Value) => T): T | undefined {
     if (value === undefined) return undefined;
     try {
       if (isAlias(value.node))
-        throw new ScenarioValueError('quote text that starts with *; YAML aliases are not supported');
+        throw new ScenarioValueError(
+          'quote text that starts with *; YAML aliases are not supported',
+        );
       return read(value);
     } catch (error) {
       if (!(error instanceof ScenarioValueError)) throw error;
@@ -107,7 +111,8 @@ export function hasEntries({ node }: Value): boolean {
 
 /** The scalar as text, with whitespace collapsed. */
 export function textOf({ node }: Value): string {
-  if (isMap(node) || isSeq(node)) throw new ScenarioValueError(`expected a single text value; ${COLON}`);
+  if (isMap(node) || isSeq(node))
+    throw new ScenarioValueError(`expected a single text value; ${COLON}`);
   const text = isScalar(node)
     ? String(node.value ?? '')
         .replace(/\s+/g, ' ')

@@ -5,7 +5,13 @@
  * pieces.
  */
 import type { Zxid } from '../../core/zxid.ts';
-import { type RecordBody, RecordType, recordBytes, recordKey, writeSegmentRecord } from './record.ts';
+import {
+  type RecordBody,
+  RecordType,
+  recordBytes,
+  recordKey,
+  writeSegmentRecord,
+} from './record.ts';
 import { encodeMark, MARK_PAYLOAD_BYTES } from './record-body.ts';
 
 /** The current end of a segment, to which the next record is chained. */

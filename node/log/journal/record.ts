@@ -101,7 +101,11 @@ export function writeSegmentRecord(
 }
 
 /** The record at `offset`, or null when the bytes there are not a record of this key. */
-export function readSegmentRecord(bytes: Buffer, offset: number, key: RecordKey): PlacedRecord | null {
+export function readSegmentRecord(
+  bytes: Buffer,
+  offset: number,
+  key: RecordKey,
+): PlacedRecord | null {
   if (offset + RECORD_HEADER_BYTES > bytes.length) return null;
   const typeAndBatch = (bytes.readUInt32BE(offset + 12) ^ key.mask) >>> 0;
   const type = recordType(typeAndBatch >>> 24);

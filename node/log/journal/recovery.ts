@@ -14,6 +14,7 @@ import type { Disk } from '../disk.ts';
 import { explainDirectoryError, explainDiskError, JournalDamagedError } from '../errors.ts';
 import { snapshotZxid } from '../snapshots/snapshot-format.ts';
 import { EMPTY_STATE, lastOf } from './fold.ts';
+import { writeStartMarker } from './high-water-mark.ts';
 import {
   blockRuleOf,
   Journal,
@@ -22,7 +23,6 @@ import {
   SEGMENT_BYTES,
 } from './journal.ts';
 import { type JournalHistory, type JournalReading, readJournal } from './journal-reader.ts';
-import { writeStartMarker } from './journal-witness.ts';
 import type { CommittedSink } from './replay.ts';
 import { segmentName } from './segment-header.ts';
 import { buildSegment, type FirstBatch, sealedBlock, sealedBlockAt } from './segment-image.ts';

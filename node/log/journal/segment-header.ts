@@ -23,7 +23,7 @@ import {
   readMap,
 } from '../cbor.ts';
 import type { EpochBase, FoldState, ZxidRange } from './fold.ts';
-import { readEpoch, readCborZxid } from './record-body.ts';
+import { readCborZxid, readEpoch } from './record-body.ts';
 
 export const SEGMENT_VERSION = 2;
 const U32_MAX = 2 ** 32 - 1;

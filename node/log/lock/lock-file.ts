@@ -13,14 +13,21 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { errorCode } from '../../core/system-error.ts';
 import { DataDirLockedError, explainDirectoryError, explainDiskError } from '../errors.ts';
-import { LOCK_HEARTBEAT_MS, startLockHeartbeat, waitForFileChange, firstBeat, sleep, watchMs } from './heartbeat.ts';
+import {
+  firstBeat,
+  LOCK_HEARTBEAT_MS,
+  sleep,
+  startLockHeartbeat,
+  waitForFileChange,
+  watchMs,
+} from './heartbeat.ts';
 import { lockOpenFile, sharedFileSystem } from './kernel-lock.ts';
 import {
   findProcess,
-  hasOpen,
-  parseLockOwner,
-  isInRootPidNamespace,
   formatLockOwner,
+  hasOpen,
+  isInRootPidNamespace,
+  parseLockOwner,
   thisProcess,
 } from './lock-owner.ts';
 import { LOCK_NAME, oldOwner, readOldLock, removeOldLock, writeOldLock } from './old-lock.ts';
@@ -60,7 +67,7 @@ export interface LockOptions {
  */
 export function lockDirectories(
   directories: readonly string[],
-  { timeoutMs: timeoutMs = LOCK_TIMEOUT_MS, warn = () => {}, beatMs = LOCK_HEARTBEAT_MS }: LockOptions = {},
+  { timeoutMs = LOCK_TIMEOUT_MS, warn = () => {}, beatMs = LOCK_HEARTBEAT_MS }: LockOptions = {},
 ): DirectoryLock {
   const distinct = new Map(directories.map((name) => [fs.realpathSync(name), name]));
   const untilMs = performance.now() + timeoutMs;

@@ -12,7 +12,13 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { errorCode } from '../../core/system-error.ts';
 import { DataDirLockedError, explainDiskError, LockNotAFileError } from '../errors.ts';
-import { findProcess, type Owner, parseLockOwner, isInRootPidNamespace, formatLockOwner } from './lock-owner.ts';
+import {
+  findProcess,
+  formatLockOwner,
+  isInRootPidNamespace,
+  type Owner,
+  parseLockOwner,
+} from './lock-owner.ts';
 
 export const LOCK_NAME = 'picket.lock';
 

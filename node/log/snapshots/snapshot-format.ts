@@ -15,10 +15,10 @@ import {
   CborError,
   type CborMap,
   readBytesOrNull,
+  readCborString,
   readInteger,
   readList,
   readMap,
-  readCborString,
 } from '../cbor.ts';
 import type { Done } from '../disk.ts';
 import { readCborZxid } from '../journal/record-body.ts';

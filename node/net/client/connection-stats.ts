@@ -4,7 +4,14 @@
  */
 import type { Zxid } from '../../core/zxid.ts';
 
-const CLOSE_CAUSES = ['client', 'server', 'badFrame', 'slowReader', 'noSession', 'throttled'] as const;
+const CLOSE_CAUSES = [
+  'client',
+  'server',
+  'badFrame',
+  'slowReader',
+  'noSession',
+  'throttled',
+] as const;
 /** Why a connection closed: by the client, by this server, or because of a client error. */
 export type CloseCause = (typeof CLOSE_CAUSES)[number];
 

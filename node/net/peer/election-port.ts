@@ -405,7 +405,11 @@ export class ElectionPort {
   }
 
   /** Returns null if the guest is refused. `advertised` is the address that it advertises. */
-  private admitGuest(sid: number, advertised: NetAddress | undefined, socket: Socket): PeerSlot | null {
+  private admitGuest(
+    sid: number,
+    advertised: NetAddress | undefined,
+    socket: Socket,
+  ): PeerSlot | null {
     let guests = 0;
     for (const slot of this.slots.values()) {
       if (!this.isGuest(slot.sid)) continue;
@@ -618,9 +622,14 @@ export class ElectionPort {
 }
 
 /** Dials a remote guest at its source address, so that it cannot redirect us to other hosts. */
-function dialBackAddress(advertised: NetAddress, { remoteAddress = '', localAddress }: Socket): NetAddress {
+function dialBackAddress(
+  advertised: NetAddress,
+  { remoteAddress = '', localAddress }: Socket,
+): NetAddress {
   const host = plainAddress(remoteAddress);
-  return isLoopback(host) || remoteAddress === localAddress ? advertised : { host, port: advertised.port };
+  return isLoopback(host) || remoteAddress === localAddress
+    ? advertised
+    : { host, port: advertised.port };
 }
 
 function closeLink(slot: PeerSlot): void {

@@ -44,11 +44,17 @@ export function waitReason(
   ].join('; ');
 }
 
-function electionObstacle(sid: number, peer: WaitingPeer, lastVotes: LastVotes, present: number[]): string {
+function electionObstacle(
+  sid: number,
+  peer: WaitingPeer,
+  lastVotes: LastVotes,
+  present: number[],
+): string {
   const { verifier, members, leaderSid } = peer;
   const isVoter = verifier.isParticipant(sid);
   for (const [other, list] of members.differing) {
-    if (!isVoter || !lastVotes.has(other) || verifierOf(list)?.isParticipant(sid) !== false) continue;
+    if (!isVoter || !lastVotes.has(other) || verifierOf(list)?.isParticipant(sid) !== false)
+      continue;
     return `the zoo.cfg of server ${other} lists the voters ${formatVoters(list)}, without server ${sid}`;
   }
   if (isVoter && peer.assumesFirstStart && present.length < verifier.participants.size) {

@@ -45,7 +45,8 @@ function nodeBytes(tree: DataTree, opCode: number, path: string, writeBytes: num
   const node = tree.get(pathToRead(path));
   if (node === undefined) return writeBytes;
   // Summing the lengths of this many names would take too long.
-  if (opCode !== OpCode.getData && node.numChildren > LIMITS.iterationUnitsMax) return LONG_LIST_BYTES;
+  if (opCode !== OpCode.getData && node.numChildren > LIMITS.iterationUnitsMax)
+    return LONG_LIST_BYTES;
   const namesBytes = () => node.childNamesLength + node.numChildren * LENGTH_BYTES;
   return Math.max(opCode === OpCode.getData ? node.dataLength : namesBytes(), writeBytes);
 }

@@ -8,9 +8,9 @@ import type { PendingRead } from '../pending-request.ts';
 import type { HostedSession, SessionHost } from '../session-host.ts';
 import type { SessionQueue } from '../session-queue.ts';
 import type { ReplyContent, SessionReplies } from '../session-replies.ts';
-import { SlicedReadJob } from './late-read.ts';
-import { serveRead, type Reader } from './read-request.ts';
+import { type Reader, serveRead } from './read-request.ts';
 import { sizeOfRead } from './sliced-read.ts';
+import { SlicedReadJob } from './sliced-read-job.ts';
 
 export interface SessionReadsOptions {
   readonly session: HostedSession;

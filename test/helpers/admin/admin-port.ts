@@ -47,7 +47,11 @@ export function open(
   });
 }
 
-export async function httpRequest(port: number, path: string, call: HttpCall = {}): Promise<HttpResponse> {
+export async function httpRequest(
+  port: number,
+  path: string,
+  call: HttpCall = {},
+): Promise<HttpResponse> {
   const response = await open(port, path, call);
   const text = String(await buffer(response));
   return { status: response.statusCode ?? 0, headers: response.headers, text };

@@ -3,7 +3,7 @@ import { ZooKeeperClient } from '../../../node/client/zookeeper-client.ts';
 import { type AclList, Perms } from '../../../node/core/tree/acl/acl.ts';
 import { digestOf } from '../../../node/sessions/authentication.ts';
 import { type Ensemble, hostPort } from '../servers/ensemble.ts';
-import { ADMIN_CONFIG, httpRequest, type HttpCall, open } from './admin-port.ts';
+import { ADMIN_CONFIG, type HttpCall, httpRequest, open } from './admin-port.ts';
 
 export const WEB_UI_CONFIG = [...ADMIN_CONFIG, 'picket.page=write', 'picket.http.names=board.test'];
 export const ANAS_PASSWORD = 'grüne Tür';

@@ -2,10 +2,7 @@
 
 import type { ServerView } from '../../../node/admin/view/view-types.ts';
 import type { BoardsView } from '../../../node/admin/words/boards.ts';
-import {
-  runFourLetterWord,
-  fourLetterWhitelist,
-} from '../../../node/admin/words/four-letter.ts';
+import { fourLetterWhitelist, runFourLetterWord } from '../../../node/admin/words/four-letter.ts';
 import type { BoardView, EnsembleView } from '../../../node/core/boards/board-report.ts';
 import { ClientPort } from '../../../node/net/client/client-port.ts';
 import { systemClock } from '../../../node/net/system-clock.ts';

@@ -85,7 +85,8 @@ export class FakeSupervisor {
     if (seq !== this.lastSeq) this.switched.push([board, isOff]);
     this.lastSeq = seq;
     clearTimeout(this.timers[board]);
-    if (isOff === 1) this.timers[board] = setTimeout(() => this.restorePower(board), back - this.now);
+    if (isOff === 1)
+      this.timers[board] = setTimeout(() => this.restorePower(board), back - this.now);
     this.timers[board]?.unref();
     this.status(from, seq);
   }

@@ -5,13 +5,17 @@
  */
 import fs from 'node:fs';
 import path from 'node:path';
-import type { LocalServer } from '../../../firmware-host/host/part.ts';
-import { PowerControl } from '../../../firmware-host/host/power/power-part.ts';
+import type { LocalServer } from '../../../firmware-host/host/component.ts';
+import { PowerControl } from '../../../firmware-host/host/power/power-control.ts';
 import type { RelayOpeners } from '../../../firmware-host/host/power/relay-bank.ts';
-import type { PowerTimeouts } from '../../../firmware-host/host/power/workbench.ts';
+import type { PowerTimeouts } from '../../../firmware-host/host/power/switch-context.ts';
 import type { Relay } from '../../../firmware-host/relays/relay.ts';
-import { type PowerCliAction, type PowerCommandOptions, runPower } from '../../../node/cli/power/power-command.ts';
-import { createEnsembleProbe } from '../../../node/cli/spare/ensemble-eyes.ts';
+import {
+  type PowerCliAction,
+  type PowerCommandOptions,
+  runPower,
+} from '../../../node/cli/power/power-command.ts';
+import { createEnsembleProbe } from '../../../node/cli/spare/ensemble-probe.ts';
 import { loadConfigFile } from '../../../node/config/load-config.ts';
 import type { Clock } from '../../../node/core/clock.ts';
 import { systemClock } from '../../../node/net/system-clock.ts';

@@ -4,9 +4,9 @@
  */
 import fs from 'node:fs';
 import process from 'node:process';
-import { PowerControl } from '../../../firmware-host/host/power/power-part.ts';
+import { PowerControl } from '../../../firmware-host/host/power/power-control.ts';
 import type { Relay } from '../../../firmware-host/relays/relay.ts';
-import { createEnsembleProbe } from '../../../node/cli/spare/ensemble-eyes.ts';
+import { createEnsembleProbe } from '../../../node/cli/spare/ensemble-probe.ts';
 import { loadConfigFile } from '../../../node/config/load-config.ts';
 import { systemClock } from '../../../node/net/system-clock.ts';
 import { TEST_TIMEOUTS } from './power-boards.ts';

@@ -120,7 +120,11 @@ async function change(client: ZooKeeperClient, name: string): Promise<void> {
   }
 }
 
-async function removals(client: ZooKeeperClient, here: EventRecorder, below: EventRecorder): Promise<void> {
+async function removals(
+  client: ZooKeeperClient,
+  here: EventRecorder,
+  below: EventRecorder,
+): Promise<void> {
   const once = new EventRecorder();
   await client.getData('/o', once.watcher);
   assert.deepEqual(

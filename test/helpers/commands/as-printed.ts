@@ -12,7 +12,10 @@ const WAIT_MS = 60_000;
 export function shell(cwd: string, line: string, folders: readonly string[] = []): Program {
   const { PATH = '' } = process.env;
   const inherited = PATH.split(':').filter((it) => !it.endsWith('node_modules/.bin'));
-  return new Program('sh', ['-c', line], { cwd, env: { PATH: [...folders, ...inherited].join(':') } });
+  return new Program('sh', ['-c', line], {
+    cwd,
+    env: { PATH: [...folders, ...inherited].join(':') },
+  });
 }
 
 /** The text after a label in the output, as in the banner. */

@@ -9,7 +9,10 @@ export interface StatusOutput {
 }
 
 /** `server` is a loopback port, or a value for `--server`. */
-export async function picketStatus(server: string | number, ...more: string[]): Promise<StatusOutput> {
+export async function picketStatus(
+  server: string | number,
+  ...more: string[]
+): Promise<StatusOutput> {
   const name = typeof server === 'number' ? `127.0.0.1:${server}` : server;
   const args = [`${REPO_DIR}/dist/node/cli/main.js`, 'status', '--server', name, ...more];
   const program = new Program(process.execPath, args);

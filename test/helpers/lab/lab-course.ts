@@ -23,7 +23,9 @@ export async function runCourse(
     fs.writeFileSync(path.join(cwd, 'own.yaml'), edit(readFile(`deploy/lab/${name}.yaml`).text));
     const args = [path.join(ROOT, 'deploy/bin/picket.js'), 'lab', 'run', 'own.yaml', '--json'];
     const [json, view] = await new Promise<[string, string]>((resolve) => {
-      execFile(process.execPath, args, { cwd, maxBuffer: 2 ** 26 }, (_, ...output) => resolve(output));
+      execFile(process.execPath, args, { cwd, maxBuffer: 2 ** 26 }, (_, ...output) =>
+        resolve(output),
+      );
     });
     const record: RunRecord & { report: string } = JSON.parse(json || '{}');
     assert.equal(record.outcome, outcome, view);

@@ -28,14 +28,22 @@ export function childNames(...names: readonly string[]): ChildNames {
  * Asserts that every proper prefix of `bytes`, and one extra byte, cause a JuteError. `valid` lists
  * the shorter lengths that the layout allows.
  */
-export function assertExactLengthRequired(bytes: Buffer, decode: Decode, valid: readonly number[] = []) {
+export function assertExactLengthRequired(
+  bytes: Buffer,
+  decode: Decode,
+  valid: readonly number[] = [],
+) {
   assertShorterRefused(bytes, decode, valid);
   const longer = Buffer.concat([bytes, Buffer.from([0])]);
   assert.throws(() => decode(longer), JuteError, 'one byte too many');
 }
 
 /** The same for client input: prefixes are rejected, but trailing bytes are ignored. */
-export function assertTrailingBytesIgnored(bytes: Buffer, decode: Decode, valid: readonly number[] = []) {
+export function assertTrailingBytesIgnored(
+  bytes: Buffer,
+  decode: Decode,
+  valid: readonly number[] = [],
+) {
   assertShorterRefused(bytes, decode, valid);
   const longer = Buffer.concat([bytes, Buffer.from([0, 1, 2])]);
   assert.deepEqual(decode(longer), decode(bytes), 'with trailing bytes');

@@ -50,7 +50,8 @@ abstract class NetworkDevice implements RelayDevice {
     this.client = client;
     client.on('message', (topic, payload, { retain }) => {
       if (retain) throw new Error(`a retained command: ${topic}`);
-      for (const [to, answer] of this.handleMessage(topic, payload.toString())) client.publish(to, answer);
+      for (const [to, answer] of this.handleMessage(topic, payload.toString()))
+        client.publish(to, answer);
     });
     await new Promise<void>((resolve) => client.once('connect', () => resolve()));
     await client.subscribeAsync(this.filter, { qos: 1 });

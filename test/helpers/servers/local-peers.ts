@@ -17,7 +17,7 @@ import { OsDisk, writtenBytes } from '../../../node/log/os-disk.ts';
 import { systemClock } from '../../../node/net/system-clock.ts';
 import type { PeerRuntimeOptions } from '../../../node/runtime/peer-options.ts';
 import { PeerRuntime } from '../../../node/runtime/peer-runtime.ts';
-import type { InProcessClients } from '../../../node/sessions/inner-clients.ts';
+import type { InProcessClients } from '../../../node/sessions/in-process-clients.ts';
 import { eventually, RecordingLog } from '../net/ports.ts';
 import { claimPorts } from '../system/processes.ts';
 import { type ServerLine, serverLines } from './ensemble.ts';

@@ -81,7 +81,8 @@ export class PicketEnsemble extends ProcessEnsemble<PicketOptions> {
   }
 
   protected prepareServer({ sid }: EnsembleServer, dataDir: string): readonly string[] {
-    if (this.options.hasBootstrapMarker === true) fs.writeFileSync(path.join(dataDir, 'initialize'), '');
+    if (this.options.hasBootstrapMarker === true)
+      fs.writeFileSync(path.join(dataDir, 'initialize'), '');
     return this.options.configOf?.(sid) ?? [];
   }
 

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import type { JournalRecord } from '../../../node/core/zab/journal-record.ts';
 import type { ZabMessage } from '../../../node/core/zab/messages.ts';
 import { COUNTER_MAX, makeZxid } from '../../../node/core/zxid.ts';
-import { newLeader, leaderMessage } from './zab-driver.ts';
+import { leaderMessage, newLeader } from './zab-driver.ts';
 import { ZabLab } from './zab-lab.ts';
 import { expectThat, sidsOf } from './zab-lab-expectations.ts';
 import { entries, entriesText, journalText, parseZxid } from './zab-text.ts';

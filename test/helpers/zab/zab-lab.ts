@@ -141,7 +141,8 @@ export class ZabLab {
 
   /** Drops the queued events of a channel. */
   drop(channel: string): void {
-    for (const event of this.queue) if (event.channel === channel) this.traceEvent(`lost ${event.text}`);
+    for (const event of this.queue)
+      if (event.channel === channel) this.traceEvent(`lost ${event.text}`);
     this.queue = this.queue.filter((event) => event.channel !== channel);
   }
 

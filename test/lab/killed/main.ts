@@ -1,4 +1,4 @@
-/** `npm run test:lab:kills`: interrupts runs in every way, on both kinds of local boards. */
+/** `npm run suite -- lab-kills`: interrupts runs in every way, on both kinds of local boards. */
 import { describe } from 'node:test';
 import { virtualMissing } from '../../../node/lab/boards/virtual/requirements.ts';
 import { killedRuns, localSubject } from './killed-runs.ts';

@@ -42,7 +42,7 @@ export class Rig {
     }
     const [, , pid, labDir] = process.argv;
     if (labDir === undefined) {
-      throw new Error('a rig must run inside a lab: use npm run test:provisioning -- NAME');
+      throw new Error('a rig must run inside a lab: use npm run suite -- provisioning NAME');
     }
     if (running !== undefined) throw new Error('this trial already has a rig: stop that one first');
     const dir = fs.mkdtempSync(path.join(labDir, 'rig-'));

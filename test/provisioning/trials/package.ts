@@ -14,7 +14,7 @@ import { readFile } from '../../tidy/source-files.ts';
 import type { Board } from '../rig/board.ts';
 import { Rig } from '../rig/rig.ts';
 import { quoted } from '../rig/ssh.ts';
-import { waitForOutput, waitForLog, propertyOf, waitForStatus } from '../service.ts';
+import { propertyOf, waitForLog, waitForOutput, waitForStatus } from '../service.ts';
 
 const CONFIG = '/etc/picket/zoo.cfg';
 const DATA = '/var/lib/picket';

@@ -6,17 +6,17 @@ import { BROADCAST_BUGS } from './broadcast-bugs.ts';
 import type { Bug } from './bug.ts';
 import { DISK_BUGS } from './disk-bugs.ts';
 import { DIVERGENCE_BUGS } from './divergence-bugs.ts';
+import { DYING_GASP_BUGS } from './dying-gasp-bugs.ts';
 import { ELECTION_BUGS } from './election-bugs.ts';
-import { TRANSFER_BUGS } from './hand-over-bugs.ts';
-import { HOST_AGENT_BUGS } from './host-bugs.ts';
+import { HOST_AGENT_BUGS } from './host-agent-bugs.ts';
 import { IDENTITY_BUGS } from './identity-bugs.ts';
-import { DYING_GASP_BUGS } from './last-words-bugs.ts';
 import { LINK_BUGS } from './link-bugs.ts';
 import { MEMBERS_BUGS } from './members-bugs.ts';
+import { RECONNECT_BUGS } from './reconnect-bugs.ts';
 import { REQUEST_BUGS } from './request-bugs.ts';
-import { RECONNECT_BUGS } from './return-bugs.ts';
 import { SIGNAL_BUGS } from './signal-bugs.ts';
-import { SYNCHRONIZATION_BUGS } from './synchronisation-bugs.ts';
+import { SYNCHRONIZATION_BUGS } from './synchronization-bugs.ts';
+import { TRANSFER_BUGS } from './transfer-bugs.ts';
 import { TRANSIENT_BUGS } from './transient-bugs.ts';
 
 export const BUGS: readonly Bug[] = [

@@ -35,7 +35,7 @@ export const DIVERGENCE_BUGS: readonly Bug[] = [
   {
     name: 'one-report-is-a-quorum',
     what: 'the first digest reported for a zxid counts as a quorum',
-    file: 'core/zab/digest-jury',
+    file: 'core/zab/digest-quorum',
     from: 'if (this.verifier.containsQuorum(counted)) {',
     to: 'if (counted.size > 0) {',
     narrow: (plan) => corrupted(plan, 'leader', 'apply'),

@@ -37,7 +37,7 @@ export const ELECTION_BUGS: readonly Bug[] = [
   {
     name: 'leader-without-touch-goes-on',
     what: 'a leader keeps leading without heartbeats from a quorum',
-    file: 'core/zab/leader/leader-pulse',
+    file: 'core/zab/leader/leader-heartbeat',
     from: 'if (this.ctx.nowMs < this.graceEndMs)\n            return true;',
     to: 'return true;',
     seedsMax: 100,
@@ -45,7 +45,7 @@ export const ELECTION_BUGS: readonly Bug[] = [
   {
     name: 'silent-leader-followed-for-ever',
     what: 'a learner never times out on an unresponsive leader',
-    file: 'core/zab/learner/leader-watch',
+    file: 'core/zab/learner/leader-monitor',
     from: 'const overdueMs = nowMs - this.sinceMs - limitMs;',
     to: 'const overdueMs = 0; this.sinceMs = nowMs;',
     seedsMax: 60,

@@ -30,7 +30,7 @@ export const LINK_BUGS: readonly Bug[] = [
   {
     name: 'frozen-follower-holds-its-leader',
     what: 'an elected leader waits for a frozen follower while another voter looks for a leader',
-    file: 'core/zab/leader/leader-pulse',
+    file: 'core/zab/leader/leader-heartbeat',
     from: 'if (this.looking.size === 0)',
     to: 'if (true)',
     seedsMax: 15,

@@ -9,7 +9,7 @@ export const SIGNAL_BUGS: readonly Bug[] = [
   {
     name: 'quorum-overrides-a-critical-reading',
     what: 'a server rejoins with a critical reading because the others have no leader without it',
-    file: 'runtime/board/way-back',
+    file: 'runtime/board/rejoin-backoff',
     from: 'if (critical !== undefined) {',
     to: 'if (critical !== undefined && othersLead() !== false) {',
     narrow: shared,
@@ -18,7 +18,7 @@ export const SIGNAL_BUGS: readonly Bug[] = [
   {
     name: 'reboot-forgets-a-critical-reading',
     what: 'a server without a recorded fault joins before it has read its sensors',
-    file: 'runtime/board/board-duty',
+    file: 'runtime/board/board-health',
     from: 'stop === null && board?.isClear !== false',
     to: 'stop === null',
     narrow: shared,

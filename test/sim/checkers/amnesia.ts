@@ -37,7 +37,10 @@ export class Amnesia implements Checker {
     }
   }
 
-  private onMessage(board: SimBoard, message: Extract<Input, { type: 'message' }>['message']): void {
+  private onMessage(
+    board: SimBoard,
+    message: Extract<Input, { type: 'message' }>['message'],
+  ): void {
     const since = this.forgetful.get(board) ?? null;
     const isServing = board.peer?.peer.isServing === true;
     if (message.type === 'proposal' && isServing && since === null) {

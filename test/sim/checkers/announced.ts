@@ -2,7 +2,7 @@
  * A host agent sends dying gasps only for incarnations that have exited, and never kills a server
  * that is healthy or merely busy.
  */
-import type { Incarnation } from '../../../firmware-host/host/last-words.ts';
+import type { Incarnation } from '../../../firmware-host/host/incarnation-tracker.ts';
 import { Violation } from '../../../node/lab/checkers/violation.ts';
 import type { SimBoard } from '../world/sim-board.ts';
 import type { Checker } from './checker.ts';
@@ -22,7 +22,8 @@ export class Announced implements Checker {
 
   started(board: SimBoard): void {
     const boot = board.peer?.board.incarnations.get(board.sid);
-    if (boot !== undefined) this.incarnations.set(boot, { board, process: board.host.processNumber });
+    if (boot !== undefined)
+      this.incarnations.set(boot, { board, process: board.host.processNumber });
   }
 
   announced(by: SimBoard, { sid, boot }: Incarnation): void {

@@ -3,7 +3,7 @@
  * its rule is broken. Each rule has its own file.
  */
 
-import type { Incarnation } from '../../../firmware-host/host/last-words.ts';
+import type { Incarnation } from '../../../firmware-host/host/incarnation-tracker.ts';
 import type { HistoryEntry } from '../../../node/core/zab/history.ts';
 import type { Input } from '../../../node/core/zab/inputs.ts';
 import type { Output } from '../../../node/core/zab/outputs.ts';
@@ -11,9 +11,9 @@ import type { ClientHistory, Operation } from '../../../node/lab/clients/history
 import type { Applied } from '../../../node/replica/replica.ts';
 import type { SimEnsemble } from '../ensemble.ts';
 import type { Plan } from '../plan.ts';
-import type { SimMachine } from '../world/host.ts';
 import type { SimBoard } from '../world/sim-board.ts';
 import type { SimClient } from '../world/sim-client.ts';
+import type { SimMachine } from '../world/sim-machine.ts';
 
 export interface Scene {
   readonly plan: Plan;

@@ -8,9 +8,9 @@
  */
 import type { AclList } from '../../../node/core/tree/acl/acl.ts';
 import { formatZxid, type Zxid } from '../../../node/core/zxid.ts';
-import { isAllowed, AclBit } from '../../../node/lab/checkers/access-model.ts';
+import { AclBit, isAllowed } from '../../../node/lab/checkers/access-model.ts';
 import { Violation } from '../../../node/lab/checkers/violation.ts';
-import { ANONYMOUS } from '../../../node/lab/clients/who.ts';
+import { ANONYMOUS } from '../../../node/lab/clients/identity.ts';
 import type { Checker, Scene } from './checker.ts';
 import type { Results } from './results.ts';
 

@@ -2,7 +2,7 @@
  * Coverage counters. They check nothing themselves, but show that a passing campaign exercised the
  * interesting cases. A counter that stays at 0 is a gap in coverage.
  */
-import type { Incarnation } from '../../../firmware-host/host/last-words.ts';
+import type { Incarnation } from '../../../firmware-host/host/incarnation-tracker.ts';
 import { OpCode } from '../../../node/core/request/op-code.ts';
 import type { Output } from '../../../node/core/zab/outputs.ts';
 import { epochOf, type Zxid } from '../../../node/core/zxid.ts';

@@ -4,8 +4,8 @@
  */
 
 import { Violation } from '../../../node/lab/checkers/violation.ts';
-import type { SimMachine } from '../world/host.ts';
 import type { SimBoard } from '../world/sim-board.ts';
+import type { SimMachine } from '../world/sim-machine.ts';
 import type { Checker } from './checker.ts';
 
 const RULE = 'silence';

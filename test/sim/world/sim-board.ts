@@ -5,16 +5,16 @@
 
 import type { PeerConfig } from '../../../node/config/peer-config.ts';
 import type { Prng } from '../../../node/core/prng.ts';
-import type { RejoinTimes } from '../../../node/runtime/board/way-back.ts';
+import type { RejoinTimes } from '../../../node/runtime/board/rejoin-backoff.ts';
 import type { PeerHooks, PeerRuntimeOptions } from '../../../node/runtime/peer-options.ts';
 import { PeerRuntime } from '../../../node/runtime/peer-runtime.ts';
-import { FakeFaultMemory } from '../../helpers/boards/set-board.ts';
+import { FakeFaultMemory } from '../../helpers/boards/fake-board.ts';
 import type { VirtualTime } from '../../helpers/sim/virtual-time.ts';
 import { SimCrash, type SimDisk } from '../../helpers/storage/sim-disk.ts';
-import { SimMachine } from './host.ts';
 import { Crystal, SimClock } from './sim-clock.ts';
+import { type DriveSettings, SimDrive } from './sim-drive.ts';
 import type { SimLog } from './sim-log.ts';
-import { type DriveSettings, SimDrive } from './sim-medium.ts';
+import { SimMachine } from './sim-machine.ts';
 import type { SimNetwork } from './sim-network.ts';
 import { SimSensors } from './sim-sensors.ts';
 

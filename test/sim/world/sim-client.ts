@@ -5,7 +5,7 @@ import {
 } from '../../../node/lab/clients/recording-client.ts';
 import type { Network } from '../../../node/net/network.ts';
 import type { Timeline } from '../../helpers/sim/virtual-time.ts';
-import { SimMachine } from './host.ts';
+import { SimMachine } from './sim-machine.ts';
 
 const CLIENT_PORT = 2181;
 

@@ -4,7 +4,7 @@
  */
 import type { Cancel, Clock } from '../../../node/core/clock.ts';
 import type { Timeline } from '../../helpers/sim/virtual-time.ts';
-import type { SimMachine } from './host.ts';
+import type { SimMachine } from './sim-machine.ts';
 
 /** 2026-01-01 UTC, so that timestamps look realistic. */
 const WALL_START_MS = Date.UTC(2026, 0, 1);

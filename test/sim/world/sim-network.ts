@@ -7,7 +7,7 @@ import { EventEmitter } from 'node:events';
 import type { Prng } from '../../../node/core/prng.ts';
 import type { DatagramPort, ListenAt, Network, Server, Socket } from '../../../node/net/network.ts';
 import type { VirtualTime } from '../../helpers/sim/virtual-time.ts';
-import type { SimMachine } from './host.ts';
+import type { SimMachine } from './sim-machine.ts';
 import { SimSocket, type Wire } from './sim-socket.ts';
 
 export interface NetworkSettings {
@@ -277,7 +277,8 @@ export class SimNetwork {
 
   private closeServers(host: SimMachine): void {
     for (const [key, server] of this.servers) if (server.host === host) this.servers.delete(key);
-    for (const [key, listener] of this.datagrams) if (listener.host === host) this.datagrams.delete(key);
+    for (const [key, listener] of this.datagrams)
+      if (listener.host === host) this.datagrams.delete(key);
   }
 }
 

@@ -5,7 +5,7 @@ import { FaultPolicy } from '../../../firmware-host/signals/fault-policy.ts';
 import { DEFAULT_FAULT_RULES } from '../../../firmware-host/signals/fault-rules.ts';
 import type { BoardState, SignalName } from '../../../firmware-host/signals/signal.ts';
 import { unknown } from '../../../firmware-host/signals/sources/source.ts';
-import { FakeBoardSource } from '../../helpers/boards/set-board.ts';
+import { FakeBoardSource } from '../../helpers/boards/fake-board.ts';
 import type { VirtualTime } from '../../helpers/sim/virtual-time.ts';
 
 export const ROOM_CELSIUS = 50;

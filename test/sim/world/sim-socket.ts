@@ -6,7 +6,7 @@
  */
 import { EventEmitter } from 'node:events';
 import type { Socket } from '../../../node/net/network.ts';
-import type { SimMachine } from './host.ts';
+import type { SimMachine } from './sim-machine.ts';
 
 /** Bytes that the kernels buffer before a write must wait. */
 export const WINDOW_BYTES = 64 * 1024;

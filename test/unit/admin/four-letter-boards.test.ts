@@ -3,10 +3,7 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import type { ServerView } from '../../../node/admin/view/view-types.ts';
 import { boardsView as viewFor } from '../../../node/admin/words/boards.ts';
-import {
-  runFourLetterWord,
-  fourLetterWhitelist,
-} from '../../../node/admin/words/four-letter.ts';
+import { fourLetterWhitelist, runFourLetterWord } from '../../../node/admin/words/four-letter.ts';
 import { loadConfig } from '../../../node/config/load-config.ts';
 import type { EnsembleView } from '../../../node/core/boards/board-report.ts';
 import { parseMntr } from '../../helpers/admin/four-letter.ts';

@@ -7,15 +7,12 @@ import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import { describe, it } from 'node:test';
 import type { ServerView } from '../../../node/admin/view/view-types.ts';
-import {
-  runFourLetterWord,
-  fourLetterWhitelist,
-} from '../../../node/admin/words/four-letter.ts';
+import { fourLetterWhitelist, runFourLetterWord } from '../../../node/admin/words/four-letter.ts';
 import { SessionId } from '../../../node/core/session-id.ts';
 import {
-  fourLetterConnection,
   client,
   FOLLOWER,
+  fourLetterConnection,
   LEADER,
   LEADER_SESSION,
   RecordingControl,

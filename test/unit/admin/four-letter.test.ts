@@ -8,17 +8,17 @@ import { describe, it } from 'node:test';
 import type { ServerView, SummaryView } from '../../../node/admin/view/view-types.ts';
 import { processEnvironment } from '../../../node/admin/words/environment.ts';
 import {
-  runFourLetterWord,
   FOUR_LETTER_WORDS,
   fourLetterWhitelist,
+  runFourLetterWord,
   unknownWordsWarning,
 } from '../../../node/admin/words/four-letter.ts';
 import { formatDouble } from '../../../node/admin/words/mntr.ts';
 import {
   APACHE_VERSION,
-  fourLetterConnection,
   client,
   FOLLOWER,
+  fourLetterConnection,
   LEADER,
   LEADER_SESSION,
   RecordingControl,

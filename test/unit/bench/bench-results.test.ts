@@ -3,10 +3,10 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { asSvg } from '../../bench/chart.ts';
 import { trafficOf } from '../../bench/data-disks.ts';
+import { filledIn } from '../../bench/docs-page.ts';
 import { trendOf } from '../../bench/memory-trend.ts';
 import { cpuSecondsOf, residentMbOf } from '../../bench/process-usage.ts';
 import { advantageOf, medianOf, parseResults, type Results } from '../../bench/results.ts';
-import { filledIn } from '../../bench/speed-page.ts';
 import { asMarkdown, asText, shown } from '../../bench/table.ts';
 
 const RESULTS: Results = {

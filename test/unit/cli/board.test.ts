@@ -5,7 +5,11 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { afterEach, describe, it } from 'node:test';
 import { DEFAULT_FAULT_RULES } from '../../../firmware-host/signals/fault-rules.ts';
-import { type InspectionOptions, inspectBoard, type BoardInspection } from '../../../node/cli/board/board-look.ts';
+import {
+  type BoardInspection,
+  type InspectionOptions,
+  inspectBoard,
+} from '../../../node/cli/board/board-inspection.ts';
 import { boardLines } from '../../../node/cli/board/board-text.ts';
 import { policyLines } from '../../../node/cli/board/policy-lines.ts';
 import { type BoardKind, BoardTree, UPS } from '../../helpers/boards/board-tree.ts';
@@ -24,7 +28,10 @@ function made(kind: BoardKind): BoardTree {
   return tree;
 }
 
-function inspect({ root, device }: BoardTree, options: Partial<InspectionOptions> = {}): Promise<BoardInspection> {
+function inspect(
+  { root, device }: BoardTree,
+  options: Partial<InspectionOptions> = {},
+): Promise<BoardInspection> {
   return inspectBoard({ rules: DEFAULT_FAULT_RULES, directory: '/', root, device, ...options });
 }
 
@@ -63,7 +70,10 @@ describe('picket board', () => {
   });
 
   it('notes that the wear of an eMMC dates from the last boot', async () => {
-    assert.match(boardLines(await inspect(made('cm4'))).join('\n'), /% used \(as of the last boot\)/);
+    assert.match(
+      boardLines(await inspect(made('cm4'))).join('\n'),
+      /% used \(as of the last boot\)/,
+    );
   });
 
   it('reports a board with a read-only journal disk as unhealthy', async () => {

@@ -3,7 +3,7 @@ import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import { after, test } from 'node:test';
-import { withOwnCommand, ownCommand } from '../../../node/cli/invocation.ts';
+import { ownCommand, withOwnCommand } from '../../../node/cli/invocation.ts';
 
 const root = fs.realpathSync(fs.mkdtempSync(path.join(os.tmpdir(), 'picket-command-')));
 after(() => fs.rmSync(root, { recursive: true, force: true }));

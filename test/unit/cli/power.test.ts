@@ -6,7 +6,7 @@ import os from 'node:os';
 import path from 'node:path';
 import process from 'node:process';
 import { afterEach, beforeEach, describe, it } from 'node:test';
-import { plainCommand } from '../../../firmware-host/host/power/orders.ts';
+import { plainCommand } from '../../../firmware-host/host/power/protocol.ts';
 import { isUnderSudo, repeatCommand } from '../../../node/cli/power/power-command.ts';
 
 const CLI = path.join(import.meta.dirname, '../../../node/cli');

@@ -49,7 +49,7 @@ test('the server loads neither serialport nor systeminformation', () => {
 for (const name of ['main.js', 'server-command.js']) {
   test(`${name} loads only a few bundled files`, () => {
     const { files, named } = loadedWith(new URL(name, COMMANDS));
-    // Not even Node's built-in modules: see `nodesOwnModules` in bundle.js.
+    // Not even Node's built-in modules: see `lazyBuiltins` in bundle.js.
     deepEqual(named, []);
     ok(files.size <= FILES_MAX, `${files.size} files: was the bundling step skipped?`);
   });

@@ -4,12 +4,12 @@
  */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { decodeBoards } from '../../../node/cli/status/boards-answer.ts';
+import { decodeBoards } from '../../../node/cli/status/boards-response.ts';
 import type { BoardStatus, EnsembleStatus } from '../../../node/cli/status/ensemble-status.ts';
-import { isSrvrResponse, srvrStatusLines } from '../../../node/cli/status/plain-answer.ts';
+import { isSrvrResponse, srvrStatusLines } from '../../../node/cli/status/srvr-response.ts';
 import { statusLines } from '../../../node/cli/status/status-text.ts';
+import { durationText } from '../../../node/core/boards/board-format.ts';
 import type { BoardView } from '../../../node/core/boards/board-report.ts';
-import { durationText } from '../../../node/core/boards/board-words.ts';
 import { board, boardsView, ensemble } from '../../helpers/boards/board-views.ts';
 
 const MINUTE_MS = 60_000;
@@ -76,7 +76,11 @@ describe('picket status output', () => {
 
   it('includes hardware details on request', () => {
     const facts = { model: 'Raspberry Pi 5', disk: `/ 58 GB (29 free)${', /data'.repeat(12)}` };
-    const boards = [boardStatus(1, { facts }), boardStatus(2, { role: 'leading' }), boardStatus(3, { ...DEAD })];
+    const boards = [
+      boardStatus(1, { facts }),
+      boardStatus(2, { role: 'leading' }),
+      boardStatus(3, { ...DEAD }),
+    ];
     const asked = status({
       boards: boards.map((it, i) => (i < 2 ? it : { ...it, role: 'offline' })),
     });
@@ -97,9 +101,21 @@ describe('picket status output', () => {
     const reason =
       'the processor was at 86 °C, over its limit of 80 °C, and it is this board that…';
     const boards = [
-      boardStatus(1, { health: 'degraded', reason, forMs: 12 * MINUTE_MS, celsius: 86.4, behind: 7 }),
+      boardStatus(1, {
+        health: 'degraded',
+        reason,
+        forMs: 12 * MINUTE_MS,
+        celsius: 86.4,
+        behind: 7,
+      }),
       boardStatus(2, { role: 'leading' }),
-      boardStatus(3, { ...DEAD, role: 'offline', health: 'failed', reason: 'no power', forMs: 9000 }),
+      boardStatus(3, {
+        ...DEAD,
+        role: 'offline',
+        health: 'failed',
+        reason: 'no power',
+        forMs: 9000,
+      }),
       boardStatus(4, { ...DEAD, role: 'offline', forMs: 50 * 60 * MINUTE_MS }),
       boardStatus(5, { ...DEAD, role: 'observing', isObserver: true }),
     ];
@@ -134,7 +150,9 @@ describe('picket status output', () => {
 
   it('fits in 80 columns, even with long names', () => {
     const host = 'a-board-with-a-long-name.in-some-domain.example.org';
-    const boards = [1, 2, 3].map((sid) => boardStatus(sid, { host, role: null, reason: 'x'.repeat(200) }));
+    const boards = [1, 2, 3].map((sid) =>
+      boardStatus(sid, { host, role: null, reason: 'x'.repeat(200) }),
+    );
     const lines = statusLines(status({ boards: boards.map((it) => ({ ...it, health: null })) }), 1);
     assert.deepEqual(
       lines.filter((line) => line.length > 80),

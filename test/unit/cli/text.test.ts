@@ -12,9 +12,9 @@ import { readClientConfiguration } from '../../../node/cli/shell/client-configur
 import { completeLine } from '../../../node/cli/shell/completion.ts';
 import { parseFlags } from '../../../node/cli/shell/flags.ts';
 import { hexDumpLines } from '../../../node/cli/shell/hex-dump.ts';
+import { parseMemoryUsage, treeReason, watchReason } from '../../../node/cli/shell/memory-usage.ts';
 import { parseCliOptions } from '../../../node/cli/shell/options.ts';
 import { longListWarning } from '../../../node/cli/shell/read-commands.ts';
-import { parseMemoryUsage, treeReason, watchReason } from '../../../node/cli/shell/room.ts';
 import { statLines } from '../../../node/cli/shell/stat-text.ts';
 import { splitWords } from '../../../node/cli/shell/words.ts';
 import { ZooKeeperError } from '../../../node/client/client-error.ts';

@@ -2,10 +2,10 @@
 import assert from 'node:assert/strict';
 import { afterEach, beforeEach, test as nodeTest } from 'node:test';
 import { ZooKeeperError } from '../../../node/client/client-error.ts';
-import type { ClientState } from '../../../node/client/client-session.ts';
 import { type HostPort, parseConnectString } from '../../../node/client/connect-string.ts';
 import { isReadWrite, ReadWriteSearch } from '../../../node/client/read-write-search.ts';
 import { ZooKeeperClient } from '../../../node/client/zookeeper-client.ts';
+import type { ClientState } from '../../../node/client/zookeeper-session.ts';
 import { ErrorCode } from '../../../node/core/request/error-code.ts';
 import { OpCode } from '../../../node/core/request/op-code.ts';
 import { NO_SESSION, SessionId } from '../../../node/core/session-id.ts';

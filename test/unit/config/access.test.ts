@@ -216,7 +216,10 @@ describe('unsupported protection', () => {
       warningsOf(`${own}EnsembleAuthenticationProvider`),
       /specify an ensemble name are rejected/,
     );
-    assert.match(warningsOf('authProvider.ldap=org.example.Ldap'), /does not support custom providers/);
+    assert.match(
+      warningsOf('authProvider.ldap=org.example.Ldap'),
+      /does not support custom providers/,
+    );
     assert.match(
       warningsOf('enforce.auth.schemes=sasl'),
       /no effect without enforce\.auth\.enabled=true/,

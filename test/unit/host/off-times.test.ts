@@ -4,8 +4,8 @@ import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, it } from 'node:test';
+import { Confirmations } from '../../../firmware-host/host/power/confirmations.ts';
 import { OffTimes } from '../../../firmware-host/host/power/off-times.ts';
-import { Confirmations } from '../../../firmware-host/host/power/refusals.ts';
 import { ManualTimers, RecordingLog, turns } from '../../helpers/net/ports.ts';
 import { VirtualClock } from '../../helpers/sim/virtual-time.ts';
 

@@ -7,21 +7,21 @@ import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, it } from 'node:test';
-import type { LocalServer } from '../../../firmware-host/host/part.ts';
-import { PowerDispatcher } from '../../../firmware-host/host/power/desk.ts';
+import type { LocalServer } from '../../../firmware-host/host/component.ts';
+import { Confirmations } from '../../../firmware-host/host/power/confirmations.ts';
+import { PowerDispatcher } from '../../../firmware-host/host/power/dispatcher.ts';
 import type { BoardProbeResult } from '../../../firmware-host/host/power/ensemble.ts';
 import { OffTimes } from '../../../firmware-host/host/power/off-times.ts';
 import {
+  outcome,
   type PowerAction,
   type PowerCommand,
   type PowerOutcome,
-  outcome,
   plainCommand,
-} from '../../../firmware-host/host/power/orders.ts';
-import { RemoteAgents } from '../../../firmware-host/host/power/other-hosts.ts';
-import { Confirmations } from '../../../firmware-host/host/power/refusals.ts';
+} from '../../../firmware-host/host/power/protocol.ts';
 import { RelayBank } from '../../../firmware-host/host/power/relay-bank.ts';
-import { POWER_TIMEOUTS, pause } from '../../../firmware-host/host/power/workbench.ts';
+import { RemoteAgents } from '../../../firmware-host/host/power/remote-agents.ts';
+import { POWER_TIMEOUTS, pause } from '../../../firmware-host/host/power/switch-context.ts';
 import type { Relay } from '../../../firmware-host/relays/relay.ts';
 import { loadConfig } from '../../../node/config/load-config.ts';
 import { RecordingLog, turns } from '../../helpers/net/ports.ts';
@@ -147,11 +147,18 @@ describe('switching a board', () => {
   }
 
   /** Starts a command. `end` advances time until it completes. */
-  function start(dispatcher: PowerDispatcher, board: SwitchedBoard, deed: PowerAction, more: Partial<PowerCommand> = {}) {
+  function start(
+    dispatcher: PowerDispatcher,
+    board: SwitchedBoard,
+    deed: PowerAction,
+    more: Partial<PowerCommand> = {},
+  ) {
     const ends: PowerOutcome[] = [];
     const lines: string[] = [];
     const asked = { ...plainCommand(deed, 2), forMs: 600_000, ...more };
-    void dispatcher.execute(asked, 'person', (line) => lines.push(line)).then((end) => ends.push(end));
+    void dispatcher
+      .execute(asked, 'person', (line) => lines.push(line))
+      .then((end) => ends.push(end));
     const end = async (): Promise<PowerOutcome> => {
       await pass(board, 300_000, () => ends.length > 0);
       assert.ok(ends[0] !== undefined, 'the command did not complete');

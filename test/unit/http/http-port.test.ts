@@ -11,9 +11,15 @@ import { HttpPort, type HttpPortOptions } from '../../../node/http/http-port.ts'
 import { HttpService } from '../../../node/http/http-service.ts';
 import type { HttpLimits } from '../../../node/http/limits.ts';
 import { Logins } from '../../../node/http/logins.ts';
-import { OriginGuard } from '../../../node/http/own-names.ts';
+import { OriginGuard } from '../../../node/http/origin-guard.ts';
 import { digestOf } from '../../../node/sessions/authentication.ts';
-import { httpRequest, type HttpCall, loggedIn, open, SUPER_LOGIN } from '../../helpers/admin/admin-port.ts';
+import {
+  type HttpCall,
+  httpRequest,
+  loggedIn,
+  open,
+  SUPER_LOGIN,
+} from '../../helpers/admin/admin-port.ts';
 import { eventually, ManualTimers, RawSocket, RecordingLog } from '../../helpers/net/ports.ts';
 import { until } from '../../helpers/system/processes.ts';
 
@@ -48,7 +54,8 @@ async function start(
   t.after(() => http.close());
   const { port } = await http.listen({ host: '127.0.0.1', port: 0, purpose: '', setting: '', log });
   const status = async (call: HttpCall, path = '/') => (await httpRequest(port, path, call)).status;
-  const json = async (call: HttpCall, path = '/') => JSON.parse((await httpRequest(port, path, call)).text);
+  const json = async (call: HttpCall, path = '/') =>
+    JSON.parse((await httpRequest(port, path, call)).text);
   return { port, log, timers, streams, status, json };
 }
 
@@ -104,7 +111,9 @@ describe('the caller of an HTTP port', () => {
     const { port, json } = await start(t);
     const headers = { host: 'other.test', accept: 'text/html, */*' };
     const { error } = await json({ headers });
-    const shown = await httpRequest(port, '/', { headers: { ...headers, 'accept-language': 'en' } });
+    const shown = await httpRequest(port, '/', {
+      headers: { ...headers, 'accept-language': 'en' },
+    });
     assert.deepEqual([shown.status, shown.text], [421, `${error}\n`]);
     assert.equal(shown.headers['content-type'], 'text/plain; charset=utf-8');
   });
@@ -142,7 +151,9 @@ describe('an HTTP port', () => {
   it('returns an error message, and keeps internal details in the log', async (t) => {
     const { port, status, log } = await start(t);
     assert.equal(await status({}, '/gone'), 404);
-    const { text, headers } = await httpRequest(port, '/bug', { headers: { 'x-ingress-path': '/a' } });
+    const { text, headers } = await httpRequest(port, '/bug', {
+      headers: { 'x-ingress-path': '/a' },
+    });
     assert.match(text, /^\{"error":"The request failed; see this server's log/);
     assert.match(String(headers['content-security-policy']), /frame-ancestors 'none'$/);
     assert.equal(log.count(/^error/), 1);

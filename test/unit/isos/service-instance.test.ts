@@ -27,7 +27,10 @@ test('Curator and Spring can take an instance out of service', () => {
 test('a znode with any other data is an instance without an endpoint', () => {
   const deep = `{"payload":${'['.repeat(50_000)}${']'.repeat(50_000)}}`;
   for (const text of ['', 'on', 'null', '{"uriSpec":{"parts":[null,{"value":{}}]}}', deep]) {
-    assert.deepEqual(decodeInstance('i', parseZnodeData(Buffer.from(text))), { id: 'i', endpoint: null });
+    assert.deepEqual(decodeInstance('i', parseZnodeData(Buffer.from(text))), {
+      id: 'i',
+      endpoint: null,
+    });
   }
 });
 

@@ -9,7 +9,11 @@ import {
   encodeConnectRequest,
   encodeConnectResponse,
 } from '../../../node/jute/connect.ts';
-import { assertExactLengthRequired, assertTrailingBytesIgnored, hex } from '../../helpers/net/jute.ts';
+import {
+  assertExactLengthRequired,
+  assertTrailingBytesIgnored,
+  hex,
+} from '../../helpers/net/jute.ts';
 
 /** What kazoo and the Java client send for a new session. */
 const NEW_SESSION = hex(`0000002d 00000000 0000000000000000 00002710 0000000000000000

@@ -128,7 +128,8 @@ test('leaders of a split ensemble are listed together, with their longest overla
 
 test('idle time after a slow read or a lost write is not a wait', () => {
   const waited = (requests: TimedRequest[], events: RunEvent[] = []) => {
-    const { headline, details } = summaryAnswersOf({ ...sampleRecord(), events, requests })[3] ?? {};
+    const { headline, details } =
+      summaryAnswersOf({ ...sampleRecord(), events, requests })[3] ?? {};
     return [headline, details?.find((line) => line.startsWith('All writes'))];
   };
   const expected = ['Up to 600 ms (client 1)', 'All writes stalled for 600 ms, at 0.0 s.'];
@@ -151,5 +152,8 @@ test('the longest wait in the headline matches one bar in the timeline', () => {
 test('a fault that is injected twice is counted twice', () => {
   const fault = { type: 'fault', boards: [1], label: 'no power', text: '' } as const;
   const events = [1, 2].map((id) => ({ ...fault, id, atMs: 1000 * id }));
-  assert.equal(summaryAnswersOf({ ...sampleRecord(), events })[0]?.headline, 'Board 1: no power, twice');
+  assert.equal(
+    summaryAnswersOf({ ...sampleRecord(), events })[0]?.headline,
+    'Board 1: no power, twice',
+  );
 });

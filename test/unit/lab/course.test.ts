@@ -8,19 +8,19 @@ import { checkCounter } from '../../../node/lab/course/election.ts';
 import type { ClockEvent } from '../../../node/lab/course/event-log.ts';
 import { campaignOf } from '../../../node/lab/course/oral-messages.ts';
 import {
+  checkExpiry,
   checkLiveServices,
   checkRenewals,
-  checkExpiry,
   type Lookup,
-} from '../../../node/lab/course/registry-promises.ts';
+} from '../../../node/lab/course/registry-guarantees.ts';
 import { checkReplicas } from '../../../node/lab/course/state-machine.ts';
 import { checkMoves } from '../../../node/lab/course/vector.ts';
 import type { Cell } from '../../../node/lab/course/vector-service.ts';
 import {
   type Ballot,
-  diagramOf,
   checkVoteChanges,
   checkWinner,
+  diagramOf,
 } from '../../../node/lab/course/votes.ts';
 
 test('generals always agree if and only if there are more than 3 per traitor', () => {

@@ -5,8 +5,8 @@ import os from 'node:os';
 import path from 'node:path';
 import { test } from 'node:test';
 import { Prng } from '../../../node/core/prng.ts';
-import { Guarantee } from '../../../node/lab/promises/catalogue.ts';
-import { ClientGuarantee } from '../../../node/lab/promises/to-clients.ts';
+import { Guarantee } from '../../../node/lab/guarantees/catalog.ts';
+import { ClientGuarantee } from '../../../node/lab/guarantees/client-guarantees.ts';
 import { planOf, sizeOf } from '../../../node/lab/scenario/plan.ts';
 import {
   findScenario,
@@ -109,10 +109,7 @@ test('all errors in a file are reported together, each with line and remedy', ()
   assert.deepEqual(found, []);
   assert.match(errorsIn('steps:\n\t- wait 1s').join(), /^f:2: .*indent with spaces/);
   assert.match(errorsIn('steps: kill that board').join(), /no earlier step specifies a board/);
-  assert.match(
-    errorsIn('steps: {999 times: {999 times: wait 0s}}').join(),
-    /more than 1000 steps/,
-  );
+  assert.match(errorsIn('steps: {999 times: {999 times: wait 0s}}').join(), /more than 1000 steps/);
   assert.match(errorsIn('steps: {4 times: wait 8m}').join(), /more than 30 minutes/);
 });
 
@@ -222,10 +219,7 @@ test('the manual lists every key, step, guarantee and scenario, and its examples
 });
 
 test('an unexpanded template is reported', () => {
-  assert.match(
-    errorsIn('boards: {{ n }}\nsteps: wait 1s').join(),
-    /^f:1: \{\{ n }} is a template/,
-  );
+  assert.match(errorsIn('boards: {{ n }}\nsteps: wait 1s').join(), /^f:1: \{\{ n }} is a template/);
 });
 
 test('a scenario parses identically in every editor encoding', (t) => {

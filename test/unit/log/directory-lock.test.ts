@@ -46,7 +46,10 @@ interface Environment {
 }
 
 /** Runs `code` in a child process that has imported the lock module. */
-function run(code: string, { inNamespace = false, withoutFlock = false }: Environment = {}): Program {
+function run(
+  code: string,
+  { inNamespace = false, withoutFlock = false }: Environment = {},
+): Program {
   const text = `
     import { lockDirectory, lockOwner } from ${JSON.stringify(MODULE)};
     const directory = ${JSON.stringify(directory)};
@@ -72,7 +75,10 @@ async function hold(environment?: Environment, options: LockOptions = NO_RETRY):
 }
 
 /** Tries to lock from another process. Resolves to `locked` or the error message. */
-async function attempt(environment?: Environment, options: LockOptions = NO_RETRY): Promise<string> {
+async function attempt(
+  environment?: Environment,
+  options: LockOptions = NO_RETRY,
+): Promise<string> {
   const program = run(
     `try {
       lockDirectory(directory, ${JSON.stringify(options)}).release();

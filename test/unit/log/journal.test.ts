@@ -5,7 +5,11 @@ import { makeZxid } from '../../../node/core/zxid.ts';
 import { DiskFullError } from '../../../node/log/errors.ts';
 import type { BatchReport } from '../../../node/log/journal/journal.ts';
 import { readJournal } from '../../../node/log/journal/journal-reader.ts';
-import { LOG_BYTES_MIN, ALLOCATION_RATIO, snapshotIsDue } from '../../../node/log/snapshots/retention.ts';
+import {
+  ALLOCATION_RATIO,
+  LOG_BYTES_MIN,
+  snapshotIsDue,
+} from '../../../node/log/snapshots/retention.ts';
 import {
   appendNow,
   JOURNAL,
@@ -273,7 +277,10 @@ test('a snapshot is due when the journal is large relative to the last snapshot'
   assert.equal(snapshotIsDue(written(LOG_BYTES_MIN), 0), true);
   assert.equal(snapshotIsDue(written(LOG_BYTES_MIN), LOG_BYTES_MIN), false);
   assert.equal(snapshotIsDue(written(LOG_BYTES_MIN * 2), LOG_BYTES_MIN), true);
-  const allocated = (allocatedBytes: number) => ({ writtenBytes: 0, allocatedBytes: allocatedBytes });
+  const allocated = (allocatedBytes: number) => ({
+    writtenBytes: 0,
+    allocatedBytes: allocatedBytes,
+  });
   assert.equal(snapshotIsDue(allocated(ALLOCATION_RATIO * LOG_BYTES_MIN - 1), 0), false);
   assert.equal(snapshotIsDue(allocated(ALLOCATION_RATIO * LOG_BYTES_MIN), 0), true);
 });
@@ -332,7 +339,10 @@ test('an abandoned journal stops writing and runs no callbacks', () => {
     journal.append([txn(1, 3)], 0, () => acknowledged.push(3));
     disk.run();
     // A durable write counts as two operations: the write and the flush.
-    assert.ok(disk.operations - before <= 2 * submitted, `${disk.operations - before} after ${done}`);
+    assert.ok(
+      disk.operations - before <= 2 * submitted,
+      `${disk.operations - before} after ${done}`,
+    );
     assert.deepEqual(acknowledged, done === 0 ? [] : [1]);
   }
 });

@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import { beforeEach, test } from 'node:test';
-import { stableReport } from '../../../node/cli/log/settled-report.ts';
+import { stableReport } from '../../../node/cli/log/stable-report.ts';
 import type { DataReport } from '../../../node/cli/log/verify.ts';
 import { makeZxid } from '../../../node/core/zxid.ts';
 import { JournalDamagedError } from '../../../node/log/errors.ts';

@@ -110,7 +110,10 @@ test("a snapshot waits for its throttle and aborts with the throttle's error", (
   const nodes = Array.from({ length: 5000 }, (_, i) => node(`/n${i}`, i));
   const waiting: ((error: Error | null) => void)[] = [];
   let result: Error | null = null;
-  const source = { ...sourceOf(ZXID, nodes), throttle: (_: number, done: Done) => waiting.push(done) };
+  const source = {
+    ...sourceOf(ZXID, nodes),
+    throttle: (_: number, done: Done) => waiting.push(done),
+  };
   writeSnapshot(disk, SNAPSHOTS, SID, source, (error) => {
     result = error;
   });

@@ -13,11 +13,11 @@ import type { ServerView } from '../../../node/admin/view/view-types.ts';
 import { mntrText } from '../../../node/admin/words/mntr.ts';
 import { MetricsRegistry } from '../../../node/metrics/metrics.ts';
 import { PortStats } from '../../../node/net/client/connection-stats.ts';
-import { BoardMonitor } from '../../../node/runtime/board/board-watch.ts';
+import { BoardMonitor } from '../../../node/runtime/board/board-monitor.ts';
 import { parseMntr } from '../../helpers/admin/four-letter.ts';
 import { LEADER } from '../../helpers/admin/server-view.ts';
 import { boardsView, ensemble } from '../../helpers/boards/board-views.ts';
-import { FakeBoardSource } from '../../helpers/boards/set-board.ts';
+import { FakeBoardSource } from '../../helpers/boards/fake-board.ts';
 import { ManualTimers, RecordingLog } from '../../helpers/net/ports.ts';
 import { codesIn, rowsOf } from '../../manual/pages.ts';
 

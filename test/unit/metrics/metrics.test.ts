@@ -6,7 +6,7 @@ import { PeerState } from '../../../node/core/zab/election/vote.ts';
 import { MetricsRegistry } from '../../../node/metrics/metrics.ts';
 import { PortStats } from '../../../node/net/client/connection-stats.ts';
 import { Replica } from '../../../node/replica/replica.ts';
-import { counted, message, role, setUp } from '../../helpers/admin/metrics-bench.ts';
+import { counted, message, role, setUp } from '../../helpers/admin/metrics-fixture.ts';
 import { create, remove, setData, TreeDriver } from '../../helpers/tree/tree-driver.ts';
 
 describe('peer metrics', () => {

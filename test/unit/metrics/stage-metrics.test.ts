@@ -15,7 +15,7 @@ import { ProposalWindow } from '../../../node/proposals/proposal-window.ts';
 import { watchPauses } from '../../../node/runtime/pause-monitor.ts';
 import type { Pending } from '../../../node/sessions/pending-request.ts';
 import { SessionQueue } from '../../../node/sessions/session-queue.ts';
-import { counted, message, role, setUp, sumOf } from '../../helpers/admin/metrics-bench.ts';
+import { counted, message, role, setUp, sumOf } from '../../helpers/admin/metrics-fixture.ts';
 import { FakeSocket } from '../../helpers/clients/client-bench.ts';
 import { VirtualClock } from '../../helpers/sim/virtual-time.ts';
 import { create, TreeDriver } from '../../helpers/tree/tree-driver.ts';

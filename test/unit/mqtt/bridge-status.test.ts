@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { bridgesOf } from '../../../node/cli/mqtt/bridge-status.ts';
-import type { StatusResponse } from '../../../node/cli/status/ask-server.ts';
-import { decodeBoards } from '../../../node/cli/status/boards-answer.ts';
+import { decodeBoards } from '../../../node/cli/status/boards-response.ts';
+import type { StatusResponse } from '../../../node/cli/status/query-server.ts';
 
 function stateUnder(version: string): string | undefined {
   const mqtt = { state: 'standby', reason: '', lag: 0, resyncs: 0 };

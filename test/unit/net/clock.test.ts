@@ -2,8 +2,8 @@ import { systemClock } from '../../../node/net/system-clock.ts';
 import { type ClockUnderTest, clockContract } from '../../contract/clock-contract.ts';
 import { eventually } from '../../helpers/net/ports.ts';
 import { VirtualClock, VirtualTime } from '../../helpers/sim/virtual-time.ts';
-import { SimMachine } from '../../sim/world/host.ts';
 import { Crystal, SimClock } from '../../sim/world/sim-clock.ts';
+import { SimMachine } from '../../sim/world/sim-machine.ts';
 
 clockContract('real clock', () => ({ clock: systemClock, until: eventually }));
 

@@ -5,8 +5,8 @@ import { Prng } from '../../../node/core/prng.ts';
 import { decodeGasp, encodeGasp, type Gasp, GaspPort } from '../../../node/net/peer/gasp-port.ts';
 import { RecordingLog } from '../../helpers/net/ports.ts';
 import { VirtualTime } from '../../helpers/sim/virtual-time.ts';
-import { SimMachine } from '../../sim/world/host.ts';
 import { Crystal, SimClock } from '../../sim/world/sim-clock.ts';
+import { SimMachine } from '../../sim/world/sim-machine.ts';
 import { SimNetwork } from '../../sim/world/sim-network.ts';
 
 const KEY = Buffer.from('a key that all peers of this test share');

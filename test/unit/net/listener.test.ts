@@ -6,7 +6,7 @@ import net from 'node:net';
 import { type TestContext, test } from 'node:test';
 import { findListenAddress } from '../../../node/net/listen-address.ts';
 import { Listener, type ListenerOptions } from '../../../node/net/listener.ts';
-import { dial, RESOLVE_INTERVAL_MS, type Names, systemNames } from '../../../node/net/names.ts';
+import { dial, type Names, RESOLVE_INTERVAL_MS, systemNames } from '../../../node/net/names.ts';
 import { bindUdp } from '../../../node/net/system-network.ts';
 import {
   eventually,

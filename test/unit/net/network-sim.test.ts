@@ -2,7 +2,7 @@ import { Prng } from '../../../node/core/prng.ts';
 import { datagramContract } from '../../contract/datagram-contract.ts';
 import { type NetworkUnderTest, networkContract } from '../../contract/network-contract.ts';
 import { VirtualTime } from '../../helpers/sim/virtual-time.ts';
-import { SimMachine } from '../../sim/world/host.ts';
+import { SimMachine } from '../../sim/world/sim-machine.ts';
 import { SimNetwork } from '../../sim/world/sim-network.ts';
 
 const CALM_MS = 10_000;

@@ -7,8 +7,8 @@ import { MembershipMemory } from '../../../node/core/zab/membership-memory.ts';
 import { MajorityVerifier } from '../../../node/core/zab/quorum-verifier.ts';
 import { quotaWarner } from '../../../node/proposals/quota-warnings.ts';
 import { SlowFlushes } from '../../../node/runtime/waiting/slow-flushes.ts';
+import { WaitMonitor } from '../../../node/runtime/waiting/wait-monitor.ts';
 import type { WaitingPeer } from '../../../node/runtime/waiting/wait-reason.ts';
-import { WaitMonitor } from '../../../node/runtime/waiting/wait-watch.ts';
 import { RecordingLog } from '../../helpers/net/ports.ts';
 import { VirtualClock } from '../../helpers/sim/virtual-time.ts';
 
@@ -50,7 +50,11 @@ function waiting(more: Partial<WaitingPeer> = {}, remembered = '1:2:3', obstacle
   watch.begin();
   const receiveVote = (from: number, zxid = 1): string => {
     const vote = { ...NO_VOTE, zxid, state: PeerState.looking, electionEpoch: 1 };
-    watch.onInput({ type: 'notification', from, notification: { ...vote, version: 2, config: '' } });
+    watch.onInput({
+      type: 'notification',
+      from,
+      notification: { ...vote, version: 2, config: '' },
+    });
     return watch.reason ?? '';
   };
   return { watch, time: clock.time, log, counts, receiveVote };
@@ -99,10 +103,16 @@ test('an unplugged server is reported missing, although its connection is open',
 });
 
 test('the reason explains why a reachable majority is not enough', () => {
-  assert.match(waiting({ assumesFirstStart: true }).receiveVote(2), /new ensemble waits for all.*server 3/);
+  assert.match(
+    waiting({ assumesFirstStart: true }).receiveVote(2),
+    /new ensemble waits for all.*server 3/,
+  );
   assert.match(waiting().receiveVote(2, AMNESIAC_ZXID), /server 2 cannot vote/);
   assert.match(waiting({ mayVote: false }).receiveVote(2), /server 1 cannot vote/);
-  assert.match(waiting({}, '1:2:3:4:5').receiveVote(2), /majority of the previous voters 1, 2, 3, 4, 5/);
+  assert.match(
+    waiting({}, '1:2:3:4:5').receiveVote(2),
+    /majority of the previous voters 1, 2, 3, 4, 5/,
+  );
   assert.match(waiting({ leaderSid: 2 }).receiveVote(2), /quorum port of leader 2/);
 });
 

@@ -1,7 +1,11 @@
 /** The readings of each kind of board, and the findings that result over time. */
 import assert from 'node:assert/strict';
 import { afterEach, describe, it } from 'node:test';
-import { BoardSensors, type BoardSensorsOptions, SENSOR_POLL_MS } from '../../../firmware-host/signals/board.ts';
+import {
+  BoardSensors,
+  type BoardSensorsOptions,
+  SENSOR_POLL_MS,
+} from '../../../firmware-host/signals/board.ts';
 import { DEFAULT_FAULT_RULES } from '../../../firmware-host/signals/fault-rules.ts';
 import type { BoardState, SignalName } from '../../../firmware-host/signals/signal.ts';
 import { HostReadings } from '../../../firmware-host/signals/sources/host-readings.ts';
@@ -55,7 +59,11 @@ class Watched {
 }
 
 /** Returns each signal's `text`, or the reason why it has none. */
-async function readingTexts(kind: BoardKind, extra = {}, options = {}): Promise<Record<string, string>> {
+async function readingTexts(
+  kind: BoardKind,
+  extra = {},
+  options = {},
+): Promise<Record<string, string>> {
   const watched = new Watched(kind);
   watched.tree.putAll(extra);
   await watched.open(options);
@@ -97,7 +105,12 @@ describe('board readings', () => {
 
   it('on a Zero 2 W, which has no undervoltage detector', async () => {
     const voltage = 'this model has no undervoltage detector';
-    assert.deepEqual(await readingTexts('zero2w'), { heat: '44 °C', ...BARE, voltage, link: 'wlan0 up' });
+    assert.deepEqual(await readingTexts('zero2w'), {
+      heat: '44 °C',
+      ...BARE,
+      voltage,
+      link: 'wlan0 up',
+    });
   });
 
   it('on a Compute Module, whose eMMC reports its wear', async () => {
@@ -170,10 +183,16 @@ describe('board readings', () => {
 describe('signal sources', () => {
   it('heat and voltage are unknown while their sensors do not respond', async () => {
     const board = new Watched('pi4');
-    assert.deepEqual([await board.readingText('heat'), await board.readingText('voltage')], ['48 °C', 'good']);
+    assert.deepEqual(
+      [await board.readingText('heat'), await board.readingText('voltage')],
+      ['48 °C', 'good'],
+    );
     board.tree.heat(81.6);
     board.tree.lowVoltage(true);
-    assert.deepEqual([await board.readingText('heat'), await board.readingText('voltage')], ['82 °C', 'low']);
+    assert.deepEqual(
+      [await board.readingText('heat'), await board.readingText('voltage')],
+      ['82 °C', 'low'],
+    );
     for (const text of ['', 'N/A']) {
       board.tree.put('sys/class/thermal/thermal_zone0/temp', text);
       board.tree.put('sys/class/hwmon/hwmon1/in0_lcrit_alarm', text);
@@ -263,7 +282,10 @@ describe('signal sources', () => {
     };
     assert.equal(await readingText(), 'steady');
     board.wallAheadMs -= 40_000;
-    assert.deepEqual([await readingText(), await readingText()], Array(2).fill('set back by 40.0 s'));
+    assert.deepEqual(
+      [await readingText(), await readingText()],
+      Array(2).fill('set back by 40.0 s'),
+    );
     await readingText();
     assert.equal(await readingText(), 'steady');
   });
@@ -339,7 +361,10 @@ describe('a signal that only the host agent can read', () => {
     await board.open({ host });
     const lost = { state: 'known', value: 0, text: 'lost' } as const;
     host.take(['mains', 'heat', 'nonsense'].map((signal) => ({ signal, ...lost })));
-    assert.deepEqual([await board.readingText('mains'), await board.readingText('heat')], ['present', '48 °C']);
+    assert.deepEqual(
+      [await board.readingText('mains'), await board.readingText('heat')],
+      ['present', '48 °C'],
+    );
   });
 });
 

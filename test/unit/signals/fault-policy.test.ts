@@ -6,7 +6,10 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { boardModelOf } from '../../../firmware-host/signals/board-model.ts';
 import { FaultPolicy } from '../../../firmware-host/signals/fault-policy.ts';
-import { type FaultRules, DEFAULT_FAULT_RULES } from '../../../firmware-host/signals/fault-rules.ts';
+import {
+  DEFAULT_FAULT_RULES,
+  type FaultRules,
+} from '../../../firmware-host/signals/fault-rules.ts';
 import { type FaultRow, maxActionOf } from '../../../firmware-host/signals/fault-table.ts';
 import {
   type Finding,
@@ -23,7 +26,11 @@ const MAINS_LOST = { mains: 0 };
 type Values = Partial<Record<SignalName, number | null>>;
 
 function policyOf(rules: Partial<FaultRules> = {}, model = PI_4): FaultPolicy {
-  return new FaultPolicy({ model, rules: { ...DEFAULT_FAULT_RULES, ...rules }, criticalCelsius: 110 });
+  return new FaultPolicy({
+    model,
+    rules: { ...DEFAULT_FAULT_RULES, ...rules },
+    criticalCelsius: 110,
+  });
 }
 
 /** Feeds values to a policy once per second. */

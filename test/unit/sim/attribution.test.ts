@@ -7,7 +7,7 @@ import type { Request } from '../../../node/core/request/requests.ts';
 import type { Txn } from '../../../node/core/tree/txn.ts';
 import { Attribution } from '../../../node/lab/checkers/attribution.ts';
 import type { Operation } from '../../../node/lab/clients/history.ts';
-import { HistoryBuilder, zxidOf } from '../../helpers/sim/told.ts';
+import { HistoryBuilder, zxidOf } from '../../helpers/sim/history-builder.ts';
 
 const FAILED: Txn = { type: OpCode.error, err: ErrorCode.noNode };
 

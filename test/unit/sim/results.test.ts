@@ -8,7 +8,7 @@ import { OPEN_ACL_UNSAFE } from '../../../node/core/tree/acl/acl.ts';
 import type { Stat } from '../../../node/core/tree/stat.ts';
 import type { Txn } from '../../../node/core/tree/txn.ts';
 import type { Operation } from '../../../node/lab/clients/history.ts';
-import { HistoryBuilder, zxidOf } from '../../helpers/sim/told.ts';
+import { HistoryBuilder, zxidOf } from '../../helpers/sim/history-builder.ts';
 import { Results } from '../../sim/checkers/results.ts';
 
 const DATA = Buffer.from('1');
@@ -113,7 +113,11 @@ test('detects a read that does not match the tree at its zxid', () => {
   assert.throws(() => other.check(), /has data 2, not 1/);
 
   const list = new Bench();
-  const children = list.builder.ask(list.two, { type: OpCode.getChildren2, path: '/', watch: false });
+  const children = list.builder.ask(list.two, {
+    type: OpCode.getChildren2,
+    path: '/',
+    watch: false,
+  });
   list.builder.answer(children, zxidOf(3), { children: ['zookeeper'] }, 4);
   assert.throws(() => list.check(), /lists zookeeper, not zookeeper,a/);
 

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { OpCode } from '../../../node/core/request/op-code.ts';
+import { HistoryBuilder, zxidOf } from '../../helpers/sim/history-builder.ts';
 import { liveEnsemble } from '../../helpers/sim/live-ensemble.ts';
-import { HistoryBuilder, zxidOf } from '../../helpers/sim/told.ts';
 import { Sessions } from '../../sim/checkers/sessions.ts';
 
 test('a client may see its session expire only after that is committed', async () => {

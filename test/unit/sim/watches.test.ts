@@ -4,7 +4,7 @@ import { OpCode } from '../../../node/core/request/op-code.ts';
 import { Watches } from '../../../node/lab/checkers/watches.ts';
 import type { Change } from '../../../node/lab/checkers/znode-model.ts';
 import type { SessionRecord } from '../../../node/lab/clients/history.ts';
-import { HistoryBuilder, zxidOf } from '../../helpers/sim/told.ts';
+import { HistoryBuilder, zxidOf } from '../../helpers/sim/history-builder.ts';
 
 const CREATED = 1;
 const DELETED = 2;

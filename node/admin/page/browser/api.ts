@@ -3,7 +3,7 @@
  * `sessionStorage`, because a cookie would also be sent to every other port on the board.
  */
 import { batch, signal } from '@preact/signals';
-import type { CurrentUser } from '../answers.ts';
+import type { CurrentUser } from '../api-types.ts';
 import { base64Of, utf8Of } from './data/bytes.ts';
 
 export type Query = Readonly<Record<string, string | number>>;

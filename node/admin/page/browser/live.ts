@@ -1,7 +1,7 @@
 /** Exposes the server's live stream as signals: board state and changes in the viewed subtree. */
 import { batch, signal } from '@preact/signals';
 import { useLayoutEffect } from 'preact/hooks';
-import type { BoardsResponse, LiveMessage, LiveZnode, CurrentUser } from '../answers.ts';
+import type { BoardsResponse, CurrentUser, LiveMessage, LiveZnode } from '../api-types.ts';
 import { get, me, revision } from './api.ts';
 import { subscribe } from './stream.ts';
 

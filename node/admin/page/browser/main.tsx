@@ -6,11 +6,11 @@ import { render, type VNode } from 'preact';
 import { useEffect, useRef } from 'preact/hooks';
 import { printable } from '../../../core/printable.ts';
 import { logoutReason } from './api.ts';
-import { ensembleHealth } from './boards/verdict.ts';
+import { ensembleHealth } from './boards/health.ts';
 import { boards, outage, startLive } from './live.ts';
 import { Dialogs } from './parts/dialog.tsx';
+import { sentence } from './parts/format.ts';
 import { Account } from './parts/login.tsx';
-import { sentence } from './parts/words.ts';
 import { linkTo, route } from './route.ts';
 import { VIEWS } from './views.ts';
 

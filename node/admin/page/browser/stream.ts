@@ -3,7 +3,7 @@
  * close their streams, because browsers allow only six connections per host.
  */
 import { effect, signal } from '@preact/signals';
-import { authorization, ApiError, type Query, request } from './api.ts';
+import { ApiError, authorization, type Query, request } from './api.ts';
 
 const RETRY_MS = 2000;
 

@@ -1,7 +1,7 @@
 /** The views of the web UI in tab order. The first is the default. */
 import type { FunctionComponent } from 'preact';
 import { BoardsView } from './boards/boards-view.tsx';
-import { HistoryView } from './happened/happened-view.tsx';
+import { HistoryView } from './history/history-view.tsx';
 import { RegistryView } from './registry/registry-view.tsx';
 import { TreeView } from './tree/tree-view.tsx';
 

@@ -6,7 +6,7 @@ import { ZooKeeperError } from '../../../client/client-error.ts';
 import type { MultiOp } from '../../../core/request/requests.ts';
 import type { AclList } from '../../../core/tree/acl/acl.ts';
 import type { Data } from '../../../core/tree/txn.ts';
-import { toHttpError } from '../../../http/client-refusals.ts';
+import { toHttpError } from '../../../http/client-errors.ts';
 import { HttpError } from '../../../http/http-error.ts';
 import { WEB_UI_LIMITS } from '../limits.ts';
 import type { ApiCall } from './call.ts';

@@ -5,14 +5,14 @@ import type { Exchange } from '../../../http/exchange.ts';
 import { HttpError } from '../../../http/http-error.ts';
 import type { Caller } from '../../../http/logins.ts';
 import type { Registry } from '../../../isos/registry.ts';
-import type { InProcessClient } from '../../../sessions/inner-clients.ts';
+import type { InProcessClient } from '../../../sessions/in-process-clients.ts';
+import type { WebUiDependencies } from '../dependencies.ts';
 import { WEB_UI_LIMITS } from '../limits.ts';
 import type { LiveStreams } from '../live.ts';
-import { treeStateOf } from '../looking/boards.ts';
-import { AccessChecker } from '../looking/rights.ts';
-import { runScan, type Scan, STEP_UNITS } from '../looking/scan.ts';
-import type { WebUiDependencies } from '../page-parts.ts';
-import { checkedPath, type JsonFields, fieldsOf } from './values.ts';
+import { AccessChecker } from '../queries/access-checker.ts';
+import { treeStateOf } from '../queries/boards.ts';
+import { runScan, type Scan, STEP_UNITS } from '../queries/scan.ts';
+import { checkedPath, fieldsOf, type JsonFields } from './values.ts';
 
 /** Shared by all requests to this server. */
 export interface WebUiState extends WebUiDependencies {

@@ -9,10 +9,10 @@ import { parentOf } from '../../../core/tree/path.ts';
 import type { Znode } from '../../../core/tree/table/znode.ts';
 import { formatZxid } from '../../../core/zxid.ts';
 import { HttpError } from '../../../http/http-error.ts';
-import type { Change, ChangeDetail, Changes, Values } from '../answers.ts';
+import type { Change, ChangeDetail, Changes, Values } from '../api-types.ts';
 import { WEB_UI_LIMITS } from '../limits.ts';
-import { ChangeHistory, idOf, withoutSelfRegistrations } from '../looking/history.ts';
-import type { RecordedChange } from '../memory/change-memory.ts';
+import type { RecordedChange } from '../memory/change-log.ts';
+import { ChangeHistory, idOf, withoutSelfRegistrations } from '../queries/history.ts';
 import { writeAll } from './batches.ts';
 import type { ApiCall } from './call.ts';
 import { contentOf, entriesOf } from './values.ts';
@@ -135,7 +135,10 @@ function undoBlocker({ tree }: ApiCall, { change, later, node }: ChangeContext):
 }
 
 /** The descendants that were deleted together with a znode, parents first. */
-function deletedBelow({ access: rights }: ApiCall, { change, history }: ChangeContext): RecordedChange[] {
+function deletedBelow(
+  { access: rights }: ApiCall,
+  { change, history }: ChangeContext,
+): RecordedChange[] {
   const below: RecordedChange[] = [];
   const paths = new Set([change.path]);
   let lastMs = change.timeMs;
@@ -151,7 +154,11 @@ function deletedBelow({ access: rights }: ApiCall, { change, history }: ChangeCo
 }
 
 /** Whether changes from shortly before this one may have been evicted. */
-function isNearEvicted({ ui: page }: ApiCall, history: ChangeHistory, { timeMs }: RecordedChange): boolean {
+function isNearEvicted(
+  { ui: page }: ApiCall,
+  history: ChangeHistory,
+  { timeMs }: RecordedChange,
+): boolean {
   const oldestMs = history.changes.at(-1)?.timeMs ?? timeMs;
   return page.changes.hasEvicted && timeMs - oldestMs <= RECURSIVE_DELETE_GAP_MS;
 }

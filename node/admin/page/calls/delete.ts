@@ -9,7 +9,7 @@ import { containsDigest } from '../../../core/tree/acl/acl-table.ts';
 import { SPECIAL_PATHS } from '../../../core/tree/special-znodes.ts';
 import { formatZxid } from '../../../core/zxid.ts';
 import { HttpError } from '../../../http/http-error.ts';
-import type { SubtreeCount } from '../answers.ts';
+import type { SubtreeCount } from '../api-types.ts';
 import { writeAll } from './batches.ts';
 import type { ApiCall } from './call.ts';
 import { walkSubtree } from './subtree-walk.ts';

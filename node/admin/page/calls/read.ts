@@ -2,11 +2,11 @@
 import { ownerKind, ttlOf } from '../../../core/tree/owner.ts';
 import { formatZxid } from '../../../core/zxid.ts';
 import { HttpError } from '../../../http/http-error.ts';
-import type { Children, Rows, ZnodeResponse } from '../answers.ts';
+import type { Children, Rows, ZnodeResponse } from '../api-types.ts';
 import { WEB_UI_LIMITS } from '../limits.ts';
-import { childrenPage } from '../looking/children-page.ts';
-import { BYTES_PER_UNIT } from '../looking/scan.ts';
-import { search } from '../looking/search.ts';
+import { childrenPage } from '../queries/children-page.ts';
+import { BYTES_PER_UNIT } from '../queries/scan.ts';
+import { search } from '../queries/search.ts';
 import type { ApiCall } from './call.ts';
 import { contentOf, entriesOf } from './values.ts';
 

@@ -5,7 +5,7 @@ import type { Znode } from '../../../core/tree/table/znode.ts';
 import { HttpError } from '../../../http/http-error.ts';
 import { WorkUnits } from '../../../sessions/sliced-work.ts';
 import { WEB_UI_LIMITS } from '../limits.ts';
-import { BYTES_PER_UNIT, type Scan } from '../looking/scan.ts';
+import { BYTES_PER_UNIT, type Scan } from '../queries/scan.ts';
 import type { ApiCall } from './call.ts';
 
 const { subtreeZnodesMax, subtreeBytesMax } = WEB_UI_LIMITS;

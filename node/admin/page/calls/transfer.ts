@@ -13,13 +13,13 @@ import { childPath, parentOf } from '../../../core/tree/path.ts';
 import type { Data } from '../../../core/tree/txn.ts';
 import { HttpError } from '../../../http/http-error.ts';
 import { WorkUnits } from '../../../sessions/sliced-work.ts';
-import type { Export, ExportedZnode, ImportPlan } from '../answers.ts';
+import type { Export, ExportedZnode, ImportPlan } from '../api-types.ts';
 import { WEB_UI_LIMITS } from '../limits.ts';
-import { BYTES_PER_UNIT, type Scan } from '../looking/scan.ts';
+import { BYTES_PER_UNIT, type Scan } from '../queries/scan.ts';
 import { checkRequestSize, writeAll } from './batches.ts';
 import type { ApiCall } from './call.ts';
 import { walkSubtree } from './subtree-walk.ts';
-import { parseAcl, checkedPath, contentOf, parseData, entriesOf, fieldsOf } from './values.ts';
+import { checkedPath, contentOf, entriesOf, fieldsOf, parseAcl, parseData } from './values.ts';
 
 const { subtreeBytesMax, subtreeZnodesMax } = WEB_UI_LIMITS;
 const REMEDY = 'export it in parts, or back up the whole tree';
@@ -84,7 +84,10 @@ export async function importSubtree(call: ApiCall): Promise<ImportPlan> {
   });
 }
 
-function* planOf(call: ApiCall, znodes: readonly unknown[]): Scan<{ ops: MultiOp[]; plan: string }> {
+function* planOf(
+  call: ApiCall,
+  znodes: readonly unknown[],
+): Scan<{ ops: MultiOp[]; plan: string }> {
   const ops: MultiOp[] = [];
   const hash = createHash('sha256');
   const acls = new Map<string, AclList>();

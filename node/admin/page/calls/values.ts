@@ -5,7 +5,7 @@ import { PATH_LENGTH_MAX, validatePath } from '../../../core/tree/path.ts';
 import type { Data } from '../../../core/tree/txn.ts';
 import { HttpError } from '../../../http/http-error.ts';
 import { digestOf } from '../../../sessions/authentication.ts';
-import type { AclEntry, Content } from '../answers.ts';
+import type { AclEntry, Content } from '../api-types.ts';
 import { textOf } from '../content.ts';
 import { WEB_UI_LIMITS } from '../limits.ts';
 
@@ -24,7 +24,8 @@ export function entriesOf(acl: AclList): AclEntry[] {
 /** Rejects unknown fields: otherwise sending `data` instead of `text` would empty the znode. */
 export function fieldsOf(value: unknown, field: string, known: readonly string[]): JsonFields {
   const isObject = typeof value === 'object' && value !== null && !Array.isArray(value);
-  if (isObject && Object.keys(value).every((name) => known.includes(name))) return value as JsonFields;
+  if (isObject && Object.keys(value).every((name) => known.includes(name)))
+    return value as JsonFields;
   throw new HttpError(400, `${field} must be an object with only the keys ${known.join(', ')}.`);
 }
 

@@ -127,7 +127,9 @@ export class Affiliations {
       identity.isSharedBy(notification.ensemble),
     );
     if (areAllKnown || identity.current?.isSettled !== true) return Number.POSITIVE_INFINITY;
-    const ends = [this.startedAtMs, ...lastVotes.map(({ atMs }) => atMs)].map((ms) => ms + PRESENT_MS);
+    const ends = [this.startedAtMs, ...lastVotes.map(({ atMs }) => atMs)].map(
+      (ms) => ms + PRESENT_MS,
+    );
     return Math.min(...ends.filter((ms) => ms > nowMs));
   }
 
@@ -146,7 +148,9 @@ export class Affiliations {
   }
 }
 
-/** A server that waits for its board to recover probes in round 0 without voting (onlooker.ts). */
+/**
+ * A server that waits for its board to recover probes in round 0 without voting (leader-probe.ts).
+ */
 function isProbe({ state, electionEpoch }: Notification): boolean {
   return state === PeerState.looking && electionEpoch === 0;
 }

@@ -56,7 +56,10 @@ export class Candidacy {
     return this.isDeclining && this.mayLead;
   }
 
-  /** When `hasBecomeEligible` becomes true without new input. A stalled journal recovers with an input. */
+  /**
+   * When `hasBecomeEligible` becomes true without new input. A stalled journal recovers with an
+   * input.
+   */
   get dueMs(): number {
     const isWaiting = this.isDeclining && this.declinesUntilMs > this.ctx.nowMs;
     return isWaiting ? this.declinesUntilMs : Number.POSITIVE_INFINITY;

@@ -221,7 +221,10 @@ export class Election {
       }
     }
     this.outOfElection.set(from, vote);
-    if (this.isSupported(this.outOfElection, vote) && this.isConfirmedByLeader(this.outOfElection, vote)) {
+    if (
+      this.isSupported(this.outOfElection, vote) &&
+      this.isConfirmedByLeader(this.outOfElection, vote)
+    ) {
       this.round = n.electionEpoch;
       return this.joined(this.outOfElection, vote);
     }
@@ -234,7 +237,10 @@ export class Election {
   }
 
   /** Prevents joining a leader that is dead or does not know that it was elected. */
-  private isConfirmedByLeader(votes: ReadonlyMap<number, ReceivedVote>, vote: ReceivedVote): boolean {
+  private isConfirmedByLeader(
+    votes: ReadonlyMap<number, ReceivedVote>,
+    vote: ReceivedVote,
+  ): boolean {
     if (vote.leader === this.config.sid) return vote.electionEpoch === this.round;
     return votes.get(vote.leader)?.state === PeerState.leading;
   }

@@ -25,9 +25,9 @@ import type {
 import { TxnsInFlight } from '../txns-in-flight.ts';
 import { AckCount } from './ack-count.ts';
 import { chooseEpoch, startEpoch } from './epoch-choice.ts';
-import { LeadershipTransfer } from './hand-over.ts';
 import { IdAgreement } from './id-agreement.ts';
-import { LeaderHeartbeat } from './leader-pulse.ts';
+import { LeaderHeartbeat } from './leader-heartbeat.ts';
+import { LeadershipTransfer } from './leadership-transfer.ts';
 import { LearnerHandler, learnerRejection, sendCommits } from './learner-handler.ts';
 import { sendDifference } from './sync-plan.ts';
 

@@ -16,12 +16,12 @@ import type { ZabContext } from '../context.ts';
 import { isNext } from '../history.ts';
 import type { EnsembleId } from '../identity.ts';
 import { type TxnRecord, txnOf } from '../journal-record.ts';
-import type { SuccessorLink } from '../link-ahead.ts';
 import { haltsOnTruncation } from '../lost-writes.ts';
 import type { LeaderInfoMessage, Successor, ZabMessage } from '../messages.ts';
+import type { SuccessorLink } from '../successor-link.ts';
 import { type VoterList, voterListIn } from '../voter-list.ts';
 import { LeaderDial } from './leader-dial.ts';
-import { LeaderMonitor } from './leader-watch.ts';
+import { LeaderMonitor } from './leader-monitor.ts';
 import { LearnerAcks } from './learner-acks.ts';
 import { Succession } from './succession.ts';
 import {

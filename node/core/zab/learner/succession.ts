@@ -1,14 +1,14 @@
 /**
- * Leadership transfer, learner side (the leader side is in hand-over.ts). The leader names its
- * successor. The learner promises the new epoch, connects to the successor, and keeps working
- * normally until the leader announces that it has stepped down.
+ * Leadership transfer, learner side (the leader side is in leadership-transfer.ts). The leader
+ * names its successor. The learner promises the new epoch, connects to the successor, and keeps
+ * working normally until the leader announces that it has stepped down.
  */
 import { makeZxid, type Zxid } from '../../zxid.ts';
 import type { ZabContext } from '../context.ts';
 import type { Elected } from '../election/election.ts';
 import { type Notification, PeerState } from '../election/vote.ts';
-import { SuccessorLink } from '../link-ahead.ts';
 import type { Successor } from '../messages.ts';
+import { SuccessorLink } from '../successor-link.ts';
 
 /**
  * Accepts the sender as leader if it is the known successor and is LEADING. A quorum has promised

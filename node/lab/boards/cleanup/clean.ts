@@ -6,10 +6,10 @@
 import fs from 'node:fs';
 import path from 'node:path';
 import process from 'node:process';
-import { restoreBoards } from '../real/off-notes.ts';
+import { restoreBoards } from '../real/off-markers.ts';
 import { killProcesses, markedProcesses } from './marked-processes.ts';
 import { isOver, isRunName } from './run-name.ts';
-import { untrustedReason, holdsMount, runsDirectory } from './trust.ts';
+import { holdsMount, runsDirectory, untrustedReason } from './trust.ts';
 
 /** Output lines for the user. */
 export interface Cleaned {

@@ -20,8 +20,8 @@ import {
 import { apacheCommand } from './apache-server.ts';
 import { type BoardFiles, boardFiles } from './board-files.ts';
 import type { Hardware } from './hardware.ts';
-import { ServerService } from './peer-service.ts';
 import { makeSensors } from './sensors.ts';
+import { ServerService } from './server-service.ts';
 import { zooCfg } from './zoo-cfg.ts';
 
 const MACHINE_AHEAD_MS = -performance.now() + machineMs();

@@ -8,20 +8,20 @@ import { errorCode } from '../../../core/system-error.ts';
 import { readJournal } from '../../../log/journal/journal-reader.ts';
 import { OsDisk } from '../../../log/os-disk.ts';
 import {
-  type FaultSupport,
   type BoardKind,
   type Boards,
   BoardsError,
   type Effect,
+  type FaultSupport,
   type Injected,
   type Journal,
   type ValueOrReason,
 } from '../boards.ts';
 import { type Fault, type FaultKind, sidsOf } from '../faults.ts';
-import { OperationQueue } from '../turns.ts';
-import { faultSupportOf } from './abilities.ts';
+import { OperationQueue } from '../operation-queue.ts';
 import { checkDiskSpace } from './disk-space.ts';
-import { type LocalEnvironment, LocalBoard } from './local-board.ts';
+import { faultSupportOf } from './fault-support.ts';
+import { LocalBoard, type LocalEnvironment } from './local-board.ts';
 import { COOL_CELSIUS, setTemperature } from './sensors.ts';
 import { wiringOf } from './wiring.ts';
 
@@ -182,7 +182,8 @@ export class LocalBoards implements Boards {
   }
 
   private startServer(board: LocalBoard): void {
-    if (this.isStarted && !KEEP_SERVER_DOWN.some((kind) => this.has(board, kind))) board.server.start();
+    if (this.isStarted && !KEEP_SERVER_DOWN.some((kind) => this.has(board, kind)))
+      board.server.start();
   }
 
   private async killServers(): Promise<void> {

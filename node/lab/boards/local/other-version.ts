@@ -22,7 +22,11 @@ export async function checkOther(other: string, progress: Progress): Promise<voi
 }
 
 /** Checks that the version starts, and resolves to the path of its main module. */
-export async function otherMain(other: string, run: GuardedRun, progress?: Progress): Promise<string> {
+export async function otherMain(
+  other: string,
+  run: GuardedRun,
+  progress?: Progress,
+): Promise<string> {
   const given = path.resolve(other);
   const stat = fs.statSync(given, { throwIfNoEntry: false });
   if (stat === undefined) {

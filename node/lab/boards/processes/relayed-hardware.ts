@@ -115,7 +115,10 @@ export class RelayedHardware implements Hardware {
       const initial = readInitialMessage(head);
       if (initial === null) return null;
       const callbackAddress = `${LOOPBACK}:${this.peerAddress(to, from).electionPort}`;
-      return Buffer.concat([encodeInitialMessage(from, callbackAddress), head.subarray(initial.bytesUsed)]);
+      return Buffer.concat([
+        encodeInitialMessage(from, callbackAddress),
+        head.subarray(initial.bytesUsed),
+      ]);
     } catch (error) {
       if (error instanceof JuteError) return head;
       throw error;

@@ -6,8 +6,8 @@ import { syncBuiltinESMExports } from 'node:module';
 import process from 'node:process';
 import { isMainThread } from 'node:worker_threads';
 import { impairCard, redirectSensors } from '../preload/board-fs.ts';
+import { captureVotes } from '../preload/capture-votes.ts';
 import { type Condition, SETUP, type Setup } from '../preload/messages.ts';
-import { captureVotes } from '../preload/overhear.ts';
 
 if (isMainThread) install(JSON.parse(process.env[SETUP] ?? ''));
 

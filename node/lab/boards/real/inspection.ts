@@ -42,7 +42,8 @@ export async function inspect(
 
 async function identify(board: ListedBoard, index: number): Promise<InspectedBoard> {
   const { name, client } = board;
-  const ask = (word: string): Promise<string> => sendFourLetterWord(word, { ...client, timeoutMs: ANSWER_MS });
+  const ask = (word: string): Promise<string> =>
+    sendFourLetterWord(word, { ...client, timeoutMs: ANSWER_MS });
   const untilMs = performance.now() + SERVING_MS_MAX;
   let status = await ask('srvr');
   for (; !/^Mode: /m.test(status); status = await ask('srvr')) {

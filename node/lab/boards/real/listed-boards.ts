@@ -1,7 +1,7 @@
 /** Parses the user's list of real boards: an Ansible inventory or a list of addresses. */
 
 import { formatHostPort, parseConnectString } from '../../../client/connect-string.ts';
-import { readTextFile, TextFileError } from '../../../config/written-text.ts';
+import { readTextFile, TextFileError } from '../../../config/text-file.ts';
 import { errorMessage } from '../../../core/system-error.ts';
 import type { NetAddress } from '../../../net/sockets.ts';
 import { BoardsError, type Domains, type RealOptions } from '../boards.ts';
@@ -49,7 +49,8 @@ function fromInventory(file: string): ListedBoard[] {
     throw error instanceof TextFileError ? new BoardsError(error.message) : error;
   }
   const hosts = at(inventory, '_meta', 'hostvars');
-  if (hosts === undefined) throw new BoardsError(`${file} is not a JSON inventory; ${INVENTORY_REMEDY}`);
+  if (hosts === undefined)
+    throw new BoardsError(`${file} is not a JSON inventory; ${INVENTORY_REMEDY}`);
   const boards = membersOf(inventory)
     .filter((name) => textAt(hosts, name, 'picket_role') !== 'gone')
     .map((name) => boardOf(name, at(hosts, name)));

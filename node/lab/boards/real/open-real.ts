@@ -9,12 +9,12 @@ import {
   LayoutError,
 } from '../boards.ts';
 import { GuardedRun } from '../cleanup/guarded-run.ts';
-import { ManualSwitcher } from './by-hand.ts';
-import { RelaySwitcher } from './by-relay.ts';
 import { type InspectedBoard, inspect } from './inspection.ts';
 import { textAt } from './json.ts';
 import { listedBoards } from './listed-boards.ts';
+import { ManualSwitcher } from './manual-switcher.ts';
 import { RealBoards } from './real-boards.ts';
+import { RelaySwitcher } from './relay-switcher.ts';
 
 /** Scenarios set these keys only to run faster, so real boards may use other values. */
 const TIMING_KEYS = ['tickTime', 'initLimit', 'syncLimit'];
@@ -33,7 +33,12 @@ export async function openReal({ real, layout }: BoardsOptions): Promise<Boards>
   try {
     const switcher =
       'ask' in switching
-        ? new ManualSwitcher({ all, ask: switching.ask, dir: run.dir, signal: abortController.signal })
+        ? new ManualSwitcher({
+            all,
+            ask: switching.ask,
+            dir: run.dir,
+            signal: abortController.signal,
+          })
         : await RelaySwitcher.open(switching.powerConfig, inspected, run);
     return new RealBoards(all, switcher, run, abortController);
   } catch (error) {
@@ -62,7 +67,8 @@ function boardOf(board: InspectedBoard, index: number, layout: Layout): Board {
     return new LayoutError(`${name} needs ${what}: set it in the inventory's picket_settings`);
   };
   for (const [key, value] of Object.entries({ ...layout.config, ...plan?.config })) {
-    if (!TIMING_KEYS.includes(key) && textAt(settings, key) !== value) throw lacks(`${key}=${value}`);
+    if (!TIMING_KEYS.includes(key) && textAt(settings, key) !== value)
+      throw lacks(`${key}=${value}`);
   }
   const ports = new Map<string, NetAddress>();
   for (const key of layout.portKeys ?? []) {

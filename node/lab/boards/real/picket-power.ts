@@ -2,7 +2,7 @@
 import type { ChildProcess } from 'node:child_process';
 import process from 'node:process';
 import { setTimeout as delay } from 'node:timers/promises';
-import { POWER_TIMEOUTS } from '../../../../firmware-host/host/power/workbench.ts';
+import { POWER_TIMEOUTS } from '../../../../firmware-host/host/power/switch-context.ts';
 import { type Command, PICKET_MAIN } from '../commands.ts';
 import { finished } from '../finished.ts';
 import { at, parsed, textAt } from './json.ts';

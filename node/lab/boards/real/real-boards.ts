@@ -1,22 +1,23 @@
 /** Real boards. The lab can access only their client ports and their plugs. */
 import {
-  type FaultSupport,
   type Board,
   type Boards,
   BoardsError,
   type Effect,
+  type FaultSupport,
   type Injected,
   type Journal,
   type ValueOrReason,
 } from '../boards.ts';
 import type { GuardedRun } from '../cleanup/guarded-run.ts';
 import { type Fault, sidsOf } from '../faults.ts';
-import { OperationQueue } from '../turns.ts';
+import { OperationQueue } from '../operation-queue.ts';
 import type { Outage, Switcher } from './switcher.ts';
 
 type OutageFault = Extract<Fault, { kind: Outage }>;
 
-const UNSUPPORTED_FAULT = 'this fault cannot be injected from outside a real board: use virtual boards';
+const UNSUPPORTED_FAULT =
+  'this fault cannot be injected from outside a real board: use virtual boards';
 const NO_LOGIN = { whyNot: 'the lab does not log in to real boards' };
 
 export class RealBoards implements Boards {
@@ -28,7 +29,12 @@ export class RealBoards implements Boards {
   private readonly faults: OutageFault[] = [];
   private readonly queue = new OperationQueue();
 
-  constructor(all: readonly Board[], switcher: Switcher, run: GuardedRun, abortController: AbortController) {
+  constructor(
+    all: readonly Board[],
+    switcher: Switcher,
+    run: GuardedRun,
+    abortController: AbortController,
+  ) {
     this.all = all;
     this.switcher = switcher;
     this.run = run;

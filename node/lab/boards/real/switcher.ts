@@ -1,5 +1,5 @@
 /** Takes real boards down and restores them, either with relays or by prompting the operator. */
-import type { FaultSupport, Board, SwitchTimes } from '../boards.ts';
+import type { Board, FaultSupport, SwitchTimes } from '../boards.ts';
 
 /** The faults that can be injected from outside a board. */
 export type Outage = 'power' | 'cable' | 'stop';

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { EventLog } from '../../../../node/admin/page/memory/event-memory.ts';
+import { EventLog } from '../../../../node/admin/page/memory/event-log.ts';
 import type { BoardView } from '../../../../node/core/boards/board-report.ts';
 import { createLogger } from '../../../../node/runtime/logger.ts';
 import { board, ensemble } from '../../../helpers/boards/board-views.ts';
-import { FakeFaultMemory } from '../../../helpers/boards/set-board.ts';
+import { FakeFaultMemory } from '../../../helpers/boards/fake-board.ts';
 
 const OFFLINE = { role: 'offline', health: null } as const;
 

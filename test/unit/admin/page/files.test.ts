@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { BROWSER_FILES } from '../../../../node/admin/page/browser-files.js';
-import { API_ROUTES } from '../../../../node/admin/page/calls/call-table.ts';
+import { API_ROUTES } from '../../../../node/admin/page/calls/routes.ts';
 import { filesIn, readFile } from '../../../tidy/source-files.ts';
 
 test('the whole web UI is at most 60 KB compressed', () => {

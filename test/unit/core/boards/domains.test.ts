@@ -5,10 +5,10 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import {
-  type DomainFindings,
-  type Domains,
   analyzeDomains,
   criticalDomainText,
+  type DomainFindings,
+  type Domains,
 } from '../../../../node/core/boards/domains.ts';
 import { findMoves } from '../../../../node/core/boards/placement.ts';
 import { mayFail } from '../../../../node/core/boards/spare.ts';

@@ -47,7 +47,10 @@ for (let seed = 1; seed <= 40; seed += 1) {
 
   test(`pipelined requests become the same transactions, seed ${seed}`, () => {
     const prng = new Prng(seed);
-    const [slow, fast] = [new TreeDriver(treeNearWrap(prng)), new TreeDriver(treeNearWrap(new Prng(seed)))];
+    const [slow, fast] = [
+      new TreeDriver(treeNearWrap(prng)),
+      new TreeDriver(treeNearWrap(new Prng(seed))),
+    ];
     let failures = 0;
     for (let step = 1; step <= STEPS; step += 1) {
       const { request, session } = randomRequest(prng);

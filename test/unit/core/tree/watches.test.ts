@@ -16,7 +16,7 @@ import {
   setData,
   TreeDriver,
 } from '../../../helpers/tree/tree-driver.ts';
-import { NAME_OF, WatchRecorder, setUp } from '../../../helpers/tree/watch-recorder.ts';
+import { NAME_OF, setUp, WatchRecorder } from '../../../helpers/tree/watch-recorder.ts';
 
 test('a data watch on a missing path fires when it is created', () => {
   const { driver, watches, client } = setUp();

@@ -5,9 +5,9 @@ import { PeerState } from '../../../../node/core/zab/election/vote.ts';
 import {
   LearnerDriver,
   leaderInfo,
+  leaderMessage,
   newLeader,
   PeerDriver,
-  leaderMessage,
 } from '../../../helpers/zab/zab-driver.ts';
 import { parseZxid } from '../../../helpers/zab/zab-text.ts';
 
@@ -67,7 +67,11 @@ describe('a peer without a vote', () => {
   it('does not regain its vote from the COMMIT of an earlier proposal', () => {
     const driver = new LearnerDriver({ log: '1.1-2', hasVote: false });
     driver.promised(2);
-    driver.receive({ type: 'diff', zxid: parseZxid('1.2') }, newLeader(2), leaderMessage('PROPOSAL 2.1'));
+    driver.receive(
+      { type: 'diff', zxid: parseZxid('1.2') },
+      newLeader(2),
+      leaderMessage('PROPOSAL 2.1'),
+    );
     for (const token of [2, 3]) driver.durable(token);
     driver.receive({ type: 'upToDate' });
     assert.deepEqual(driver.receive(leaderMessage('COMMIT 2.1')), ['apply 2.1']);
@@ -219,7 +223,11 @@ describe('the first start', () => {
   it('gives no vote to a peer whose leader has transactions', () => {
     const driver = new LearnerDriver(AMNESIAC);
     driver.promised(1);
-    driver.receive({ type: 'diff', zxid: 0 }, leaderMessage('PROPOSAL 1.1'), leaderMessage('COMMIT 1.1'));
+    driver.receive(
+      { type: 'diff', zxid: 0 },
+      leaderMessage('PROPOSAL 1.1'),
+      leaderMessage('COMMIT 1.1'),
+    );
     assert.doesNotMatch(driver.receive(newLeader(1)).join(), /vote/);
     driver.durable();
     driver.receive({ type: 'upToDate' });

@@ -6,9 +6,9 @@ import { decodeTrailer, encodeTrailer } from '../../../../node/jute/trailer.ts';
 import {
   LearnerDriver,
   leaderInfo,
+  leaderMessage,
   newLeader,
   PeerDriver,
-  leaderMessage,
 } from '../../../helpers/zab/zab-driver.ts';
 
 const PICKET: Trailer = { isCumulative: true };
@@ -48,7 +48,11 @@ describe('a follower', () => {
     driver.receive(leaderMessage('DIFF 1.6'), newLeader(2));
     driver.durable();
     driver.receive({ type: 'upToDate' });
-    driver.receive(leaderMessage('PROPOSAL 2.1'), leaderMessage('PROPOSAL 2.2'), leaderMessage('PROPOSAL 2.3'));
+    driver.receive(
+      leaderMessage('PROPOSAL 2.1'),
+      leaderMessage('PROPOSAL 2.2'),
+      leaderMessage('PROPOSAL 2.3'),
+    );
     return driver;
   }
 

@@ -15,7 +15,12 @@ import {
 } from '../../../../node/jute/quorum-packet.ts';
 import { decodeTrailer, encodeTrailer } from '../../../../node/jute/trailer.ts';
 import { JuteWriter } from '../../../../node/jute/writer.ts';
-import { LearnerDriver, leaderInfo, newLeader, leaderMessage } from '../../../helpers/zab/zab-driver.ts';
+import {
+  LearnerDriver,
+  leaderInfo,
+  leaderMessage,
+  newLeader,
+} from '../../../helpers/zab/zab-driver.ts';
 
 const zxid = makeZxid(2, 128);
 const digest = '00000092fa368cc2';
@@ -86,7 +91,9 @@ describe('a peer whose tree may be corrupt', () => {
     ]);
     assert.deepEqual(driver.after(100), ['dial 2, attempt 2']);
     driver.connect(2);
-    assert.deepEqual(driver.receive(leaderInfo(2)), ['send 5: ACKEPOCH current epoch -1, last none']);
+    assert.deepEqual(driver.receive(leaderInfo(2)), [
+      'send 5: ACKEPOCH current epoch -1, last none',
+    ]);
     driver.receive(leaderMessage('SNAP 1.6'), newLeader(2));
     assert.equal(driver.peer.mustResync, true);
     driver.step({ type: 'snapshotInstalled', token: driver.lastToken });

@@ -148,7 +148,9 @@ describe('a vote from another LOOKING peer', () => {
   it('is answered but never counted if it is from an observer', () => {
     const driver = new PeerDriver({ observers: 2, log: '1.1-6' });
     driver.start();
-    assert.deepEqual(driver.receiveVote(4, { ...NO_VOTE, electionEpoch: 9 }), [`notify 4: ${MINE}`]);
+    assert.deepEqual(driver.receiveVote(4, { ...NO_VOTE, electionEpoch: 9 }), [
+      `notify 4: ${MINE}`,
+    ]);
     assert.deepEqual(driver.receiveVote(5, same), [`notify 5: ${MINE}`]);
     assert.equal(driver.peer.deadlineMs, 1200, 'two observers and this peer are not a quorum');
   });

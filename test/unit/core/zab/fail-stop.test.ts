@@ -38,7 +38,12 @@ describe('when its leader stops, a follower', () => {
   it('elects without waiting for it', () => {
     const driver = following();
     stops(driver, 2);
-    driver.receiveVote(3, { leader: 1, zxid: driver.peer.history.last, peerEpoch: 2, electionEpoch: 2 });
+    driver.receiveVote(3, {
+      leader: 1,
+      zxid: driver.peer.history.last,
+      peerEpoch: 2,
+      electionEpoch: 2,
+    });
     assert.equal(driver.peer.state, PeerState.leading);
   });
 
@@ -46,7 +51,12 @@ describe('when its leader stops, a follower', () => {
     const driver = following();
     stops(driver, 2);
     driver.receiveVote(2, { leader: 2, zxid: 0, peerEpoch: 0 });
-    driver.receiveVote(3, { leader: 1, zxid: driver.peer.history.last, peerEpoch: 2, electionEpoch: 2 });
+    driver.receiveVote(3, {
+      leader: 1,
+      zxid: driver.peer.history.last,
+      peerEpoch: 2,
+      electionEpoch: 2,
+    });
     assert.equal(driver.peer.state, PeerState.looking);
   });
 

@@ -10,8 +10,8 @@ import {
   type DriverOptions,
   LearnerDriver,
   leaderInfo,
-  newLeader,
   leaderMessage,
+  newLeader,
 } from '../../../helpers/zab/zab-driver.ts';
 import { entry } from '../../../helpers/zab/zab-text.ts';
 
@@ -32,8 +32,12 @@ function together(...zxids: readonly string[]): ZabMessage {
 describe('a follower', () => {
   it('acknowledges a proposal when it is durable', () => {
     const driver = serving();
-    assert.deepEqual(driver.receive(leaderMessage('PROPOSAL 2.1')), ['append #3: 2.1 (known committed: 1.2)']);
-    assert.deepEqual(driver.receive(leaderMessage('PROPOSAL 2.2')), ['append #4: 2.2 (known committed: 1.2)']);
+    assert.deepEqual(driver.receive(leaderMessage('PROPOSAL 2.1')), [
+      'append #3: 2.1 (known committed: 1.2)',
+    ]);
+    assert.deepEqual(driver.receive(leaderMessage('PROPOSAL 2.2')), [
+      'append #4: 2.2 (known committed: 1.2)',
+    ]);
     assert.deepEqual(driver.durable(3), ['send 5: ACK 2.1']);
     assert.deepEqual(driver.durable(4), ['send 5: ACK 2.2']);
   });
@@ -57,7 +61,9 @@ describe('a follower', () => {
   it('stores the committed zxid with each append', () => {
     const driver = serving();
     driver.receive(leaderMessage('PROPOSAL 2.1'), leaderMessage('COMMIT 2.1'));
-    assert.deepEqual(driver.receive(leaderMessage('PROPOSAL 2.2')), ['append #4: 2.2 (known committed: 2.1)']);
+    assert.deepEqual(driver.receive(leaderMessage('PROPOSAL 2.2')), [
+      'append #4: 2.2 (known committed: 2.1)',
+    ]);
   });
 
   it('halts on a COMMIT that does not match its oldest pending transaction', () => {
@@ -65,7 +71,11 @@ describe('a follower', () => {
     const early = serving();
     early.receive(leaderMessage('PROPOSAL 2.1'), leaderMessage('PROPOSAL 2.2'));
     assert.deepEqual(early.receive(leaderMessage('COMMIT 2.2')), [halt]);
-    assert.deepEqual(early.receive(leaderMessage('COMMIT 2.1')), [], 'a halted peer has no outputs');
+    assert.deepEqual(
+      early.receive(leaderMessage('COMMIT 2.1')),
+      [],
+      'a halted peer has no outputs',
+    );
     assert.deepEqual(early.durable(), [], 'not even an ACK');
     assert.deepEqual(serving().receive(leaderMessage('COMMIT 2.1')), [halt]);
     const twice = serving();
@@ -80,7 +90,9 @@ describe('a follower', () => {
     assert.equal(closed[1], 'role: looking');
     driver.follow();
     driver.connect(2);
-    assert.deepEqual(driver.receive(leaderInfo(2)), ['send 5: ACKEPOCH current epoch -1, last none']);
+    assert.deepEqual(driver.receive(leaderInfo(2)), [
+      'send 5: ACKEPOCH current epoch -1, last none',
+    ]);
   });
 
   it('requests no snapshot once the next leader has synchronized it', () => {
@@ -96,7 +108,9 @@ describe('a follower', () => {
     driver.step({ type: 'linkDown', link: 5, reason: 'reset' });
     driver.follow();
     driver.connect(3);
-    assert.deepEqual(driver.receive(leaderInfo(3)), ['send 5: ACKEPOCH current epoch -1, last 1.2']);
+    assert.deepEqual(driver.receive(leaderInfo(3)), [
+      'send 5: ACKEPOCH current epoch -1, last 1.2',
+    ]);
   });
 
   it('does not log a proposal twice', () => {

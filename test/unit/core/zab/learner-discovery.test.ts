@@ -42,7 +42,10 @@ describe('the dial', () => {
       assert.deepEqual(driver.after(99), []);
       assert.deepEqual(driver.after(1), [`dial 2, attempt ${attempt + 1}`]);
     }
-    assert.deepEqual(driver.step({ type: 'dialFailed', attempt: 5, reason: 'refused' }), startsElection(2));
+    assert.deepEqual(
+      driver.step({ type: 'dialFailed', attempt: 5, reason: 'refused' }),
+      startsElection(2),
+    );
   });
 
   it('counts as failed if the link closes before LEADERINFO', () => {
@@ -112,13 +115,17 @@ describe('LEADERINFO', () => {
 
   it('of a newer epoch is promised, and ACKEPOCH waits until the promise is durable', () => {
     const driver = connected();
-    assert.deepEqual(driver.receive(leaderInfo(2)), ['append #1: promise 2 (known committed: 1.4)']);
+    assert.deepEqual(driver.receive(leaderInfo(2)), [
+      'append #1: promise 2 (known committed: 1.4)',
+    ]);
     assert.deepEqual(driver.durable(), ['send 5: ACKEPOCH current epoch 1, last 1.6']);
   });
 
   it('of an already promised epoch is answered with epoch -1', () => {
     const driver = connected({ acceptedEpoch: 2 });
-    assert.deepEqual(driver.receive(leaderInfo(2)), ['send 5: ACKEPOCH current epoch -1, last 1.6']);
+    assert.deepEqual(driver.receive(leaderInfo(2)), [
+      'send 5: ACKEPOCH current epoch -1, last 1.6',
+    ]);
   });
 
   it('of an older epoch closes the link', () => {
@@ -132,7 +139,10 @@ describe('LEADERINFO', () => {
   it('closes the link if it arrives twice', () => {
     const driver = connected();
     driver.receive(leaderInfo(2));
-    assert.deepEqual(driver.receive(leaderInfo(3)), ['close 5: unexpected LEADERINFO', ...startsElection(2)]);
+    assert.deepEqual(driver.receive(leaderInfo(3)), [
+      'close 5: unexpected LEADERINFO',
+      ...startsElection(2),
+    ]);
   });
 
   it('leads to a promise that holds even if the leader fails before it is durable', () => {
@@ -155,7 +165,10 @@ describe('an unexpected message closes the link', () => {
       driver.follow();
       driver.connect();
       const [type] = text.split(' ');
-      assert.deepEqual(driver.receive(leaderMessage(text)), [`close 5: unexpected ${type}`, ...startsElection(2)]);
+      assert.deepEqual(driver.receive(leaderMessage(text)), [
+        `close 5: unexpected ${type}`,
+        ...startsElection(2),
+      ]);
     });
   }
 

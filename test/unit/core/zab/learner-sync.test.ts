@@ -6,8 +6,8 @@ import {
   type DriverOptions,
   LearnerDriver,
   leaderInfo,
-  newLeader,
   leaderMessage,
+  newLeader,
 } from '../../../helpers/zab/zab-driver.ts';
 import { parseZxid, zxidText } from '../../../helpers/zab/zab-text.ts';
 
@@ -56,7 +56,12 @@ describe('DIFF', () => {
 
   it('with uncommitted proposals: each is logged after the epoch and acknowledged', () => {
     const driver = promised();
-    driver.receive(leaderMessage('DIFF 1.6'), leaderMessage('PROPOSAL 1.7'), leaderMessage('COMMIT 1.7'), leaderMessage('PROPOSAL 1.8'));
+    driver.receive(
+      leaderMessage('DIFF 1.6'),
+      leaderMessage('PROPOSAL 1.7'),
+      leaderMessage('COMMIT 1.7'),
+      leaderMessage('PROPOSAL 1.8'),
+    );
     assert.deepEqual(driver.receive(newLeader(2)), [
       'append #2: 1.7, epoch 2 from 1.7 (known committed: 1.4)',
       'append #3: 1.8 (known committed: 1.4)',
@@ -79,7 +84,12 @@ describe('DIFF', () => {
 
   it('for an observer: only NEWLEADER is acknowledged', () => {
     const driver = promised({ sid: 4, observers: 1 });
-    driver.receive(leaderMessage('DIFF 1.6'), leaderMessage('PROPOSAL 1.7'), leaderMessage('COMMIT 1.7'), leaderMessage('PROPOSAL 1.8'));
+    driver.receive(
+      leaderMessage('DIFF 1.6'),
+      leaderMessage('PROPOSAL 1.7'),
+      leaderMessage('COMMIT 1.7'),
+      leaderMessage('PROPOSAL 1.8'),
+    );
     driver.receive(newLeader(2));
     assert.deepEqual([...driver.durable(2), ...driver.durable(3)], acked);
     const role = 'role: observing, leader 2, epoch 2';
@@ -90,7 +100,11 @@ describe('DIFF', () => {
 describe('TRUNC', () => {
   it('logs the truncation, the history and the epoch in one append', () => {
     const driver = promised();
-    driver.receive(leaderMessage('TRUNC 1.5'), leaderMessage('PROPOSAL 2.1'), leaderMessage('COMMIT 2.1'));
+    driver.receive(
+      leaderMessage('TRUNC 1.5'),
+      leaderMessage('PROPOSAL 2.1'),
+      leaderMessage('COMMIT 2.1'),
+    );
     assert.deepEqual(driver.receive(newLeader(2)), [
       'append #2: truncate to 1.5, 2.1, epoch 2 from 2.1 (known committed: 1.4)',
     ]);
@@ -160,7 +174,9 @@ describe('a difference that does not apply', () => {
     ]);
     assert.deepEqual(driver.after(100), ['dial 2, attempt 2']);
     assert.deepEqual(driver.connect(2), ['send 5: FOLLOWERINFO sid 1, accepted epoch 2']);
-    assert.deepEqual(driver.receive(leaderInfo(2)), ['send 5: ACKEPOCH current epoch -1, last none']);
+    assert.deepEqual(driver.receive(leaderInfo(2)), [
+      'send 5: ACKEPOCH current epoch -1, last none',
+    ]);
     assert.deepEqual(driver.receive(leaderMessage('SNAP 1.4'), newLeader(2)), [
       'install #2: 1.4 [tree 1.4] + [] as snapshot 1.4',
     ]);
@@ -169,7 +185,10 @@ describe('a difference that does not apply', () => {
   it('includes a DIFF that lacks the transaction that it names', () => {
     for (const entries of [[], ['1.7'], ['2.1']]) {
       const driver = promised();
-      driver.receive(leaderMessage('DIFF 1.8'), ...entries.map((zxid) => leaderMessage(`PROPOSAL ${zxid}`)));
+      driver.receive(
+        leaderMessage('DIFF 1.8'),
+        ...entries.map((zxid) => leaderMessage(`PROPOSAL ${zxid}`)),
+      );
       const last = entries[0] ?? '1.6';
       assert.deepEqual(driver.receive(newLeader(2)), [
         `close 5: DIFF to 0x100000008 leaves this history at ${formatZxid(parseZxid(last))}`,
@@ -242,7 +261,12 @@ describe('a difference that does not apply', () => {
 describe('SNAP', () => {
   /** SNAP 2.3, then 2.4 committed and 2.5 not. */
   function received(driver: LearnerDriver): string[] {
-    driver.receive(leaderMessage('SNAP 2.3'), leaderMessage('PROPOSAL 2.4'), leaderMessage('COMMIT 2.4'), leaderMessage('PROPOSAL 2.5'));
+    driver.receive(
+      leaderMessage('SNAP 2.3'),
+      leaderMessage('PROPOSAL 2.4'),
+      leaderMessage('COMMIT 2.4'),
+      leaderMessage('PROPOSAL 2.5'),
+    );
     return driver.receive(newLeader(2));
   }
 
@@ -272,7 +296,12 @@ describe('SNAP', () => {
 
   it('may be followed by transactions that it already contains', () => {
     const driver = promised();
-    driver.receive(leaderMessage('SNAP 2.3'), leaderMessage('PROPOSAL 2.3'), leaderMessage('COMMIT 2.3'), leaderMessage('PROPOSAL 2.4'));
+    driver.receive(
+      leaderMessage('SNAP 2.3'),
+      leaderMessage('PROPOSAL 2.3'),
+      leaderMessage('COMMIT 2.3'),
+      leaderMessage('PROPOSAL 2.4'),
+    );
     assert.deepEqual(driver.receive(newLeader(2)), [
       'install #2: 2.3 [tree 2.3] + [] as snapshot 2.3',
     ]);
@@ -281,7 +310,11 @@ describe('SNAP', () => {
   it('accepts proposals and commits while it is written', () => {
     const driver = promised();
     received(driver);
-    assert.deepEqual(driver.receive(leaderMessage('COMMIT 2.5')), [], 'the snapshot contents are fixed');
+    assert.deepEqual(
+      driver.receive(leaderMessage('COMMIT 2.5')),
+      [],
+      'the snapshot contents are fixed',
+    );
     assert.deepEqual(driver.receive(leaderMessage('PROPOSAL 2.6')), []);
     assert.deepEqual(driver.step({ type: 'snapshotInstalled', token: 2 }), [
       'adopt #2: snapshot 2.4',
@@ -306,7 +339,11 @@ describe('SNAP', () => {
 
   it('that lacks locally committed transactions halts the peer', () => {
     const driver = promised();
-    driver.receive(leaderMessage('SNAP 1.2'), leaderMessage('PROPOSAL 1.3'), leaderMessage('COMMIT 1.3'));
+    driver.receive(
+      leaderMessage('SNAP 1.2'),
+      leaderMessage('PROPOSAL 1.3'),
+      leaderMessage('COMMIT 1.3'),
+    );
     assert.deepEqual(driver.receive(newLeader(2)), [
       'HALT lostWrites: this server holds acknowledged writes that its ensemble has lost',
     ]);
@@ -323,7 +360,9 @@ describe('between NEWLEADER and UPTODATE', () => {
 
   it('a proposal is logged, and acknowledged after NEWLEADER (ZOOKEEPER-4685)', () => {
     const driver = logging();
-    assert.deepEqual(driver.receive(leaderMessage('PROPOSAL 2.1')), ['append #3: 2.1 (known committed: 1.4)']);
+    assert.deepEqual(driver.receive(leaderMessage('PROPOSAL 2.1')), [
+      'append #3: 2.1 (known committed: 1.4)',
+    ]);
     assert.deepEqual(driver.durable(2), acked);
     assert.deepEqual(driver.durable(3), ['send 5: ACK 2.1']);
   });

@@ -150,7 +150,8 @@ function runScenario(ensemble: Ensemble): void {
 
 describe('voter lists', () => {
   test('boards that return with an old list never form a second ensemble', () => {
-    for (let seed = FIRST; seed < FIRST + SEEDS; seed += 1) runScenario(new Ensemble(seed, [1, 2, 3]));
+    for (let seed = FIRST; seed < FIRST + SEEDS; seed += 1)
+      runScenario(new Ensemble(seed, [1, 2, 3]));
   });
 
   test('that also holds with a server that does not remember lists', () => {

@@ -5,8 +5,8 @@ import { PeerState } from '../../../../node/core/zab/election/vote.ts';
 import {
   type DriverOptions,
   LearnerDriver,
-  PeerDriver,
   leaderMessage,
+  PeerDriver,
 } from '../../../helpers/zab/zab-driver.ts';
 
 const STALL = { stallLimitMs: 300 };

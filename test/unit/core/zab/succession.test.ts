@@ -3,7 +3,12 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { PeerState } from '../../../../node/core/zab/election/vote.ts';
 import type { ZabMessage } from '../../../../node/core/zab/messages.ts';
-import { LearnerDriver, leaderInfo, newLeader, leaderMessage } from '../../../helpers/zab/zab-driver.ts';
+import {
+  LearnerDriver,
+  leaderInfo,
+  leaderMessage,
+  newLeader,
+} from '../../../helpers/zab/zab-driver.ts';
 import { parseZxid } from '../../../helpers/zab/zab-text.ts';
 
 describe('during a leadership transfer, a follower', () => {
@@ -66,7 +71,12 @@ describe('during a leadership transfer, a follower', () => {
       'send 5: ACK 3.0',
     ]);
     // The successor received SUCCEED first.
-    const early = [leaderInfo(3), leaderMessage('DIFF 1.6'), newLeader(3), leaderMessage('PROPOSAL 3.1')];
+    const early = [
+      leaderInfo(3),
+      leaderMessage('DIFF 1.6'),
+      newLeader(3),
+      leaderMessage('PROPOSAL 3.1'),
+    ];
     for (const message of early) assert.deepEqual(driver.message(6, message), []);
     assert.deepEqual(driver.receive(succeed('1.6')), [
       'close 5: leader 2 transferred leadership',

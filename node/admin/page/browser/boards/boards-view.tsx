@@ -1,13 +1,13 @@
 /** The ensemble's health summary, then a card for each board, least healthy first. */
 import type { VNode } from 'preact';
+import { durationText } from '../../../../core/boards/board-format.ts';
 import type { BoardRole, BoardView } from '../../../../core/boards/board-report.ts';
-import { durationText } from '../../../../core/boards/board-words.ts';
 import { printable } from '../../../../core/printable.ts';
-import type { BoardsResponse } from '../../answers.ts';
+import type { BoardsResponse } from '../../api-types.ts';
 import { boards, outage } from '../live.ts';
+import { cardText, counted, sentence } from '../parts/format.ts';
 import { Ago } from '../parts/time.tsx';
-import { cardText, counted, sentence } from '../parts/words.ts';
-import { stateOf, TONES, ensembleHealth } from './verdict.ts';
+import { ensembleHealth, stateOf, TONES } from './health.ts';
 
 const ROLES: Readonly<Record<BoardRole, string>> = {
   leading: 'Leader',

@@ -3,13 +3,13 @@ import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import { printable } from '../../../../core/printable.ts';
 import { parentOf } from '../../../../core/tree/path.ts';
-import type { SubtreeCount } from '../../answers.ts';
+import type { SubtreeCount } from '../../api-types.ts';
 import { refresh, remove } from '../api.ts';
-import { Loaded, useFetch } from '../parts/answer.tsx';
 import { Form, finish } from '../parts/dialog.tsx';
+import { Loaded, useFetch } from '../parts/fetch.tsx';
 import { Field } from '../parts/fields.tsx';
+import { counted } from '../parts/format.ts';
 import { PathList } from '../parts/path-list.tsx';
-import { counted } from '../parts/words.ts';
 import { linkTo } from '../route.ts';
 
 export function DeleteSubtree({ path }: { readonly path: string }): VNode {

@@ -2,12 +2,12 @@
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import { Perms } from '../../../../core/tree/acl/acl.ts';
-import type { AclEntry, ZnodeResponse } from '../../answers.ts';
+import type { AclEntry, ZnodeResponse } from '../../api-types.ts';
 import { me, put } from '../api.ts';
-import { PERMISSIONS, identityText } from '../data/acl-words.ts';
-import { Diff } from '../data/difference.tsx';
-import { Loaded, useFetch } from '../parts/answer.tsx';
+import { identityText, PERMISSIONS } from '../data/acl-format.ts';
+import { Diff } from '../data/diff.tsx';
 import { Form, finish } from '../parts/dialog.tsx';
+import { Loaded, useFetch } from '../parts/fetch.tsx';
 import { Field } from '../parts/fields.tsx';
 
 export function EditAcl({ path }: { readonly path: string }): VNode {

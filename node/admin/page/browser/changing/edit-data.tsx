@@ -4,19 +4,19 @@
  */
 import type { VNode } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
-import { jsonSyntaxError } from '../../../../http/json-mistake.ts';
-import type { Content, ZnodeResponse } from '../../answers.ts';
+import { jsonSyntaxError } from '../../../../http/json-syntax-error.ts';
+import type { Content, ZnodeResponse } from '../../api-types.ts';
 import { textOf } from '../../content.ts';
 import { WEB_UI_LIMITS } from '../../limits.ts';
 import { ApiError, get, put } from '../api.ts';
-import { readAll, type Bytes, base64Of, gzip, utf8Of } from '../data/bytes.ts';
-import { Diff } from '../data/difference.tsx';
-import { hexOf, indentedJson, parseHex } from '../data/forms.ts';
+import { type Bytes, base64Of, gzip, readAll, utf8Of } from '../data/bytes.ts';
+import { hexOf, indentedJson, parseHex } from '../data/data-format.ts';
+import { Diff } from '../data/diff.tsx';
 import { type Unpacked, useUnpacked } from '../data/unpacked.ts';
-import { Loaded, useFetch } from '../parts/answer.tsx';
 import { Form, finish } from '../parts/dialog.tsx';
+import { Loaded, useFetch } from '../parts/fetch.tsx';
 import { FileField, TextField } from '../parts/fields.tsx';
-import { sizeText } from '../parts/words.ts';
+import { sizeText } from '../parts/format.ts';
 
 export function EditData({ path }: { readonly path: string }): VNode {
   const answer = useFetch<ZnodeResponse>('znode', { path });

@@ -3,16 +3,16 @@ import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import { printable } from '../../../../core/printable.ts';
 import { nameOf } from '../../../../core/tree/path.ts';
-import { jsonSyntaxError } from '../../../../http/json-mistake.ts';
-import type { Export, ImportPlan } from '../../answers.ts';
+import { jsonSyntaxError } from '../../../../http/json-syntax-error.ts';
+import type { Export, ImportPlan } from '../../api-types.ts';
 import { WEB_UI_LIMITS } from '../../limits.ts';
 import { put } from '../api.ts';
 import { download } from '../data/bytes.ts';
-import { Loaded, useFetch } from '../parts/answer.tsx';
 import { closeDialog, Form, finish } from '../parts/dialog.tsx';
+import { Loaded, useFetch } from '../parts/fetch.tsx';
 import { FileField } from '../parts/fields.tsx';
+import { counted, sizeText } from '../parts/format.ts';
 import { PathList } from '../parts/path-list.tsx';
-import { counted, sizeText } from '../parts/words.ts';
 
 export function ExportSubtree({ path }: { readonly path: string }): VNode {
   const answer = useFetch<Export>('subtree', { path });

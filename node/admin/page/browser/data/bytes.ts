@@ -1,5 +1,5 @@
 /** Converts znode data between API JSON, bytes, gzip and files. */
-import type { Content } from '../../answers.ts';
+import type { Content } from '../../api-types.ts';
 
 export type Bytes = Uint8Array<ArrayBuffer>;
 

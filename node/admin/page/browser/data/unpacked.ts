@@ -1,6 +1,6 @@
 /** Decompresses gzipped znode data for display. */
 import { useEffect, useMemo, useState } from 'preact/hooks';
-import type { Content } from '../../answers.ts';
+import type { Content } from '../../api-types.ts';
 import { type Bytes, bytesOf, gunzip, isGzip } from './bytes.ts';
 
 export interface Unpacked {

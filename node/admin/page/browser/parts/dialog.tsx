@@ -7,7 +7,7 @@ import type { ComponentChildren, VNode } from 'preact';
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { printable } from '../../../../core/printable.ts';
 import { refresh } from '../api.ts';
-import { Problem } from './answer.tsx';
+import { Problem } from './fetch.tsx';
 
 interface Entry {
   readonly title: string;

@@ -1,6 +1,6 @@
 /** Relative times, based on the server's clock: an offline board's date can be far off. */
 import type { VNode } from 'preact';
-import { durationText } from '../../../../core/boards/board-words.ts';
+import { durationText } from '../../../../core/boards/board-format.ts';
 import { boards } from '../live.ts';
 
 export function Ago({ timeMs }: { readonly timeMs: number }): VNode {

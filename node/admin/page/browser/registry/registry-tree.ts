@@ -1,6 +1,6 @@
 /** The browser's copy of the service registry, updated from its event stream. */
 import { nameOf, parentOf } from '../../../../core/tree/path.ts';
-import type { Instance, RegistryChange, RegistryElement } from '../../../../isos/answers.ts';
+import type { Instance, RegistryChange, RegistryElement } from '../../../../isos/api-types.ts';
 
 /** A system, a CES, a service or an instance. */
 export interface Entry {

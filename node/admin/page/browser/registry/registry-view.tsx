@@ -5,7 +5,7 @@ import { printable } from '../../../../core/printable.ts';
 import { nameOf } from '../../../../core/tree/path.ts';
 import { WEB_UI_LIMITS } from '../../limits.ts';
 import { VERBATIM } from '../parts/fields.tsx';
-import { counted, sentence } from '../parts/words.ts';
+import { counted, sentence } from '../parts/format.ts';
 import { linkTo } from '../route.ts';
 import { subscribe } from '../stream.ts';
 import { type Branch, type Entry, RegistryTree } from './registry-tree.ts';

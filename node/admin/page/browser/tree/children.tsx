@@ -2,11 +2,11 @@
 import type { VNode } from 'preact';
 import { Perms } from '../../../../core/tree/acl/acl.ts';
 import { nameOf } from '../../../../core/tree/path.ts';
-import type { Children, ZnodeResponse } from '../../answers.ts';
+import type { Children, ZnodeResponse } from '../../api-types.ts';
 import { AddChild } from '../changing/add-child.tsx';
-import { type FetchResult, Loaded } from '../parts/answer.tsx';
+import { type FetchResult, Loaded } from '../parts/fetch.tsx';
+import { counted } from '../parts/format.ts';
 import { ChangeButton } from '../parts/login.tsx';
-import { counted } from '../parts/words.ts';
 import { ZnodeRows } from './rows.tsx';
 
 interface Props {

@@ -4,14 +4,14 @@ import { useMemo, useState } from 'preact/hooks';
 import { printableLines } from '../../../../core/printable.ts';
 import { Perms } from '../../../../core/tree/acl/acl.ts';
 import { nameOf } from '../../../../core/tree/path.ts';
-import type { ZnodeResponse } from '../../answers.ts';
+import type { ZnodeResponse } from '../../api-types.ts';
 import { textOf } from '../../content.ts';
 import { EditData } from '../changing/edit-data.tsx';
 import { type Bytes, download } from '../data/bytes.ts';
-import { hexDump, indentedJson } from '../data/forms.ts';
+import { hexDump, indentedJson } from '../data/data-format.ts';
 import { type Unpacked, useUnpacked } from '../data/unpacked.ts';
+import { sizeText } from '../parts/format.ts';
 import { ChangeButton } from '../parts/login.tsx';
-import { sizeText } from '../parts/words.ts';
 
 /** Larger text takes seconds to render on a phone. */
 const SHOWN_CHARS_MAX = 200_000;

@@ -1,13 +1,13 @@
 /** The ACL card and the details card of a znode, with the subtree actions. */
 import type { VNode } from 'preact';
-import { durationText } from '../../../../core/boards/board-words.ts';
+import { durationText } from '../../../../core/boards/board-format.ts';
 import { Perms } from '../../../../core/tree/acl/acl.ts';
-import type { ZnodeResponse } from '../../answers.ts';
+import type { ZnodeResponse } from '../../api-types.ts';
 import { me } from '../api.ts';
 import { DeleteSubtree } from '../changing/delete.tsx';
 import { EditAcl } from '../changing/edit-acl.tsx';
 import { ExportSubtree, ImportSubtree } from '../changing/transfer.tsx';
-import { permsText, identityText } from '../data/acl-words.ts';
+import { identityText, permsText } from '../data/acl-format.ts';
 import { openDialog } from '../parts/dialog.tsx';
 import { ChangeButton } from '../parts/login.tsx';
 import { Timestamp } from '../parts/time.tsx';

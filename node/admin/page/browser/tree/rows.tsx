@@ -1,10 +1,10 @@
 /** A list of znode links. A dot marks those whose subtree has changed. */
 import type { VNode } from 'preact';
 import { printable } from '../../../../core/printable.ts';
-import type { Row } from '../../answers.ts';
+import type { Row } from '../../api-types.ts';
 import { changedPaths } from '../live.ts';
+import { counted, sizeText } from '../parts/format.ts';
 import { RowList } from '../parts/row-list.tsx';
-import { counted, sizeText } from '../parts/words.ts';
 import { linkTo } from '../route.ts';
 
 interface Props {

@@ -3,11 +3,11 @@ import type { VNode } from 'preact';
 import { useLayoutEffect, useState } from 'preact/hooks';
 import { printable } from '../../../../core/printable.ts';
 import { validatePath } from '../../../../core/tree/path.ts';
-import type { Rows } from '../../answers.ts';
-import { Loaded, useFetch } from '../parts/answer.tsx';
+import type { Rows } from '../../api-types.ts';
+import { Loaded, useFetch } from '../parts/fetch.tsx';
 import { VERBATIM } from '../parts/fields.tsx';
+import { counted } from '../parts/format.ts';
 import { StaleTreeWarning } from '../parts/freshness.tsx';
-import { counted } from '../parts/words.ts';
 import { linkTo } from '../route.ts';
 import { ZnodeRows } from './rows.tsx';
 

@@ -1,0 +1,39 @@
+/** The interface of host agent components, and the context that they receive. */
+import type { PeerConfig } from '../../node/config/peer-config.ts';
+import type { Clock } from '../../node/core/clock.ts';
+import type { Log } from '../../node/core/log-sink.ts';
+import type {
+  FactsMessage,
+  PeerStateMessage,
+  ReadingsMessage,
+} from '../../node/net/local/host-messages.ts';
+
+/** The local server, however it was started. */
+export interface LocalServer {
+  /** Its latest status message; null before the first one. */
+  readonly word: PeerStateMessage | null;
+  /** If the server is unreachable, the message is sent when the link is up again. */
+  send(word: ReadingsMessage | FactsMessage): void;
+  /** This board is about to lose power: the server sends its dying gasp and halts. */
+  powerFails(reason: string): void;
+  /** Stops the server gracefully (a leader transfers leadership first), without a restart. */
+  stop(): Promise<void>;
+  /** Undoes `stop`. Returns false if the server must be restarted externally. */
+  restart(): boolean;
+}
+
+export interface HostContext {
+  readonly config: PeerConfig;
+  readonly clock: Clock;
+  readonly log: Log;
+  /** Authenticates commands between host agents; undefined without `picket.cluster.keyFile`. */
+  readonly clusterKey: Uint8Array | undefined;
+  readonly peer: LocalServer;
+}
+
+/** A component runs from `start` to `stop`. The host agent continues if one fails to start. */
+export interface HostComponent {
+  /** Rejects with a user-facing error. */
+  start(): Promise<void>;
+  stop(): Promise<void>;
+}

@@ -1,0 +1,62 @@
+/**
+ * Decides whether the local server hangs and must be killed. The caller supplies all observations
+ * with their timestamps.
+ *
+ * It must never condemn a working server. A server that is starting, recovering, electing a leader
+ * or waiting for its board to recover is exempt, and a busy one gets a generous timeout.
+ */
+
+/** The required polling interval. */
+export const HANG_POLL_MS = 80;
+/** A longer gap between polls means that the host agent itself was stalled. */
+const STALL_MS = 200;
+/** Many times the estimated duration of a multi with 10,000 requests on a slow board. */
+const HANG_TIMEOUT_MS = 10_000;
+
+/** The state of a process in `/proc/PID/stat`. */
+const STOPPED = 'T';
+/** Waiting for disk I/O, or stopped by a debugger. */
+const EXEMPT_STATES: ReadonlySet<string> = new Set(['D', 't']);
+
+export class HangDetector {
+  private polledAtMs = Number.NEGATIVE_INFINITY;
+  private wasStopped = false;
+  /** When the oldest unanswered ping was sent. */
+  private unansweredMs: number | null = null;
+  /** The server last reported that it has a leader or is the leader. */
+  private hasJoined = false;
+
+  /** Records that a ping was sent. */
+  pingSent(nowMs: number): void {
+    if (this.hasJoined) this.unansweredMs ??= nowMs;
+  }
+
+  /** Records a message from the server, and whether the server has a leader. */
+  messageReceived(hasLeader: boolean): void {
+    this.hasJoined = hasLeader;
+    this.unansweredMs = null;
+  }
+
+  /** Suspends the timeout until the next message. Call on shutdown or when the link closes. */
+  suspend(): void {
+    this.messageReceived(false);
+  }
+
+  /**
+   * Call every HANG_POLL_MS with the process state. Returns the reason to kill the server, or null.
+   */
+  poll(nowMs: number, state: string): string | null {
+    const wasStalled = nowMs - this.polledAtMs > STALL_MS;
+    this.polledAtMs = nowMs;
+    // The same stall may have affected the server, and its responses may still be unread.
+    const isStoppedAgain = this.wasStopped && !wasStalled;
+    this.wasStopped = state === STOPPED;
+    if (this.wasStopped && isStoppedAgain) return 'its process is stopped';
+    if (this.unansweredMs === null) return null;
+    if (wasStalled || EXEMPT_STATES.has(state)) this.unansweredMs = nowMs;
+    const silentMs = nowMs - this.unansweredMs;
+    return silentMs < HANG_TIMEOUT_MS
+      ? null
+      : `it has not responded for ${HANG_TIMEOUT_MS / 1000} s`;
+  }
+}

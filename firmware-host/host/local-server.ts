@@ -1,0 +1,201 @@
+/**
+ * The host agent's handle on the local server. It watches the process, pings it every second, sends
+ * it sensor readings, and kills it if it hangs. The dying gasp for a killed server is sent only
+ * after the process has exited.
+ */
+import type { Cancel, Clock } from '../../node/core/clock.ts';
+import type { Log } from '../../node/core/log-sink.ts';
+import type {
+  FactsMessage,
+  FromPeer,
+  PeerStateMessage,
+  ReadingsMessage,
+} from '../../node/net/local/host-messages.ts';
+import type { Announcer } from './announcer.ts';
+import type { LocalServer } from './component.ts';
+import { HANG_POLL_MS, HangDetector } from './hang-detector.ts';
+import { PeerLink } from './peer-link.ts';
+import type { WatchedProcess } from './watched-process.ts';
+
+export interface ManagedServerOptions {
+  /** The server's dataDir. */
+  readonly directory: string;
+  readonly clock: Clock;
+  readonly log: Log;
+  readonly announcer: Pick<Announcer, 'recordIncarnations' | 'processDied'>;
+  /** Returns the holder of the directory lock, or null if it is not visible. May block briefly. */
+  readonly findOwner: () => WatchedProcess | null;
+  readonly onExit: (process: WatchedProcess) => void;
+  /** The server is being stopped and must not be restarted. */
+  readonly onStop: () => void;
+  /** Allows restarts again. Returns false if this host agent does not start the server. */
+  readonly onRestart: () => boolean;
+}
+
+const PING_INTERVAL_MS = 1000;
+/** After a kill, poll rapidly for the exit, but only for a limited time. */
+const EXIT_POLL_MS = 1;
+const EXIT_WAIT_MS_MAX = 1000;
+/** The server's own shutdown timeout is ten seconds. */
+const STOP_MS_MAX = 15_000;
+
+export class ManagedServer implements LocalServer {
+  word: PeerStateMessage | null = null;
+  private readonly options: ManagedServerOptions;
+  private readonly link: PeerLink;
+  private process: WatchedProcess | null = null;
+  private hangDetector = new HangDetector();
+  /** Whether the watched process is at the other end of the link; null while there is no link. */
+  private isLinked: boolean | null = null;
+  /** Until its first message, the process may be starting, or may not be a server at all. */
+  private hasReported = false;
+  private isStopping = false;
+  private killed: { readonly reason: string; readonly atMs: number } | null = null;
+  private nextPingMs = 0;
+  private cancel: Cancel = () => undefined;
+  private readonly exitWaiters = new Set<() => void>();
+
+  constructor(options: ManagedServerOptions) {
+    this.options = options;
+    this.link = new PeerLink({
+      directory: options.directory,
+      timers: options.clock,
+      log: options.log,
+      onMessage: (word) => this.handleMessage(word),
+      onClose: () => {
+        this.isLinked = null;
+        this.hangDetector.suspend();
+      },
+    });
+  }
+
+  start(): void {
+    this.link.start();
+    this.poll();
+  }
+
+  close(): void {
+    this.cancel();
+    this.link.close();
+    this.process?.release();
+  }
+
+  /** Watches a process that is, or is about to become, the server. */
+  watch(process: WatchedProcess): void {
+    if (process.name === this.process?.name) return process.release();
+    // The host agent may have been stalled while one server exited and the next one started.
+    if (this.process?.state() === null) this.handleExit(this.process);
+    this.process?.release();
+    this.process = process;
+    this.hangDetector = new HangDetector();
+    this.hasReported = false;
+    this.isStopping = false;
+    this.killed = null;
+  }
+
+  send(word: ReadingsMessage | FactsMessage): void {
+    this.link.send(word);
+  }
+
+  powerFails(reason: string): void {
+    if (this.process === null) return;
+    this.signal('SIGPWR');
+    this.options.log.error(`notified the server of a power failure: ${reason}`);
+  }
+
+  async stop(): Promise<void> {
+    this.options.onStop();
+    if (this.process === null) return;
+    this.isStopping = true;
+    this.hangDetector.suspend();
+    const exited = new Promise<void>((resolve) => this.exitWaiters.add(resolve));
+    this.signal('SIGTERM');
+    const cancel = this.options.clock.after(STOP_MS_MAX, () => {
+      this.kill(`it did not stop within ${STOP_MS_MAX / 1000} s`);
+    });
+    await exited;
+    cancel();
+  }
+
+  restart(): boolean {
+    return this.options.onRestart();
+  }
+
+  private handleMessage(word: FromPeer): void {
+    this.isLinked ??= this.identify();
+    if (word.type === 'peer') this.word = word;
+    if (!this.isLinked || this.process === null || this.word === null) return;
+    if (word.type === 'peer') this.options.announcer.recordIncarnations(this.process.name, word);
+    if (!this.isStopping) this.hangDetector.messageReceived(this.word.leaderSid !== null);
+  }
+
+  /**
+   * Finds the process at the other end of the link. A self-reported pid would not work: if the
+   * server runs in a container, that pid belongs to another process in this namespace.
+   */
+  private identify(): boolean {
+    const owner = this.options.findOwner();
+    if (owner === null) {
+      this.options.log.warn(
+        'the local server is reachable, but its process is not visible to the host agent',
+      );
+      return false;
+    }
+    this.watch(owner);
+    this.hasReported = true;
+    return true;
+  }
+
+  private poll(): void {
+    const { clock } = this.options;
+    const nowMs = clock.nowMs();
+    if (this.process !== null) this.checkProcess(this.process, nowMs);
+    if (nowMs >= this.nextPingMs) {
+      this.nextPingMs = nowMs + PING_INTERVAL_MS;
+      if (this.link.ping()) this.hangDetector.pingSent(nowMs);
+    }
+    const isExiting = this.killed !== null && nowMs - this.killed.atMs < EXIT_WAIT_MS_MAX;
+    this.cancel = clock.after(isExiting ? EXIT_POLL_MS : HANG_POLL_MS, () => this.poll());
+  }
+
+  private checkProcess(process: WatchedProcess, nowMs: number): void {
+    const state = process.state();
+    if (state === null) return this.handleExit(process);
+    if (this.killed !== null || !this.hasReported) return;
+    const reason = this.hangDetector.poll(nowMs, state);
+    if (reason !== null) this.kill(reason);
+  }
+
+  private kill(reason: string): void {
+    if (this.process === null || this.killed !== null) return;
+    this.killed = { reason, atMs: this.options.clock.nowMs() };
+    this.signal('SIGKILL');
+  }
+
+  private handleExit(process: WatchedProcess): void {
+    const { announcer, clock, log, onExit } = this.options;
+    const { killed } = this;
+    this.process = null;
+    this.killed = null;
+    if (killed !== null) {
+      announcer.processDied(process.name, killed.reason);
+      clock.afterIteration(() =>
+        log.error(`killed the server: ${killed.reason}`, { pid: process.pid }),
+      );
+    }
+    for (const resolve of this.exitWaiters) resolve();
+    this.exitWaiters.clear();
+    onExit(process);
+  }
+
+  private signal(signal: NodeJS.Signals): void {
+    try {
+      this.process?.signal(signal);
+    } catch (error) {
+      const { log } = this.options;
+      log.error(
+        `the host agent cannot signal the server: run both as the same user (${String(error)})`,
+      );
+    }
+  }
+}

@@ -1,0 +1,173 @@
+/**
+ * The TCP port for commands from other host agents, open only on boards with a cluster key. An
+ * unauthenticated connection receives a 32-byte challenge and has two seconds to answer. If there
+ * are too many of them, the oldest is closed.
+ */
+import net from 'node:net';
+import type { Timers } from '../../../node/core/clock.ts';
+import type { Log } from '../../../node/core/log-sink.ts';
+import { Listener, type ListenPolicy } from '../../../node/net/listener.ts';
+import { LogBurst } from '../../../node/net/log-burst.ts';
+import {
+  COMMAND_BYTES_MAX,
+  FrameCutter,
+  newChallenge,
+  signResponse,
+  verifyCommand,
+} from './authentication.ts';
+import {
+  HEARTBEAT_MS,
+  outcome,
+  type PowerCommand,
+  type PowerMessage,
+  type PowerOutcome,
+  progressMessage,
+  type ReportProgress,
+} from './protocol.ts';
+
+export interface AgentPortOptions {
+  readonly sid: number;
+  readonly key: Uint8Array;
+  /** Empty means all addresses. */
+  readonly listenHost: string;
+  readonly listenPort: number;
+  readonly listenPolicy?: ListenPolicy;
+  readonly timers: Timers;
+  readonly log: Log;
+  readonly execute: (order: PowerCommand, say: ReportProgress) => Promise<PowerOutcome>;
+}
+
+const AUTH_TIMEOUT_MS = 2000;
+const UNAUTHENTICATED_MAX = 16;
+/** Maximum number of concurrent commands. */
+const COMMANDS_MAX = 8;
+/** Number of recent commands whose outcome is kept for a sender that reconnects. */
+const RESUMABLE_MAX = 64;
+
+/** A command with an id, and the connection that receives its responses. */
+interface Resumable {
+  readonly result: Promise<PowerOutcome>;
+  send: (message: PowerMessage) => void;
+  socket: net.Socket;
+}
+
+export class AgentPort {
+  private readonly options: AgentPortOptions;
+  private readonly bursts: LogBurst;
+  private readonly listener: Listener;
+  /** Connections that have not sent a valid command, oldest first. */
+  private readonly unauthenticated = new Set<net.Socket>();
+  private readonly authenticated = new Set<net.Socket>();
+  private readonly resumable = new Map<number, Resumable>();
+
+  constructor(options: AgentPortOptions) {
+    this.options = options;
+    this.bursts = new LogBurst(options.timers);
+    const server = net.createServer((socket) => this.accept(socket));
+    this.listener = new Listener(server, {
+      ...options.listenPolicy,
+      host: options.listenHost,
+      port: options.listenPort,
+      purpose: 'host',
+      setting: `picket.host.port or server.${options.sid}`,
+      log: options.log,
+      timers: options.timers,
+    });
+  }
+
+  /** See `Listener.start`. */
+  start(): Promise<void> {
+    return this.listener.start();
+  }
+
+  async stop(): Promise<void> {
+    for (const socket of [...this.unauthenticated, ...this.authenticated]) socket.destroy();
+    await this.listener.close();
+  }
+
+  private accept(socket: net.Socket): void {
+    const [oldest] = this.unauthenticated;
+    if (this.unauthenticated.size >= UNAUTHENTICATED_MAX) oldest?.destroy();
+    this.unauthenticated.add(socket);
+    const challenge = newChallenge();
+    const cutter = new FrameCutter(COMMAND_BYTES_MAX);
+    const cancel = this.options.timers.after(AUTH_TIMEOUT_MS, () => socket.destroy());
+    socket.on('error', () => undefined);
+    socket.on('close', () => {
+      cancel();
+      this.unauthenticated.delete(socket);
+      this.authenticated.delete(socket);
+    });
+    socket.on('data', (chunk) => {
+      const contents = cutter.cut(chunk);
+      const [content] = contents ?? [];
+      if (contents?.length === 0 && !this.authenticated.has(socket)) return;
+      const { sid, key } = this.options;
+      const opened = content === undefined ? null : verifyCommand(content, sid, challenge, key);
+      // Each connection carries one command.
+      if (opened === null || this.authenticated.has(socket)) return this.refuse(socket);
+      cancel();
+      this.unauthenticated.delete(socket);
+      this.authenticated.add(socket);
+      void this.serve(socket, opened.order, opened.mac);
+    });
+    socket.write(challenge);
+  }
+
+  private refuse(socket: net.Socket): void {
+    const from = socket.remoteAddress ?? 'somebody';
+    socket.destroy();
+    const hidden = this.bursts.open('refused');
+    if (hidden === null) return;
+    const { log } = this.options;
+    log.warn(`${from} sent a command that is not valid under the cluster key`, { hidden });
+  }
+
+  private async serve(socket: net.Socket, order: PowerCommand, mac: Buffer): Promise<void> {
+    const { key, timers } = this.options;
+    let count = 0;
+    const send = (message: PowerMessage): void => {
+      if (!socket.destroyed) socket.write(signResponse(message, count++, mac, key));
+    };
+    let cancel = (): void => undefined;
+    const heartbeat = (): void => {
+      send({ type: 'beat' });
+      cancel = timers.after(HEARTBEAT_MS, heartbeat);
+    };
+    heartbeat();
+    const result = await this.outcomeOf(order, socket, send);
+    cancel();
+    send({ type: 'outcome', outcome: result });
+    // A sender that has lost power never closes its end, and must not keep its slot.
+    socket.destroySoon();
+  }
+
+  private outcomeOf(
+    order: PowerCommand,
+    socket: net.Socket,
+    send: Resumable['send'],
+  ): Promise<PowerOutcome> {
+    const { execute } = this.options;
+    const { id, deed } = order;
+    const earlier = id === undefined ? undefined : this.resumable.get(id);
+    if (earlier !== undefined) {
+      earlier.socket.destroy();
+      Object.assign(earlier, { socket, send });
+      return earlier.result;
+    }
+    if (this.authenticated.size > COMMANDS_MAX) {
+      const text = 'The host agent has too many commands in progress; try again.';
+      return Promise.resolve(outcome('failed', text));
+    }
+    const receiver = { socket, send };
+    const result = execute(order, (text, isProgress) =>
+      receiver.send(progressMessage(text, isProgress)),
+    );
+    if (id !== undefined && deed !== 'busy') {
+      this.resumable.set(id, Object.assign(receiver, { result }));
+      const [oldest = id] = this.resumable.keys();
+      if (this.resumable.size > RESUMABLE_MAX) this.resumable.delete(oldest);
+    }
+    return result;
+  }
+}

@@ -1,0 +1,155 @@
+/**
+ * Authenticated messages between host agents. The receiver first sends a challenge of 32 random
+ * bytes. The command carries an HMAC-SHA256, under the cluster key, of the challenge and the
+ * command. Each response carries an HMAC of the command's HMAC, a sequence number and the response.
+ * Neither a command nor a response can therefore be replayed.
+ *
+ * A frame is a 4-byte length, the 32-byte HMAC, and CBOR. Nothing is decoded until the HMAC is
+ * verified.
+ */
+import { createHmac, randomBytes, timingSafeEqual } from 'node:crypto';
+import { Encoder } from 'cbor-x/encode';
+import type { Fields } from '../../../node/net/local/local-link.ts';
+import {
+  decodePowerCommand,
+  decodePowerMessage,
+  type PowerCommand,
+  type PowerMessage,
+} from './protocol.ts';
+
+export const CHALLENGE_BYTES = 32;
+export const COMMAND_BYTES_MAX = 1024;
+export const RESPONSE_BYTES_MAX = 65_536;
+
+const MAC_BYTES = 32;
+const LENGTH_BYTES = 4;
+const NONCE_BYTES = 16;
+/** The labels distinguish commands from responses, and one protocol version from another. */
+const COMMAND_LABEL = 'picket host order 1\0';
+const RESPONSE_LABEL = 'picket host answer 1\0';
+
+const codec = new Encoder({ useRecords: false, variableMapSize: true, tagUint8Array: false });
+
+export interface SignedCommand {
+  readonly frame: Buffer;
+  /** Identifies this command. The responses are bound to it. */
+  readonly mac: Buffer;
+}
+
+export interface VerifiedCommand {
+  readonly order: PowerCommand;
+  readonly fromSid: number;
+  readonly mac: Buffer;
+}
+
+export function newChallenge(): Buffer {
+  return randomBytes(CHALLENGE_BYTES);
+}
+
+/** `toSid` names the receiver, so the command cannot be redirected to another host agent. */
+export function signCommand(
+  order: PowerCommand,
+  [fromSid, toSid]: readonly [number, number],
+  challenge: Uint8Array,
+  key: Uint8Array,
+): SignedCommand {
+  // Without the nonce, two equal commands for one challenge would have interchangeable responses.
+  const nonce = randomBytes(NONCE_BYTES).toString('base64');
+  const body = codec.encode({ ...order, fromSid, toSid, nonce });
+  const mac = macOf(key, COMMAND_LABEL, challenge, body);
+  return { frame: frameOf(mac, body), mac };
+}
+
+/** Returns null unless a holder of the key sent the command to `ownSid` for this challenge. */
+export function verifyCommand(
+  content: Buffer,
+  ownSid: number,
+  challenge: Uint8Array,
+  key: Uint8Array,
+): VerifiedCommand | null {
+  const mac = content.subarray(0, MAC_BYTES);
+  const fields = verifyBody(content, (body) => macOf(key, COMMAND_LABEL, challenge, body));
+  const order = fields === null ? null : decodePowerCommand(fields);
+  const fromSid = fields?.get('fromSid');
+  if (order === null || typeof fromSid !== 'number' || fields?.get('toSid') !== ownSid) return null;
+  return { order, fromSid, mac };
+}
+
+/** `count` is the sequence number of the response, starting at 0. */
+export function signResponse(
+  message: PowerMessage,
+  count: number,
+  order: Uint8Array,
+  key: Uint8Array,
+): Buffer {
+  const body = codec.encode(message);
+  return frameOf(macOf(key, RESPONSE_LABEL, order, countBytes(count), body), body);
+}
+
+/** Returns null unless this is response number `count` to this command. */
+export function verifyResponse(
+  content: Buffer,
+  count: number,
+  order: Uint8Array,
+  key: Uint8Array,
+): PowerMessage | null {
+  const fields = verifyBody(content, (body) =>
+    macOf(key, RESPONSE_LABEL, order, countBytes(count), body),
+  );
+  return fields === null ? null : decodePowerMessage(fields);
+}
+
+/** Splits a stream into frames. */
+export class FrameCutter {
+  private readonly bytesMax: number;
+  private rest: Buffer = Buffer.alloc(0);
+
+  constructor(bytesMax: number) {
+    this.bytesMax = bytesMax;
+  }
+
+  /** Returns the payloads of all complete frames, or null after an oversized frame (fatal). */
+  cut(chunk: Buffer): readonly Buffer[] | null {
+    let bytes = this.rest.length === 0 ? chunk : Buffer.concat([this.rest, chunk]);
+    const contents: Buffer[] = [];
+    while (bytes.length >= LENGTH_BYTES) {
+      const length = bytes.readUInt32BE(0);
+      if (length > this.bytesMax) return null;
+      if (bytes.length < LENGTH_BYTES + length) break;
+      contents.push(bytes.subarray(LENGTH_BYTES, LENGTH_BYTES + length));
+      bytes = bytes.subarray(LENGTH_BYTES + length);
+    }
+    this.rest = bytes;
+    return contents;
+  }
+}
+
+function frameOf(mac: Uint8Array, body: Uint8Array): Buffer {
+  const length = Buffer.alloc(LENGTH_BYTES);
+  length.writeUInt32BE(mac.length + body.length);
+  return Buffer.concat([length, mac, body]);
+}
+
+function verifyBody(content: Buffer, expected: (body: Buffer) => Buffer): Fields | null {
+  if (content.length <= MAC_BYTES) return null;
+  const body = content.subarray(MAC_BYTES);
+  if (!timingSafeEqual(expected(body), content.subarray(0, MAC_BYTES))) return null;
+  try {
+    const item: unknown = codec.decode(body);
+    return typeof item === 'object' && item !== null ? new Map(Object.entries(item)) : null;
+  } catch {
+    return null;
+  }
+}
+
+function macOf(key: Uint8Array, label: string, ...parts: readonly Uint8Array[]): Buffer {
+  const mac = createHmac('sha256', key).update(label);
+  for (const part of parts) mac.update(part);
+  return mac.digest();
+}
+
+function countBytes(count: number): Buffer {
+  const bytes = Buffer.alloc(4);
+  bytes.writeUInt32BE(count);
+  return bytes;
+}

@@ -1,0 +1,119 @@
+/**
+ * The host agent's power control. It accepts commands from the local `picket power` and from other
+ * host agents, and switches the relays that this board can reach.
+ *
+ * It must never leave a board off for longer than requested, or execute a command that `whyNot`
+ * rejects.
+ */
+import type { PeerConfig } from '../../../node/config/peer-config.ts';
+import { isLoopback, type Names, systemNames } from '../../../node/net/names.ts';
+import type { HostComponent, HostContext } from '../component.ts';
+import { AgentPort } from './agent-port.ts';
+import { CommandPort } from './command-port.ts';
+import { Confirmations } from './confirmations.ts';
+import { PowerDispatcher } from './dispatcher.ts';
+import type { EnsembleProbe } from './ensemble.ts';
+import { findMachine, type LivenessProbe } from './machine.ts';
+import { OffTimes } from './off-times.ts';
+import { RelayBank, type RelayOpeners } from './relay-bank.ts';
+import { RemoteAgents } from './remote-agents.ts';
+import { POWER_TIMEOUTS, type PowerTimeouts } from './switch-context.ts';
+
+export interface PowerControlOptions {
+  readonly relays: RelayOpeners;
+  readonly ensemble: EnsembleProbe;
+  /** Returns a liveness probe for the board of server `sid`. The default probes over TCP. */
+  readonly findMachine?: (sid: number) => Promise<LivenessProbe>;
+  readonly timeouts?: Partial<PowerTimeouts>;
+}
+
+export class PowerControl implements HostComponent {
+  private readonly relays: RelayBank;
+  private readonly times: OffTimes;
+  private readonly commandPort: CommandPort;
+  /** Null without a key: commands from other host agents are then not accepted. */
+  private readonly agentPort: AgentPort | null;
+
+  constructor(context: HostContext, options: PowerControlOptions) {
+    const { config, clock, log, clusterKey: key } = context;
+    const { sid, servers, dataDir: directory } = config;
+    const { port } = config.host;
+    const addresses = new Map(servers.map((server) => [server.sid, { host: server.host, port }]));
+    const machineOf = (other: number): Promise<LivenessProbe> => {
+      return findMachine(addresses.get(other) ?? { host: 'localhost', port });
+    };
+    const others = new Map([...addresses].filter(([other]) => other !== sid));
+    this.relays = new RelayBank(options.relays);
+    this.times = new OffTimes({
+      directory,
+      clock,
+      log,
+      restore: async (board) => (await this.relays.reach(board)).relay.on(),
+    });
+    const dispatcher = new PowerDispatcher(context, {
+      ownSid: sid,
+      clock,
+      relays: this.relays,
+      times: this.times,
+      confirmations: new Confirmations(clock),
+      ensemble: options.ensemble,
+      others: new RemoteAgents({ sid, key, addresses: others, timers: clock }),
+      findMachine: options.findMachine ?? machineOf,
+      brokerOn: (board) => brokerOnBoard(config, board),
+      incarnationOf: (board) => context.peer.word?.runs.get(board) ?? null,
+      timeouts: { ...POWER_TIMEOUTS, ...options.timeouts },
+    });
+    this.commandPort = new CommandPort({
+      directory,
+      timers: clock,
+      execute: (command, report) => dispatcher.execute(command, 'person', report),
+    });
+    const ownHost = addresses.get(sid)?.host;
+    this.agentPort =
+      key === undefined || ownHost === undefined
+        ? null
+        : new AgentPort({
+            sid,
+            key,
+            listenHost: config.quorumListenOnAllIps ? '' : ownHost,
+            listenPort: port,
+            listenPolicy: { others: [...others.values()].map(({ host }) => host) },
+            timers: clock,
+            log,
+            execute: (command, report) => dispatcher.execute(command, 'host', report),
+          });
+  }
+
+  /** Overdue boards get their power back first, even if a later step fails. */
+  async start(): Promise<void> {
+    this.times.start();
+    await this.commandPort.start();
+    await this.agentPort?.start();
+  }
+
+  async stop(): Promise<void> {
+    await this.commandPort.stop();
+    await this.agentPort?.stop();
+    this.times.stop();
+    await this.relays.close();
+  }
+}
+
+/** Returns the URL of the relay's MQTT broker if it runs on the board being switched, or null. */
+export async function brokerOnBoard(
+  { power, servers }: Pick<PeerConfig, 'power' | 'servers'>,
+  sid: number,
+  names: Pick<Names, 'lookUp'> = systemNames,
+): Promise<string | null> {
+  const line = power.get(sid);
+  const server = servers.find((each) => each.sid === sid);
+  if (line === undefined || server === undefined) return null;
+  if (!('access' in line) || line.access.topic === undefined) return null;
+  const { url } = line.access;
+  const hosts = [new URL(url).hostname.replace(/^\[|\]$/g, ''), server.host];
+  const [broker = [], board = []] = await Promise.all(
+    hosts.map((host) => names.lookUp(host).catch((): readonly string[] => [host])),
+  );
+  // A loopback address refers to this host agent's board, which stays up.
+  return broker.some((address) => !isLoopback(address) && board.includes(address)) ? url : null;
+}

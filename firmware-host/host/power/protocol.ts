@@ -1,0 +1,191 @@
+/**
+ * Power commands and the host agent's responses. The same messages are used on the local socket of
+ * `picket power` and between host agents over the network.
+ */
+import { SID_MAX } from '../../../node/core/tree/sessions/session-id-generator.ts';
+import type { Fields } from '../../../node/net/local/local-link.ts';
+
+/**
+ * Only host agents send the last two: `busy` queries which board is being switched, and `shutDown`
+ * shuts a board down before its power is cut.
+ */
+export const POWER_ACTIONS = ['status', 'on', 'off', 'cycle', 'busy', 'shutDown'] as const;
+export type PowerAction = (typeof POWER_ACTIONS)[number];
+
+/** The host agent's command socket, in the server's dataDir. */
+export const POWER_SOCKET = 'picket-power.sock';
+
+/** The maximum that the supervisor allows. */
+export const OFF_MS_MAX = 24 * 3_600_000;
+/** After a shorter cut, a board might not restart. */
+export const OFF_MS_MIN = 5000;
+
+export interface PowerCommand {
+  readonly deed: PowerAction;
+  /** The id of the board's server. Ignored by `status` and `busy`. */
+  readonly sid: number;
+  /** How long the power stays off. */
+  readonly forMs: number;
+  /** Cut the power without shutting down first. */
+  readonly isNow: boolean;
+  /** The confirmation number from an earlier refusal, to override it. */
+  readonly anyway: number | null;
+  /**
+   * Identifies a command between host agents. The sender can resume it on a new connection by
+   * sending `busy` with the same id. Version 0.2.0 ignores the field and answers `busy` with an
+   * empty text.
+   */
+  readonly id?: number;
+}
+
+/** The power state of one board. Null means unknown. */
+export interface PowerState {
+  readonly sid: number;
+  /** Display name of the device. */
+  readonly relay: string;
+  readonly isOn: boolean | null;
+  /** How long it has been off. */
+  readonly offForMs: number | null;
+  readonly returnsInMs: number | null;
+  /** Why the state is unknown, or empty. */
+  readonly problem: string;
+}
+
+/**
+ * - `needed`: the board is not safe to take down.
+ * - `notHere`: this host agent cannot reach the relay, but another one might.
+ */
+export const POWER_RESULTS = ['done', 'needed', 'failed', 'notHere'] as const;
+export type PowerResult = (typeof POWER_RESULTS)[number];
+
+export interface PowerOutcome {
+  readonly end: PowerResult;
+  /** User-facing sentences. */
+  readonly text: string;
+  /** With `needed`: the confirmation number that overrides the refusal. */
+  readonly number: number | null;
+  /** With `status`. */
+  readonly boards: readonly PowerState[];
+  /** With `busy`: the board that is being switched. */
+  readonly switching: number | null;
+  /**
+   * With `failed`: another command is in progress, so this one can be retried later. Released host
+   * agents omit the field, and released clients match "Try again after that" and "Try again when
+   * that is done" instead, so the text must keep those phrases.
+   */
+  readonly isBusy: boolean;
+}
+
+export type PowerMessage =
+  /** A user-facing description of the current step. */
+  | { readonly type: 'step'; readonly text: string }
+  /** A heartbeat. It also carries progress, because 0.2.0 disconnects on an unknown type. */
+  | { readonly type: 'beat'; readonly text?: string }
+  | { readonly type: 'outcome'; readonly outcome: PowerOutcome };
+
+/** `isProgress` marks a progress report on the current step, as opposed to a new step. */
+export type ReportProgress = (text: string, isProgress?: boolean) => void;
+
+/** The heartbeat interval during a command, and the timeout for declaring the agent hung. */
+export const HEARTBEAT_MS = 1000;
+export const HEARTBEAT_TIMEOUT_MS = 5000;
+
+const TEXT_MAX = 600;
+
+/** Builds a command without options. */
+export function plainCommand(deed: PowerAction, sid = 0): PowerCommand {
+  return { deed, sid, forMs: 0, isNow: false, anyway: null };
+}
+
+export function outcome(
+  end: PowerResult,
+  text: string,
+  more: Partial<PowerOutcome> = {},
+): PowerOutcome {
+  return { end, text, number: null, boards: [], switching: null, isBusy: false, ...more };
+}
+
+export function progressMessage(text: string, isProgress = false): PowerMessage {
+  return { type: isProgress ? 'beat' : 'step', text };
+}
+
+/** Forwards the text of a step or progress report. */
+export function forwardProgress(message: PowerMessage, report: ReportProgress): void {
+  if (message.type !== 'outcome' && message.text !== undefined)
+    report(message.text, message.type === 'beat');
+}
+
+/** Returns null for an invalid command, or one from a later version. */
+export function decodePowerCommand(fields: Fields): PowerCommand | null {
+  const deed = POWER_ACTIONS.find((known) => known === fields.get('deed'));
+  const sid = countOf(fields.get('sid'), SID_MAX);
+  const forMs = countOf(fields.get('forMs'), OFF_MS_MAX);
+  const isNow = fields.get('isNow');
+  if (deed === undefined || sid === null || forMs === null || typeof isNow !== 'boolean')
+    return null;
+  const isCut = deed === 'off' || deed === 'cycle';
+  if (isCut && forMs < OFF_MS_MIN) return null;
+  const command = { deed, sid, forMs, isNow, anyway: countOf(fields.get('anyway')) };
+  const id = countOf(fields.get('id'));
+  return id === null ? command : { ...command, id };
+}
+
+/** Returns null for a message type that this version does not know. */
+export function decodePowerMessage(fields: Fields): PowerMessage | null {
+  switch (fields.get('type')) {
+    case 'beat':
+      return fields.has('text')
+        ? progressMessage(textOf(fields.get('text')), true)
+        : { type: 'beat' };
+    case 'step':
+      return { type: 'step', text: textOf(fields.get('text')) };
+    case 'outcome': {
+      const { end: rawEnd, text, ...rest } = objectOf(fields.get('outcome'));
+      const end = POWER_RESULTS.find((known) => known === rawEnd);
+      if (end === undefined) return null;
+      const { number, boards, switching, isBusy } = rest;
+      const states: readonly unknown[] = Array.isArray(boards) ? boards.slice(0, SID_MAX + 1) : [];
+      const more = {
+        number: countOf(number),
+        boards: states.flatMap(stateOf),
+        switching: countOf(switching, SID_MAX),
+        isBusy: isBusy === true,
+      };
+      return { type: 'outcome', outcome: outcome(end, textOf(text), more) };
+    }
+    default:
+      return null;
+  }
+}
+
+function stateOf(item: unknown): PowerState[] {
+  const { sid, relay, isOn, offForMs, returnsInMs, problem } = objectOf(item);
+  const number = countOf(sid, SID_MAX);
+  if (number === null) return [];
+  return [
+    {
+      sid: number,
+      relay: textOf(relay),
+      isOn: typeof isOn === 'boolean' ? isOn : null,
+      offForMs: countOf(offForMs),
+      returnsInMs: countOf(returnsInMs),
+      problem: textOf(problem),
+    },
+  ];
+}
+
+function countOf(value: unknown, max = Number.MAX_SAFE_INTEGER): number | null {
+  const isCount = typeof value === 'number' && Number.isInteger(value);
+  return isCount && value >= 0 && value <= max ? value : null;
+}
+
+/** Replaces terminal control characters. */
+function textOf(value: unknown): string {
+  return typeof value === 'string'
+    ? value.slice(0, TEXT_MAX).replace(/[\p{C}\p{Zl}\p{Zp}]/gu, '?')
+    : '';
+}
+
+function objectOf(value: unknown): Readonly<Record<string, unknown>> {
+  return typeof value === 'object' && value !== null ? { ...value } : {};
+}

@@ -1,0 +1,203 @@
+/** Sends commands to the host agents of other boards. Requires the cluster key. */
+
+import { randomInt } from 'node:crypto';
+import type { Timers } from '../../../node/core/clock.ts';
+import { dial } from '../../../node/net/names.ts';
+import type { NetAddress } from '../../../node/net/sockets.ts';
+import {
+  CHALLENGE_BYTES,
+  FrameCutter,
+  RESPONSE_BYTES_MAX,
+  signCommand,
+  verifyResponse,
+} from './authentication.ts';
+import {
+  forwardProgress,
+  HEARTBEAT_MS,
+  HEARTBEAT_TIMEOUT_MS,
+  type PowerCommand,
+  type PowerOutcome,
+  plainCommand,
+  type ReportProgress,
+} from './protocol.ts';
+
+export interface RemoteAgentsOptions {
+  readonly sid: number;
+  readonly key: Uint8Array | undefined;
+  /** Addresses of all other host agents, by sid. */
+  readonly addresses: ReadonlyMap<number, NetAddress>;
+  readonly timers: Timers;
+}
+
+/** Timeout for read-only queries, so that a board that is off does not delay the others. */
+export const QUERY_TIMEOUT_MS = 2000;
+
+/** Maximum number of reconnections for one command. */
+const REDIALS_MAX = 3;
+
+const KEY_MISMATCH =
+  'rejects commands from this board: the file in picket.cluster.keyFile must be identical on both';
+
+/** The host agent did not respond, or stopped responding. */
+export class AgentUnreachableError extends Error {
+  override readonly name = 'HostSilentError';
+  /** The command may have started, and its progress is unknown. */
+  readonly hasStarted: boolean;
+  /** The host agent is running, but closed the connection on receiving the command. */
+  readonly isRefused: boolean;
+
+  constructor(message: string, { hasStarted = false, isRefused = false } = {}) {
+    super(message);
+    this.hasStarted = hasStarted;
+    this.isRefused = isRefused;
+  }
+}
+
+export class RemoteAgents {
+  private readonly options: RemoteAgentsOptions;
+
+  constructor(options: RemoteAgentsOptions) {
+    this.options = options;
+  }
+
+  /** Empty without a key. */
+  get sids(): readonly number[] {
+    return this.options.key === undefined ? [] : [...this.options.addresses.keys()];
+  }
+
+  /** Returns the board that host agent `sid` is switching; null if none or unreachable. */
+  async switchingAt(sid: number): Promise<number | null> {
+    try {
+      return (await this.request(sid, plainCommand('busy'), undefined, QUERY_TIMEOUT_MS)).switching;
+    } catch (error) {
+      if (error instanceof AgentUnreachableError) return null;
+      throw error;
+    }
+  }
+
+  /**
+   * Like `request`, for a command that switches a board. If the connection times out, it reconnects
+   * and resumes the command, which is never sent twice.
+   */
+  async command(sid: number, order: PowerCommand, report: ReportProgress): Promise<PowerOutcome> {
+    const id = randomInt(2 ** 32);
+    try {
+      return await this.request(sid, { ...order, id }, report);
+    } catch (error) {
+      if (!(error instanceof AgentUnreachableError && error.hasStarted)) throw error;
+      for (let redial = 0; redial < REDIALS_MAX; redial += 1) {
+        report(`${error.message} Reconnecting.`, true);
+        await new Promise<void>((resolve) => this.options.timers.after(HEARTBEAT_MS, resolve));
+        const resumed = await this.request(sid, { ...plainCommand('busy'), id }, report).catch(
+          () => null,
+        );
+        // An empty text means that it restarted, never received the command, or runs version 0.2.0.
+        if (resumed?.text === '') break;
+        if (resumed !== null) return resumed;
+      }
+      throw error;
+    }
+  }
+
+  /**
+   * Rejects with a AgentUnreachableError if the host agent does not respond within `timeoutMs`, or
+   * later stops sending its heartbeat.
+   */
+  request(
+    sid: number,
+    order: PowerCommand,
+    report: ReportProgress = () => undefined,
+    timeoutMs = HEARTBEAT_TIMEOUT_MS,
+  ): Promise<PowerOutcome> {
+    const { sid: ownSid, key, addresses, timers } = this.options;
+    const address = addresses.get(sid);
+    if (key === undefined || address === undefined) {
+      return Promise.reject(
+        new AgentUnreachableError(`The host agent of board ${sid} is unknown.`),
+      );
+    }
+    return new Promise((resolve, reject) => {
+      const socket = dial(address);
+      let hasStarted = false;
+      let isGivenUp = false;
+      const giveUp = (): void => {
+        isGivenUp = true;
+        socket.destroy();
+      };
+      let cancel = timers.after(timeoutMs, giveUp);
+      const exchange = new CommandExchange([ownSid, sid], order, key);
+      socket.on('data', (chunk) => {
+        const responses = exchange.read(chunk, (frame) => socket.write(frame));
+        if (responses === null) return giveUp();
+        for (const response of responses) {
+          hasStarted = true;
+          cancel();
+          cancel = timers.after(HEARTBEAT_TIMEOUT_MS, giveUp);
+          forwardProgress(response, report);
+          if (response.type !== 'outcome') continue;
+          resolve(response.outcome);
+          return giveUp();
+        }
+      });
+      // `close` follows.
+      socket.on('error', () => undefined);
+      socket.on('close', () => {
+        cancel();
+        const isRefused = exchange.isSent && !hasStarted && !isGivenUp;
+        // A command that was sent may have arrived even if no response did.
+        hasStarted ||= exchange.isSent && !isRefused;
+        const what = isRefused
+          ? KEY_MISMATCH
+          : `${hasStarted ? 'has stopped responding' : 'does not respond'}`;
+        const message = `The host agent of board ${sid} ${what}.`;
+        reject(new AgentUnreachableError(message, { hasStarted, isRefused }));
+      });
+    });
+  }
+}
+
+/** One exchange: receives the challenge, sends the command, and reads the responses. */
+class CommandExchange {
+  private readonly route: readonly [number, number];
+  private readonly order: PowerCommand;
+  private readonly key: Uint8Array;
+  private readonly cutter = new FrameCutter(RESPONSE_BYTES_MAX);
+  private challenge: Buffer = Buffer.alloc(0);
+  private mac: Buffer | null = null;
+  private count = 0;
+
+  constructor(route: readonly [number, number], order: PowerCommand, key: Uint8Array) {
+    this.route = route;
+    this.order = order;
+    this.key = key;
+  }
+
+  /** The command was sent. */
+  get isSent(): boolean {
+    return this.mac !== null;
+  }
+
+  /** Returns null if the remote end is not the intended host agent or has a different key. */
+  read(
+    chunk: Buffer,
+    send: (frame: Buffer) => void,
+  ): NonNullable<ReturnType<typeof verifyResponse>>[] | null {
+    let rest = chunk;
+    if (this.mac === null) {
+      const lacking = CHALLENGE_BYTES - this.challenge.length;
+      this.challenge = Buffer.concat([this.challenge, chunk.subarray(0, lacking)]);
+      if (this.challenge.length < CHALLENGE_BYTES) return [];
+      const { frame, mac } = signCommand(this.order, this.route, this.challenge, this.key);
+      this.mac = mac;
+      send(frame);
+      rest = chunk.subarray(lacking);
+    }
+    const responses = [];
+    for (const content of this.cutter.cut(rest) ?? [null]) {
+      const response = content && verifyResponse(content, this.count++, this.mac, this.key);
+      if (response === null) return null;
+      responses.push(response);
+    }
+    return responses;
+  }
+}

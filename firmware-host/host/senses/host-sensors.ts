@@ -1,0 +1,117 @@
+/**
+ * The host agent's sensors: board signals, the UPS state and the hardware description, all of which
+ * need a subprocess or another service. The server evaluates the readings. The host agent acts by
+ * itself only on an imminent power failure, when seconds matter.
+ */
+
+import type { BoardFacts } from '../../../node/core/boards/board-facts.ts';
+import type { Cancel } from '../../../node/core/clock.ts';
+import { readBoardModel } from '../../signals/board-model.ts';
+import { mayHalt } from '../../signals/fault-rules.ts';
+import { type AgentReading, toAgentReading } from '../../signals/sources/host-readings.ts';
+import { findInputVoltage } from '../../signals/sources/input-voltage.ts';
+import { findThrottling } from '../../signals/sources/throttling.ts';
+import { PROGRAM_EVERY_MS, type RunProgram } from '../../signals/sources/vcgencmd.ts';
+import type { HostComponent, HostContext } from '../component.ts';
+import { readFacts } from './read-facts.ts';
+import { runProgram } from './run-program.ts';
+import { SupplySensor } from './supply-sensor.ts';
+
+/** The same interval at which a server polls a UPS that has a kernel driver. */
+const SUPPLY_EVERY_MS = 2000;
+const FACTS_EVERY_MS = 3_600_000;
+
+export interface HostSensorsOptions {
+  /** The directory that contains the board's `sys` and `proc`. */
+  readonly root?: string;
+  readonly run?: RunProgram;
+  readonly readFacts?: () => Promise<BoardFacts>;
+}
+
+export class HostSensors implements HostComponent {
+  private readonly context: HostContext;
+  private readonly options: Required<HostSensorsOptions>;
+  private readonly supply: SupplySensor | null;
+  private readonly rounds = new Set<Cancel>();
+  private facts: BoardFacts = {};
+  private isStopped = false;
+
+  constructor(context: HostContext, options: HostSensorsOptions = {}) {
+    this.context = context;
+    this.options = { root: '/', run: runProgram, readFacts, ...options };
+    const { config, clock: timers, log, peer } = context;
+    const { supplies } = config;
+    const hasSupply = supplies.ups !== undefined || supplies.mainsLost !== undefined;
+    this.supply = hasSupply
+      ? new SupplySensor({
+          ...{ supplies, timers, log, run: this.options.run },
+          report: (readings) => peer.send({ type: 'readings', readings }),
+          powerFails: (reason) => {
+            if (mayHalt(config.faults, 'battery')) peer.powerFails(reason);
+          },
+        })
+      : null;
+  }
+
+  async start(): Promise<void> {
+    const { supply } = this;
+    if (supply !== null) {
+      await supply.start();
+      this.repeat(SUPPLY_EVERY_MS, () => supply.poll());
+    }
+    const { peer } = this.context;
+    const readFirmware = await findFirmwareSensor(this.options.root, this.options.run);
+    this.repeat(PROGRAM_EVERY_MS, async () => {
+      peer.send({ type: 'readings', readings: await readFirmware() });
+      // Resent on every poll, because the server may have restarted.
+      peer.send({ type: 'facts', facts: { ...this.facts } });
+    });
+    this.repeat(FACTS_EVERY_MS, () => this.refreshFacts());
+  }
+
+  async stop(): Promise<void> {
+    this.isStopped = true;
+    for (const cancel of this.rounds) cancel();
+    this.supply?.stop();
+  }
+
+  private async refreshFacts(): Promise<void> {
+    try {
+      this.facts = await this.options.readFacts();
+    } catch (error) {
+      this.context.log.info(`cannot read the board's hardware description: ${error}`);
+    }
+    this.context.peer.send({ type: 'facts', facts: { ...this.facts } });
+  }
+
+  /** Polls immediately, and then `everyMs` after each poll completes. */
+  private repeat(everyMs: number, poll: () => Promise<void>): void {
+    const round = async (): Promise<void> => {
+      await poll();
+      if (this.isStopped) return;
+      const cancel = this.context.clock.after(everyMs, () => {
+        this.rounds.delete(cancel);
+        void round();
+      });
+      this.rounds.add(cancel);
+    };
+    if (!this.isStopped) void round();
+  }
+}
+
+/** Resolves to a function that reads the input voltage and throttling state from the firmware. */
+export async function findFirmwareSensor(
+  root: string,
+  run: RunProgram,
+): Promise<() => Promise<AgentReading[]>> {
+  const model = await readBoardModel(root);
+  const inputVoltage = findInputVoltage(model, run);
+  const throttling = findThrottling(model, run);
+  return async () => [
+    toAgentReading(
+      'inputVoltage',
+      'read' in inputVoltage ? await inputVoltage.read() : inputVoltage,
+    ),
+    toAgentReading('throttling', 'read' in throttling ? await throttling.read() : throttling),
+  ];
+}

@@ -1,0 +1,101 @@
+/**
+ * Reads the mains and battery state of a UPS without a kernel driver, from Network UPS Tools, a
+ * GPIO line, or both. With both, the GPIO line determines the mains state, because it is faster.
+ */
+
+import type { SupplyConfig } from '../../../node/config/peer-config.ts';
+import type { Timers } from '../../../node/core/clock.ts';
+import type { Log } from '../../../node/core/log-sink.ts';
+import { printable } from '../../../node/core/printable.ts';
+import { ALARM_CONFIRMED } from '../../signals/signal.ts';
+import {
+  type AgentReading,
+  alarmToAgentReading,
+  toAgentReading,
+} from '../../signals/sources/host-readings.ts';
+import type { RunProgram } from '../../signals/sources/vcgencmd.ts';
+import { MainsLine } from './mains-line.ts';
+import { readUps, type UpsReadings } from './ups-readings.ts';
+import { UpsService } from './ups-service.ts';
+
+export interface SupplySensorOptions {
+  readonly supplies: SupplyConfig;
+  readonly timers: Timers;
+  readonly log: Log;
+  readonly run: RunProgram;
+  readonly report: (readings: readonly AgentReading[]) => void;
+  /** Called once for each imminent power failure. */
+  readonly powerFails: (reason: string) => void;
+}
+
+export class SupplySensor {
+  private readonly options: SupplySensorOptions;
+  private readonly service: UpsService | null;
+  private readonly line: MainsLine | null;
+  private ups: UpsReadings | null = null;
+  private problem: string | null = null;
+  /** Consecutive responses that reported an imminent power failure. */
+  private alarmCount = 0;
+  private hasAlarmed = false;
+
+  constructor(options: SupplySensorOptions) {
+    this.options = options;
+    const { supplies, timers, log, run } = options;
+    const { ups, mainsLost: line } = supplies;
+    this.service = ups === undefined ? null : new UpsService(ups, timers);
+    const onChange = (): void => this.report();
+    this.line = line === undefined ? null : new MainsLine({ line, timers, log, run, onChange });
+  }
+
+  async start(): Promise<void> {
+    await this.line?.start();
+  }
+
+  stop(): void {
+    this.line?.stop();
+    this.service?.close();
+  }
+
+  /** Queries the UPS service and sends the readings to the server. */
+  async poll(): Promise<void> {
+    if (this.service !== null) {
+      this.ups = await readUps(this.service);
+      this.logProblem(this.ups.problem);
+      this.trackAlarm(this.ups.alarmReason);
+    }
+    this.report();
+  }
+
+  private report(): void {
+    const { line, ups } = this;
+    const lineReading = line?.reading;
+    const mains = lineReading?.state === 'known' ? lineReading : (ups?.mains ?? lineReading);
+    // Only a UPS that reports its state can end an alarm. Otherwise the alarm expires.
+    const isReported = ups !== null && (ups.alarmReason !== null || ups.mains.state === 'known');
+    const alarm = { reason: ups?.alarmReason ?? '', count: this.alarmCount };
+    this.options.report([
+      ...(mains === undefined ? [] : [toAgentReading('mains', mains)]),
+      ...(ups === null ? [] : [toAgentReading('battery', ups.battery)]),
+      ...(this.hasAlarmed && isReported ? [alarmToAgentReading(alarm)] : []),
+    ]);
+  }
+
+  private trackAlarm(end: string | null): void {
+    this.alarmCount = end === null ? 0 : this.alarmCount + 1;
+    this.hasAlarmed ||= end !== null;
+    if (end === null || this.alarmCount !== ALARM_CONFIRMED) return;
+    this.options.log.warn(`power failure is imminent: ${end}`);
+    this.options.powerFails(end);
+  }
+
+  /** Logs each problem with the service once, and the recovery. */
+  private logProblem(problem: string | null): void {
+    const { log, supplies } = this.options;
+    if (problem === this.problem) return;
+    this.problem = problem;
+    const { name = '', host = '', port = 0 } = supplies.ups ?? {};
+    const ups = printable(`${name}@${host}:${port}`);
+    if (problem === null) log.info(`the UPS ${ups} responds again`);
+    else log.warn(`cannot read the UPS ${ups} (picket.ups): ${problem}`);
+  }
+}

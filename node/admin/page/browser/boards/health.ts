@@ -1,0 +1,50 @@
+/** Maps board and ensemble health to a color and a label. */
+import type { BoardView } from '../../../../core/boards/board-report.ts';
+import { serversText } from '../../../../core/boards/domains.ts';
+import type { BoardsResponse } from '../../api-types.ts';
+import { counted, sentence } from '../parts/format.ts';
+
+/** Most severe first. */
+export const TONES = ['bad', 'warn', 'unknown', 'good'] as const;
+
+export interface State {
+  readonly tone: (typeof TONES)[number];
+  readonly title: string;
+}
+
+/** An Apache ZooKeeper leader does not report on other servers, so unknown state is no fault. */
+export function stateOf({ role, health }: BoardView, { leaderSid }: BoardsResponse): State {
+  if (health === 'failed') return { tone: 'bad', title: 'Stopped' };
+  if (role === 'offline') return { tone: 'bad', title: 'Offline' };
+  if (role === null && leaderSid === null) return { tone: 'bad', title: 'Unreachable' };
+  if (role === 'waiting') return { tone: 'warn', title: 'Waiting' };
+  if (health === 'degraded') return { tone: 'warn', title: 'Degraded' };
+  if (role === 'looking') return { tone: 'warn', title: 'Leaderless' };
+  if (health === null) return { tone: 'unknown', title: 'Unknown' };
+  return { tone: 'good', title: 'Healthy' };
+}
+
+export function ensembleHealth(view: BoardsResponse): State & { readonly text: string } {
+  const { boards, leaderSid, mayFail, askedSid, waitsFor } = view;
+  if (leaderSid === null) {
+    const text = `No quorum. Server ${askedSid} has no leader and cannot accept writes.`;
+    const reason = sentence(waitsFor ?? 'An election is in progress');
+    return { tone: 'bad', title: 'Unhealthy', text: `${text} ${reason}` };
+  }
+  const tolerance = mayFail === null ? '' : ` Tolerates ${counted(mayFail, 'failure')}.`;
+  const text =
+    boards.length === 1
+      ? 'Standalone server: no failover.'
+      : `Leader: server ${leaderSid}.${tolerance}`;
+  const affected = boards.filter((board) => ['bad', 'warn'].includes(stateOf(board, view).tone));
+  const [first] = affected;
+  if (first === undefined) {
+    const isKnown = boards.every(({ health }) => health !== null);
+    const caveat = isKnown ? '' : ' Some servers do not report their health.';
+    return { tone: 'good', title: 'Healthy', text: text + caveat };
+  }
+  const state =
+    affected.length === 1 ? `is ${stateOf(first, view).title.toLowerCase()}` : 'need attention';
+  const problem = sentence(`${serversText(affected.map(({ sid }) => sid))} ${state}`);
+  return { tone: 'warn', title: 'Degraded', text: `${problem} ${text}` };
+}

@@ -1,0 +1,77 @@
+/** The dialog that shows one change as a diff, with an undo button. */
+import type { VNode } from 'preact';
+import type { ChangeDetail } from '../../api-types.ts';
+import { me, put, refresh } from '../api.ts';
+import { Diff } from '../data/diff.tsx';
+import { Form, finish } from '../parts/dialog.tsx';
+import { Loaded, useFetch } from '../parts/fetch.tsx';
+import { counted, sentence } from '../parts/format.ts';
+import { askForLogin } from '../parts/login.tsx';
+import { Timestamp } from '../parts/time.tsx';
+import { linkTo } from '../route.ts';
+
+export function ChangeDialog({ id, path }: { readonly id: string; readonly path: string }): VNode {
+  const answer = useFetch<ChangeDetail>('change', { id, path });
+  return <Loaded answer={answer}>{(change) => <Detail change={change} />}</Loaded>;
+}
+
+function Detail({ change }: { readonly change: ChangeDetail }): VNode {
+  const { id, path, timeMs, session, before, after, now, version, isSuperseded } = change;
+  const { user, isWritable } = me.value;
+  const obstacle = isWritable ? change.obstacle : 'The web UI is read-only';
+  const undo = async (): Promise<void> => {
+    if (user === null) return askForLogin();
+    // Once the history evicts entries, each write lowers the count, so checking it would always
+    // fail.
+    await put('undo', { id, path, version, below: change.isPartial ? 0 : change.below }).catch(
+      (error) => {
+        refresh();
+        throw error;
+      },
+    );
+    finish(
+      `Undid the change to ${path}${change.isPartial ? ' as far as the history allowed' : ''}`,
+    );
+  };
+  const action = isSuperseded ? 'Undo anyway' : 'Undo';
+  return (
+    <Form
+      action={user === null && obstacle === null ? 'Log in to undo' : action}
+      isDangerous={isSuperseded}
+      isDisabled={obstacle !== null}
+      onSubmit={undo}
+    >
+      <p>
+        <Timestamp timeMs={timeMs} /> <span class="quiet">· by session {session}</span>
+      </p>
+      <Diff before={before ?? {}} after={after ?? {}} />
+      <p>
+        {sentence(obstacle ?? undoText(change))}{' '}
+        {now !== null && <a href={linkTo('tree', path)}>Open the znode</a>}
+      </p>
+      {obstacle === null && change.isPartial && (
+        <p class="note warn">
+          Earlier changes are no longer in the history. Some deleted descendants of this znode may
+          not be restored.
+        </p>
+      )}
+      {obstacle === null && isSuperseded && (
+        <>
+          <p class="note warn">The znode has changed again. Undo would apply this change:</p>
+          <Diff before={now ?? {}} after={before ?? {}} />
+        </>
+      )}
+    </Form>
+  );
+}
+
+function undoText({ kind, below, isPartial }: ChangeDetail): string {
+  const count = `${isPartial ? 'up to ' : ''}${counted(below, 'znode')}`;
+  const others = below === 0 ? '' : ` and ${count} deleted below it`;
+  return {
+    created: 'Undo deletes the znode',
+    data: 'Undo restores the previous data',
+    acl: 'Undo restores the previous ACL',
+    deleted: `Undo recreates the znode${others}`,
+  }[kind];
+}

@@ -1,0 +1,61 @@
+/** A hook that fetches from the server, and components for its loading and error states. */
+import type { ComponentChildren, VNode } from 'preact';
+import { useLayoutEffect, useState } from 'preact/hooks';
+import { type ApiError, authorization, get, type Query, revision } from '../api.ts';
+import { sentence } from './format.ts';
+
+export interface FetchResult<T> {
+  readonly value?: T;
+  readonly error?: ApiError;
+}
+
+const RETRY_MS = 2000;
+/** Transient failures: no response, a proxy error, or a server that is busy or has no quorum. */
+const TRANSIENT_STATUSES = [0, 502, 503, 504];
+
+/**
+ * Refetches after a login, after `refresh`, when `cause` changes, and after a transient failure.
+ * The previous response stays on screen in the meantime.
+ */
+export function useFetch<T>(call: string, query: Query = {}, cause?: unknown): FetchResult<T> {
+  const [answer, setResult] = useState<FetchResult<T>>({});
+  const [retries, setRetries] = useState(0);
+  useLayoutEffect(() => {
+    if (!TRANSIENT_STATUSES.includes(answer.error?.status ?? 200)) return;
+    const timer = setTimeout(() => setRetries(retries + 1), RETRY_MS);
+    return () => clearTimeout(timer);
+  }, [answer]);
+  useLayoutEffect(() => {
+    const controller = new AbortController();
+    const update = (next: FetchResult<T>): void => {
+      if (!controller.signal.aborted) setResult(next);
+    };
+    get<T>(call, query, controller.signal).then(
+      (value) => update({ value }),
+      (error) => update({ error }),
+    );
+    return () => controller.abort();
+  }, [call, JSON.stringify(query), cause, retries, authorization.value, revision.value]);
+  return answer;
+}
+
+interface LoadedProps<T> {
+  readonly answer: FetchResult<T>;
+  readonly children: (value: T) => ComponentChildren;
+}
+
+export function Loaded<T>({
+  answer: { value, error },
+  children,
+}: LoadedProps<T>): ComponentChildren {
+  if (error !== undefined) return <Problem error={error} />;
+  return value === undefined ? <p class="empty late">Loading…</p> : children(value);
+}
+
+export function Problem({ error }: { readonly error: Error }): VNode {
+  return (
+    <p class="note warn" role="alert">
+      {sentence(error.message)}
+    </p>
+  );
+}

@@ -1,0 +1,50 @@
+/** The routes under `api/`, by name and method. docs/web-ui-api.md describes each. */
+import { HttpError } from '../../../http/http-error.ts';
+import type { CurrentUser } from '../api-types.ts';
+import { boardsOf } from '../queries/boards.ts';
+import type { ApiCall } from './call.ts';
+import { getChange, getChanges, undo } from './changes.ts';
+import { countSubtree, deleteSubtree } from './delete.ts';
+import { getChildren, getSearch, getZnode } from './read.ts';
+import { exportSubtree, importSubtree } from './transfer.ts';
+import { createZnode, setAcl, setData } from './write.ts';
+
+/** A handler's result is sent as JSON. Every method except GET requires a login. */
+type RouteTable = Readonly<Record<string, Readonly<Record<string, (call: ApiCall) => unknown>>>>;
+
+export const API_ROUTES: RouteTable = {
+  me: { GET: getMe },
+  boards: { GET: ({ ui: page }) => boardsOf(page.runtime, page.view()) },
+  events: { GET: ({ ui: page }) => ({ events: page.events.newestFirst() }) },
+  live: { GET: openStream },
+  znode: { GET: getZnode, PUT: createZnode },
+  children: { GET: getChildren },
+  search: { GET: getSearch },
+  data: { PUT: setData },
+  acl: { PUT: setAcl },
+  count: { GET: countSubtree },
+  subtree: { GET: exportSubtree, PUT: importSubtree, DELETE: deleteSubtree },
+  changes: { GET: getChanges },
+  change: { GET: getChange },
+  undo: { PUT: undo },
+  registry: { GET: followRegistry },
+};
+
+function getMe({ caller, ui: page }: ApiCall): CurrentUser {
+  return { user: caller.user, isWritable: page.runtime.config.http.admin?.page !== 'read' };
+}
+
+/** An invalid path is treated as a missing znode, so the stream still delivers board state. */
+function openStream({ exchange, ui: page, access: rights, query }: ApiCall): void {
+  page.live.add(exchange.events(), rights, query.get('path') || null);
+}
+
+/** Replaces the registry's 413 message, whose advice does not apply to the web UI. */
+async function followRegistry({ ui: page, exchange }: ApiCall): Promise<void> {
+  try {
+    await page.registry.live(exchange);
+  } catch (error) {
+    if (!(error instanceof HttpError) || error.status !== 413) throw error;
+    throw new HttpError(413, 'The registry is too large to show; open /ISoS in the Tree tab.');
+  }
+}

@@ -1,0 +1,129 @@
+/**
+ * The recent faults, elections and warnings seen by this server. Warnings have a separate list,
+ * because any client can trigger them and could otherwise evict the faults.
+ * Anyone with access to the web UI can read these. Therefore only the message of a log line is
+ * kept, and a message that names a znode must also pass it as the `path` field so it can be
+ * redacted.
+ */
+import type { BoardView, EnsembleView } from '../../../core/boards/board-report.ts';
+import type { Log } from '../../../core/log-sink.ts';
+import type { FaultMemory } from '../../../runtime/board/fault-memory.ts';
+import type { PeerEvent } from '../api-types.ts';
+import { WEB_UI_LIMITS } from '../limits.ts';
+
+const TEXT_CHARS_MAX = 400;
+const OFFLINE = 'went offline';
+/** A new leader reports a board as offline until it joins, which takes less than this. */
+const JOINING_MS = 3000;
+
+export class EventLog {
+  /** Incremented on each event. */
+  serial = 0;
+  private readonly wallMs: () => number;
+  private readonly boardEvents: PeerEvent[] = [];
+  private readonly warnings: PeerEvent[] = [];
+  private leaderSid: number | null = null;
+  /** The last problem of each board seen so far; empty if healthy. */
+  private readonly problems = new Map<number, string>();
+
+  constructor(wallMs: () => number = Date.now) {
+    this.wallMs = wallMs;
+  }
+
+  newestFirst(): PeerEvent[] {
+    return [...this.warnings, ...this.boardEvents].reverse().sort((a, b) => b.timeMs - a.timeMs);
+  }
+
+  /** Wraps `log` so that its warnings and errors are also recorded here. */
+  wrap(log: Log): Log {
+    const recording = (level: 'warn' | 'error'): Log['warn'] => {
+      return (message, fields) => {
+        log[level](message, fields);
+        const { path } = fields ?? {};
+        const text =
+          typeof path === 'string' && path.length > 1
+            ? message.replaceAll(path, 'a znode')
+            : message;
+        this.recordWarning(text.slice(0, TEXT_CHARS_MAX));
+      };
+    };
+    return {
+      debug: (message, fields) => log.debug(message, fields),
+      info: (message, fields) => log.info(message, fields),
+      warn: recording('warn'),
+      error: recording('error'),
+    };
+  }
+
+  /** Records this start, and the fault that halted the previous incarnation, if any. */
+  started(faults: FaultMemory | undefined): void {
+    const fault = faults?.read() ?? null;
+    if (faults !== undefined && fault !== null) {
+      const agoMs = Math.round((faults.upSeconds() - fault.atSeconds) * 1000);
+      this.record('fault', `This server stopped: ${fault.reason}`, agoMs);
+    }
+    this.record('recovery', 'This server started');
+  }
+
+  /** Compares a new ensemble view with the previous one and records the differences. */
+  boards({ boards, leaderSid }: EnsembleView): void {
+    for (const board of boards) this.board(board);
+    if (leaderSid === this.leaderSid) return;
+    const lost = `Server ${this.leaderSid} is no longer the leader; election started`;
+    this.record('election', leaderSid === null ? lost : `Server ${leaderSid} was elected leader`);
+    this.leaderSid = leaderSid;
+  }
+
+  private board(board: BoardView): void {
+    const { sid, role, health, reason } = board;
+    const before = this.problems.get(sid);
+    const problem = problemOf(board, before);
+    // A board that was never seen has not failed: it is probably still starting.
+    if (problem === null || (before === undefined && role === 'offline' && health === null)) return;
+    this.problems.set(sid, problem);
+    if (problem === (before ?? '')) return;
+    if (before === OFFLINE && this.retractOffline(sid) && problem === '') return;
+    if (problem === '') this.record('recovery', `Server ${sid} recovered`);
+    else this.record('fault', `Server ${sid} ${problem}${reason === '' ? '' : `: ${reason}`}`);
+  }
+
+  /** Retracts an offline event if the board was only slow to join a new leader. */
+  private retractOffline(sid: number): boolean {
+    const { boardEvents } = this;
+    const index = boardEvents.findLastIndex(({ text }) => text === `Server ${sid} ${OFFLINE}`);
+    const election = boardEvents.findLast(({ kind }) => kind === 'election');
+    const isRecent = (event?: PeerEvent): boolean =>
+      event !== undefined && this.wallMs() - event.timeMs < JOINING_MS;
+    if (!isRecent(boardEvents[index]) || !isRecent(election)) return false;
+    boardEvents.splice(index, 1);
+    this.serial += 1;
+    return true;
+  }
+
+  private record(kind: PeerEvent['kind'], text: string, agoMs = 0): void {
+    const timeMs = this.wallMs() - agoMs;
+    this.add(this.boardEvents, { timeMs, kind, text: text.slice(0, TEXT_CHARS_MAX), count: 1 });
+  }
+
+  private recordWarning(text: string): void {
+    const index = this.warnings.findIndex((warning) => warning.text === text);
+    const [same] = index === -1 ? [] : this.warnings.splice(index, 1);
+    const count = (same?.count ?? 0) + 1;
+    this.add(this.warnings, { timeMs: this.wallMs(), kind: 'warning', text, count });
+  }
+
+  private add(list: PeerEvent[], event: PeerEvent): void {
+    if (list.push(event) > WEB_UI_LIMITS.eventsMax) list.shift();
+    this.serial += 1;
+  }
+}
+
+/** Empty for a healthy board; null if the state is unknown, as during an election. */
+function problemOf({ role, health }: BoardView, before = OFFLINE): string | null {
+  if (health === 'failed') return 'stopped';
+  if (health === 'degraded') return 'is degraded';
+  if (role === 'offline') return OFFLINE;
+  // Apache ZooKeeper servers do not report health, so they count as healthy once connected.
+  const hasJoined = before === OFFLINE && (role === 'following' || role === 'observing');
+  return health !== null || hasJoined ? '' : null;
+}

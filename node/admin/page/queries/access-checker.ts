@@ -1,0 +1,36 @@
+/** A caller's permissions under an ACL, using the same check as the client port. */
+import type { Ids } from '../../../core/request/requests.ts';
+import { checkAcl } from '../../../core/tree/acl/access.ts';
+import { type AclList, OPEN_ACL_UNSAFE, Perms } from '../../../core/tree/acl/acl.ts';
+import type { Znode } from '../../../core/tree/table/znode.ts';
+import type { Row } from '../api-types.ts';
+
+export class AccessChecker {
+  private readonly ids: Ids;
+  private readonly skipAcl: boolean;
+
+  constructor(ids: Ids, skipAcl: boolean) {
+    this.ids = ids;
+    this.skipAcl = skipAcl;
+  }
+
+  may(acl: AclList, perm: number): boolean {
+    return acl === OPEN_ACL_UNSAFE || this.skipAcl || checkAcl(acl, perm, this.ids);
+  }
+
+  mayRead(acl: AclList): boolean {
+    return this.may(acl, Perms.read);
+  }
+
+  permsOf(acl: AclList): number {
+    let perms = 0;
+    for (let bit = 1; bit < Perms.all; bit *= 2) if (this.may(acl, bit)) perms |= bit;
+    return perms;
+  }
+
+  /** The caller must be allowed to list the parent. As with `exists`, the stat needs READ. */
+  rowOf(node: Znode): Row {
+    const { path, dataLength: bytes, numChildren: children, isEphemeral } = node;
+    return { path, stat: this.mayRead(node.acl) ? { bytes, children, isEphemeral } : null };
+  }
+}

@@ -1,0 +1,81 @@
+/**
+ * One page of a znode's children, sorted by name. The tree stores children in creation order, so
+ * this scans every name but decodes only the candidates for the page.
+ */
+import type { DataTree } from '../../../core/tree/data-tree.ts';
+import { childPath } from '../../../core/tree/path.ts';
+import type { NameSink } from '../../../core/tree/table/znode-table.ts';
+import { WorkUnits } from '../../../sessions/sliced-work.ts';
+import type { Rows } from '../api-types.ts';
+import type { AccessChecker } from './access-checker.ts';
+import { BYTES_PER_UNIT, type Scan } from './scan.ts';
+
+const STEP_NAMES = 64;
+
+/** Up to `limit` children of `path` whose names come after `after`. */
+export function* childrenPage(
+  tree: DataTree,
+  access: AccessChecker,
+  path: string,
+  after: string,
+  limit: number,
+): Scan<Rows> {
+  const parent = tree.get(path);
+  if (parent === undefined || !access.mayRead(parent.acl)) return { rows: [], hasMore: false };
+  const first = new FirstNames(after, limit + 1);
+  const walk = tree.listChildren(parent);
+  try {
+    while (walk.remaining > 0) {
+      first.units = 0;
+      walk.write(STEP_NAMES, first);
+      yield first.units;
+    }
+  } finally {
+    walk.close();
+  }
+  const names = first.sorted();
+  const nodes = names.slice(0, limit).flatMap((name) => tree.get(childPath(path, name)) ?? []);
+  return { rows: nodes.map((node) => access.rowOf(node)), hasMore: names.length > limit };
+}
+
+class FirstNames implements NameSink {
+  units = 0;
+  private readonly after: string;
+  private readonly count: number;
+  private names: string[] = [];
+  /** Exclusive upper bound: enough names sort before it. No name contains U+FFFF. */
+  private before = '\uffff';
+
+  constructor(after: string, count: number) {
+    this.after = after;
+    this.count = count;
+  }
+
+  latin1(bytes: Uint8Array, start: number, length: number): void {
+    this.units += WorkUnits.name + length / BYTES_PER_UNIT;
+    if (compare(bytes, start, length, this.before) >= 0) return;
+    if (compare(bytes, start, length, this.after) <= 0) return;
+    this.string(Buffer.from(bytes.buffer, bytes.byteOffset + start, length).toString('latin1'));
+  }
+
+  string(name: string): void {
+    this.units += WorkUnits.path + name.length / BYTES_PER_UNIT;
+    if (name <= this.after || name >= this.before) return;
+    if (this.names.push(name) < 2 * this.count) return;
+    this.names = this.sorted();
+    this.before = this.names.at(-1) ?? this.before;
+  }
+
+  sorted(): string[] {
+    return this.names.sort().slice(0, this.count);
+  }
+}
+
+function compare(bytes: Uint8Array, start: number, length: number, text: string): number {
+  const common = Math.min(length, text.length);
+  for (let i = 0; i < common; i += 1) {
+    const difference = (bytes[start + i] ?? 0) - text.charCodeAt(i);
+    if (difference !== 0) return difference;
+  }
+  return length - text.length;
+}

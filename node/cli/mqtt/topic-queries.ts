@@ -1,0 +1,41 @@
+/** Queries a server and a broker to find out whether the server's ensemble owns its topic. */
+import { formatHostPort, type HostPort } from '../../client/connect-string.ts';
+import { ZooKeeperClient } from '../../client/zookeeper-client.ts';
+import type { MqttConfig } from '../../config/peer-config.ts';
+import { MQTT_PASSWORD, readSecret } from '../../config/secret-file.ts';
+import { shellQuote } from '../../config/shell-quote.ts';
+import { CursorClient } from '../../mqtt/cursor-client.ts';
+import { ENSEMBLE_ID_PATH, ensembleIdOf } from '../../mqtt/ensemble-id.ts';
+import { displayPath, ownCommand } from '../invocation.ts';
+
+const TIMEOUT_MS = 5000;
+
+/** Rejects with a ZooKeeperError. */
+export async function fetchEnsembleId(server: HostPort): Promise<string | undefined> {
+  const connectString = formatHostPort(server);
+  const client = new ZooKeeperClient({ connectString, sessionTimeoutMs: TIMEOUT_MS });
+  try {
+    await client.connect();
+    await client.sync(ENSEMBLE_ID_PATH);
+    const { data, stat } = await client.getData(ENSEMBLE_ID_PATH);
+    return ensembleIdOf(data, stat.mtime);
+  } finally {
+    await client.close();
+  }
+}
+
+/** Rejects with a BrokerError or a SecretFileError. */
+export async function openCursor(mqtt: MqttConfig): Promise<CursorClient> {
+  const { passwordFile: file } = mqtt;
+  const password = file === undefined ? undefined : readSecret(file, MQTT_PASSWORD);
+  try {
+    return await CursorClient.open(mqtt, password?.text);
+  } catch (error) {
+    if (password?.verbatim === undefined) throw error;
+    return await CursorClient.open(mqtt, password.verbatim);
+  }
+}
+
+export function takeOverCommand(configFile: string): string {
+  return `${ownCommand()} mqtt take-over ${shellQuote(displayPath(configFile))}`;
+}

@@ -1,0 +1,30 @@
+/** Queries one server for board status with `brds`, falling back to `srvr`. */
+import type { BrdsResponse } from '../../admin/words/boards.ts';
+import type { HostPort } from '../../client/connect-string.ts';
+import { sendFourLetterWord } from '../../client/four-letter-word.ts';
+import { decodeBoards, withoutControls } from './boards-response.ts';
+import { isSrvrResponse } from './srvr-response.ts';
+
+export type StatusResponse =
+  | { readonly kind: 'boards'; readonly boards: BrdsResponse }
+  /** ZooKeeper or an older Picket, which lacks `brds`. `lines` is the response to `srvr`. */
+  | { readonly kind: 'plain'; readonly lines: readonly string[] }
+  | { readonly kind: 'silent' };
+
+/** Total timeout for both four-letter words. */
+const TIMEOUT_MS = 2000;
+
+/** `signal` aborts the request once another server has given a sufficient response. */
+export async function queryServer(to: HostPort, signal?: AbortSignal): Promise<StatusResponse> {
+  const untilMs = performance.now() + TIMEOUT_MS;
+  const query = async (word: string): Promise<string> => {
+    const timeoutMs = untilMs - performance.now();
+    if (timeoutMs <= 0 || signal?.aborted === true) return '';
+    const request = { ...to, timeoutMs, ...(signal === undefined ? {} : { signal }) };
+    return Buffer.from(await sendFourLetterWord(word, request), 'latin1').toString('utf8');
+  };
+  const boards = decodeBoards(await query('brds'));
+  if (boards !== null) return { kind: 'boards', boards };
+  const lines = (await query('srvr')).trimEnd().split('\n').map(withoutControls);
+  return isSrvrResponse(lines) ? { kind: 'plain', lines } : { kind: 'silent' };
+}

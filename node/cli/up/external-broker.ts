@@ -1,0 +1,67 @@
+/** Checks the broker of `--mqtt` up front, so that problems do not show only in server logs. */
+import { ZooKeeperError } from '../../client/client-error.ts';
+import { BASE_RULE, isUsableBase } from '../../config/keys/mqtt-base.ts';
+import { SecretFileError } from '../../config/secret-file.ts';
+import { isBrokerUrl } from '../../mqtt/broker-link.ts';
+import { BrokerError } from '../../mqtt/cursor-client.ts';
+import { fetchEnsembleId, openCursor, takeOverCommand } from '../mqtt/topic-queries.ts';
+import type { UpOptions, UpPlan } from './plan.ts';
+import { UpError } from './up-error.ts';
+
+/** Throws UpError. Messages never include the URL, which may contain a password. */
+export function checkMqttOptions(options: UpOptions): void {
+  const { mqtt, mqttTopic, mqttUsername, mqttPasswordFile } = options;
+  if (mqtt !== undefined && !isBrokerUrl(mqtt)) {
+    throw UpError.usage(
+      '--mqtt must be a broker URL like mqtt://127.0.0.1:1883 (or mqtts:, ws:, wss:); pass ' +
+        'credentials with --mqtt-username and --mqtt-password-file',
+    );
+  }
+  if (mqttTopic !== undefined && !isUsableBase(mqttTopic)) {
+    throw UpError.usage(`--mqtt-topic ${BASE_RULE}`);
+  }
+  if (mqttPasswordFile !== undefined && mqttUsername === undefined) {
+    throw UpError.usage('--mqtt-password-file requires --mqtt-username');
+  }
+  if (mqttUsername !== undefined && mqtt === undefined) {
+    throw UpError.usage('--mqtt-username requires --mqtt');
+  }
+}
+
+/** The ensemble that owns the topic at the broker, if any. Throws UpError. */
+export async function queryTopicOwner(
+  plan: UpPlan,
+  print: (text: string) => void,
+): Promise<string | undefined> {
+  try {
+    const client = await openCursor(plan.mqtt);
+    await client.close();
+    return client.cursor?.ensemble;
+  } catch (error) {
+    if (error instanceof SecretFileError) throw UpError.usage(error.message);
+    if (!(error instanceof BrokerError)) throw error;
+    print(`Note: ${error.message}. The servers keep trying.`);
+    return undefined;
+  }
+}
+
+/** Call once the servers are serving. */
+export async function warnAboutForeignTopic(
+  { peers: [peer], mqtt }: UpPlan,
+  owner: string | undefined,
+  print: (text: string) => void,
+): Promise<void> {
+  if (owner === undefined || peer === undefined) return;
+  try {
+    if (owner === (await fetchEnsembleId({ host: '127.0.0.1', port: peer.clientPort }))) return;
+  } catch (error) {
+    // An ACL protects the ensemble id. The server logs still report any conflict.
+    if (error instanceof ZooKeeperError) return;
+    throw error;
+  }
+  print(`Note: the topic ${mqtt.topic} belongs to another ensemble, so nothing is published.`);
+  print('      To keep both, start again with another --mqtt-topic.');
+  print(
+    `      To replace the other ensemble's retained znodes: ${takeOverCommand(peer.configFile)}`,
+  );
+}

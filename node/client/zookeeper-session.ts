@@ -1,0 +1,391 @@
+/**
+ * A client session, which outlives its connections. Requests are pipelined and answered in order.
+ * When a connection is lost, requests in flight are rejected with ConnectionLoss (they may or may
+ * not have taken effect). The session reconnects to another server with the same id, authenticates
+ * again and restores its watches before any other request, so that no change is missed.
+ *
+ * Requests made while disconnected wait for up to one session timeout. Only a server can declare a
+ * session expired. After that, and after `close`, every request is rejected with SessionExpired.
+ */
+import { ErrorCode } from '../core/request/error-code.ts';
+import { OpCode } from '../core/request/op-code.ts';
+import type { Request } from '../core/request/requests.ts';
+import { NO_SESSION, type SessionId } from '../core/session-id.ts';
+import { type ConnectResponse, PASSWORD_BYTES } from '../jute/connect.ts';
+import { JuteError } from '../jute/errors.ts';
+import { JuteReader } from '../jute/reader.ts';
+import { decodeReplyHeader } from '../jute/reply-decoder.ts';
+import { encodeRequestFrame } from '../jute/requests.ts';
+import { JuteWriter } from '../jute/writer.ts';
+import { Xid } from '../jute/xids.ts';
+import { ZooKeeperError } from './client-error.ts';
+import type { HostPort } from './connect-string.ts';
+import { HostRotation } from './host-rotation.ts';
+import { ReadWriteSearch } from './read-write-search.ts';
+import { ServerConnection } from './server-connection.ts';
+import type { Dial } from './transport.ts';
+
+/** The states of ZooKeeper's Java client, as its command line shows them. */
+export type ClientState =
+  | 'NOT_CONNECTED'
+  | 'CONNECTING'
+  | 'CONNECTED'
+  | 'CONNECTEDREADONLY'
+  | 'CLOSED'
+  | 'AUTH_FAILED';
+
+/** Session state changes, named as in ZooKeeper's watch events of type None. */
+export type SessionEvent =
+  | 'SyncConnected'
+  | 'ConnectedReadOnly'
+  | 'Disconnected'
+  | 'Expired'
+  | 'AuthFailed'
+  | 'Closed';
+
+export interface SessionOptions {
+  readonly dial: Dial;
+  readonly hosts: readonly HostPort[];
+  readonly sessionTimeoutMs: number;
+  readonly canBeReadOnly: boolean;
+  readonly random: () => number;
+  readonly onEvent: (event: SessionEvent) => void;
+  readonly onConnectFailure: (server: string, reason: Error) => void;
+  /** A watch event, with the reader at its record. */
+  readonly onNotification: (body: JuteReader) => void;
+  /** The setWatches requests to send on a new connection. */
+  readonly watchesSince: (zxid: number) => Request[];
+}
+
+/** Reads the reply: `err` of the header and, when it is 0, the record. */
+export type OnReply = (err: number, body: JuteReader) => void;
+
+interface Call {
+  readonly request: Request;
+  readonly path: string | undefined;
+  readonly onReply: OnReply;
+  readonly onFailure: (error: ZooKeeperError) => void;
+  xid: number;
+  /** Runs while the call waits for a connection. */
+  timer: NodeJS.Timeout | undefined;
+}
+
+interface Authentication {
+  readonly request: Request;
+  readonly onDone: () => void;
+  readonly onFailure: (error: ZooKeeperError) => void;
+}
+
+/** Limit on requests that are queued or in flight. */
+const CALLS_MAX = 10_000;
+const XID_MAX = 0x7fffffff;
+/**
+ * Minimum number of connection attempts per session timeout. A starting server may accept a
+ * connection and never respond, and it may be the only server.
+ */
+const TRIES_MIN = 3;
+/** Losing a connection that has lasted this long does not count as a failed attempt. */
+const STABLE_MS = 1_000;
+const CLOSE_TIMEOUT_MS_MAX = 3_000;
+
+export class ZooKeeperSession {
+  private readonly options: SessionOptions;
+  private readonly rotation: HostRotation;
+  private readonly search: ReadWriteSearch;
+  private readonly writer = new JuteWriter(1024);
+  private connection: ServerConnection | undefined;
+  private dialTimer: NodeJS.Timeout | undefined;
+  private connectedAtMs = 0;
+  private id: SessionId = NO_SESSION;
+  /**
+   * Whether the ensemble has this session. An id from a read-only server is not valid on any other
+   * server.
+   */
+  private hasRealSession = false;
+  private password: Uint8Array = new Uint8Array(PASSWORD_BYTES);
+  private grantedTimeoutMs: number;
+  private lastZxidSeen = 0;
+  private lastXid = 0;
+  private currentState: ClientState = 'NOT_CONNECTED';
+  /** Requests that were sent, in order of their xids. */
+  private inFlight: Call[] = [];
+  /** Requests that wait for a connection. */
+  private waiting: Call[] = [];
+  private readonly auths: Authentication[] = [];
+  /** Authentications sent on this connection and not answered yet. */
+  private authsInFlight: Authentication[] = [];
+  private closing: Promise<void> | undefined;
+
+  constructor(options: SessionOptions) {
+    this.options = options;
+    this.rotation = new HostRotation(options.hosts, options.random);
+    this.search = new ReadWriteSearch({
+      hosts: options.hosts,
+      dial: options.dial,
+      onFound: (host) => this.moveTo(host),
+    });
+    this.grantedTimeoutMs = options.sessionTimeoutMs;
+  }
+
+  get state(): ClientState {
+    return this.currentState;
+  }
+
+  get sessionId(): SessionId {
+    return this.id;
+  }
+
+  /** The negotiated timeout, or the requested one before the first handshake. */
+  get timeoutMs(): number {
+    return this.grantedTimeoutMs;
+  }
+
+  /** `host:port` of the connected server. */
+  get server(): string | undefined {
+    return this.isConnected ? this.connection?.server : undefined;
+  }
+
+  /** Whether any request is queued or in flight. */
+  get isBusy(): boolean {
+    return this.waiting.length + this.inFlight.length > 0;
+  }
+
+  /** Starts connecting. Later calls do nothing. */
+  open(): void {
+    if (this.currentState !== 'NOT_CONNECTED' || this.closing !== undefined) return;
+    this.currentState = 'CONNECTING';
+    this.dial();
+  }
+
+  /** Sends the request now or on the next connection. Exactly one of the callbacks is called. */
+  submit(
+    request: Request,
+    path: string | undefined,
+    onReply: OnReply,
+    onFailure: (error: ZooKeeperError) => void,
+  ): void {
+    const rejectionCode = this.rejectionCode();
+    if (rejectionCode !== undefined) {
+      onFailure(new ZooKeeperError(rejectionCode, path));
+      return;
+    }
+    const call: Call = { request, path, onReply, onFailure, xid: 0, timer: undefined };
+    if (this.isConnected) this.sendCall(call);
+    else this.wait(call);
+  }
+
+  /** Authenticates on this connection and every later one. */
+  authenticate(
+    request: Request,
+    onDone: () => void,
+    onFailure: (error: ZooKeeperError) => void,
+  ): void {
+    const rejectionCode = this.rejectionCode();
+    if (rejectionCode !== undefined) {
+      onFailure(new ZooKeeperError(rejectionCode));
+      return;
+    }
+    const authentication = { request, onDone, onFailure };
+    this.auths.push(authentication);
+    if (this.isConnected) this.sendAuthentication(authentication);
+  }
+
+  /**
+   * Closes the session on the server if connected, which deletes its ephemerals immediately. Always
+   * settles within a few seconds. Requests already in flight still get their replies.
+   */
+  close(): Promise<void> {
+    this.closing ??= this.closeOnce();
+    return this.closing;
+  }
+
+  /** Disconnects without closing the session, which then expires on the server. */
+  detach(): void {
+    if (!this.isDone) this.finish('CLOSED', 'Closed', ErrorCode.connectionLoss);
+  }
+
+  private async closeOnce(): Promise<void> {
+    if (this.isDone) return;
+    if (this.isConnected) await this.sendCloseSession();
+    this.detach();
+  }
+
+  private sendCloseSession(): Promise<void> {
+    return new Promise((resolve) => {
+      const timer = setTimeout(resolve, Math.min(this.grantedTimeoutMs, CLOSE_TIMEOUT_MS_MAX));
+      const done = () => {
+        clearTimeout(timer);
+        resolve();
+      };
+      this.sendCall({
+        request: { type: OpCode.closeSession },
+        path: undefined,
+        onReply: done,
+        onFailure: done,
+        xid: 0,
+        timer: undefined,
+      });
+    });
+  }
+
+  private get isConnected(): boolean {
+    return this.currentState === 'CONNECTED' || this.currentState === 'CONNECTEDREADONLY';
+  }
+
+  private get isDone(): boolean {
+    return this.currentState === 'CLOSED' || this.currentState === 'AUTH_FAILED';
+  }
+
+  private rejectionCode(): ErrorCode | undefined {
+    if (this.currentState === 'AUTH_FAILED') return ErrorCode.authFailed;
+    if (this.isDone || this.closing !== undefined) return ErrorCode.sessionExpired;
+    const calls = this.waiting.length + this.inFlight.length;
+    return calls >= CALLS_MAX ? ErrorCode.throttledOp : undefined;
+  }
+
+  /** Switches from a read-only server to a read-write one. */
+  private moveTo(host: HostPort): void {
+    this.rotation.prefer(host);
+    this.connection?.end(new Error('found a read-write server'));
+  }
+
+  private dial(): void {
+    const { host, delayMs } = this.rotation.next();
+    this.dialTimer = setTimeout(() => {
+      const connection = new ServerConnection(
+        this.options.dial,
+        host,
+        Math.ceil(this.grantedTimeoutMs / Math.max(TRIES_MIN, this.options.hosts.length)),
+        {
+          protocolVersion: 0,
+          lastZxidSeen: this.lastZxidSeen,
+          timeoutMs: this.options.sessionTimeoutMs,
+          session: this.hasRealSession ? this.id : NO_SESSION,
+          password: this.hasRealSession ? this.password : new Uint8Array(PASSWORD_BYTES),
+          readOnly: this.options.canBeReadOnly,
+          hasReadOnly: true,
+        },
+        {
+          onHandshake: (response) => this.onHandshake(response),
+          onFrame: (frame) => this.onFrame(frame),
+          onEnd: (reason) => this.onEnd(connection, reason),
+        },
+      );
+      this.connection = connection;
+    }, delayMs);
+  }
+
+  private onHandshake(response: ConnectResponse): void {
+    if (response.timeoutMs <= 0) {
+      this.finish('CLOSED', 'Expired', ErrorCode.sessionExpired);
+      return;
+    }
+    this.id = response.session;
+    if (response.readOnly) this.search.start();
+    else this.hasRealSession = true;
+    // Copied, because the response is a view that would keep a whole chunk in memory.
+    this.password = Uint8Array.from(response.password ?? []);
+    this.grantedTimeoutMs = response.timeoutMs;
+    this.connectedAtMs = performance.now();
+    this.currentState = response.readOnly ? 'CONNECTEDREADONLY' : 'CONNECTED';
+    for (const authentication of this.auths) this.sendAuthentication(authentication);
+    for (const request of this.options.watchesSince(this.lastZxidSeen)) {
+      this.sendFrame(Xid.setWatches, request);
+    }
+    const calls = this.waiting;
+    this.waiting = [];
+    for (const call of calls) this.sendCall(call);
+    this.options.onEvent(response.readOnly ? 'ConnectedReadOnly' : 'SyncConnected');
+  }
+
+  private onFrame(frame: Buffer): void {
+    const body = new JuteReader(frame);
+    const { xid, zxid, err } = decodeReplyHeader(body);
+    if (zxid > this.lastZxidSeen) this.lastZxidSeen = zxid;
+    if (xid === Xid.notification) this.options.onNotification(body);
+    else if (xid === Xid.auth) this.onAuthReply(err);
+    else if (xid !== Xid.ping && xid !== Xid.setWatches) this.onReply(xid, err, body);
+  }
+
+  private onReply(xid: number, err: number, body: JuteReader): void {
+    const call = this.inFlight[0];
+    if (call === undefined || call.xid !== xid) {
+      throw new JuteError(`received reply ${xid}, expected ${call?.xid ?? 'none'}`);
+    }
+    // Remove the call only afterwards, so that it fails with the connection if its reply cannot be
+    // decoded.
+    call.onReply(err, body);
+    this.inFlight.shift();
+  }
+
+  private onAuthReply(err: number): void {
+    const authentication = this.authsInFlight.shift();
+    if (err === 0) authentication?.onDone();
+    else this.finish('AUTH_FAILED', 'AuthFailed', ErrorCode.authFailed);
+  }
+
+  private onEnd(connection: ServerConnection, reason: Error): void {
+    if (this.isDone || connection !== this.connection) return;
+    this.search.stop();
+    this.connection = undefined;
+    const wasConnected = this.isConnected;
+    this.currentState = 'CONNECTING';
+    if (wasConnected && performance.now() - this.connectedAtMs >= STABLE_MS) this.rotation.reset();
+    this.authsInFlight = [];
+    this.failInFlight(ErrorCode.connectionLoss);
+    if (this.closing === undefined) this.dial();
+    if (wasConnected) this.options.onEvent('Disconnected');
+    else this.options.onConnectFailure(connection.server, reason);
+  }
+
+  private finish(state: ClientState, event: SessionEvent, code: ErrorCode): void {
+    this.currentState = state;
+    this.search.stop();
+    clearTimeout(this.dialTimer);
+    const { connection } = this;
+    this.connection = undefined;
+    connection?.end(new Error('the session has ended'));
+    this.failInFlight(code);
+    const calls = this.waiting;
+    this.waiting = [];
+    for (const call of calls) {
+      clearTimeout(call.timer);
+      call.onFailure(new ZooKeeperError(code, call.path));
+    }
+    for (const { onFailure } of this.auths.splice(0)) onFailure(new ZooKeeperError(code));
+    this.authsInFlight = [];
+    this.options.onEvent(event);
+  }
+
+  private failInFlight(code: ErrorCode): void {
+    const calls = this.inFlight;
+    this.inFlight = [];
+    for (const call of calls) call.onFailure(new ZooKeeperError(code, call.path));
+  }
+
+  private wait(call: Call): void {
+    call.timer = setTimeout(() => {
+      this.waiting = this.waiting.filter((other) => other !== call);
+      call.onFailure(new ZooKeeperError(ErrorCode.connectionLoss, call.path));
+    }, this.grantedTimeoutMs);
+    this.waiting.push(call);
+  }
+
+  private sendCall(call: Call): void {
+    clearTimeout(call.timer);
+    this.lastXid = this.lastXid === XID_MAX ? 1 : this.lastXid + 1;
+    call.xid = this.lastXid;
+    this.inFlight.push(call);
+    this.sendFrame(call.xid, call.request);
+  }
+
+  private sendAuthentication(authentication: Authentication): void {
+    this.authsInFlight.push(authentication);
+    this.sendFrame(Xid.auth, authentication.request);
+  }
+
+  private sendFrame(xid: number, request: Request): void {
+    encodeRequestFrame(this.writer, xid, request);
+    this.connection?.send(this.writer.take());
+  }
+}

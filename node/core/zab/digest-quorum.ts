@@ -1,0 +1,109 @@
+/**
+ * Compares the digests that peers report for a zxid. Once a quorum reports the same digest, any
+ * peer with a different one has diverged, possibly this peer. If no digest can reach a quorum any
+ * more, or a disputed comparison is evicted by a newer one, the verdict is `undecided`.
+ *
+ * Observers do not count toward the quorum, but are checked like voters. Peers that report nothing
+ * (ZooKeeper servers) neither support nor contradict a digest.
+ */
+import type { Zxid } from '../zxid.ts';
+import type { QuorumVerifier } from './quorum-verifier.ts';
+
+export type DigestVerdict =
+  | {
+      readonly type: 'diverged';
+      readonly zxid: Zxid;
+      /** The quorum's digest. */
+      readonly digest: string;
+      readonly sids: readonly number[];
+    }
+  | {
+      readonly type: 'undecided';
+      readonly zxid: Zxid;
+      /** The reported digests by sid. */
+      readonly digests: ReadonlyMap<number, string>;
+    };
+
+interface Comparison {
+  readonly digests: Map<number, string>;
+  /** The quorum's digest, or null if there is none yet. */
+  quorumDigest: string | null;
+  isReportedUndecided: boolean;
+}
+
+/** Reports for one zxid arrive within a round trip, so old comparisons can be evicted. */
+const COMPARISONS_MAX = 64;
+
+export class DigestQuorum {
+  private readonly verifier: QuorumVerifier;
+  /** Oldest first. */
+  private readonly comparisons = new Map<Zxid, Comparison>();
+
+  constructor(verifier: QuorumVerifier) {
+    this.verifier = verifier;
+  }
+
+  /** Records a report and returns the resulting verdicts. */
+  report(sid: number, zxid: Zxid, digest: string): readonly DigestVerdict[] {
+    const verdicts: DigestVerdict[] = [];
+    const { open, dropped } = this.comparisonFor(zxid);
+    if (dropped !== null) verdicts.push(dropped);
+    open.digests.set(sid, digest);
+    if (open.quorumDigest !== null) {
+      if (digest !== open.quorumDigest) verdicts.push(divergedOf(zxid, open.quorumDigest, [sid]));
+      return verdicts;
+    }
+    const counted = this.supportersOf(open, digest);
+    if (this.verifier.containsQuorum(counted)) {
+      open.quorumDigest = digest;
+      const others = [...open.digests].filter(([, other]) => other !== digest).map(([one]) => one);
+      if (others.length > 0) verdicts.push(divergedOf(zxid, digest, others));
+    } else if (isDisputed(open) && !open.isReportedUndecided && !this.canBeDecided(open)) {
+      open.isReportedUndecided = true;
+      verdicts.push({ type: 'undecided', zxid, digests: open.digests });
+    }
+    return verdicts;
+  }
+
+  private comparisonFor(zxid: Zxid): {
+    readonly open: Comparison;
+    readonly dropped: DigestVerdict | null;
+  } {
+    const known = this.comparisons.get(zxid);
+    if (known !== undefined) return { open: known, dropped: null };
+    const open: Comparison = { digests: new Map(), quorumDigest: null, isReportedUndecided: false };
+    this.comparisons.set(zxid, open);
+    if (this.comparisons.size <= COMPARISONS_MAX) return { open, dropped: null };
+    return { open, dropped: this.dropOldest() };
+  }
+
+  private dropOldest(): DigestVerdict | null {
+    for (const [zxid, { quorumDigest, isReportedUndecided, digests }] of this.comparisons) {
+      this.comparisons.delete(zxid);
+      const isUnreported = quorumDigest === null && !isReportedUndecided && isDisputed({ digests });
+      return isUnreported ? { type: 'undecided', zxid, digests } : null;
+    }
+    return null;
+  }
+
+  private supportersOf({ digests }: Comparison, digest: string): Set<number> {
+    const sids = [...digests].filter(([, other]) => other === digest).map(([sid]) => sid);
+    return new Set(sids.filter((sid) => this.verifier.isParticipant(sid)));
+  }
+
+  /** Whether a reported digest can still reach a quorum with the remaining voters. */
+  private canBeDecided(open: Comparison): boolean {
+    const outstanding = [...this.verifier.participants].filter((sid) => !open.digests.has(sid));
+    return [...new Set(open.digests.values())].some((digest) =>
+      this.verifier.containsQuorum(new Set([...this.supportersOf(open, digest), ...outstanding])),
+    );
+  }
+}
+
+function divergedOf(zxid: Zxid, digest: string, sids: readonly number[]): DigestVerdict {
+  return { type: 'diverged', zxid, digest, sids };
+}
+
+function isDisputed({ digests }: Pick<Comparison, 'digests'>): boolean {
+  return new Set(digests.values()).size > 1;
+}

@@ -1,0 +1,80 @@
+/**
+ * The leader probe. A peer that waits for its board to recover uses it to find out whether the
+ * others have a leader, without joining them. It sends notifications in election round 0. A peer
+ * that has a leader responds with it, and a LOOKING peer does not count votes from an earlier
+ * round.
+ */
+import { type ElectionConfig, NOTIFICATION_VERSION } from './election.ts';
+import { type Notification, PeerState, type Vote } from './vote.ts';
+
+const PROBE_INTERVAL_MS = 1000;
+/** Number of probes without a leader in the responses before concluding that there is none. */
+const PROBES_MAX = 3;
+
+interface ProbeResponse {
+  readonly notification: Notification;
+  readonly atMs: number;
+}
+
+export class LeaderProbe {
+  private readonly config: ElectionConfig;
+  private readonly vote: Vote;
+  private readonly notify: (to: number, notification: Notification) => void;
+  /** Responses from peers that are leading or following. */
+  private readonly responses = new Map<number, ProbeResponse>();
+  private firstMs = Number.POSITIVE_INFINITY;
+  private nextMs = Number.NEGATIVE_INFINITY;
+
+  constructor(
+    config: ElectionConfig,
+    vote: Vote,
+    notify: (to: number, notification: Notification) => void,
+  ) {
+    this.config = config;
+    this.vote = vote;
+    this.notify = notify;
+  }
+
+  get deadlineMs(): number {
+    return this.nextMs;
+  }
+
+  tick(nowMs: number): void {
+    if (nowMs < this.nextMs) return;
+    this.firstMs = Math.min(this.firstMs, nowMs);
+    this.nextMs = nowMs + PROBE_INTERVAL_MS;
+    const { sid, verifier, configText } = this.config;
+    for (const to of verifier.participants) {
+      if (to === sid) continue;
+      this.notify(to, {
+        ...this.vote,
+        state: PeerState.looking,
+        electionEpoch: 0,
+        version: NOTIFICATION_VERSION,
+        config: configText,
+      });
+    }
+  }
+
+  receive(from: number, notification: Notification, nowMs: number): void {
+    const { state } = notification;
+    const hasLeader = state === PeerState.leading || state === PeerState.following;
+    if (hasLeader) this.responses.set(from, { notification, atMs: nowMs });
+    else this.responses.delete(from);
+  }
+
+  /** Whether a quorum follows a leader that confirms its role. Null if it is too early to tell. */
+  othersHaveLeader(nowMs: number): boolean | null {
+    const sinceMs = nowMs - PROBES_MAX * PROBE_INTERVAL_MS;
+    for (const [leader, { notification, atMs }] of this.responses) {
+      if (notification.state !== PeerState.leading || atMs < sinceMs) continue;
+      const supporters = new Set<number>();
+      for (const [sid, response] of this.responses) {
+        if (response.notification.leader === leader && response.atMs >= sinceMs)
+          supporters.add(sid);
+      }
+      if (this.config.verifier.containsQuorum(supporters)) return true;
+    }
+    return this.firstMs <= sinceMs ? false : null;
+  }
+}

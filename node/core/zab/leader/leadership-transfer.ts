@@ -1,0 +1,156 @@
+/**
+ * Leadership transfer, leader side (the learner side is in succession.ts).
+ *
+ * If enough followers support the transfer packets, no election is needed. The leader names a
+ * successor and a new epoch, and each follower promises that epoch while the ensemble keeps
+ * serving. Once a quorum has promised, the leader stops proposing. When everything is committed, it
+ * sends SUCCEED after the last COMMIT. From then on the successor leads: no other peer can
+ * establish its epoch, and its history is complete because nothing is ever proposed in the old
+ * epoch again.
+ *
+ * Followers thus acknowledge proposals of one epoch after they have promised a later one. This is
+ * safe only in a transfer, where the old leader confirms that the successor has all of those
+ * proposals.
+ *
+ * If too few followers support the packets, the leader steps down as soon as one follower holds
+ * everything. An election follows, in which the old leader votes but is not a candidate.
+ */
+import { counterOf, EPOCH_MAX, type Zxid } from '../../zxid.ts';
+import type { ZabContext } from '../context.ts';
+import type { Successor } from '../messages.ts';
+import { SuccessorLink } from '../successor-link.ts';
+import type { LearnerHandler } from './learner-handler.ts';
+
+/** Time for followers to get ready. Waiting is harmless, because this peer keeps serving. */
+const PREPARE_MS = 250;
+/** The leader steps down after this in any case. A responsive follower has caught up by then. */
+const LIMIT_MS = 1000;
+
+export class LeadershipTransfer {
+  readonly reason: string;
+  private readonly ctx: ZabContext;
+  private readonly handlers: ReadonlyMap<number, LearnerHandler>;
+  /** The successor, or null if an election must choose the next leader. */
+  private named: Successor | null;
+  /** This peer's promise is durable too, and it is ready to follow the successor. */
+  private hasPromised = false;
+  /** Followers that promised on their current link. One that reconnects may have lost that. */
+  private readonly promised = new Set<LearnerHandler>();
+  /** The leader has stopped proposing. */
+  hasStoppedProposing = false;
+  private dueMs: number;
+
+  /** `onReady` is called once this peer's own promise counts. */
+  constructor(
+    ctx: ZabContext,
+    reason: string,
+    handlers: ReadonlyMap<number, LearnerHandler>,
+    ranks: ReadonlyMap<number, number>,
+    onReady: () => void,
+  ) {
+    this.ctx = ctx;
+    this.reason = reason;
+    this.handlers = handlers;
+    this.dueMs = ctx.nowMs + PREPARE_MS;
+    this.named = this.choose(ranks);
+    if (this.named === null) return;
+    const { sid, epoch } = this.named;
+    ctx.promise(epoch, () => {
+      // By now the successor knows that it was named, and accepts this peer's link.
+      ctx.successorLink = new SuccessorLink(ctx, sid, () => {
+        this.hasPromised = true;
+        onReady();
+      });
+    });
+    for (const { link } of this.followers()) ctx.send(link, { type: 'successor', sid, epoch });
+  }
+
+  get deadlineMs(): number {
+    return this.dueMs;
+  }
+
+  /** The follower's promise is durable, and it is ready to follow the successor. */
+  promisedBy(handler: LearnerHandler, epoch: number): void {
+    if (epoch === this.named?.epoch) this.promised.add(handler);
+  }
+
+  /** Advances the transfer. Returns true once this peer no longer leads; see `successor`. */
+  advance(lastProposed: Zxid): boolean {
+    const { nowMs, history } = this.ctx;
+    if (!this.hasStoppedProposing) {
+      if (this.named !== null && !this.areAllReady && nowMs < this.dueMs) return false;
+      this.hasStoppedProposing = true;
+      this.dueMs = nowMs + LIMIT_MS;
+      this.ctx.put({ type: 'lastProposal' });
+    }
+    if (nowMs >= this.dueMs) return true;
+    if (history.outstanding > 0) return false;
+    if (!this.isPrepared) return this.isHeldByOther(lastProposed);
+    for (const handler of this.followers()) {
+      this.ctx.send(handler.link, { type: 'succeed', zxid: history.committed });
+      handler.isReleased = true;
+    }
+    return true;
+  }
+
+  /** The new leader, or null if an election must choose one. */
+  get successor(): Successor | null {
+    return [...this.handlers.values()].some(({ isReleased }) => isReleased) ? this.named : null;
+  }
+
+  private get areAllReady(): boolean {
+    if (!this.hasPromised || !this.isPrepared) return false;
+    return this.followers().every((handler) => this.promised.has(handler));
+  }
+
+  /** Whether the successor and a quorum have promised. A follower counts while its link is up. */
+  private get isPrepared(): boolean {
+    if (this.named === null) return false;
+    const { sid, verifier } = this.ctx.config;
+    const present = new Set(this.hasPromised ? [sid] : []);
+    for (const handler of this.followers()) {
+      if (handler.isCounted && this.promised.has(handler)) present.add(handler.sid);
+    }
+    return present.has(this.named.sid) && verifier.containsQuorum(present);
+  }
+
+  /** Among the followers with the lowest rank, picks the one that has acknowledged the most. */
+  private choose(ranks: ReadonlyMap<number, number>): Successor | null {
+    const { members } = this.ctx;
+    const { verifier, sid } = this.ctx.config;
+    const epoch = this.ctx.history.acceptedEpoch + 1;
+    const capable = new Set([sid]);
+    let best: LearnerHandler | null = null;
+    for (const handler of this.followers()) {
+      if (!handler.isCounted) continue;
+      capable.add(handler.sid);
+      // The successor skips the check of remembered voter lists, so it must have this peer's list.
+      const hasSameList = handler.voters === null || handler.voters === members.own;
+      if (verifier.weightOf(handler.sid) === 0 || !hasSameList) continue;
+      const isPreferred = (than: LearnerHandler): boolean => {
+        const further = (ranks.get(than.sid) ?? 0) - (ranks.get(handler.sid) ?? 0);
+        return further > 0 || (further === 0 && handler.ackedZxid > than.ackedZxid);
+      };
+      if (best === null || isPreferred(best)) best = handler;
+    }
+    if (best === null || epoch > EPOCH_MAX || !verifier.containsQuorum(capable)) return null;
+    return { sid: best.sid, epoch };
+  }
+
+  private followers(): LearnerHandler[] {
+    return [...this.handlers.values()].filter(
+      ({ phase, isUpToDate, followsSuccessor }) =>
+        phase === 'synced' && isUpToDate && followsSuccessor,
+    );
+  }
+
+  private isHeldByOther(lastProposed: Zxid): boolean {
+    const { verifier } = this.ctx.config;
+    for (const handler of this.handlers.values()) {
+      const mayLead = handler.isCounted && verifier.weightOf(handler.sid) > 0;
+      if (!mayLead || !handler.isUpToDate) continue;
+      if (counterOf(lastProposed) === 0 || handler.ackedZxid >= lastProposed) return true;
+    }
+    return false;
+  }
+}

@@ -1,0 +1,60 @@
+/**
+ * ISystem0 is the registry itself. Each server registers its I0 endpoint there like any other
+ * service, which also creates any missing part of /ISoS/ISystem0/CES0/Service0.
+ */
+import { setTimeout as delay } from 'node:timers/promises';
+import { ZooKeeperError } from '../client/client-error.ts';
+import type { Log } from '../core/log-sink.ts';
+import { toHttpError } from '../http/client-errors.ts';
+import { HttpError } from '../http/http-error.ts';
+import type { Caller } from '../http/logins.ts';
+import { REGISTRY_SERVICE } from './paths.ts';
+import { TTL_MS_DEFAULT } from './query.ts';
+import type { Registry } from './registry.ts';
+import { registrationOf } from './service-instance.ts';
+
+export interface SelfRegistration {
+  readonly sid: number;
+  /** Called on every renewal, because the address can change. Null while the port is not ready. */
+  readonly endpoint: () => string | null;
+  readonly isWanted: () => boolean;
+  readonly log: Log;
+}
+
+const LOOPBACK = '127.0.0.1';
+const LOCAL_CALLER: Caller = {
+  address: LOOPBACK,
+  auth: [],
+  ids: [{ scheme: 'ip', id: LOOPBACK }],
+  user: null,
+  isSuper: false,
+};
+const WAITING_MS = 100;
+/** Retry slowly: even a write that the leader rejects is journaled on every disk. */
+const REFUSED_MS = 60_000;
+
+export async function keepSelfRegistered(registry: Registry, own: SelfRegistration): Promise<void> {
+  const path = `${REGISTRY_SERVICE}/server${own.sid}`;
+  const ttlMs = registry.clampTtl(TTL_MS_DEFAULT);
+  let loggedReason = '';
+  while (own.isWanted()) {
+    const endpoint = own.endpoint();
+    let pauseMs = endpoint === null ? WAITING_MS : ttlMs / 3;
+    try {
+      const lease = endpoint === null ? null : { path, ttlMs, ...registrationOf({ endpoint }) };
+      if (lease !== null) await registry.register(LOCAL_CALLER, lease, own.isWanted);
+    } catch (error) {
+      const httpError = error instanceof ZooKeeperError ? toHttpError(error) : error;
+      if (!(httpError instanceof HttpError)) throw error;
+      const { status, message } = httpError;
+      if (status !== 503) {
+        const why = status === 403 ? `the parent's ACL must allow ip:${LOOPBACK}:cdrw` : message;
+        if (why !== loggedReason)
+          own.log.warn(`the service registry cannot register itself as ${path}: ${why}`);
+        loggedReason = why;
+        if (status !== 403) pauseMs = REFUSED_MS;
+      }
+    }
+    await delay(pauseMs, null, { ref: false });
+  }
+}

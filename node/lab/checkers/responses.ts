@@ -1,0 +1,255 @@
+/**
+ * Checks ordered sequential consistency without a search. Zxids give the order of the writes, so
+ * the checker replays the client requests in that order on an independent model, and every response
+ * must match the model. A write is checked at its own zxid, and a read against the tree at the zxid
+ * in its response. A transaction that no client requested is a violation.
+ */
+import { errorName } from '../../client/client-error.ts';
+import { ErrorCode } from '../../core/request/error-code.ts';
+import { OpCode } from '../../core/request/op-code.ts';
+import type { Stat } from '../../core/tree/stat.ts';
+import type { Data, Txn, TxnHeader } from '../../core/tree/txn.ts';
+import type { HistoryEntry } from '../../core/zab/history.ts';
+import { formatZxid, type Zxid } from '../../core/zxid.ts';
+import type { ReplyBody } from '../clients/decode-reply.ts';
+import type { ClientHistory, Operation } from '../clients/history.ts';
+import { ANONYMOUS } from '../clients/identity.ts';
+import { AclBit, isAllowed, textOfAcl, visibleAclFor } from './access-model.ts';
+import { attributionOf, isWrite } from './attribution.ts';
+import { decodedOf } from './decoded.ts';
+import { nameOf } from './operation-text.ts';
+import { type Restored, restoredBy } from './restored.ts';
+import { Violation } from './violation.ts';
+import { type Change, type ModelResult, ZnodeModel } from './znode-model.ts';
+
+export const RULE = 'results';
+
+export interface ResponseCheckerOptions {
+  readonly history: ClientHistory;
+  /** Every committed transaction since the tree was created. */
+  readonly committed: readonly HistoryEntry[];
+  readonly model?: ZnodeModel;
+  /** Checks creates under a quota, if the clients set any. */
+  readonly quotas?: {
+    stepped(zxid: Zxid): void;
+    problemOf(created: string, err: number, zxid: Zxid): string | null;
+  };
+  /** Identifies transactions of other clients, which do not touch the recorded clients' znodes. */
+  readonly isForeign?: (header: TxnHeader) => boolean;
+}
+
+export class ResponseChecker {
+  /** The changes made by the committed transactions, in order. Complete after `finished`. */
+  changes: readonly Change[] = [];
+  /** The expected result of each setWatches request. Complete after `finished`. */
+  readonly restored = new Map<Operation, Restored>();
+  /** The zxid of each committed write. Complete after `finished`. */
+  readonly zxids = new Map<Operation, Zxid>();
+  protected readonly model: ZnodeModel;
+  private readonly options: ResponseCheckerOptions;
+  private readonly reads = new Map<Zxid, Operation[]>();
+
+  constructor(options: ResponseCheckerOptions) {
+    this.options = options;
+    this.model = options.model ?? new ZnodeModel();
+  }
+
+  finished(): void {
+    const { operations } = this.options.history;
+    for (const operation of operations) this.sort(operation);
+    const { writes, unclear, zxids: known } = attributionOf(operations, this.options.committed);
+    for (const entry of this.options.committed) {
+      const { zxid } = entry;
+      const { header, txn } = decodedOf(entry);
+      const operation = unclear.has(zxid) ? null : this.replay(header, txn, writes.get(zxid));
+      this.options.quotas?.stepped(zxid);
+      if (operation !== null && known.has(operation)) this.zxids.set(operation, zxid);
+      for (const read of this.reads.get(zxid) ?? []) this.checkRead(read);
+      this.reads.delete(zxid);
+    }
+    this.changes = this.model.changes;
+    for (const [zxid, [read]] of this.reads) {
+      if (read !== undefined)
+        this.fail(
+          read,
+          `reflects ${formatZxid(zxid)}, which is not among the committed transactions`,
+        );
+    }
+  }
+
+  private sort(operation: Operation): void {
+    const { outcome } = operation;
+    if (isWrite(operation)) return;
+    if (outcome.type === 'ok' || outcome.type === 'error') {
+      const reads = this.reads.get(outcome.zxid);
+      if (reads === undefined) this.reads.set(outcome.zxid, [operation]);
+      else reads.push(operation);
+    }
+  }
+
+  /** Returns the operation that this transaction executed; null if none or its session moved. */
+  private replay(header: TxnHeader, txn: Txn, operation: Operation | undefined): Operation | null {
+    const { session, cxid } = header;
+    const at = (): string => formatZxid(header.zxid);
+    if (this.options.isForeign?.(header)) return null;
+    // A non-voting server has requested a no-op transaction.
+    if (session.isNone && txn.type === OpCode.error) return null;
+    if (txn.type === OpCode.deleteContainer) {
+      const problem = this.model.expire(txn.path, header);
+      if (problem === null) return null;
+      throw new Violation(RULE, `the leader deleted ${txn.path} at ${at()}, but it ${problem}`);
+    }
+    if (txn.type === OpCode.createSession) {
+      if (this.model.sessions.has(`${session}`))
+        throw new Violation(RULE, `session ${session} was created a second time at ${at()}`);
+      this.model.sessions.add(`${session}`);
+      return null;
+    }
+    if (operation === undefined) {
+      // The leader closes expired sessions without a client request.
+      if (txn.type === OpCode.closeSession && cxid === 0) this.model.closeSession(header);
+      else throw new Violation(RULE, `no client requested ${at()}: ${session} ${cxid}`);
+      return null;
+    }
+    const err = errOf(txn);
+    if (err === ErrorCode.sessionMoved) {
+      if (operation.outcome.type === 'unknown') return null;
+      this.fail(operation, 'was rejected by the server to which its session had moved');
+    }
+    if (!this.model.sessions.has(`${session}`) && operation.request.type !== OpCode.closeSession) {
+      if (err === ErrorCode.sessionExpired) return null;
+      this.fail(operation, `took effect at ${at()}, after its session ended`);
+    }
+    const { request } = operation;
+    if ('flags' in request) {
+      const problem = this.options.quotas?.problemOf(request.path, err, header.zxid) ?? null;
+      if (problem !== null) this.fail(operation, `${problem} at ${at()}`);
+    }
+    const identity = operation.session.identity ?? ANONYMOUS;
+    const expected =
+      err === ErrorCode.quotaExceeded
+        ? { err }
+        : this.model.write(request, { ...header, identity });
+    if (err !== expected.err)
+      this.fail(operation, `is ${errorName(err)} at ${at()}, not ${errorName(expected.err)}`);
+    const { outcome } = operation;
+    if (outcome.type === 'error') {
+      if (outcome.err !== expected.err) this.fail(operation, `returned ${errorName(outcome.err)}`);
+    } else if (outcome.type === 'ok') {
+      const problem = problemOf(operation, outcome.result, expected);
+      if (problem !== null) this.fail(operation, problem);
+    }
+    return operation;
+  }
+
+  private checkRead(read: Operation): void {
+    const { request, outcome } = read;
+    if (outcome.type !== 'ok' && outcome.type !== 'error') return;
+    switch (request.type) {
+      case OpCode.exists:
+      case OpCode.getData:
+      case OpCode.getChildren2:
+      case OpCode.getAcl:
+        break;
+      case OpCode.setWatches:
+        this.restored.set(read, restoredBy(request, this.model));
+        return;
+      default:
+        return;
+    }
+    const node = this.model.nodes.get(request.path);
+    const identity = read.session.identity ?? ANONYMOUS;
+    const needed = request.type === OpCode.getAcl ? AclBit.read | AclBit.admin : AclBit.read;
+    if (node !== undefined && !isAllowed(node.acl, needed, identity)) {
+      if (outcome.type === 'error' && outcome.err === ErrorCode.noAuth) return;
+      this.fail(read, 'succeeded without read permission');
+    }
+    if (outcome.type === 'error') {
+      if (node === undefined && outcome.err === ErrorCode.noNode) return;
+      this.fail(read, `failed for ${node === undefined ? 'a missing' : 'an existing'} znode`);
+    }
+    if (node === undefined) this.fail(read, 'found a znode that does not exist');
+    const { stat, data = null, children = [], acl = [] } = outcome.result;
+    const difference = stat && differenceOf(stat, this.model.statOf(request.path));
+    if (difference) this.fail(read, difference);
+    if (request.type === OpCode.getData && !isSame(data, node.data)) {
+      this.fail(read, `has data ${textOf(data)}, not ${textOf(node.data)}`);
+    }
+    if (
+      request.type === OpCode.getAcl &&
+      textOfAcl(acl) !== textOfAcl(visibleAclFor(node.acl, identity))
+    ) {
+      this.fail(read, `has ACL ${JSON.stringify(acl)}, not ${JSON.stringify(node.acl)}`);
+    }
+    if (request.type !== OpCode.getChildren2) return;
+    const names = this.model.children.get(request.path) ?? new Set();
+    if (children.length === names.size && children.every((name) => names.has(name))) return;
+    this.fail(read, `lists ${children.join()}, not ${[...names].join()}`);
+  }
+
+  private fail(operation: Operation, text: string): never {
+    throw new Violation(RULE, `${nameOf(operation)} ${text}`, operation.doneMs);
+  }
+}
+
+function errOf(txn: Txn): number {
+  if (txn.type === OpCode.error) return txn.err;
+  if (txn.type !== OpCode.multi) return ErrorCode.ok;
+  const failed = txn.txns.find((one) => one.type === OpCode.error && one.err !== ErrorCode.ok);
+  return failed?.type === OpCode.error ? failed.err : ErrorCode.ok;
+}
+
+/** Describes how the response to a write differs from the model; null if it matches. */
+function problemOf(
+  { request }: Operation,
+  answer: ReplyBody,
+  expected: ModelResult,
+): string | null {
+  if (request.type === OpCode.multi) {
+    const { results = [] } = answer;
+    if (results.length !== request.ops.length) return `has ${results.length} results`;
+    for (const [index, result] of results.entries()) {
+      const due = expected.results?.[index];
+      if (result.err !== due?.err) return `has ${result.err} as result ${index}, not ${due?.err}`;
+      if (result.path !== null && result.path !== due.path) return `created ${result.path}`;
+      const difference = result.stat && differenceOf(result.stat, due.stat);
+      if (difference) return difference;
+    }
+    return null;
+  }
+  if (expected.err !== ErrorCode.ok)
+    return `succeeded instead of failing with ${errorName(expected.err)}`;
+  if (answer.path !== expected.path) return `created ${answer.path}, not ${expected.path}`;
+  return answer.stat ? differenceOf(answer.stat, expected.stat) : null;
+}
+
+const FIELDS = [
+  'czxid',
+  'mzxid',
+  'pzxid',
+  'ctime',
+  'mtime',
+  'version',
+  'cversion',
+  'aversion',
+  'dataLength',
+  'numChildren',
+] as const;
+
+export function differenceOf(stat: Stat, expected: Stat | undefined): string | null {
+  if (expected === undefined) return 'has an unexpected stat';
+  for (const field of FIELDS) {
+    if (stat[field] !== expected[field])
+      return `has ${field} ${stat[field]}, not ${expected[field]}`;
+  }
+  if (stat.ephemeralOwner.equals(expected.ephemeralOwner)) return null;
+  return `belongs to ${stat.ephemeralOwner}, not ${expected.ephemeralOwner}`;
+}
+
+export function isSame(a: Data, b: Data): boolean {
+  return a === null || b === null ? a === b : Buffer.compare(a, b) === 0;
+}
+
+function textOf(data: Data): string {
+  return data === null ? 'null' : Buffer.from(data).toString();
+}

@@ -1,0 +1,251 @@
+/** Guarantees about the behavior of clients and boards during a fault, checked from the record. */
+import { type FaultKind, sidsOf } from '../boards/faults.ts';
+import { passes, wiringOf } from '../boards/local/wiring.ts';
+import type { Finding, RunEvent, TimedRequest } from '../record.ts';
+import { counted, formatLabDuration, formatRunTime } from '../report/format.ts';
+import { boardsText } from '../run/fault-text.ts';
+import type { RunClock } from '../run/run-clock.ts';
+import type { InjectedFault } from '../run/run-state.ts';
+import type { Scenario } from '../scenario/scenario.ts';
+import { Guarantee, pauseLimitOf } from './catalog.ts';
+import { broken, held, notTried } from './findings.ts';
+
+/** A stall of the lab within this time before an expiry may have delayed the client's pings. */
+const EXPIRY_CAUSE_MS = 15_000;
+/** If a fault is confirmed within this time, the delay until the first write is meaningful. */
+const CONFIRMATION_MS_MAX = 20;
+/** These faults do not require a new leader. */
+const UNNOTICED: readonly FaultKind[] = ['clock', 'forgetfulCard'];
+/** These faults take a server down although its network works. */
+const SILENCING: readonly FaultKind[] = ['kill', 'stop', 'hang', 'readOnlyCard'];
+
+export interface Observed {
+  readonly scenario: Pick<Scenario, 'guarantees' | 'layout'>;
+  readonly recorder: {
+    readonly events: readonly RunEvent[];
+    readonly requests: readonly TimedRequest[];
+  };
+  readonly clock: Pick<RunClock, 'stalledMs'>;
+  readonly faults: readonly InjectedFault[];
+}
+
+export function checkFaultGuarantees(run: Observed): Record<string, Finding> {
+  const findings: Record<string, Finding> = {
+    [Guarantee.writesContinue]: writesContinue(run),
+    [Guarantee.newLeader]: newLeader(run),
+    [Guarantee.minority]: minority(run),
+    [Guarantee.sessions]: sessions(run),
+    [Guarantee.oneLeader]: oneLeader(run),
+  };
+  for (const { promise } of run.scenario.guarantees) {
+    const limitMs = pauseLimitOf(promise);
+    if (limitMs !== undefined) findings[promise] = longestPause(run, limitMs);
+  }
+  return findings;
+}
+
+/** Whether repairing the fault now would break one of the scenario's guarantees. */
+export function isGuaranteePending(run: Observed, injected: InjectedFault): boolean {
+  return run.scenario.guarantees.some(({ promise, expected }) => {
+    if (expected === 'broken') return false;
+    if (promise === Guarantee.writesContinue)
+      return !run.recorder.requests.some((request) => isWrittenDuring(request, injected));
+    return (
+      promise === Guarantee.newLeader &&
+      hitsLeader(run, injected) &&
+      successorOf(run, injected) === undefined
+    );
+  });
+}
+
+function writesContinue({ faults, recorder: { requests } }: Observed): Finding {
+  if (faults.length === 0) return notTried('no fault was injected');
+  if (!requests.some(({ type }) => type === 'write')) return notTried('no client sent a write');
+  const evidence: string[] = [];
+  for (const injected of faults) {
+    const writes = requests.filter((request) => isWrittenDuring(request, injected));
+    const [first] = writes;
+    if (first === undefined)
+      return broken(
+        [
+          `${injected.text}: no write was acknowledged in ${formatLabDuration(injected.toMs - injected.confirmedMs)}`,
+        ],
+        injected.fromMs,
+      );
+    const when =
+      injected.confirmedMs - injected.fromMs < CONFIRMATION_MS_MAX
+        ? `the first after ${formatLabDuration(endOf(first) - injected.fromMs)}`
+        : `counted from ${formatRunTime(injected.confirmedMs)}, when the fault was confirmed`;
+    evidence.push(
+      `${injected.text}: ${counted(writes.length, 'write')} acknowledged during the fault, ${when}`,
+    );
+  }
+  return held(...evidence);
+}
+
+function newLeader(run: Observed): Finding {
+  const evidence: string[] = [];
+  for (const injected of run.faults.filter((it) => hitsLeader(run, it))) {
+    const next = successorOf(run, injected);
+    if (next === undefined)
+      return broken(
+        [
+          `${injected.text}: no other board became leader within ${formatLabDuration(injected.toMs - injected.fromMs)}`,
+        ],
+        injected.fromMs,
+      );
+    evidence.push(
+      `${injected.text}: board ${next.board} was seen as leader ` +
+        `${formatLabDuration(Math.max(0, next.atMs - injected.fromMs))} later`,
+    );
+  }
+  return evidence.length === 0 ? notTried('no fault required a new leader') : held(...evidence);
+}
+
+function minority({ faults, scenario, recorder }: Observed): Finding {
+  const voters = votersOf(scenario);
+  const evidence: string[] = [];
+  for (const injected of faults) {
+    const groups = injected.fault.kind === 'partition' ? injected.fault.groups : [];
+    // A voter on neither side still reaches both.
+    if (!voters.every((sid) => groups.flat().includes(sid))) continue;
+    for (const group of groups) {
+      if (2 * voters.filter((sid) => group.includes(sid)).length > voters.length) continue;
+      const sent = recorder.requests.filter(
+        ({ type, board = 0, atMs }) =>
+          type === 'write' &&
+          group.includes(board) &&
+          atMs > injected.fromMs &&
+          atMs < injected.toMs,
+      );
+      const done = sent.filter((request) => isWrittenDuring(request, injected));
+      const text =
+        `${boardsText(group)}, cut off from the majority, received ` +
+        `${counted(sent.length, 'write')} and acknowledged ${done.length || 'none'}`;
+      if (done[0] !== undefined) return broken([text], endOf(done[0]));
+      if (sent.length > 0) evidence.push(text);
+    }
+  }
+  return evidence.length === 0
+    ? notTried('no client wrote to a minority that was cut off')
+    : held(...evidence);
+}
+
+function sessions({ recorder, clock }: Observed): Finding {
+  const events = recorder.events.filter((event) => event.type === 'client');
+  if (events.length === 0) return notTried('no client had a session');
+  const expired = events.filter(({ state }) => state === 'expired');
+  if (expired.length === 0)
+    return held(
+      `${counted(new Set(events.map(({ client }) => client)).size, 'client')} ` +
+        'kept the same session throughout',
+    );
+  const unexplained = expired.filter(
+    ({ atMs }) => clock.stalledMs(atMs - EXPIRY_CAUSE_MS, atMs) === 0,
+  );
+  if (unexplained.length === 0)
+    return notTried('a session expired, but its client had been stalled by load on this machine');
+  return broken(
+    unexplained.map(
+      ({ client, atMs }) =>
+        `the session of ${client} was reported as expired at ${formatRunTime(atMs)}`,
+    ),
+    unexplained[0]?.atMs,
+  );
+}
+
+function oneLeader(run: Observed): Finding {
+  const leaders = new Map<number, number>();
+  for (const { board, epoch, atMs } of leadersOf(run)) {
+    if (epoch === undefined) continue;
+    const first = leaders.get(epoch) ?? board;
+    if (first !== board)
+      return broken([`${boardsText([first, board])} both led epoch ${epoch}`], atMs);
+    leaders.set(epoch, board);
+  }
+  if (leaders.size === 0) return notTried('no leader was seen to commit');
+  return held([...leaders].map(([epoch, board]) => `board ${board} led epoch ${epoch}`).join(', '));
+}
+
+function longestPause(
+  { recorder: { requests, events }, clock }: Observed,
+  limitMs: number,
+): Finding {
+  const times = requests
+    .filter(({ type, outcome }) => type === 'write' && outcome !== 'unknown')
+    .map(endOf);
+  if (times.length === 0) return notTried('no write was acknowledged');
+  // If writes never resume, the pause lasts until the end of the steps.
+  const settlingMs =
+    events.find((event) => event.type === 'phase' && event.phase === 'settling')?.atMs ?? 0;
+  const pauses = times.map((fromMs, index) => ({
+    fromMs,
+    ms: (times[index + 1] ?? Math.max(fromMs, settlingMs)) - fromMs,
+  }));
+  const longest = pauses.reduce((a, b) => (b.ms > a.ms ? b : a));
+  const text = `the longest pause lasted ${formatLabDuration(longest.ms)}, from ${formatRunTime(longest.fromMs)}`;
+  if (longest.ms <= limitMs) return held(text);
+  const unexplained = pauses.find(
+    ({ fromMs, ms }) => ms > limitMs && clock.stalledMs(fromMs, fromMs + ms) === 0,
+  );
+  return unexplained
+    ? broken([text], unexplained.fromMs)
+    : notTried(`${text}, but the lab itself was stalled by load on this machine`);
+}
+
+function isWrittenDuring(request: TimedRequest, { confirmedMs, toMs }: InjectedFault): boolean {
+  return (
+    request.type === 'write' &&
+    request.outcome === 'ok' &&
+    request.atMs > confirmedMs &&
+    endOf(request) <= toMs
+  );
+}
+
+function endOf({ atMs, tookMs }: TimedRequest): number {
+  return atMs + tookMs;
+}
+
+function votersOf({ layout }: Observed['scenario']): number[] {
+  return layout.boards.flatMap(({ isObserver }, index) => (isObserver ? [] : [index + 1]));
+}
+
+/** A cut counts if it leaves the leader without a majority, whichever side the step lists first. */
+function hitsLeader(
+  { scenario, faults }: Observed,
+  { fault, leader, fromMs }: InjectedFault,
+): boolean {
+  if (leader === undefined || !sidsOf(fault).includes(leader)) return false;
+  if ('sids' in fault) return !UNNOTICED.includes(fault.kind);
+  const active = faults
+    .filter((it) => it.fromMs <= fromMs && fromMs <= it.toMs)
+    .map((it) => it.fault);
+  const wiring = wiringOf(active);
+  const silent = active.filter(({ kind }) => SILENCING.includes(kind)).flatMap(sidsOf);
+  const voters = votersOf(scenario);
+  const reached = voters.filter(
+    (sid) => !silent.includes(sid) && passes(wiring, leader, sid) && passes(wiring, sid, leader),
+  );
+  return 2 * reached.length <= voters.length;
+}
+
+type BoardChange = Extract<RunEvent, { type: 'board' }>;
+
+/**
+ * A leader that stops gracefully has a successor before the fault is complete. A board that led
+ * only until the last plug was pulled does not count as a successor.
+ */
+function successorOf(run: Observed, injected: InjectedFault): BoardChange | undefined {
+  const { leader, askedMs, confirmedMs, toMs } = injected;
+  const changes = run.recorder.events.filter((event) => event.type === 'board');
+  return leadersOf(run).find(({ board, atMs }) => {
+    if (board === leader || atMs < askedMs || atMs > toMs) return false;
+    return !changes.some((it) => it.board === board && it.atMs > atMs && it.atMs <= confirmedMs);
+  });
+}
+
+function leadersOf({ recorder }: Observed): BoardChange[] {
+  return recorder.events
+    .filter((event) => event.type === 'board')
+    .filter(({ state }) => state === 'leading');
+}

@@ -1,0 +1,68 @@
+/** Formats run events as sentences, for the terminal and the report's event list. */
+import type { Phase, RunEvent } from '../record.ts';
+import { BOARD_STATE_LABELS, formatLabDuration, type Tone, toSentence } from './format.ts';
+import type { EventOf } from './spans.ts';
+
+export const PHASE_LABELS: Readonly<Record<Phase, string>> = {
+  starting: 'starting the boards',
+  running: 'running the scenario',
+  settling: 'all faults are repaired; waiting for the boards to catch up',
+  judging: 'checking the guarantees',
+};
+
+export function describeEvent(event: RunEvent): string {
+  return toSentence(clauseOf(event));
+}
+
+/** Whether the event appears in the short event list. */
+export function isHeadline(event: RunEvent): boolean {
+  if (event.type === 'board') return event.state === 'leading' || isUnrequestedExit(event);
+  if (event.type === 'client') return event.state === 'expired';
+  return event.type !== 'phase';
+}
+
+/** Whether a server exited without being stopped by the lab. */
+export function isUnrequestedExit(event: RunEvent): boolean {
+  return event.type === 'board' && event.state === 'stopped' && event.detail !== undefined;
+}
+
+export function stateText({ state, detail }: EventOf<'board'>): string {
+  return state === 'silent' && detail === 'starting' ? 'is starting' : BOARD_STATE_LABELS[state];
+}
+
+export function toneOf(event: RunEvent): Tone {
+  const { type } = event;
+  if (type === 'fault' || isUnrequestedExit(event)) return 'bad';
+  if (type === 'repair') return 'good';
+  return type === 'not tried' ? 'open' : 'plain';
+}
+
+function clauseOf(event: RunEvent): string {
+  switch (event.type) {
+    case 'phase':
+      return PHASE_LABELS[event.phase];
+    case 'board': {
+      const { board, state, epoch, detail } = event;
+      const term = state === 'leading' && epoch !== undefined ? ` in epoch ${epoch}` : '';
+      if (isUnrequestedExit(event)) return `board ${board} stops by itself, with ${detail}`;
+      return `board ${board} ${stateText(event)}${term}`;
+    }
+    case 'fault':
+    case 'repair':
+      if (event.personMs === undefined) return event.text;
+      return `${event.text}, by hand, ${formatLabDuration(event.personMs)} after the prompt`;
+    case 'not tried':
+      return event.text;
+    case 'client': {
+      const what = {
+        connected: `connects to board ${event.board ?? '?'}`,
+        disconnected: 'loses its connection',
+        expired: 'loses its session',
+        closed: 'disconnects',
+      };
+      return `${event.client} ${what[event.state]}`;
+    }
+    case 'note':
+      return event.text;
+  }
+}

@@ -1,0 +1,109 @@
+/** Builds the context that a run passes to its workload: clients, clock and recorder. */
+import { ZooKeeperError } from '../../client/client-error.ts';
+import { sendFourLetterWord } from '../../client/four-letter-word.ts';
+import { ZooKeeperClient } from '../../client/zookeeper-client.ts';
+import { Prng } from '../../core/prng.ts';
+import { ErrorCode } from '../../core/request/error-code.ts';
+import { type Board, type Boards, BoardsError, type CapturedVote } from '../boards/boards.ts';
+import type { WorkloadContext } from '../workload.ts';
+import { boardsText } from './fault-text.ts';
+import { addressOf, LAB_ZNODE } from './lab-tree.ts';
+import type { RunState } from './run-state.ts';
+
+const SESSION_TIMEOUT_MS = 10_000;
+const WORD_TIMEOUT_MS = 5000;
+const UNANSWERED: readonly number[] = [ErrorCode.connectionLoss, ErrorCode.sessionExpired];
+
+interface WorkloadContextOptions
+  extends Pick<RunState, 'scenario' | 'clock' | 'recorder' | 'waitTimeoutMs' | 'faults'> {
+  /** Null for a model. */
+  readonly boards: Boards | null;
+  readonly inject: WorkloadContext['inject'];
+  readonly seed: number;
+  readonly votes: readonly CapturedVote[];
+}
+
+export function createWorkloadContext(options: WorkloadContextOptions): WorkloadContext {
+  const { scenario, clock, recorder, boards, seed, votes, waitTimeoutMs } = options;
+  const all = boards?.all ?? [];
+  let nextBoard = 0;
+  return {
+    prng: new Prng(seed),
+    inject: options.inject,
+    activeFaults: () =>
+      options.faults.filter(({ toMs }) => toMs > clock.nowMs()).map(({ fault }) => fault),
+    boards: all,
+    boardIds: all.map(({ sid }) => sid),
+    clientCount: scenario.clients,
+    recorder,
+    waitTimeoutMs,
+    events: recorder.events,
+    signal: clock.signal,
+    votes,
+    dataDir: (sid) => boards?.dataDir(sid) ?? { whyNot: 'a model has no boards' },
+    nowMs: () => clock.nowMs(),
+    pause: (ms) => clock.pause(ms),
+    until: (timeoutMs, condition) => clock.until(timeoutMs, condition),
+    note: (text) => recorder.add({ type: 'note', text }),
+    connect(name, sids) {
+      const chosen = all.filter(({ sid }) => sids?.includes(sid) ?? true);
+      // Spread the clients over the boards, so that a fault on any board affects a client.
+      const first = nextBoard++ % chosen.length;
+      return connect(name, [...chosen.slice(first), ...chosen.slice(0, first)], options);
+    },
+    async askWord(sid, word) {
+      const board = all.find((it) => it.sid === sid);
+      return board === undefined
+        ? ''
+        : await sendFourLetterWord(word, {
+            ...board.client,
+            timeoutMs: WORD_TIMEOUT_MS,
+            signal: clock.signal,
+          });
+    },
+    timed(client, type, answer) {
+      const end = recorder.request(client, type);
+      answer.then(
+        () => end('ok'),
+        (error) =>
+          end(
+            error instanceof ZooKeeperError && !UNANSWERED.includes(error.code)
+              ? 'refused'
+              : 'unknown',
+          ),
+      );
+      return answer;
+    },
+  };
+}
+
+async function connect(
+  name: string,
+  chosen: readonly Board[],
+  { clock, recorder, boards, waitTimeoutMs }: WorkloadContextOptions,
+): Promise<ZooKeeperClient> {
+  clock.signal.throwIfAborted();
+  const client: ZooKeeperClient = new ZooKeeperClient({
+    connectString: chosen.map(addressOf).join() + (boards?.kind === 'real' ? LAB_ZNODE : ''),
+    sessionTimeoutMs: SESSION_TIMEOUT_MS,
+    shuffle: (hosts) => hosts,
+    onState: (event) => {
+      const sid = chosen.find((board) => addressOf(board) === client.server)?.sid;
+      if (event === 'SyncConnected') recorder.connection(name, 'connected', sid);
+      else if (event === 'Disconnected') recorder.connection(name, 'disconnected');
+      else recorder.connection(name, event === 'Expired' ? 'expired' : 'closed');
+    },
+  });
+  clock.signal.addEventListener('abort', () => client.close());
+  if (
+    await clock.until(waitTimeoutMs, () =>
+      client.connect().then(
+        () => true,
+        () => false,
+      ),
+    )
+  )
+    return client;
+  await client.close();
+  throw new BoardsError(`${name} got no session from ${boardsText(chosen.map(({ sid }) => sid))}`);
+}

@@ -1,0 +1,88 @@
+/** Runs one session's time-sliced read as a job, from scheduling to the reply. */
+import type { ReadRequest } from '../../core/request/requests.ts';
+import type { Zxid } from '../../core/zxid.ts';
+import { WriterFullError } from '../../jute/errors.ts';
+import { JuteWriter } from '../../jute/writer.ts';
+import type { SlicedJob } from '../sliced-work.ts';
+import { type Reader, serveRead } from './read-request.ts';
+import type { SharedNames } from './shared-names.ts';
+import { beginSlicedRead, type SlicedRead } from './sliced-read.ts';
+
+export interface SlicedReadJobOptions {
+  readonly reader: Reader;
+  readonly xid: number;
+  readonly request: ReadRequest;
+  /** In work units. */
+  readonly size: number;
+  readonly names: SharedNames;
+  /** Maximum reply size. */
+  readonly bytesMax: number;
+  readonly isDisconnected: () => boolean;
+  /**
+   * `buildReply` builds the reply for the tree as of `zxid`, or returns null if it is too large.
+   */
+  readonly onDone: (
+    zxid: Zxid,
+    buildReply: (reader: Reader) => readonly Uint8Array[] | null,
+  ) => void;
+}
+
+export class SlicedReadJob implements SlicedJob {
+  private readonly options: SlicedReadJobOptions;
+  private read: SlicedRead | null = null;
+
+  constructor(options: SlicedReadJobOptions) {
+    this.options = options;
+  }
+
+  /** At least an eighth of the size, because copying and sending the reply also takes time. */
+  get remaining(): number {
+    const { size } = this.options;
+    return Math.max(this.read?.remaining ?? size, size / 8);
+  }
+
+  get isBoundToState(): boolean {
+    return this.read?.isBoundToState ?? false;
+  }
+
+  /** Whether the reply shows the state before the transaction `zxid`. */
+  isBefore(zxid: Zxid): boolean {
+    return this.read !== null && this.read.zxid < zxid;
+  }
+
+  run(units: number): boolean {
+    const { options } = this;
+    if (options.isDisconnected()) {
+      this.read?.close();
+      return true;
+    }
+    const { reader, xid, request, names, bytesMax } = options;
+    this.read ??= beginSlicedRead(reader, request, names, bytesMax);
+    const { read } = this;
+    if (read === null) {
+      // The read fails; `serveRead` builds the error reply.
+      options.onDone(reader.replica.tree.lastZxid, (own) => {
+        const writer = new JuteWriter();
+        serveRead(own, xid, request, writer);
+        return [writer.take()];
+      });
+      return true;
+    }
+    const fits = runSlice(read, units);
+    if (fits && read.remaining > 0) return false;
+    options.onDone(read.zxid, (own) => (fits ? read.reply(own, xid) : null));
+    read.close();
+    return true;
+  }
+}
+
+/** False if the reply exceeds the size limit. */
+function runSlice(read: SlicedRead, units: number): boolean {
+  try {
+    read.run(units);
+    return true;
+  } catch (error) {
+    if (error instanceof WriterFullError) return false;
+    throw error;
+  }
+}

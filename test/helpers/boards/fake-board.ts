@@ -1,0 +1,71 @@
+/** A fake board whose readings and findings the test sets, and an in-memory fault record. */
+import type {
+  BoardState,
+  Finding,
+  Reading,
+  SignalName,
+} from '../../../firmware-host/signals/signal.ts';
+import type { BoardSource } from '../../../node/runtime/board/board-monitor.ts';
+import type { Fault, FaultMemory } from '../../../node/runtime/board/fault-memory.ts';
+
+export class FakeBoardSource implements BoardSource {
+  readonly readings = new Map<SignalName, Reading>();
+  findings: readonly Finding[] = [];
+
+  get isClear(): boolean {
+    return true;
+  }
+
+  async poll(): Promise<BoardState> {
+    return { readings: new Map(this.readings), findings: this.findings };
+  }
+
+  resume(_signal: SignalName, _reason: string): void {}
+
+  reads(signal: SignalName, value: number, text = String(value)): void {
+    this.readings.set(signal, { state: 'known', value, text });
+  }
+
+  /** Sets the only finding; null makes the board healthy. */
+  finds(finding: Partial<Finding> | null): void {
+    this.findings = finding === null ? [] : [findingOf(finding)];
+  }
+}
+
+export function findingOf(given: Partial<Finding> = {}): Finding {
+  return {
+    signal: 'heat',
+    action: 'degrade',
+    asksFirst: false,
+    holdsSnapshots: false,
+    reason: 'the processor is hot',
+    sinceMs: 0,
+    isBadNow: true,
+    ...given,
+  };
+}
+
+export class FakeFaultMemory implements FaultMemory {
+  fault: Fault | null = null;
+  seconds: () => number;
+
+  constructor(seconds: () => number = () => 0) {
+    this.seconds = seconds;
+  }
+
+  read(): Fault | null {
+    return this.fault;
+  }
+
+  write(fault: Fault): void {
+    this.fault = fault;
+  }
+
+  clear(): void {
+    this.fault = null;
+  }
+
+  upSeconds(): number {
+    return this.seconds();
+  }
+}

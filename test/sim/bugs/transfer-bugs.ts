@@ -1,0 +1,29 @@
+/** Bugs in leadership transfer: see node/core/zab/leader/leadership-transfer.ts. */
+import { leaderPlanOf, type Plan } from '../plan.ts';
+import type { Bug } from './bug.ts';
+
+/** Stops one leader after another gracefully. */
+function onRequest({ seed, durationMs }: Plan): Plan {
+  const plan = leaderPlanOf(seed, durationMs);
+  const faults = plan.faults.map((fault) =>
+    fault.kind === 'fell' ? ({ ...fault, how: 'stop' } as const) : fault,
+  );
+  return { ...plan, faults };
+}
+
+export const TRANSFER_BUGS: readonly Bug[] = [
+  {
+    name: 'successor-lacks-something',
+    what: 'a leadership transfer does not check that the histories are complete',
+    file: 'core/zab/learner/succession',
+    from: 'return isWhole ? this.named : null;',
+    to: 'return this.named;',
+    also: {
+      file: 'core/zab/leader/leadership-transfer',
+      from: 'if (history.outstanding > 0)\n            return false;',
+      to: '',
+    },
+    narrow: onRequest,
+    seedsMax: 40,
+  },
+];

@@ -1,0 +1,34 @@
+/**
+ * Finds expected events that never occurred in a campaign. That is a coverage gap, so the campaign
+ * fails.
+ */
+import { COVERAGE_EVENTS, type CoverageEvent, HOST_AGENT_EVENTS } from '../checkers/sightings.ts';
+
+/** Expected only in long campaigns. */
+const RARE: ReadonlySet<CoverageEvent> = new Set([
+  'torn tail',
+  'start refused',
+  'damaged snapshot skipped',
+  'write of a session that has moved',
+  'write of a closed session',
+]);
+const SEEDS_FOR_FREQUENT = 100;
+const SEEDS_FOR_HOSTS = 20;
+const SEEDS_FOR_ALL = 1000;
+
+const OF_HOSTS: ReadonlySet<CoverageEvent> = new Set(HOST_AGENT_EVENTS);
+
+/** For campaigns with all faults or with host agents. Empty if there were too few seeds. */
+export function coverageGaps(
+  counts: ReadonlyMap<string, number>,
+  seeds: number,
+  hasHosts = false,
+): readonly CoverageEvent[] {
+  if (hasHosts && seeds < SEEDS_FOR_HOSTS) return [];
+  if (hasHosts) return HOST_AGENT_EVENTS.filter((name) => (counts.get(name) ?? 0) === 0);
+  if (seeds < SEEDS_FOR_FREQUENT) return [];
+  const expected = COVERAGE_EVENTS.filter(
+    (name) => !OF_HOSTS.has(name) && (seeds >= SEEDS_FOR_ALL || !RARE.has(name)),
+  );
+  return expected.filter((name) => (counts.get(name) ?? 0) === 0);
+}

@@ -1,0 +1,84 @@
+/**
+ * A simulated board's disk: a SimDisk with latency. Operations run one at a time. The disk can
+ * stall, fill up, fail, or lose data in a failed flush.
+ */
+import type { Prng } from '../../../node/core/prng.ts';
+import { SimDisk } from '../../helpers/storage/sim-disk.ts';
+import type { SimMachine } from './sim-machine.ts';
+
+export interface DriveSettings {
+  /** Maximum latency of an operation. */
+  readonly latencyMaxMs: number;
+  readonly capacityBytes: number;
+}
+
+export class SimDrive {
+  readonly disk: SimDisk;
+  private readonly host: SimMachine;
+  private readonly prng: Prng;
+  private readonly settings: DriveSettings;
+  /** No operation completes before this time. */
+  private stalledUntilMs = 0;
+  private busyUntilMs = 0;
+
+  constructor(host: SimMachine, prng: Prng, settings: DriveSettings) {
+    this.host = host;
+    this.prng = prng;
+    this.settings = settings;
+    this.disk = new SimDisk({
+      capacityBytes: settings.capacityBytes,
+      onSubmit: () => this.submitted(),
+    });
+  }
+
+  stall(forMs: number): void {
+    this.stalledUntilMs = this.host.time.nowMs + forMs;
+  }
+
+  /** Fails the operation that follows the next `count`. */
+  failAfter(count: number, code: string): void {
+    this.disk.failAt(this.disk.operations + 1 + count, { type: 'error', code });
+  }
+
+  fill(isFull: boolean): void {
+    this.disk.isFull = isFull;
+  }
+
+  /** Fails the next flush; its pages are then marked clean, or dropped. */
+  failFlush(how: 'pages kept' | 'pages dropped'): void {
+    this.disk.flushFault = how;
+  }
+
+  /** Heals all faults. */
+  heal(): void {
+    this.disk.clearFaults();
+    this.stalledUntilMs = 0;
+  }
+
+  /** The process has exited; its writes remain in the page cache. */
+  processEnded(): void {
+    this.disk.kill();
+    this.busyUntilMs = 0;
+  }
+
+  powerLost(): void {
+    this.disk.powerCut(this.prng);
+    this.busyUntilMs = 0;
+    this.stalledUntilMs = 0;
+  }
+
+  private submitted(): void {
+    const { nowMs } = this.host.time;
+    const latencyMs = this.prng.below(this.settings.latencyMaxMs * 16) / 16;
+    this.busyUntilMs = Math.max(nowMs, this.busyUntilMs, this.stalledUntilMs) + latencyMs;
+    // Freezing a process also freezes its I/O threads.
+    this.host.later(this.busyUntilMs - nowMs, () => this.complete());
+  }
+
+  private complete(): void {
+    const waitMs = this.stalledUntilMs - this.host.time.nowMs;
+    // A stall also delays operations that are already in flight.
+    if (waitMs > 0) this.host.later(waitMs, () => this.complete());
+    else this.disk.runNext();
+  }
+}

@@ -1,0 +1,103 @@
+/** zoo.cfg, myid, password and key files in the encodings that editors produce. */
+import assert from 'node:assert/strict';
+import fs from 'node:fs';
+import os from 'node:os';
+import path from 'node:path';
+import { after, test } from 'node:test';
+import { readClusterKey } from '../../../node/config/cluster-key.ts';
+import { loadConfigFile } from '../../../node/config/load-config.ts';
+import { CLUSTER_KEY, MQTT_PASSWORD, readSecret } from '../../../node/config/secret-file.ts';
+import { readTextFile } from '../../../node/config/text-file.ts';
+import { decodeGasp, encodeGasp } from '../../../node/net/peer/gasp-port.ts';
+import { savedForms } from '../../helpers/commands/saved-forms.ts';
+
+const KEY = 'der Schlüssel aller Boards';
+const directory = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-written-'));
+after(() => fs.rmSync(directory, { recursive: true }));
+
+function write(name: string, content: string | Buffer = ''): string {
+  const file = path.join(directory, name);
+  fs.writeFileSync(file, content);
+  return file;
+}
+
+test('zoo.cfg, its dynamic file and myid read the same in every encoding', () => {
+  const text = `dataDir=${directory}
+picket.domain.2=site=Küche
+dynamicConfigFile=${directory}/d
+`;
+  for (const [form, bytes] of savedForms(text)) {
+    write('myid', savedForms('2\n').get(form));
+    write('d', savedForms('server.1=a:1:2\nserver.2=b:1:2;2181\n').get(form));
+    const { sid, clientPort, domains } = loadConfigFile(write('zoo.cfg', bytes)).config;
+    assert.deepEqual([sid, clientPort, domains.get(2)?.get('site')], [2, 2181, 'Küche'], form);
+  }
+});
+
+test('UTF-8 lines that a shell appended to a UTF-16 file are read', () => {
+  for (const form of ['UTF-16', 'UTF-16, big-endian']) {
+    const saved = savedForms('a=1\n').get(form) ?? assert.fail();
+    for (const added of ['b=2\n', 'b=ü\n', '\n']) {
+      const file = write('mixed', Buffer.concat([saved, Buffer.from(added)]));
+      assert.equal(readTextFile(file).text, `a=1\n${added}`, form);
+    }
+    assert.equal(readTextFile(write('pure', savedForms('a=乂上').get(form))).text, 'a=乂上');
+  }
+});
+
+test('UTF-16 lines that PowerShell appended cause a warning, and the others are read', () => {
+  const added = Buffer.from('server.1=board1.local:2888:3888\r\n', 'utf16le');
+  const bytes = Buffer.concat([Buffer.from('dataDir=/dd\nclientPort=2181\n'), added]);
+  const { config, warnings } = loadConfigFile(write('zoo.cfg', bytes));
+  assert.deepEqual([config.clientPort, warnings.length], [2181, 1]);
+  assert.match(warnings.join(), /:3: .*server\.1 is encoded in UTF-16/);
+});
+
+test('a path that is garbled by a Latin-1 comment causes a warning', () => {
+  const parts = [Buffer.from('dataDir=/küche\n'), Buffer.from('# für\n', 'latin1')];
+  const { warnings } = loadConfigFile(write('zoo.cfg', Buffer.concat(parts)));
+  assert.match(warnings.join(), /mixes UTF-8 and Latin-1; did you mean \/küche\?/);
+});
+
+test('an empty dynamic file causes a warning that the server runs standalone', () => {
+  const file = write('zoo.cfg', `dataDir=${directory}\ndynamicConfigFile=${write('d')}`);
+  assert.match(loadConfigFile(file).warnings.join(), /is empty, so this server runs standalone/);
+});
+
+test('a secret reads the same in every encoding', () => {
+  for (const [form, bytes] of savedForms(`${KEY}\nanother line\n`)) {
+    assert.equal(readSecret(write('key', bytes), CLUSTER_KEY).text, KEY, form);
+  }
+  for (const [form, bytes] of savedForms('\n')) {
+    assert.throws(() => readSecret(write('pw', bytes), MQTT_PASSWORD), /is empty/, form);
+  }
+});
+
+test('accepts a dying gasp signed with the key as version 0.1.0 reads it from the same file', () => {
+  const gasp = { sid: 0, boot: 'b', reason: 'r' };
+  const binary = Buffer.from('9f0d00c3281be280a1ff7f0410fe33908877aa01', 'hex');
+  const forms = savedForms(`${KEY} \n`).set('binary', binary);
+  // That version rejects a blank first line.
+  forms.delete('blanks');
+  for (const [form, bytes] of forms) {
+    const released = Buffer.from(bytes.toString().split(/\r?\n/)[0] ?? '');
+    const key = readClusterKey({ clusterKeyFile: write('key', bytes) }) ?? assert.fail();
+    assert.deepEqual(decodeGasp(encodeGasp(gasp, 0, released), key), gasp, form);
+  }
+});
+
+test('a secret keeps its dashes and quotes, with a warning that does not reveal it', () => {
+  for (const secret of ['open–sesame', '"sesame"', 'sesame # broker', '{\\rtf1 sesame']) {
+    const { text, warning: doubt = 'sesame' } = readSecret(write('pw', secret), MQTT_PASSWORD);
+    assert.equal(text, secret);
+    assert.doesNotMatch(doubt, /sesame/);
+  }
+});
+
+test('a file that is not plain text is rejected with the reason', () => {
+  assert.throws(() => loadConfigFile(write('a.cfg', '{\\rtf1\\ansi')), /rich text.*plain text/);
+  assert.throws(() => loadConfigFile(write('a.cfg', '\n<!DOCTYPE html>')), /a web page/);
+  assert.throws(() => loadConfigFile(write('b.cfg.txt').slice(0, -4)), /cfg\.txt does; rename/);
+  assert.throws(() => loadConfigFile(directory), /is a directory/);
+  assert.throws(() => readTextFile(write('long', 'abc'), 2), /larger than 2 bytes/);
+});

@@ -1,0 +1,237 @@
+/** Tests the lab's verdicts (held, broken, not tried) on synthetic runs. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { createRequest } from '../../../node/client/create-request.ts';
+import { OpCode } from '../../../node/core/request/op-code.ts';
+import type { Journal } from '../../../node/lab/boards/boards.ts';
+import { sidsOf } from '../../../node/lab/boards/faults.ts';
+import { checkJournalsAgree, committedIn } from '../../../node/lab/checkers/journals.ts';
+import { ZnodeModel } from '../../../node/lab/checkers/znode-model.ts';
+import { differencesOf } from '../../../node/lab/guarantees/after-run.ts';
+import { Guarantee } from '../../../node/lab/guarantees/catalog.ts';
+import {
+  ClientGuarantee,
+  checkClientGuarantees,
+  LEDGER,
+} from '../../../node/lab/guarantees/client-guarantees.ts';
+import { conclude } from '../../../node/lab/guarantees/conclusion.ts';
+import {
+  checkFaultGuarantees,
+  isGuaranteePending,
+  type Observed,
+} from '../../../node/lab/guarantees/during-faults.ts';
+import type { RunEvent, TimedRequest, Verdict } from '../../../node/lab/record.ts';
+import type { Znodes } from '../../../node/lab/run/lab-tree.ts';
+import type { InjectedFault } from '../../../node/lab/run/run-state.ts';
+import { parseScenario } from '../../../node/lab/scenario/read-scenario.ts';
+import type { FinalState } from '../../../node/lab/workload.ts';
+import { HistoryBuilder, zxidOf } from '../../helpers/sim/history-builder.ts';
+
+const PAUSE = 'writes pause for at most 1s';
+const CUT: InjectedFault = {
+  fault: { kind: 'partition', groups: [[3], [1, 2]] },
+  sids: [3],
+  text: 'A cut',
+  leader: 3,
+  caveat: undefined,
+  askedMs: 1000,
+  fromMs: 1000,
+  confirmedMs: 1000,
+  toMs: 5000,
+};
+
+function write(atMs: number, board: number, outcome: TimedRequest['outcome'] = 'ok'): TimedRequest {
+  return { client: 'c', type: 'write', board, atMs, tookMs: 10, outcome };
+}
+
+function leads(atMs: number, board: number, epoch: number): RunEvent {
+  return { type: 'board', state: 'leading', atMs, board, epoch };
+}
+
+function observed(
+  promise: string,
+  seen: readonly (TimedRequest | RunEvent)[],
+  stalledMs = 0,
+): Observed {
+  return {
+    scenario: parseScenario('f', `steps: wait 1s\nmust hold: ${promise}`),
+    recorder: {
+      requests: seen.filter((it) => 'tookMs' in it),
+      events: seen.filter((it): it is RunEvent => !('tookMs' in it)),
+    },
+    clock: { stalledMs: () => stalledMs },
+    faults: [CUT],
+  };
+}
+
+function verdict(...run: Parameters<typeof observed>): Verdict | undefined {
+  return checkFaultGuarantees(observed(...run))[run[0]]?.verdict;
+}
+
+/** Takes the ledger entries of each board. No journal is readable, as on real boards. */
+function finalStateOf(...ledgers: string[][]): FinalState {
+  const stat = new ZnodeModel().statOf('/');
+  assert.ok(stat);
+  const treeOf = (ledger: string[]): Znodes =>
+    new Map(ledger.map((data, n) => [`${LEDGER}/n${n}`, { data: Buffer.from(data), stat }]));
+  return {
+    trees: new Map(ledgers.map((ledger, index) => [index + 1, treeOf(ledger)])),
+    committed: { whyNot: 'unread' },
+    isPicketOnly: true,
+  };
+}
+
+test('no guarantee is reported as held for an empty run', () => {
+  const findings = {
+    ...checkFaultGuarantees({ ...observed(PAUSE, []), faults: [] }),
+    ...checkClientGuarantees(new HistoryBuilder().history, {
+      ...finalStateOf([]),
+      committed: { value: [] },
+    }),
+  };
+  assert.deepEqual(
+    Object.values(findings).map((it) => it.verdict),
+    Array(11).fill('not tried'),
+  );
+});
+
+test('a write counts only if it is sent and acknowledged during the fault', () => {
+  const around = [write(995, 3), write(2000, 3, 'unknown'), write(4995, 3)];
+  assert.equal(verdict(Guarantee.writesContinue, around), 'broken');
+  assert.equal(verdict(Guarantee.writesContinue, [write(2000, 1)]), 'held');
+  assert.equal(verdict(Guarantee.minority, around), 'held');
+  assert.equal(verdict(Guarantee.minority, [write(2000, 1)]), 'not tried');
+  assert.equal(verdict(Guarantee.minority, [write(2000, 3)]), 'broken');
+});
+
+test('leader checks use board, time and epoch', () => {
+  assert.equal(verdict(Guarantee.newLeader, [leads(2000, 2, 2)]), 'held');
+  assert.equal(
+    verdict(Guarantee.newLeader, [leads(0, 1, 1), leads(2000, 3, 2), leads(6000, 2, 3)]),
+    'broken',
+  );
+  assert.equal(verdict(Guarantee.oneLeader, [leads(0, 3, 1), leads(2000, 2, 2)]), 'held');
+  assert.equal(verdict(Guarantee.oneLeader, [leads(0, 3, 1), leads(2000, 2, 1)]), 'broken');
+});
+
+test('a board that led only between two pulled plugs is not a new leader', () => {
+  const off: RunEvent = { type: 'board', state: 'off', atMs: 2500, board: 2 };
+  const verdictOn = (...seen: RunEvent[]) => {
+    const run = { ...observed(Guarantee.newLeader, seen), faults: [{ ...CUT, confirmedMs: 3000 }] };
+    return checkFaultGuarantees(run)[Guarantee.newLeader]?.verdict;
+  };
+  assert.deepEqual(
+    [verdictOn(leads(2000, 2, 2)), verdictOn(leads(2000, 2, 2), off)],
+    ['held', 'broken'],
+  );
+});
+
+test('a new leader is required after a cut from the majority, but not after a clock jump', () => {
+  const isDue = (...faults: InjectedFault['fault'][]): boolean => {
+    const made = faults.map((fault) => {
+      return { ...CUT, fault, sids: sidsOf(fault).slice(0, 1) };
+    });
+    const run = { ...observed(Guarantee.newLeader, []), faults: made };
+    return checkFaultGuarantees(run)[Guarantee.newLeader]?.verdict === 'broken';
+  };
+  const cut = (...groups: number[][]): InjectedFault['fault'] => ({ kind: 'partition', groups });
+  assert.equal(isDue(cut([1, 2], [3])), true);
+  assert.equal(isDue(cut([3, 2], [1])), false);
+  assert.equal(isDue(cut([3], [1]), cut([3], [2])), true);
+  assert.equal(isDue({ kind: 'kill', sids: [1] }, cut([3], [2])), true);
+  assert.equal(isDue({ kind: 'oneWay', from: [1, 2], to: [3] }), true);
+  assert.equal(isDue({ kind: 'clock', sids: [3], byMs: 1000 }), false);
+  assert.equal(isDue({ kind: 'forgetfulCard', sids: [3] }), false);
+});
+
+test('a slow machine extends a fault, and its stalls break no guarantee', () => {
+  for (const promise of [Guarantee.writesContinue, Guarantee.newLeader]) {
+    assert.equal(isGuaranteePending(observed(promise, []), CUT), true);
+    assert.equal(
+      isGuaranteePending(observed(promise, [write(2000, 1), leads(2000, 2, 2)]), CUT),
+      false,
+    );
+  }
+  const seen = [
+    write(0, 1),
+    write(3000, 1),
+    { type: 'client', client: 'c', state: 'expired', atMs: 3000 },
+  ] as const;
+  for (const promise of [PAUSE, Guarantee.sessions])
+    assert.deepEqual(
+      [verdict(promise, seen), verdict(promise, seen, 2000)],
+      ['broken', 'not tried'],
+    );
+});
+
+test('without a journal, the trees reveal lost, replaced and duplicated writes', () => {
+  const told = new HistoryBuilder();
+  told.answer(
+    told.ask(told.session('c', 1), createRequest(OpCode.create2, `${LEDGER}/n`, 'a', {})),
+    zxidOf(2),
+    { path: `${LEDGER}/n0` },
+  );
+  const verdicts = (...ledgers: string[][]): string => {
+    const findings = checkClientGuarantees(told.history, finalStateOf(...ledgers));
+    return [ClientGuarantee.nothingLost, ClientGuarantee.appliedOnce, ClientGuarantee.answers]
+      .map((it) => findings[it]?.verdict)
+      .join();
+  };
+  assert.equal(verdicts(['a'], ['a']), 'held,held,not tried');
+  assert.equal(verdicts(['a'], []), 'broken,held,not tried');
+  assert.equal(verdicts(['b'], ['b']), 'broken,held,not tried');
+  assert.equal(verdicts(['a', 'a']), 'held,broken,not tried');
+  assert.equal(verdicts(), 'not tried,not tried,not tried');
+  assert.match(
+    differencesOf(finalStateOf(['a'], ['a', 'b']).trees).join(),
+    /^\S+n1 is missing on board 1, but "b"/,
+  );
+});
+
+test('journals may start later and end earlier, but must match where they overlap', () => {
+  const journal = (base: number, ...zxids: number[]): Journal => ({
+    base,
+    entries: zxids.map((zxid) => ({ zxid, txn: Uint8Array.of(zxid) })),
+  });
+  const alike = [journal(1, 2, 3, 9), journal(0, 1, 2), journal(0, 1, 2, 3, 4)];
+  checkJournalsAgree(new Map(alike.entries()), 3);
+  assert.deepEqual(committedIn(alike, 3), journal(0, 1, 2, 3).entries);
+  assert.equal(committedIn(alike.slice(0, 2), 3), null);
+  assert.throws(
+    () => checkJournalsAgree(new Map([...alike, journal(0, 1, 3)].entries()), 3),
+    /has transaction 0x2 where .* has 0x3/,
+  );
+});
+
+test("ZooKeeper's two forms of a failed multi count as the same transaction", () => {
+  const deletion = { type: OpCode.delete, path: '/a' } as const;
+  const failure = { type: OpCode.error, err: -101 } as const;
+  const compare = (...multis: (typeof deletion | typeof failure)[][]): void => {
+    const journals = multis.map((txns) => {
+      const told = new HistoryBuilder();
+      told.commit(told.session('c', 1), 1, { type: OpCode.multi, txns });
+      return { base: 0, entries: told.agreement.committed };
+    });
+    checkJournalsAgree(new Map(journals.entries()), zxidOf(1));
+  };
+  compare([deletion, failure], [failure, failure]);
+  assert.throws(() => compare([deletion, failure], [deletion, deletion]), /with the same zxid/);
+});
+
+test('the outcome depends on expectations, findings and skipped steps', () => {
+  const cases = [
+    ['held', 'held', undefined, 'held', 'as expected'],
+    ['held', 'held', 'a step was left out', 'not tried', 'not tried'],
+    ['held', 'broken', 'a step was left out', 'broken', 'broken'],
+    ['held', 'not tried', undefined, 'not tried', 'not tried'],
+    ['broken', 'broken', undefined, 'broken', 'as expected'],
+    ['broken', 'held', undefined, 'held', 'not tried'],
+  ] as const;
+  for (const [expected, found, obstacle, ...due] of cases) {
+    const { promises, outcome } = conclude(
+      { guarantees: [{ promise: 'p', expected }] },
+      { findings: { p: { verdict: found, evidence: [] } }, obstacle },
+    );
+    assert.deepEqual([promises[0]?.verdict, outcome], due);
+  }
+});
