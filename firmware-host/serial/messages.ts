@@ -2,7 +2,7 @@
  * Encodes the host agent's messages and decodes the supervisor's, as specified in `hw/protocol.md`.
  * A message that violates the specification is rejected.
  */
-import { Encoder } from 'cbor-x/encode';
+import { decodeCbor, encodeCbor } from '../../node/formats/cbor.ts';
 
 const VERSION = 1;
 const KINDS = { hello: 1, command: 2, status: 16, fell: 17, refusal: 18 } as const;
@@ -88,10 +88,9 @@ export function readMessage([, kind, ...rest]: readonly number[]): SupervisorMes
   return kind === KINDS.refusal ? readRefusal(rest) : null;
 }
 
-const codec = new Encoder({ useRecords: false, variableMapSize: true });
 
 export function encodeItems(items: readonly number[]): Uint8Array {
-  return codec.encode(items);
+  return encodeCbor(items);
 }
 
 /** Returns null unless this is a message of this version: one array of integers below 2³². */
@@ -104,7 +103,7 @@ export function decodeItems(bytes: Uint8Array): number[] | null {
 
 function decoded(bytes: Uint8Array): unknown {
   try {
-    return codec.decode(bytes);
+    return decodeCbor(bytes);
   } catch {
     return null;
   }

@@ -7,7 +7,7 @@
 import fs from 'node:fs';
 import path from 'node:path';
 import process from 'node:process';
-import { shellQuote } from '../config/shell-quote.ts';
+import { shellQuote } from '../formats/shell-quote.ts';
 import { PACKAGE_DIR } from './package-files.ts';
 
 const SUBCOMMANDS =

@@ -2,7 +2,7 @@
  * Bodies of the board health packets that Picket peers exchange. Each is one CBOR map; unknown keys
  * are ignored. They are sent only to peers that have announced support.
  */
-import { Encoder } from 'cbor-x/encode';
+import { decodeCbor, encodeCbor } from '../formats/cbor.ts';
 import { boardFactsOf } from '../core/boards/board-facts.ts';
 import {
   BOARD_ROLES,
@@ -15,13 +15,12 @@ import {
 import type { BoardsMessage } from '../core/zab/messages.ts';
 import { JuteError } from './errors.ts';
 
-const codec = new Encoder({ useRecords: false, variableMapSize: true, tagUint8Array: false });
 /** Longer text is truncated, because it is displayed on one line. */
 const TEXT_CHARS_MAX = 300;
 
 export function encodeBoardBody(report: BoardReport): Uint8Array {
   const ends = report.ends.map((end) => ({ ...end, reason: truncate(end.reason) }));
-  return codec.encode({
+  return encodeCbor({
     ...report,
     reason: truncate(report.reason),
     card: truncate(report.card),
@@ -58,7 +57,7 @@ function endIn(fields: ReadonlyMap<string, unknown>): BoardHalt {
 
 export function encodeBoardsBody({ news, mayFail, mayGo }: BoardsMessage): Uint8Array {
   const boards = news.map((board) => ({ ...board, reason: truncate(board.reason) }));
-  return codec.encode({ news: boards, mayFail, mayGo });
+  return encodeCbor({ news: boards, mayFail, mayGo });
 }
 
 export function decodeBoardsBody(bytes: Uint8Array): Omit<BoardsMessage, 'type'> {
@@ -93,7 +92,7 @@ function newsIn(fields: ReadonlyMap<string, unknown>): BoardSummary {
 
 function decode(bytes: Uint8Array): unknown {
   try {
-    return codec.decode(bytes);
+    return decodeCbor(bytes);
   } catch {
     throw new JuteError('board packet is not valid CBOR');
   }

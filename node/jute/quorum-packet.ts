@@ -10,7 +10,7 @@
  * The data of Picket's digest and successor packets is one CBOR map; unknown keys are ignored.
  * These packets are sent only to peers that have announced support.
  */
-import { Encoder } from 'cbor-x/encode';
+import { decodeCbor, encodeCbor } from '../formats/cbor.ts';
 import { assertNever } from '../core/invariant.ts';
 import type { Id } from '../core/tree/acl/acl.ts';
 import { PacketType, type SessionTouch, type ZabMessage } from '../core/zab/messages.ts';
@@ -32,7 +32,6 @@ import { readZxid } from './zxid-field.ts';
 const NO_ZXID = -1;
 const NO_DATA = new Uint8Array(0);
 const DIGEST_BYTES = 8;
-const codec = new Encoder({ useRecords: false, variableMapSize: true, tagUint8Array: false });
 
 /**
  * Appends the packet for `message` and returns the writer. For a snap message this is only the
@@ -308,7 +307,7 @@ function touchesIn(data: Buffer | null): SessionTouch[] {
 
 /** `digest` is sixteen hexadecimal digits. */
 export function encodeDigestBody(digest: string): Uint8Array {
-  return codec.encode({ digest: Buffer.from(digest, 'hex') });
+  return encodeCbor({ digest: Buffer.from(digest, 'hex') });
 }
 
 export function decodeDigestBody(bytes: Uint8Array): string {
@@ -320,7 +319,7 @@ export function decodeDigestBody(bytes: Uint8Array): string {
 }
 
 export function encodeSuccessorBody(sid: number): Uint8Array {
-  return codec.encode({ sid });
+  return encodeCbor({ sid });
 }
 
 export function decodeSuccessorBody(bytes: Uint8Array): number {
@@ -334,7 +333,7 @@ export function decodeSuccessorBody(bytes: Uint8Array): number {
 function cborField(bytes: Uint8Array, name: string, key: string): unknown {
   let item: unknown;
   try {
-    item = codec.decode(bytes);
+    item = decodeCbor(bytes);
   } catch {
     throw new JuteError(`${name} is not valid CBOR`);
   }

@@ -3,12 +3,11 @@
  * Apache ZooKeeper ignores it. Unknown keys are ignored, so later versions can add more. An invalid
  * trailer is treated as empty.
  */
-import { Encoder } from 'cbor-x/encode';
+import { decodeCbor, encodeCbor } from '../formats/cbor.ts';
 import { type EnsembleId, isIdText } from '../core/zab/identity.ts';
 import type { Trailer } from '../core/zab/messages.ts';
 import type { Zxid } from '../core/zxid.ts';
 
-const codec = new Encoder({ useRecords: false, variableMapSize: true, tagUint8Array: false });
 const HEARTBEAT_MS_MAX = 60_000;
 const BOOT_CHARS_MAX = 64;
 const NOTHING = new Uint8Array(0);
@@ -30,7 +29,7 @@ export function encodeTrailer(trailer: Trailer): Uint8Array {
     aheadOf: trailer.aheadOf,
   };
   const present = Object.entries(fields).filter(([, value]) => value !== undefined);
-  return present.length === 0 ? NOTHING : codec.encode(Object.fromEntries(present));
+  return present.length === 0 ? NOTHING : encodeCbor(Object.fromEntries(present));
 }
 
 export function decodeTrailer(bytes: Uint8Array): Trailer {
@@ -103,7 +102,7 @@ function isZxid(value: unknown): value is Zxid {
 function fieldsIn(bytes: Uint8Array): ReadonlyMap<string, unknown> {
   if (bytes.length === 0) return new Map();
   try {
-    return fieldsOf(codec.decode(bytes));
+    return fieldsOf(decodeCbor(bytes));
   } catch {
     return new Map();
   }

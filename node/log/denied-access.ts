@@ -3,6 +3,7 @@
  * directory, including the one in which the file would be created.
  */
 
+import { shellQuote } from '../formats/shell-quote.ts';
 import fs from 'node:fs';
 import path from 'node:path';
 import process from 'node:process';
@@ -22,7 +23,7 @@ export function accessRemedy(file: string, isToBeDirectory = true): string {
   if (fs.existsSync(full)) return `Give ${user} full access to ${full}`;
   if (!isToBeDirectory) return `Let ${user} write to ${path.dirname(full)}`;
   // Granting access to the parent, such as /var/lib, would allow far more than the server needs.
-  const command = `sudo install -d -o ${process.getuid?.()} ${shellWord(full)}`;
+  const command = `sudo install -d -o ${process.getuid?.()} ${shellQuote(full)}`;
   const choose = `Choose a directory that ${user} may write to`;
   return process.getuid === undefined ? choose : `${choose}, or create this one with: ${command}`;
 }
@@ -35,7 +36,7 @@ export function deniedFiles(directory: string, names: readonly string[]): string
 }
 
 export function deniedFilesRemedy(directory: string): string {
-  const word = shellWord(path.resolve(directory));
+  const word = shellQuote(path.resolve(directory));
   const isForeign = holdsForeignFiles(directory);
   const command = isForeign ? `sudo chown -R ${process.getuid?.()}` : 'chmod -R u+rwX';
   return `Give ${thisUser()} full access to everything in it, for example: ${command} ${word}`;
@@ -54,7 +55,7 @@ export function ownershipRemedy(dataDirectories: readonly string[]): string | nu
   const isInside = (it: string): boolean => used.some((top) => it.startsWith(top + path.sep));
   const tops = [...new Set(used)].filter((it) => !isInside(it));
   if (!used.some(holdsForeignFiles) || !tops.every(isSafeToChown)) return null;
-  const command = `sudo chown -R ${process.getuid?.()} ${tops.map(shellWord).join(' ')}`;
+  const command = `sudo chown -R ${process.getuid?.()} ${tops.map(shellQuote).join(' ')}`;
   const cause = 'Some files belong to another user, for example after a run with sudo';
   return `${cause}. Make ${thisUser()} their owner: ${command}`;
 }
@@ -102,10 +103,6 @@ function entriesOf(directory: string): fs.Dirent[] {
   } catch {
     return [];
   }
-}
-
-function shellWord(text: string): string {
-  return /^[\w./-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
 }
 
 function thisUser(): string {

@@ -4,10 +4,9 @@
  */
 import { LIMITS } from '../core/limits.ts';
 
-/** One bucket per value below EXACT, then STEPS buckets per octave (6% wide or less). */
-const EXACT = 32;
-const STEPS = 16;
-const BUCKETS = EXACT + (31 - 5) * STEPS;
+/** 16 buckets per octave, so a bucket is at most 6% wide. */
+const BITS = 4;
+const BUCKETS = (32 - BITS) * 2 ** BITS;
 const VALUE_MAX = 2 ** 31 - 1;
 /** Quantiles cover at least the last RECENT_MAX values. At twice that, all buckets are halved. */
 const RECENT_MAX = 16_384;
@@ -28,7 +27,7 @@ export class Summary {
     if (value > this.max) this.max = value;
     if (value < this.smallest) this.smallest = value;
     this.buckets ??= new Uint32Array(BUCKETS);
-    const index = bucketOf(value);
+    const index = bucketOf(value >= VALUE_MAX ? VALUE_MAX : Math.max(value | 0, 0), BITS);
     this.buckets[index] = (this.buckets[index] ?? 0) + times;
     this.recent += times;
     if (this.recent >= 2 * RECENT_MAX) this.halve(this.buckets);
@@ -49,7 +48,8 @@ export class Summary {
     let left = Math.max(1, Math.ceil(q * this.recent));
     for (const [index, values] of this.buckets.entries()) {
       left -= values;
-      if (left <= 0) return Math.min(Math.max(middleOf(index), Math.floor(this.min)), this.max);
+      if (left > 0) continue;
+      return Math.min(Math.max(middleOf(index, BITS), Math.floor(this.min)), this.max);
     }
     return this.max;
   }
@@ -112,17 +112,14 @@ export class SizeStats {
   }
 }
 
-function bucketOf(value: number): number {
-  const whole = value >= VALUE_MAX ? VALUE_MAX : Math.max(value | 0, 0);
-  if (whole < EXACT) return whole;
-  const octave = 31 - Math.clz32(whole);
-  return EXACT + (octave - 5) * STEPS + ((whole >>> (octave - 4)) & (STEPS - 1));
+/** The log-linear bucket of an unsigned 32-bit value, with 2^bits buckets per octave. */
+export function bucketOf(value: number, bits: number): number {
+  const shift = Math.max(0, 31 - Math.clz32(value) - bits);
+  return (shift << bits) + (value >>> shift);
 }
 
-/** The midpoint of a bucket. */
-function middleOf(index: number): number {
-  if (index < EXACT) return index;
-  const shift = 1 + Math.floor((index - EXACT) / STEPS);
-  const low = (STEPS + ((index - EXACT) % STEPS)) * 2 ** shift;
-  return low + 2 ** (shift - 1) - 1;
+/** The midpoint of a bucket, rounded down. */
+export function middleOf(bucket: number, bits: number): number {
+  const shift = Math.max(0, (bucket >>> bits) - 1);
+  return Math.floor((bucket - (shift << bits) + 0.5) * 2 ** shift - 0.5);
 }

@@ -1,7 +1,7 @@
 /** Operator advice, with ready-to-paste commands, for data that does not match the ensemble. */
 import path from 'node:path';
 import type { PeerConfig } from '../config/peer-config.ts';
-import { shellQuote } from '../config/shell-quote.ts';
+import { shellQuote } from '../formats/shell-quote.ts';
 import { serversText } from '../core/boards/domains.ts';
 import type { ZabPeer } from '../core/zab/peer.ts';
 

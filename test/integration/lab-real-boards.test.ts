@@ -6,7 +6,7 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { after, before, describe, it } from 'node:test';
 import { formatHostPort } from '../../node/client/connect-string.ts';
-import { shellQuote } from '../../node/config/shell-quote.ts';
+import { shellQuote } from '../../node/formats/shell-quote.ts';
 import { REGISTRY_SERVICE } from '../../node/isos/paths.ts';
 import type {
   Boards,

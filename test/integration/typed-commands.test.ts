@@ -4,7 +4,7 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { after, before, test } from 'node:test';
 import { ZooKeeperClient } from '../../node/client/zookeeper-client.ts';
-import { shellQuote } from '../../node/config/shell-quote.ts';
+import { shellQuote } from '../../node/formats/shell-quote.ts';
 import { endOf, MAIN, ServerHome } from '../helpers/servers/server-home.ts';
 import { claimPorts, Program, run } from '../helpers/system/processes.ts';
 

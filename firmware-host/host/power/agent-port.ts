@@ -3,6 +3,7 @@
  * unauthenticated connection receives a 32-byte challenge and has two seconds to answer. If there
  * are too many of them, the oldest is closed.
  */
+import { FrameSplitter } from '../../../node/formats/frames.ts';
 import net from 'node:net';
 import type { Timers } from '../../../node/core/clock.ts';
 import type { Log } from '../../../node/core/log-sink.ts';
@@ -10,7 +11,6 @@ import { Listener, type ListenPolicy } from '../../../node/net/listener.ts';
 import { LogBurst } from '../../../node/net/log-burst.ts';
 import {
   COMMAND_BYTES_MAX,
-  FrameCutter,
   newChallenge,
   signResponse,
   verifyCommand,
@@ -90,7 +90,7 @@ export class AgentPort {
     if (this.unauthenticated.size >= UNAUTHENTICATED_MAX) oldest?.destroy();
     this.unauthenticated.add(socket);
     const challenge = newChallenge();
-    const cutter = new FrameCutter(COMMAND_BYTES_MAX);
+    const splitter = new FrameSplitter(COMMAND_BYTES_MAX);
     const cancel = this.options.timers.after(AUTH_TIMEOUT_MS, () => socket.destroy());
     socket.on('error', () => undefined);
     socket.on('close', () => {
@@ -99,7 +99,7 @@ export class AgentPort {
       this.authenticated.delete(socket);
     });
     socket.on('data', (chunk) => {
-      const contents = cutter.cut(chunk);
+      const contents = splitter.split(chunk);
       const [content] = contents ?? [];
       if (contents?.length === 0 && !this.authenticated.has(socket)) return;
       const { sid, key } = this.options;

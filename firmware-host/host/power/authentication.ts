@@ -7,8 +7,9 @@
  * A frame is a 4-byte length, the 32-byte HMAC, and CBOR. Nothing is decoded until the HMAC is
  * verified.
  */
+import { decodeFields, encodeCbor } from '../../../node/formats/cbor.ts';
+import { frameOf } from '../../../node/formats/frames.ts';
 import { createHmac, randomBytes, timingSafeEqual } from 'node:crypto';
-import { Encoder } from 'cbor-x/encode';
 import type { Fields } from '../../../node/net/local/local-link.ts';
 import {
   decodePowerCommand,
@@ -22,13 +23,11 @@ export const COMMAND_BYTES_MAX = 1024;
 export const RESPONSE_BYTES_MAX = 65_536;
 
 const MAC_BYTES = 32;
-const LENGTH_BYTES = 4;
 const NONCE_BYTES = 16;
 /** The labels distinguish commands from responses, and one protocol version from another. */
 const COMMAND_LABEL = 'picket host order 1\0';
 const RESPONSE_LABEL = 'picket host answer 1\0';
 
-const codec = new Encoder({ useRecords: false, variableMapSize: true, tagUint8Array: false });
 
 export interface SignedCommand {
   readonly frame: Buffer;
@@ -55,7 +54,7 @@ export function signCommand(
 ): SignedCommand {
   // Without the nonce, two equal commands for one challenge would have interchangeable responses.
   const nonce = randomBytes(NONCE_BYTES).toString('base64');
-  const body = codec.encode({ ...order, fromSid, toSid, nonce });
+  const body = encodeCbor({ ...order, fromSid, toSid, nonce });
   const mac = macOf(key, COMMAND_LABEL, challenge, body);
   return { frame: frameOf(mac, body), mac };
 }
@@ -82,7 +81,7 @@ export function signResponse(
   order: Uint8Array,
   key: Uint8Array,
 ): Buffer {
-  const body = codec.encode(message);
+  const body = encodeCbor(message);
   return frameOf(macOf(key, RESPONSE_LABEL, order, countBytes(count), body), body);
 }
 
@@ -99,47 +98,11 @@ export function verifyResponse(
   return fields === null ? null : decodePowerMessage(fields);
 }
 
-/** Splits a stream into frames. */
-export class FrameCutter {
-  private readonly bytesMax: number;
-  private rest: Buffer = Buffer.alloc(0);
-
-  constructor(bytesMax: number) {
-    this.bytesMax = bytesMax;
-  }
-
-  /** Returns the payloads of all complete frames, or null after an oversized frame (fatal). */
-  cut(chunk: Buffer): readonly Buffer[] | null {
-    let bytes = this.rest.length === 0 ? chunk : Buffer.concat([this.rest, chunk]);
-    const contents: Buffer[] = [];
-    while (bytes.length >= LENGTH_BYTES) {
-      const length = bytes.readUInt32BE(0);
-      if (length > this.bytesMax) return null;
-      if (bytes.length < LENGTH_BYTES + length) break;
-      contents.push(bytes.subarray(LENGTH_BYTES, LENGTH_BYTES + length));
-      bytes = bytes.subarray(LENGTH_BYTES + length);
-    }
-    this.rest = bytes;
-    return contents;
-  }
-}
-
-function frameOf(mac: Uint8Array, body: Uint8Array): Buffer {
-  const length = Buffer.alloc(LENGTH_BYTES);
-  length.writeUInt32BE(mac.length + body.length);
-  return Buffer.concat([length, mac, body]);
-}
-
 function verifyBody(content: Buffer, expected: (body: Buffer) => Buffer): Fields | null {
   if (content.length <= MAC_BYTES) return null;
   const body = content.subarray(MAC_BYTES);
   if (!timingSafeEqual(expected(body), content.subarray(0, MAC_BYTES))) return null;
-  try {
-    const item: unknown = codec.decode(body);
-    return typeof item === 'object' && item !== null ? new Map(Object.entries(item)) : null;
-  } catch {
-    return null;
-  }
+  return decodeFields(body);
 }
 
 function macOf(key: Uint8Array, label: string, ...parts: readonly Uint8Array[]): Buffer {

@@ -1,12 +1,12 @@
 /** Sends commands to the host agents of other boards. Requires the cluster key. */
 
+import { FrameSplitter } from '../../../node/formats/frames.ts';
 import { randomInt } from 'node:crypto';
 import type { Timers } from '../../../node/core/clock.ts';
 import { dial } from '../../../node/net/names.ts';
 import type { NetAddress } from '../../../node/net/sockets.ts';
 import {
   CHALLENGE_BYTES,
-  FrameCutter,
   RESPONSE_BYTES_MAX,
   signCommand,
   verifyResponse,
@@ -161,7 +161,7 @@ class CommandExchange {
   private readonly route: readonly [number, number];
   private readonly order: PowerCommand;
   private readonly key: Uint8Array;
-  private readonly cutter = new FrameCutter(RESPONSE_BYTES_MAX);
+  private readonly splitter = new FrameSplitter(RESPONSE_BYTES_MAX);
   private challenge: Buffer = Buffer.alloc(0);
   private mac: Buffer | null = null;
   private count = 0;
@@ -193,7 +193,7 @@ class CommandExchange {
       rest = chunk.subarray(lacking);
     }
     const responses = [];
-    for (const content of this.cutter.cut(rest) ?? [null]) {
+    for (const content of this.splitter.split(rest) ?? [null]) {
       const response = content && verifyResponse(content, this.count++, this.mac, this.key);
       if (response === null) return null;
       responses.push(response);

@@ -2,11 +2,12 @@
  * A fixed-size latency histogram of a few kilobytes. Each power of two has 128 buckets, so the
  * error of a percentile is below 1%.
  */
+import { bucketOf, middleOf } from '../../metrics/summary.ts';
+
 const SUB_BITS = 7;
-const SUB = 2 ** SUB_BITS;
 /** 2^32 microseconds is over an hour; longer latencies are clamped. */
 const US_MAX = 2 ** 32 - 1;
-const BUCKETS = (32 - SUB_BITS + 1) * SUB;
+const BUCKETS = (32 - SUB_BITS + 1) * 2 ** SUB_BITS;
 
 export class LatencyHistogram {
   count = 0;
@@ -16,7 +17,7 @@ export class LatencyHistogram {
   /** Adds `times` requests that took `ms` each. */
   add(ms: number, times = 1): void {
     const us = Math.min(US_MAX, Math.max(0, Math.round(ms * 1000)));
-    const bucket = bucketOf(us);
+    const bucket = bucketOf(us, SUB_BITS);
     this.buckets[bucket] = (this.buckets[bucket] ?? 0) + times;
     this.count += times;
     if (us > this.maxUs) this.maxUs = us;
@@ -32,20 +33,8 @@ export class LatencyHistogram {
     let seen = 0;
     for (const [bucket, count] of this.buckets.entries()) {
       seen += count;
-      if (seen >= wanted) return Math.min(middleOf(bucket), this.maxUs) / 1000;
+      if (seen >= wanted) return Math.min(middleOf(bucket, SUB_BITS), this.maxUs) / 1000;
     }
     return 0;
   }
-}
-
-function bucketOf(us: number): number {
-  if (us < SUB) return us;
-  const shift = 31 - Math.clz32(us) - SUB_BITS;
-  return (shift + 1) * SUB + ((us >>> shift) - SUB);
-}
-
-function middleOf(bucket: number): number {
-  if (bucket < SUB) return bucket;
-  const shift = Math.floor(bucket / SUB) - 1;
-  return ((bucket % SUB) + SUB + (shift === 0 ? 0 : 0.5)) * 2 ** shift;
 }

@@ -1,4 +1,5 @@
 /** The text output of `picket board`: the health, each signal, and the fault policy. */
+import { durationText } from '../../core/boards/board-format.ts';
 import os from 'node:os';
 import type { Reading } from '../../../firmware-host/signals/signal.ts';
 import { formatAction } from '../../../firmware-host/signals/signal-format.ts';
@@ -31,15 +32,10 @@ function* summaryOf(report: BoardInspection): Generator<string> {
     yield `  if this persists, ${who} ${formatAction(finding)}`;
   }
   for (const { reason, atSeconds, returnedAtSeconds } of lastFaults) {
-    const ago = timeText(os.uptime() - atSeconds);
+    const ago = durationText(1000 * (os.uptime() - atSeconds));
     const since = returnedAtSeconds === null ? '' : '; it has rejoined';
     yield `a server on this board halted ${ago} ago: ${reason}${since}`;
   }
-}
-
-function timeText(seconds: number): string {
-  if (seconds < 120) return `${Math.round(seconds)} s`;
-  return seconds < 7200 ? `${Math.round(seconds / 60)} min` : `${Math.round(seconds / 3600)} h`;
 }
 
 function now(reading: Reading): string {

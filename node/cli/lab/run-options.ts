@@ -1,6 +1,6 @@
 /** Validates the options of `picket lab run` and builds the command line that repeats a run. */
 
-import { shellQuote } from '../../config/shell-quote.ts';
+import { shellQuote } from '../../formats/shell-quote.ts';
 import type { BoardKind, OperatorPrompt, RealOptions } from '../../lab/boards/boards.ts';
 import { LAB_ZNODE } from '../../lab/run/lab-tree.ts';
 import { ownCommand } from '../invocation.ts';

@@ -15,7 +15,7 @@ import {
   VERSION_DIRECTORY,
 } from '../../apache/files.ts';
 import { loadConfigFile } from '../../config/load-config.ts';
-import { shellQuote } from '../../config/shell-quote.ts';
+import { shellQuote } from '../../formats/shell-quote.ts';
 import { printable, printableLines } from '../../core/printable.ts';
 import { lockOwner } from '../../log/lock/lock-file.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';

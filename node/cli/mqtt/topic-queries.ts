@@ -3,7 +3,7 @@ import { formatHostPort, type HostPort } from '../../client/connect-string.ts';
 import { ZooKeeperClient } from '../../client/zookeeper-client.ts';
 import type { MqttConfig } from '../../config/peer-config.ts';
 import { MQTT_PASSWORD, readSecret } from '../../config/secret-file.ts';
-import { shellQuote } from '../../config/shell-quote.ts';
+import { shellQuote } from '../../formats/shell-quote.ts';
 import { CursorClient } from '../../mqtt/cursor-client.ts';
 import { ENSEMBLE_ID_PATH, ensembleIdOf } from '../../mqtt/ensemble-id.ts';
 import { displayPath, ownCommand } from '../invocation.ts';

@@ -7,7 +7,7 @@ import path from 'node:path';
 import process from 'node:process';
 import { loadConfigFile } from '../../config/load-config.ts';
 import type { PeerConfig } from '../../config/peer-config.ts';
-import { shellQuote } from '../../config/shell-quote.ts';
+import { shellQuote } from '../../formats/shell-quote.ts';
 import { printableLines } from '../../core/printable.ts';
 import { errorMessage } from '../../core/system-error.ts';
 import { JournalElsewhereError, StorageError } from '../../log/errors.ts';

@@ -1,6 +1,6 @@
 /** The messages of `picket up`. */
 import path from 'node:path';
-import { shellQuote } from '../../config/shell-quote.ts';
+import { shellQuote } from '../../formats/shell-quote.ts';
 import { exitCodeTable } from '../../runtime/exit-codes.ts';
 import { displayPath, ownCommand, withOwnCommand } from '../invocation.ts';
 import type { Login } from './login.ts';

@@ -2,6 +2,7 @@
  * Tracks the state of each board. Roles come from polling `srvr`, which every ZooKeeper server
  * supports. Power and process state come from the lab's own events.
  */
+import { parseMode } from '../../client/four-letter-word.ts';
 import { sendFourLetterWord } from '../../client/four-letter-word.ts';
 import { epochOf, type Zxid } from '../../core/zxid.ts';
 import { exitCodeTable } from '../../runtime/exit-codes.ts';
@@ -106,7 +107,7 @@ export class BoardStates {
       if (this.clock.stalledMs(askedMs, nowMs) === 0) this.change(sid, 'silent', askedMs);
       return;
     }
-    const role = ROLES.get(/^Mode: (\w+)$/m.exec(answer)?.[1] ?? '');
+    const role = ROLES.get(parseMode(answer) ?? '');
     const zxid = Number(/^Zxid: (0x[0-9a-f]+)$/m.exec(answer)?.[1] ?? 0);
     const known = this.seen.get(sid)?.event.epoch;
     const isReelected = known !== undefined && known !== epochOf(zxid);

@@ -14,7 +14,7 @@ import {
   readBoolean,
   readInteger,
   readMap,
-} from '../cbor.ts';
+} from '../../formats/cbor.ts';
 import { type RecordBody, RecordType } from './record.ts';
 
 const ZXID_MAX = makeZxid(EPOCH_MAX, 2 ** 32 - 1);

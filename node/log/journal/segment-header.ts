@@ -21,7 +21,7 @@ import {
   readInteger,
   readList,
   readMap,
-} from '../cbor.ts';
+} from '../../formats/cbor.ts';
 import type { EpochBase, FoldState, ZxidRange } from './fold.ts';
 import { readCborZxid, readEpoch } from './record-body.ts';
 

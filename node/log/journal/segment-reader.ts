@@ -8,7 +8,7 @@
  * records were checksummed with a different seed, so they are treated like empty space.
  */
 
-import { CborError } from '../cbor.ts';
+import { CborError } from '../../formats/cbor.ts';
 import { JournalDamagedError } from '../errors.ts';
 import { alignUp } from './batch.ts';
 import {

@@ -13,7 +13,7 @@ import {
   readInteger,
   readList,
   readMap,
-} from '../cbor.ts';
+} from '../../formats/cbor.ts';
 import type { Disk, Done } from '../disk.ts';
 import { replaceFile } from '../replace-file.ts';
 import { FRAME_HEADER_BYTES, frameHeader } from './snapshot-format.ts';

@@ -19,7 +19,7 @@ import {
   readInteger,
   readList,
   readMap,
-} from '../cbor.ts';
+} from '../../formats/cbor.ts';
 import type { Done } from '../disk.ts';
 import { readCborZxid } from '../journal/record-body.ts';
 

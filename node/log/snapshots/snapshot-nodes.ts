@@ -11,7 +11,7 @@
  */
 import { NO_SESSION, SessionId } from '../../core/session-id.ts';
 import type { AclList } from '../../core/tree/acl/acl.ts';
-import { CborError } from '../cbor.ts';
+import { CborError } from '../../formats/cbor.ts';
 import type { AclWriter, SnapshotNode, SnapshotSink } from './snapshot-format.ts';
 
 const Flag = {

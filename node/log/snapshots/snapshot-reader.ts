@@ -16,7 +16,7 @@ import {
   readInteger,
   readList,
   readMap,
-} from '../cbor.ts';
+} from '../../formats/cbor.ts';
 import type { Disk, DiskFile } from '../disk.ts';
 import { SnapshotDamagedError } from '../errors.ts';
 import {

@@ -11,7 +11,7 @@
 import path from 'node:path';
 import { crc32 } from 'node:zlib';
 import type { Zxid } from '../../core/zxid.ts';
-import { cborInteger, encodeCbor } from '../cbor.ts';
+import { cborInteger, encodeCbor } from '../../formats/cbor.ts';
 import type { Disk, DiskFile, Done } from '../disk.ts';
 import { SnapshotDamagedError } from '../errors.ts';
 import { TEMPORARY_SUFFIX } from '../journal/segment-pool.ts';

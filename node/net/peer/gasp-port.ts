@@ -9,8 +9,8 @@
  * stopped.
  */
 
+import { decodeCbor, encodeCbor } from '../../formats/cbor.ts';
 import { createHmac, timingSafeEqual } from 'node:crypto';
-import { Encoder } from 'cbor-x/encode';
 import { type ClusterKey, formsOf } from '../../core/boards/key-forms.ts';
 import type { Cancel, Timers } from '../../core/clock.ts';
 import type { Log } from '../../core/log-sink.ts';
@@ -49,7 +49,6 @@ const COPIES = 3;
 /** The copies of one gasp arrive within this time of each other. */
 const COPIES_SPREAD_MS = 50;
 
-const codec = new Encoder({ useRecords: false, variableMapSize: true, tagUint8Array: false });
 
 export class GaspPort {
   readonly listener: Listener;
@@ -152,7 +151,7 @@ export class GaspPort {
 
 export function encodeGasp(gasp: Gasp, count: number, key: Uint8Array): Uint8Array {
   const reason = gasp.reason.slice(0, REASON_CHARS_MAX);
-  const body = codec.encode([VERSION, gasp.sid, gasp.boot, count, reason]);
+  const body = encodeCbor([VERSION, gasp.sid, gasp.boot, count, reason]);
   return Buffer.concat([body, macOf(body, key)]);
 }
 
@@ -165,7 +164,7 @@ export function decodeGasp(bytes: Uint8Array, key: ClusterKey): Gasp | null {
   if (!formsOf(key).some((form) => timingSafeEqual(macOf(body, form), mac))) return null;
   let item: unknown;
   try {
-    item = codec.decode(body);
+    item = decodeCbor(body);
   } catch {
     return null;
   }

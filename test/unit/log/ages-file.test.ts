@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Prng } from '../../../node/core/prng.ts';
-import { encodeCbor } from '../../../node/log/cbor.ts';
+import { encodeCbor } from '../../../node/formats/cbor.ts';
 import {
   AGES_NAME,
   loadAges,

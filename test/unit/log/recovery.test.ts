@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Prng } from '../../../node/core/prng.ts';
 import { makeZxid } from '../../../node/core/zxid.ts';
-import { decodeCbor, encodeCbor } from '../../../node/log/cbor.ts';
+import { decodeCbor, encodeCbor } from '../../../node/formats/cbor.ts';
 import { ForeignJournalError, JournalDamagedError } from '../../../node/log/errors.ts';
 import { EMPTY_STATE } from '../../../node/log/journal/fold.ts';
 import {

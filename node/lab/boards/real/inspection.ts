@@ -3,6 +3,7 @@
  * they form one complete ensemble, and the tree contains no application data.
  */
 
+import { parseMode } from '../../../client/four-letter-word.ts';
 import { setTimeout as delay } from 'node:timers/promises';
 import { formatHostPort } from '../../../client/connect-string.ts';
 import { sendFourLetterWord } from '../../../client/four-letter-word.ts';
@@ -46,7 +47,7 @@ async function identify(board: ListedBoard, index: number): Promise<InspectedBoa
     sendFourLetterWord(word, { ...client, timeoutMs: ANSWER_MS });
   const untilMs = performance.now() + SERVING_MS_MAX;
   let status = await ask('srvr');
-  for (; !/^Mode: /m.test(status); status = await ask('srvr')) {
+  for (; parseMode(status) === undefined; status = await ask('srvr')) {
     await delay(POLL_MS);
     if (performance.now() < untilMs) continue;
     const what = `no server is serving at ${formatHostPort(client)}`;
@@ -60,7 +61,7 @@ async function identify(board: ListedBoard, index: number): Promise<InspectedBoa
   const members = listAt(view, 'boards').map((member): [number, string] => {
     return [Number(at(member, 'sid')), textAt(member, 'host') ?? ''];
   });
-  return { ...board, sid, isObserver: /^Mode: observer$/m.test(status), members: new Map(members) };
+  return { ...board, sid, isObserver: parseMode(status) === 'observer', members: new Map(members) };
 }
 
 function checkMembers(board: InspectedBoard, boards: readonly InspectedBoard[]): void {

@@ -1,5 +1,5 @@
 /**
- * CBOR encoding for data files, and typed accessors for decoded values. Integers of 2^32 or more
+ * CBOR for data files and protocols, and typed accessors for decoded values. Integers of 2^32 or more
  * are written as bigints, because cbor-x would write them as floats. They are read back as numbers
  * after a check that no precision is lost.
  */
@@ -23,6 +23,15 @@ export function decodeCbor(bytes: Uint8Array): unknown {
     return codec.decode(bytes);
   } catch (error) {
     throw new CborError(`one CBOR item (${errorMessage(error)})`);
+  }
+}
+
+/** Returns the fields of an encoded map, or null for anything else. */
+export function decodeFields(bytes: Uint8Array): CborMap | null {
+  try {
+    return readMap(decodeCbor(bytes), 'a message');
+  } catch {
+    return null;
   }
 }
 
