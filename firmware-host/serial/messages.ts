@@ -88,7 +88,6 @@ export function readMessage([, kind, ...rest]: readonly number[]): SupervisorMes
   return kind === KINDS.refusal ? readRefusal(rest) : null;
 }
 
-
 export function encodeItems(items: readonly number[]): Uint8Array {
   return encodeCbor(items);
 }

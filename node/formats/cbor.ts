@@ -1,7 +1,7 @@
 /**
- * CBOR for data files and protocols, and typed accessors for decoded values. Integers of 2^32 or more
- * are written as bigints, because cbor-x would write them as floats. They are read back as numbers
- * after a check that no precision is lost.
+ * CBOR for data files and protocols, and typed accessors for decoded values. Integers of 2^32 or
+ * more are written as bigints, because cbor-x would write them as floats. They are read back as
+ * numbers after a check that no precision is lost.
  */
 import { Encoder } from 'cbor-x/encode';
 import { errorMessage } from '../core/system-error.ts';

@@ -2,7 +2,7 @@
  * Bodies of the board health packets that Picket peers exchange. Each is one CBOR map; unknown keys
  * are ignored. They are sent only to peers that have announced support.
  */
-import { decodeCbor, encodeCbor } from '../formats/cbor.ts';
+
 import { boardFactsOf } from '../core/boards/board-facts.ts';
 import {
   BOARD_ROLES,
@@ -13,6 +13,7 @@ import {
   type Health,
 } from '../core/boards/board-report.ts';
 import type { BoardsMessage } from '../core/zab/messages.ts';
+import { decodeCbor, encodeCbor } from '../formats/cbor.ts';
 import { JuteError } from './errors.ts';
 
 /** Longer text is truncated, because it is displayed on one line. */

@@ -10,11 +10,12 @@
  * The data of Picket's digest and successor packets is one CBOR map; unknown keys are ignored.
  * These packets are sent only to peers that have announced support.
  */
-import { decodeCbor, encodeCbor } from '../formats/cbor.ts';
+
 import { assertNever } from '../core/invariant.ts';
 import type { Id } from '../core/tree/acl/acl.ts';
 import { PacketType, type SessionTouch, type ZabMessage } from '../core/zab/messages.ts';
 import { counterOf, epochOf, makeZxid, type Zxid } from '../core/zxid.ts';
+import { decodeCbor, encodeCbor } from '../formats/cbor.ts';
 import {
   decodeBoardBody,
   decodeBoardsBody,

@@ -3,10 +3,11 @@
  * Apache ZooKeeper ignores it. Unknown keys are ignored, so later versions can add more. An invalid
  * trailer is treated as empty.
  */
-import { decodeCbor, encodeCbor } from '../formats/cbor.ts';
+
 import { type EnsembleId, isIdText } from '../core/zab/identity.ts';
 import type { Trailer } from '../core/zab/messages.ts';
 import type { Zxid } from '../core/zxid.ts';
+import { decodeCbor, encodeCbor } from '../formats/cbor.ts';
 
 const HEARTBEAT_MS_MAX = 60_000;
 const BOOT_CHARS_MAX = 64;

@@ -3,11 +3,11 @@
  * directory, including the one in which the file would be created.
  */
 
-import { shellQuote } from '../formats/shell-quote.ts';
 import fs from 'node:fs';
 import path from 'node:path';
 import process from 'node:process';
 import { errorCode } from '../core/system-error.ts';
+import { shellQuote } from '../formats/shell-quote.ts';
 
 const { R_OK, W_OK, X_OK } = fs.constants;
 const STICKY = 0o1000;

@@ -1,9 +1,9 @@
 /** Operator advice, with ready-to-paste commands, for data that does not match the ensemble. */
 import path from 'node:path';
 import type { PeerConfig } from '../config/peer-config.ts';
-import { shellQuote } from '../formats/shell-quote.ts';
 import { serversText } from '../core/boards/domains.ts';
 import type { ZabPeer } from '../core/zab/peer.ts';
+import { shellQuote } from '../formats/shell-quote.ts';
 
 export function lostWritesAdvice(config: PeerConfig, after: string): string {
   const { dataDir, dataLogDir } = config;

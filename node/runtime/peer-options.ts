@@ -61,8 +61,8 @@ export interface PeerRuntimeOptions {
   readonly facts?: () => BoardFacts;
   /** Remembers why the server last stopped. If omitted, there is no rejoin backoff. */
   readonly faults?: FaultMemory;
-  /** The rejoin backoff after a fail-stop. Default: WAY_BACK. */
-  readonly wayBack?: RejoinTimes;
+  /** The rejoin backoff after a fail-stop. Default: REJOIN_TIMES. */
+  readonly rejoinTimes?: RejoinTimes;
   readonly log: Log;
   readonly fourLetterWords: ReadonlySet<string>;
   readonly hooks: PeerHooks;

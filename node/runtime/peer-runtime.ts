@@ -9,6 +9,7 @@
  */
 
 import path from 'node:path';
+import { supplyFact } from '../../firmware-host/signals/signal-format.ts';
 import { configText } from '../config/config-text.ts';
 import type { PeerConfig } from '../config/peer-config.ts';
 import { zabConfigOf } from '../config/zab-config.ts';
@@ -40,8 +41,10 @@ import { ClientService } from '../sessions/client-service.ts';
 import { clientOptionsOf } from '../sessions/client-service-options.ts';
 import type { InProcessClients } from '../sessions/in-process-clients.ts';
 import type { ReadOnlyMode } from '../sessions/reads/read-only-mode.ts';
-import { BoardHealth } from './board/board-health.ts';
+import { BoardMonitor } from './board/board-monitor.ts';
+import { BoardReports } from './board/board-reports.ts';
 import type { FaultCause } from './board/fault-memory.ts';
+import { REJOIN_TIMES } from './board/rejoin-backoff.ts';
 import { lostWritesAdvice } from './data-advice.ts';
 import { EnsembleNet } from './ensemble-net.ts';
 import { ExitCode } from './exit-codes.ts';
@@ -66,7 +69,8 @@ export class PeerRuntime {
   /** Listens only if `clientPort` is configured. */
   readonly clientPort: ClientPort;
   readonly metrics = new MetricsRegistry();
-  readonly board: BoardHealth;
+  readonly boards: BoardReports;
+  readonly monitor: BoardMonitor;
   private readonly peerMetrics: PeerMetrics;
   private readonly options: PeerRuntimeOptions;
   private readonly limits: Limits;
@@ -132,15 +136,29 @@ export class PeerRuntime {
       );
     this.votersFile = stateFile(VOTERS_NAME, 'kept');
     this.ensembleFile = stateFile(ENSEMBLE_NAME, 'idStored');
-    this.board = new BoardHealth(options, {
+    const boardClock = options.boardClock ?? clock;
+    this.boards = new BoardReports({
+      config,
       zab: this.zab,
       boot,
-      store,
-      replica: this.replica,
-      step: (input) => this.step(input),
+      clock: boardClock,
+      lastZxid: () => this.replica.tree.lastZxid,
+      card: options.card ?? (() => ''),
+      facts: () => ({ ...options.facts?.(), ...supplyFact(this.monitor.state) }),
+      toLeader: (message) => this.step({ type: 'toLeader', message }),
       send: (link, message) => this.net?.send(link, message),
-      transferLeadership: (reason) => this.transferLeadership(reason),
-      failStop: (reason, cause) => this.failStop(reason, cause),
+      onChange: (view) => hooks.onBoards?.(view),
+    });
+    this.monitor = new BoardMonitor({
+      config,
+      source: options.board ?? null,
+      faults: options.faults,
+      rejoinTimes: options.rejoinTimes ?? REJOIN_TIMES,
+      server: this,
+      store,
+      boards: this.boards,
+      clock: boardClock,
+      log,
     });
     this.guard = newDivergenceGuard(options, opened, zabConfig.verifier, this.replica, {
       toLeader: (message) => this.step({ type: 'toLeader', message }),
@@ -162,7 +180,7 @@ export class PeerRuntime {
             config,
             log,
             onInput: (input) => {
-              this.board.handleInput(input);
+              this.boards.handleInput(input);
               this.waiting.onInput(input);
               this.step(input);
             },
@@ -191,7 +209,7 @@ export class PeerRuntime {
       peer: zab,
       blockedBy: () => {
         const address = net?.pendingReason ?? null;
-        if (address === null) return this.board.waitsFor;
+        if (address === null) return this.monitor.waitsFor;
         return `waiting for the address of server ${config.sid} (from myid): ${address}`;
       },
       redial: () => net?.redial(zab.verifier.participants),
@@ -269,7 +287,11 @@ export class PeerRuntime {
   private joinIfPortsOpen(): void {
     if (!this.awaitsPorts || this.isHalted) return;
     this.awaitsPorts = this.net?.isOpen === false;
-    if (!this.awaitsPorts) this.board.start();
+    if (!this.awaitsPorts) {
+      this.monitor.join();
+      this.boards.start();
+      void this.monitor.start();
+    }
     this.options.hooks.onWaiting?.();
   }
 
@@ -294,7 +316,7 @@ export class PeerRuntime {
   transferLeadership(reason: string): void {
     if (!this.zab.canTransferLeadership || this.isHalted) return;
     const untilMs = this.options.clock.monotonicMs() + TRANSFER_HOLDOFF_MS;
-    this.step({ type: 'handOver', reason, untilMs, ranks: this.board.ranks() });
+    this.step({ type: 'handOver', reason, untilMs, ranks: this.boards.ranks() });
   }
 
   /**
@@ -306,7 +328,7 @@ export class PeerRuntime {
     this.notifyPeers(reason);
     this.halt(ExitCode.failStop, reason);
     this.options.log.error(`halting: ${reason}`);
-    this.board.recordFault(cause, reason);
+    this.monitor.recordFault(cause, reason);
   }
 
   /**
@@ -332,7 +354,7 @@ export class PeerRuntime {
 
   // The loop
 
-  private step(input: Input): void {
+  step(input: Input): void {
     if (this.isHalted) return;
     if (this.isStepping) {
       this.inbox.push(input);
@@ -406,13 +428,17 @@ export class PeerRuntime {
         return this.enterRole(output.role, output.leader, output.epoch);
       case 'fromLearner':
         this.guard.fromLearner(output.link, output.sid, output.message);
-        this.board.fromLearner(output.link, output.sid, output.message);
+        this.boards.fromLearner(output.link, output.sid, output.message);
         return this.service.fromLearner(output.link, output.sid, output.message);
       case 'learnerRefused':
-        return this.board.refused(output.sid, output.reason);
+        if (!this.boards.refused(output.sid, output.reason)) return;
+        return this.options.log.error(`server ${output.sid} cannot join: ${output.reason}`);
       case 'fromLeader':
         this.guard.fromLeader(output.message);
-        this.board.fromLeader(output.message);
+        if (output.message.type === 'boards') {
+          this.boards.fromLeader(output.message);
+          this.monitor.handlePermission(output.message.mayGo.includes(this.config.sid));
+        }
         return this.service.fromLeader(output.message);
       case 'answerPing': {
         const sessions = this.service.takeTouched();
@@ -464,7 +490,7 @@ export class PeerRuntime {
     this.service.enter(role, leader, epoch);
     if (role === 'following' || role === 'observing') this.onSteppedDown?.();
     this.guard.entered(role);
-    this.board.entered(role);
+    this.boards.entered(role);
     this.options.hooks.onRole?.(role, leader, epoch);
     if (role !== 'looking' && this.hasBootstrapMarker) this.removeBootstrapMarker();
   }
@@ -516,7 +542,8 @@ export class PeerRuntime {
 
   private stopWatching(): void {
     this.guard.stop();
-    this.board.stop();
+    this.monitor.stop();
+    this.boards.stop();
     this.waiting.stop();
     this.slowFlushes.stop();
   }
@@ -526,7 +553,7 @@ export class PeerRuntime {
     this.notifyPeers(`its disk has failed: ${error.message}`);
     this.halt(exitCode, `storage failed: ${error.message}`);
     this.options.log.error('storage failed; halting', { error: error.message });
-    if (!(error instanceof DiskFullError)) this.board.recordFault('card', error.message);
+    if (!(error instanceof DiskFullError)) this.monitor.recordFault('card', error.message);
   }
 
   private haltByCore({ cause, text, facts }: Extract<Output, { readonly type: 'halt' }>): void {
@@ -541,7 +568,7 @@ export class PeerRuntime {
     if (this.isHalted) return;
     this.net?.sendDyingGasp(reason);
     // Without a cluster key, peers are notified only over the quorum links.
-    this.board.reportHalt(reason);
+    this.boards.reportHalt(reason);
     this.net?.flush();
   }
 

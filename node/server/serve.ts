@@ -178,7 +178,7 @@ async function servePeer(
         host.refresh();
         manager?.status(peerStatus(view, runtime));
       },
-      onWaiting: () => manager?.status(peerStatus(runtime.board.view, runtime)),
+      onWaiting: () => manager?.status(peerStatus(runtime.boards.view(), runtime)),
       onTreeReplaced: () => bridge?.restart(runtime.replica.tree.lastZxid),
       onHalt: (exitCode, reason) => shutdown.request(exitCode, reason),
     },
@@ -188,8 +188,8 @@ async function servePeer(
     log,
     state: () => ({
       sid: config.sid,
-      runs: runtime.board.incarnations,
-      leaderSid: runtime.board.view.leaderSid,
+      runs: runtime.boards.incarnations,
+      leaderSid: runtime.boards.view().leaderSid,
     }),
     onReadings: (readings) => hostReadings.take(readings),
     onFacts: (reported) => {

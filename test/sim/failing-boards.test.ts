@@ -85,7 +85,7 @@ class Cluster {
 
   view(viewer: SimBoard): EnsembleView {
     assert.ok(viewer.peer !== null, `server ${viewer.sid} is running`);
-    return viewer.peer.board.view;
+    return viewer.peer.boards.view();
   }
 }
 

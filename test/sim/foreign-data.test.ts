@@ -40,7 +40,7 @@ function assertOwnTree(...boards: SimBoard[]): void {
 }
 
 function reasonFor({ sid }: SimBoard, viewer: SimBoard): string {
-  return viewer.peer?.board.view.boards.find((board) => board.sid === sid)?.reason ?? '';
+  return viewer.peer?.boards.view().boards.find((board) => board.sid === sid)?.reason ?? '';
 }
 
 describe('an SD card from another ensemble', () => {

@@ -7,7 +7,7 @@ import type { SimBoard } from './world/sim-board.ts';
 
 function viewOf({ peer, sid }: SimBoard): EnsembleView {
   assert.ok(peer !== null, `server ${sid} is running`);
-  return peer.board.view;
+  return peer.boards.view();
 }
 
 function boardIn(view: EnsembleView, { sid }: SimBoard): BoardView {
@@ -38,8 +38,8 @@ for (const afterMs of [5000, 7500]) {
     const { boards, leader, gone, asked: viewer } = await runningBoards(afterMs);
     assert.equal(viewOf(viewer).mayFail, 1);
     assert.deepEqual(spareIn(viewOf(viewer)), [true, true, true]);
-    assert.deepEqual(viewer.peer?.board.incarnations, leader.peer?.board.incarnations);
-    assert.equal(leader.peer?.board.incarnations.size, 3, 'each server has reported its boot id');
+    assert.deepEqual(viewer.peer?.boards.incarnations, leader.peer?.boards.incarnations);
+    assert.equal(leader.peer?.boards.incarnations.size, 3, 'each server has reported its boot id');
     gone.cutPower();
     while (boardIn(viewOf(leader), gone).role !== 'offline') await boards.runFor(100);
     await boards.runFor(1500);

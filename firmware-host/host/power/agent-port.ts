@@ -3,18 +3,14 @@
  * unauthenticated connection receives a 32-byte challenge and has two seconds to answer. If there
  * are too many of them, the oldest is closed.
  */
-import { FrameSplitter } from '../../../node/formats/frames.ts';
+
 import net from 'node:net';
 import type { Timers } from '../../../node/core/clock.ts';
 import type { Log } from '../../../node/core/log-sink.ts';
+import { FrameSplitter } from '../../../node/formats/frames.ts';
 import { Listener, type ListenPolicy } from '../../../node/net/listener.ts';
 import { LogBurst } from '../../../node/net/log-burst.ts';
-import {
-  COMMAND_BYTES_MAX,
-  newChallenge,
-  signResponse,
-  verifyCommand,
-} from './authentication.ts';
+import { COMMAND_BYTES_MAX, newChallenge, signResponse, verifyCommand } from './authentication.ts';
 import {
   HEARTBEAT_MS,
   outcome,

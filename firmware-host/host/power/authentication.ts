@@ -7,9 +7,10 @@
  * A frame is a 4-byte length, the 32-byte HMAC, and CBOR. Nothing is decoded until the HMAC is
  * verified.
  */
+
+import { createHmac, randomBytes, timingSafeEqual } from 'node:crypto';
 import { decodeFields, encodeCbor } from '../../../node/formats/cbor.ts';
 import { frameOf } from '../../../node/formats/frames.ts';
-import { createHmac, randomBytes, timingSafeEqual } from 'node:crypto';
 import type { Fields } from '../../../node/net/local/local-link.ts';
 import {
   decodePowerCommand,
@@ -27,7 +28,6 @@ const NONCE_BYTES = 16;
 /** The labels distinguish commands from responses, and one protocol version from another. */
 const COMMAND_LABEL = 'picket host order 1\0';
 const RESPONSE_LABEL = 'picket host answer 1\0';
-
 
 export interface SignedCommand {
   readonly frame: Buffer;

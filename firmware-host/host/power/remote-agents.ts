@@ -1,8 +1,8 @@
 /** Sends commands to the host agents of other boards. Requires the cluster key. */
 
-import { FrameSplitter } from '../../../node/formats/frames.ts';
 import { randomInt } from 'node:crypto';
 import type { Timers } from '../../../node/core/clock.ts';
+import { FrameSplitter } from '../../../node/formats/frames.ts';
 import { dial } from '../../../node/net/names.ts';
 import type { NetAddress } from '../../../node/net/sockets.ts';
 import {

@@ -102,7 +102,7 @@ export class Backups {
     if ((query.get('streaming') ?? 'true').toLowerCase() !== 'true') {
       throw new HttpError(400, 'Backups are not stored on the server; use streaming=true');
     }
-    if (new Map(this.runtime.board.gauges()).get('snapshots_held') === 1) {
+    if (new Map(this.runtime.monitor.gauges()).get('snapshots_held') === 1) {
       throw new HttpError(503, 'This board is overheating or has undervoltage; use another server');
     }
     if (this.isSending)

@@ -101,14 +101,14 @@ export function viewOf(runtime: PeerRuntime, context: ViewContext): ServerView {
       return context.flash.gauges(runtime.metrics.journal);
     },
     get board() {
-      return runtime.board.gauges();
+      return runtime.monitor.gauges();
     },
     get boards() {
       const { members, history, ensembleId, foreignServers: foreign } = runtime.peer;
       const foreignServers = foreign.map(({ sid, ensembleId }) => ({ sid, ensembleId }));
       const { waitsFor, otherKeySids, idConflicts } = runtime;
       return {
-        ...boardsView(runtime.config, runtime.board.view, members, history.hasVote, Date.now()),
+        ...boardsView(runtime.config, runtime.boards.view(), members, history.hasVote, Date.now()),
         ...(waitsFor === null ? {} : { waitsFor }),
         ...(otherKeySids.length === 0 ? {} : { otherKeySids }),
         ...(ensembleId?.isSettled === true ? { ensembleId: ensembleId.id } : {}),

@@ -1,8 +1,9 @@
 /** The text output of `picket board`: the health, each signal, and the fault policy. */
-import { durationText } from '../../core/boards/board-format.ts';
+
 import os from 'node:os';
 import type { Reading } from '../../../firmware-host/signals/signal.ts';
 import { formatAction } from '../../../firmware-host/signals/signal-format.ts';
+import { durationText } from '../../core/boards/board-format.ts';
 import { printable } from '../../core/printable.ts';
 import type { BoardInspection } from './board-inspection.ts';
 import { tableLines } from './table-lines.ts';

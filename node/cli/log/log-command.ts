@@ -15,8 +15,8 @@ import {
   VERSION_DIRECTORY,
 } from '../../apache/files.ts';
 import { loadConfigFile } from '../../config/load-config.ts';
-import { shellQuote } from '../../formats/shell-quote.ts';
 import { printable, printableLines } from '../../core/printable.ts';
+import { shellQuote } from '../../formats/shell-quote.ts';
 import { lockOwner } from '../../log/lock/lock-file.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { journalDirectoryOf, NotPicketDataError } from '../storage/picket-data.ts';

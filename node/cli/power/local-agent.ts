@@ -11,8 +11,8 @@ import {
   type ReportProgress,
 } from '../../../firmware-host/host/power/protocol.ts';
 import type { PeerConfig } from '../../config/peer-config.ts';
-import { shellQuote } from '../../formats/shell-quote.ts';
 import { errorCode } from '../../core/system-error.ts';
+import { shellQuote } from '../../formats/shell-quote.ts';
 import { LocalLink, localAddress } from '../../net/local/local-link.ts';
 import { NotAllowedError } from './own-config.ts';
 

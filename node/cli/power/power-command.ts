@@ -15,10 +15,10 @@ import {
 import { inWords } from '../../../firmware-host/host/power/switch-context.ts';
 import { ConfigError } from '../../config/config-error.ts';
 import type { PeerConfig } from '../../config/peer-config.ts';
-import { shellQuote } from '../../formats/shell-quote.ts';
 import { boardNamed } from '../../core/boards/board-name.ts';
 import { printableLines } from '../../core/printable.ts';
 import { errorMessage } from '../../core/system-error.ts';
+import { shellQuote } from '../../formats/shell-quote.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { withOwnCommand } from '../invocation.ts';
 import { sendToLocalAgent } from './local-agent.ts';

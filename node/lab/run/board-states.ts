@@ -2,8 +2,7 @@
  * Tracks the state of each board. Roles come from polling `srvr`, which every ZooKeeper server
  * supports. Power and process state come from the lab's own events.
  */
-import { parseMode } from '../../client/four-letter-word.ts';
-import { sendFourLetterWord } from '../../client/four-letter-word.ts';
+import { parseMode, sendFourLetterWord } from '../../client/four-letter-word.ts';
 import { epochOf, type Zxid } from '../../core/zxid.ts';
 import { exitCodeTable } from '../../runtime/exit-codes.ts';
 import type { Board, BoardEvent } from '../boards/boards.ts';

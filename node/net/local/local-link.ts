@@ -3,11 +3,12 @@
  * directory, accessible only to the directory's owner. Each message is a CBOR map with a four-byte
  * length prefix.
  */
-import { decodeFields, encodeCbor } from '../../formats/cbor.ts';
-import { FrameSplitter, frameOf } from '../../formats/frames.ts';
+
 import fs from 'node:fs';
 import type { Socket } from 'node:net';
 import path from 'node:path';
+import { decodeFields, encodeCbor } from '../../formats/cbor.ts';
+import { FrameSplitter, frameOf } from '../../formats/frames.ts';
 
 /** The fields of a message, not yet validated. */
 export type Fields = ReadonlyMap<string, unknown>;
@@ -15,7 +16,6 @@ export type Fields = ReadonlyMap<string, unknown>;
 const MESSAGE_BYTES_MAX = 65_536;
 /** The kernel's limit on the length of a Unix socket path. */
 const PATH_BYTES_MAX = 107;
-
 
 /** A socket address for `name` in `directory` that works even if the path is too long. */
 export function localAddress(directory: string, name: string): string {
@@ -58,4 +58,3 @@ export class LocalLink {
     }
   }
 }
-

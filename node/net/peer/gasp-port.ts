@@ -9,11 +9,11 @@
  * stopped.
  */
 
-import { decodeCbor, encodeCbor } from '../../formats/cbor.ts';
 import { createHmac, timingSafeEqual } from 'node:crypto';
 import { type ClusterKey, formsOf } from '../../core/boards/key-forms.ts';
 import type { Cancel, Timers } from '../../core/clock.ts';
 import type { Log } from '../../core/log-sink.ts';
+import { decodeCbor, encodeCbor } from '../../formats/cbor.ts';
 import { type Bindable, Listener, type ListenPolicy } from '../listener.ts';
 import { LogBurst } from '../log-burst.ts';
 import type { DatagramPort, Network } from '../network.ts';
@@ -48,7 +48,6 @@ const DATAGRAM_BYTES_MAX = 1024;
 const COPIES = 3;
 /** The copies of one gasp arrive within this time of each other. */
 const COPIES_SPREAD_MS = 50;
-
 
 export class GaspPort {
   readonly listener: Listener;

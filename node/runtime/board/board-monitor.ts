@@ -2,7 +2,8 @@
  * Acts on the board's signals. Heat and undervoltage pause snapshots, because writing one draws
  * power and generates heat, and unlike a transaction it can wait. A degraded board transfers
  * leadership. An unhealthy board sends a dying gasp and halts; if the fault leaves time, it halts
- * only when it is safe to take down.
+ * only when it is safe to take down. After such a halt, the next start waits for the board to
+ * recover.
  */
 import { SENSOR_POLL_MS } from '../../../firmware-host/signals/board.ts';
 import type {
@@ -12,15 +13,26 @@ import type {
   SignalName,
 } from '../../../firmware-host/signals/signal.ts';
 import { formatAction } from '../../../firmware-host/signals/signal-format.ts';
-import type { Cancel, Timers } from '../../core/clock.ts';
+import type { PeerConfig } from '../../config/peer-config.ts';
+import type { Cancel, Clock } from '../../core/clock.ts';
 import type { Log } from '../../core/log-sink.ts';
+import type { Input } from '../../core/zab/inputs.ts';
+import type { Role } from '../../core/zab/outputs.ts';
+import type { ZabPeer } from '../../core/zab/peer.ts';
 import type { Store } from '../../replica/store.ts';
 import type { BoardReports } from './board-reports.ts';
+import type { FaultCause, FaultMemory } from './fault-memory.ts';
+import {
+  consecutiveHalts,
+  pendingHalt,
+  RejoinBackoff,
+  type RejoinTimes,
+} from './rejoin-backoff.ts';
 
 /** Keeps two warm boards from passing leadership back and forth. */
 const TRANSFER_INTERVAL_MS = 600_000;
 /** Boards with a common fault all report it within this time. */
-const TOGETHER_MS = 3000;
+const COMMON_FAULT_MS = 3000;
 const NEEDED = 'it is not safe to take down';
 const HOLD = 'the board is hot or its voltage is low';
 
@@ -33,22 +45,27 @@ export interface BoardSource {
   resume(signal: SignalName, reason: string): void;
 }
 
+/** The server that the monitor acts on. */
+export interface MonitoredServer {
+  readonly role: Role;
+  readonly peer: Pick<ZabPeer, 'othersHaveLeader'>;
+  step(input: Input): void;
+  transferLeadership(reason: string): void;
+  failStop(reason: string, cause: FaultCause): void;
+}
+
 export interface BoardMonitorOptions {
+  readonly config: Pick<PeerConfig, 'isObserver' | 'faults'>;
   /** Null for a board without signals. */
   readonly source: BoardSource | null;
+  /** Without it there is no rejoin backoff. */
+  readonly faults?: FaultMemory | undefined;
+  readonly rejoinTimes: RejoinTimes;
+  readonly server: MonitoredServer;
   readonly store: Pick<Store, 'holdSnapshots' | 'releaseSnapshots' | 'isLowOnSpace'>;
-  readonly boards: Pick<BoardReports, 'setLocalState' | 'isAnyBetter'>;
-  readonly timers: Timers;
+  readonly boards: Pick<BoardReports, 'setLocalState' | 'isAnyBetter' | 'waitsFor'>;
+  readonly clock: Clock;
   readonly log: Log;
-  readonly isObserver: boolean;
-  readonly isLeading: () => boolean;
-  /** The server is waiting to rejoin, so it has no leadership to transfer and need not halt. */
-  readonly isWaiting: () => boolean;
-  /** A degraded server becomes leader only if no other can. */
-  readonly setDegraded: (isDegraded: boolean) => void;
-  readonly transferLeadership: (reason: string) => void;
-  readonly halt: (finding: Finding) => void;
-  readonly onPolled: (state: BoardState | null) => void;
 }
 
 export class BoardMonitor {
@@ -56,7 +73,9 @@ export class BoardMonitor {
   state: BoardState | null = null;
   private readonly options: BoardMonitorOptions;
   private readonly actions = new Map<SignalName, FaultAction>();
+  private backoff: RejoinBackoff | null = null;
   private isDegraded = false;
+  private asksToGo = false;
   private degradedSinceMs = 0;
   /** The leader has denied this board's request to halt. */
   private isNeeded = false;
@@ -70,16 +89,43 @@ export class BoardMonitor {
     this.options = options;
   }
 
+  /** Why the server has not joined the ensemble; null if it is not waiting for its board. */
+  get waitsFor(): string | null {
+    if (this.backoff === null) return null;
+    return this.backoff.wait?.reason ?? 'waiting for the first power supply readings';
+  }
+
+  /** Joins the ensemble, immediately or once the board has recovered. */
+  join(): void {
+    const { config, source, faults, rejoinTimes: times, server, boards, clock, log } = this.options;
+    const stop = pendingHalt(faults, config.faults);
+    if (stop === null && source?.isClear !== false) return server.step({ type: 'start' });
+    const { cause = 'power', reason = '' } = stop?.fault ?? {};
+    if (cause !== 'power' && cause !== 'card') source?.resume(cause, reason);
+    this.haltSuppressedUntilMs = Number.POSITIVE_INFINITY;
+    server.step({ type: 'lookOn' });
+    const onRejoin = (hasRecovered: boolean): void => {
+      this.haltSuppressedUntilMs = clock.nowMs() + (hasRecovered ? 0 : times.relapseWindowMs);
+      this.backoff = null;
+      boards.waitsFor = null;
+      server.step({ type: 'start' });
+    };
+    const othersLead = (): boolean | null => server.peer.othersHaveLeader;
+    this.backoff = new RejoinBackoff({ stop, times, clock, log, othersLead, onRejoin });
+    boards.waitsFor = this.backoff.wait;
+  }
+
   /** Polls immediately, and then periodically. */
   async start(): Promise<void> {
-    const { source, timers, onPolled } = this.options;
+    const { source, boards, clock } = this.options;
     const state = source === null ? null : await source.poll();
     if (this.isStopped) return;
     this.state = state;
     if (state !== null) this.act(state);
-    onPolled(state);
+    this.backoff?.handlePoll(state);
+    boards.waitsFor = this.backoff?.wait ?? null;
     if (this.isStopped) return;
-    this.cancel = timers.after(SENSOR_POLL_MS, () => void this.start());
+    this.cancel = clock.after(SENSOR_POLL_MS, () => void this.start());
   }
 
   /** Stops polling. A poll in progress has no effect. */
@@ -88,17 +134,30 @@ export class BoardMonitor {
     this.cancel?.();
   }
 
-  /** Suppresses requests to halt for this long, even if the board is unhealthy. */
-  suppressHaltFor(ms: number): void {
-    this.haltSuppressedUntilMs = this.options.timers.nowMs() + ms;
+  /** Records the fault for the server's next start. */
+  recordFault(cause: FaultCause, reason: string): void {
+    const { faults, rejoinTimes } = this.options;
+    if (faults === undefined) return;
+    const atSeconds = faults.upSeconds();
+    const times = consecutiveHalts(faults.read(), atSeconds, rejoinTimes);
+    const fault = { cause, reason, atSeconds, times, returnedAtSeconds: null };
+    // SIGPWR carries no reason, but the host agent has usually reported one just before it.
+    const critical = this.state?.critical;
+    const isCritical = critical?.signal === (cause === 'power' ? 'battery' : cause);
+    faults.write(
+      isCritical
+        ? { ...fault, cause: critical.signal, reason: critical.reason, isCritical }
+        : fault,
+    );
   }
 
   /** Handles the leader's response to a request to halt. */
   handlePermission(mayGo: boolean): void {
     const halt = this.state?.findings.find(wantsToHalt);
-    if (halt === undefined || this.isStopped) return;
+    if (!this.asksToGo || halt === undefined || this.isStopped) return;
     // Defer until the packet has been processed, or the dying gasp would wait behind it.
-    if (mayGo) return this.options.timers.afterIteration(() => this.options.halt(halt));
+    const { clock, server } = this.options;
+    if (mayGo) return clock.afterIteration(() => server.failStop(halt.reason, halt.signal));
     if (!this.isNeeded) this.options.log.warn(`this board keeps running: ${NEEDED}`);
     this.isNeeded = true;
   }
@@ -116,12 +175,13 @@ export class BoardMonitor {
 
   private act(state: BoardState): void {
     const { findings } = state;
+    const { server, store, boards, clock } = this.options;
     this.logFindings(findings);
     const shouldHold = findings.some(({ holdsSnapshots }) => holdsSnapshots);
-    this.hold(shouldHold && !this.options.store.isLowOnSpace);
+    this.hold(shouldHold && !store.isLowOnSpace);
     // Check all findings: a more severe one that outlasted its cause must not hide a current one.
     const urgent = findings.find((it) => it.action === 'halt' && this.haltsImmediately(it));
-    if (urgent !== undefined) return this.options.halt(urgent);
+    if (urgent !== undefined) return server.failStop(urgent.reason, urgent.signal);
     const halt = findings.find(wantsToHalt);
     const faults = findings.filter(({ action }) => action !== 'observe');
     const fault = halt ?? faults.find(({ isBadNow }) => isBadNow) ?? faults[0];
@@ -129,17 +189,18 @@ export class BoardMonitor {
     this.isNeeded &&= halt !== undefined;
     if (isDegraded !== this.isDegraded) {
       this.isDegraded = isDegraded;
-      this.degradedSinceMs = this.options.timers.nowMs();
-      this.options.setDegraded(isDegraded);
+      this.degradedSinceMs = clock.nowMs();
+      server.step({ type: 'boardDegraded', isDegraded });
     }
-    this.options.boards.setLocalState({
+    this.asksToGo = halt !== undefined && clock.nowMs() >= this.haltSuppressedUntilMs;
+    boards.setLocalState({
       health: isDegraded ? 'degraded' : 'sound',
       reason: [fault?.reason ?? '', ...(this.isNeeded ? [NEEDED] : [])].join('; '),
       sinceMs: fault?.sinceMs ?? null,
       celsius: celsiusOf(state),
-      asksToGo: halt !== undefined && this.options.timers.nowMs() >= this.haltSuppressedUntilMs,
+      asksToGo: this.asksToGo,
     });
-    if (fault !== undefined && this.options.isLeading()) this.maybeTransferLeadership(fault);
+    if (fault !== undefined && server.role === 'leading') this.maybeTransferLeadership(fault);
   }
 
   /**
@@ -147,8 +208,7 @@ export class BoardMonitor {
    * have rejoined in the meantime because the others need it.
    */
   private haltsImmediately({ asksFirst, isBadNow }: Finding): boolean {
-    const { isObserver, isWaiting } = this.options;
-    return isBadNow && (!asksFirst || isObserver) && !isWaiting();
+    return isBadNow && (!asksFirst || this.options.config.isObserver) && this.backoff === null;
   }
 
   /** Logs each finding once, and again when it clears. */
@@ -158,7 +218,7 @@ export class BoardMonitor {
       const { signal, action, reason } = finding;
       if (this.actions.get(signal) === action) continue;
       this.actions.set(signal, action);
-      const follows = this.options.isWaiting() ? 'keeps waiting' : formatAction(finding);
+      const follows = this.backoff !== null ? 'keeps waiting' : formatAction(finding);
       const text = `${reason}: this server ${follows}`;
       if (action === 'observe') log.info(text);
       else log.warn(text);
@@ -180,12 +240,12 @@ export class BoardMonitor {
   }
 
   private maybeTransferLeadership({ signal, reason }: Finding): void {
-    const nowMs = this.options.timers.nowMs();
-    if (nowMs - this.degradedSinceMs < TOGETHER_MS) return;
+    const nowMs = this.options.clock.nowMs();
+    if (nowMs - this.degradedSinceMs < COMMON_FAULT_MS) return;
     const lastMs = this.transferredAtMs.get(signal) ?? Number.NEGATIVE_INFINITY;
     if (nowMs - lastMs < TRANSFER_INTERVAL_MS || !this.options.boards.isAnyBetter()) return;
     this.transferredAtMs.set(signal, nowMs);
-    this.options.transferLeadership(reason);
+    this.options.server.transferLeadership(reason);
   }
 }
 

@@ -16,14 +16,15 @@ import type {
   EnsembleView,
   Health,
 } from '../../core/boards/board-report.ts';
+import { sharedDomainCount } from '../../core/boards/domains.ts';
 import { isQuorumWithout, mayFail } from '../../core/boards/spare.ts';
 import type { Cancel, Clock } from '../../core/clock.ts';
 import { type Notification, PeerState } from '../../core/zab/election/vote.ts';
+import type { Input } from '../../core/zab/inputs.ts';
 import type { LearnerHandler } from '../../core/zab/leader/learner-handler.ts';
 import type { BoardsMessage, ZabMessage } from '../../core/zab/messages.ts';
 import type { Role } from '../../core/zab/outputs.ts';
 import type { ZabPeer } from '../../core/zab/peer.ts';
-import type { QuorumVerifier } from '../../core/zab/quorum-verifier.ts';
 import { counterOf, epochOf, type Zxid } from '../../core/zxid.ts';
 import { HaltPermissions } from './halt-permissions.ts';
 import type { RejoinWait } from './rejoin-backoff.ts';
@@ -40,9 +41,8 @@ export interface LocalBoardState {
 }
 
 export interface BoardReportsOptions {
-  readonly config: Pick<PeerConfig, 'sid' | 'servers' | 'isObserver' | 'clientPort'>;
-  readonly verifier: QuorumVerifier;
-  readonly zab: Pick<ZabPeer, 'leading' | 'leaderSid' | 'isServing'>;
+  readonly config: Pick<PeerConfig, 'sid' | 'servers' | 'isObserver' | 'clientPort' | 'domains'>;
+  readonly zab: Pick<ZabPeer, 'verifier' | 'leading' | 'leaderSid' | 'isServing'>;
   /** The id of this incarnation. */
   readonly boot: string;
   readonly clock: Clock;
@@ -52,12 +52,8 @@ export interface BoardReportsOptions {
   readonly card: () => string;
   /** The board's hardware description, as reported by the host agent. */
   readonly facts: () => BoardFacts;
-  /** The number of failure domains shared with another server. */
-  readonly nearness: (sid: number) => number;
   readonly toLeader: (message: ZabMessage) => void;
   readonly send: (link: number, message: ZabMessage) => void;
-  /** Called with the leader's response to a request to halt. */
-  readonly onPermission: (mayGo: boolean) => void;
   /** Called when the view changes. */
   readonly onChange: (view: EnsembleView) => void;
 }
@@ -70,7 +66,7 @@ const LOOKING_MS = 10_000;
 const ONLINE_ROLES: ReadonlySet<BoardRole> = new Set(['leading', 'following', 'observing']);
 /** The maximum assumed delay of a message. */
 const LATE_MS = 1000;
-/** Ranks after any `nearness` value: a degraded board leads only if all others are degraded too. */
+/** Exceeds any count of shared domains: a degraded board leads only if all are degraded. */
 const DEGRADED_RANK = 1000;
 
 const HEALTHY: LocalBoardState = {
@@ -120,7 +116,7 @@ export class BoardReports {
 
   constructor(options: BoardReportsOptions) {
     this.options = options;
-    this.permissions = new HaltPermissions(options.verifier);
+    this.permissions = new HaltPermissions(options.zab.verifier);
     this.latestIncarnations = new Map([[options.config.sid, options.boot]]);
   }
 
@@ -156,7 +152,7 @@ export class BoardReports {
 
   /** As leader: whether a healthy, synchronized voter could take over. */
   isAnyBetter(): boolean {
-    const { verifier } = this.options;
+    const { verifier } = this.options.zab;
     return this.learners().some(
       ({ sid, isCounted }) =>
         isCounted &&
@@ -167,11 +163,13 @@ export class BoardReports {
 
   /** Ranks the candidates for a leadership transfer; lower is better. */
   ranks(): ReadonlyMap<number, number> {
-    const { nearness } = this.options;
+    const { domains, servers, sid: ownSid } = this.options.config;
+    const sids = servers.map((server) => server.sid);
     const ranks = new Map<number, number>();
     for (const { sid } of this.learners()) {
       const isHealthy = (this.received.get(sid)?.report.health ?? 'sound') === 'sound';
-      ranks.set(sid, nearness(sid) + (isHealthy ? 0 : DEGRADED_RANK));
+      const shared = sharedDomainCount(domains, sids, ownSid, sid);
+      ranks.set(sid, shared + (isHealthy ? 0 : DEGRADED_RANK));
     }
     return ranks;
   }
@@ -192,8 +190,7 @@ export class BoardReports {
   }
 
   /** As learner. */
-  fromLeader(message: ZabMessage): void {
-    if (message.type !== 'boards') return;
+  fromLeader(message: BoardsMessage): void {
     this.news = { message, atMs: this.nowMs };
     for (const board of message.news) {
       // A leader that missed the board's dying gasp reports no health for it.
@@ -207,12 +204,16 @@ export class BoardReports {
       }
     }
     this.show();
-    const { sid } = this.options.config;
-    if (this.own.asksToGo) this.options.onPermission(message.mayGo.includes(sid));
+  }
+
+  /** Call before passing the input to the core. */
+  handleInput(input: Input): void {
+    if (input.type === 'notification') this.notified(input.from, input.notification);
+    else if (input.type === 'failStop') this.announced(input.sid, input.boot, input.reason);
   }
 
   /** Handles a dying gasp from incarnation `boot` of a server. */
-  announced(sid: number, boot: string, reason: string): void {
+  private announced(sid: number, boot: string, reason: string): void {
     const known = this.received.get(sid)?.report.boot;
     if (known !== undefined && known !== boot) return;
     this.haltNotices.set(sid, { reason, atMs: this.nowMs, link: this.linkOf(sid) });
@@ -230,7 +231,7 @@ export class BoardReports {
     return true;
   }
 
-  notified(sid: number, { state, electionEpoch }: Notification): void {
+  private notified(sid: number, { state, electionEpoch }: Notification): void {
     if (state !== PeerState.looking) return;
     // A notification sent before the dying gasp may arrive after it.
     const endedMs = this.haltNotices.get(sid)?.atMs ?? Number.NEGATIVE_INFINITY;
@@ -339,7 +340,7 @@ export class BoardReports {
     return this.options.config.servers.map(({ sid }) => ({
       ...this.summaryOf(sid, learners.get(sid)),
       boot: this.latestIncarnations.get(sid) ?? null,
-      isSpare: isQuorumWithout(this.options.verifier, present, sid),
+      isSpare: isQuorumWithout(this.options.zab.verifier, present, sid),
     }));
   }
 
@@ -469,10 +470,10 @@ export class BoardReports {
   }
 
   private mayFailNow(): number | null {
-    const { zab, verifier } = this.options;
+    const { zab } = this.options;
     if (!zab.isServing) return null;
     if (zab.leading === null) return this.news?.message.mayFail ?? null;
-    return mayFail(verifier, this.present());
+    return mayFail(zab.verifier, this.present());
   }
 
   /** Calls `onChange` on any change. Returns true if more than this board's figures changed. */

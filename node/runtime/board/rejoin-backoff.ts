@@ -7,6 +7,7 @@
  * A current critical reading overrides these rules. It also delays a server without a recorded
  * fault, for example after a reboot.
  */
+import { type FaultRules, mayHalt } from '../../../firmware-host/signals/fault-rules.ts';
 import {
   type BoardState,
   type Finding,
@@ -64,6 +65,19 @@ export interface RecordedHalt {
   readonly memory: FaultMemory;
 }
 
+/** The halt from which the server has not rejoined, unless its signal is now overridden. */
+export function pendingHalt(
+  memory: FaultMemory | undefined,
+  rules: FaultRules,
+): RecordedHalt | null {
+  const fault = memory?.read() ?? null;
+  if (memory === undefined || fault === null || fault.returnedAtSeconds !== null) return null;
+  const { cause } = fault;
+  if (cause === 'power' || cause === 'card' || mayHalt(rules, cause)) return { fault, memory };
+  memory.clear();
+  return null;
+}
+
 /** Why a server stays out of the ensemble. Times are monotonic. */
 export interface RejoinWait {
   readonly reason: string;
@@ -115,14 +129,14 @@ export class RejoinBackoff {
       return this.remind();
     }
     if (state?.awaitsHost === true && clock.nowMs() - this.startedAtMs < HOST_WAIT_MS) return;
-    if (stop === null) return this.return('no reading is critical', this.wait === null);
-    if (stop.memory.read() === null) return this.return('its fault was cleared', true);
+    if (stop === null) return this.rejoin('no reading is critical', this.wait === null);
+    if (stop.memory.read() === null) return this.rejoin('its fault was cleared', true);
     const { reason, recoveredInMs } = this.outlook(stop.fault, state);
-    if (recoveredInMs <= 0) return this.return('the board has recovered', true);
+    if (recoveredInMs <= 0) return this.rejoin('the board has recovered', true);
     if (othersLead() === false)
-      return this.return('the other servers have no leader without it', false);
+      return this.rejoin('the other servers have no leader without it', false);
     const leftMs = times.waitMaxMs - this.agoMs;
-    if (leftMs <= 0) return this.return('the maximum wait has elapsed', false);
+    if (leftMs <= 0) return this.rejoin('the maximum wait has elapsed', false);
     this.waitFor(reason, clock.nowMs() + Math.min(recoveredInMs, leftMs));
     if (othersLead() === true) this.remind();
   }
@@ -198,7 +212,7 @@ export class RejoinBackoff {
     return stop === null ? 0 : (stop.memory.upSeconds() - stop.fault.atSeconds) * 1000;
   }
 
-  private return(why: string, hasRecovered: boolean): void {
+  private rejoin(why: string, hasRecovered: boolean): void {
     const { stop, log, onRejoin } = this.options;
     this.hasRejoined = true;
     if (stop !== null && stop.memory.read() !== null) {

@@ -18,8 +18,8 @@ export const SIGNAL_BUGS: readonly Bug[] = [
   {
     name: 'reboot-forgets-a-critical-reading',
     what: 'a server without a recorded fault joins before it has read its sensors',
-    file: 'runtime/board/board-health',
-    from: 'stop === null && board?.isClear !== false',
+    file: 'runtime/board/board-monitor',
+    from: 'stop === null && source?.isClear !== false',
     to: 'stop === null',
     narrow: shared,
     seedsMax: 5,

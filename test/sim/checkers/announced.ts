@@ -21,7 +21,7 @@ export class Announced implements Checker {
   private readonly incarnations = new Map<string, KnownIncarnation>();
 
   started(board: SimBoard): void {
-    const boot = board.peer?.board.incarnations.get(board.sid);
+    const boot = board.peer?.boards.incarnations.get(board.sid);
     if (boot !== undefined)
       this.incarnations.set(boot, { board, process: board.host.processNumber });
   }

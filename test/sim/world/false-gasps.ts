@@ -116,5 +116,5 @@ export class FalseGasps {
 
 /** The boot id of the current incarnation; undefined while the server is down. */
 function bootIdOf({ peer, sid }: SimBoard): string | undefined {
-  return peer?.board.incarnations.get(sid);
+  return peer?.boards.incarnations.get(sid);
 }

@@ -218,7 +218,8 @@ export class SimHostAgent {
     const reader = own.processNumber;
     const answer = (): void => {
       if (board.peer === null) return;
-      const { incarnations: runs, view } = board.peer.board;
+      const runs = board.peer.boards.incarnations;
+      const view = board.peer.boards.view();
       const names = { sid, runs: new Map(runs) };
       const hasLeader = view.leaderSid !== null;
       own.run(reader, () => {

@@ -3,9 +3,11 @@
  * three-server ensemble) and those used by public dashboards and alert rules. docs/metrics.md
  * lists each metric with its kind, and the missing ones.
  */
+
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import { describe, it } from 'node:test';
+import { DEFAULT_FAULT_RULES } from '../../../firmware-host/signals/fault-rules.ts';
 import { FlashMonitor } from '../../../firmware-host/signals/flash-monitor.ts';
 import { PrometheusPort } from '../../../node/admin/prometheus.ts';
 import { metricsView } from '../../../node/admin/view/server-metrics.ts';
@@ -14,11 +16,13 @@ import { mntrText } from '../../../node/admin/words/mntr.ts';
 import { MetricsRegistry } from '../../../node/metrics/metrics.ts';
 import { PortStats } from '../../../node/net/client/connection-stats.ts';
 import { BoardMonitor } from '../../../node/runtime/board/board-monitor.ts';
+import { REJOIN_TIMES } from '../../../node/runtime/board/rejoin-backoff.ts';
 import { parseMntr } from '../../helpers/admin/four-letter.ts';
 import { LEADER } from '../../helpers/admin/server-view.ts';
 import { boardsView, ensemble } from '../../helpers/boards/board-views.ts';
 import { FakeBoardSource } from '../../helpers/boards/fake-board.ts';
 import { ManualTimers, RecordingLog } from '../../helpers/net/ports.ts';
+import { VirtualClock } from '../../helpers/sim/virtual-time.ts';
 import { codesIn, rowsOf } from '../../manual/pages.ts';
 
 const ROOT = new URL('../../../../', import.meta.url);
@@ -75,16 +79,18 @@ async function boardGauges(): Promise<Pick<ServerView, 'flash' | 'board'>> {
       releaseSnapshots: () => undefined,
       isLowOnSpace: false,
     },
-    boards: { setLocalState: () => undefined, isAnyBetter: () => false },
-    timers,
+    boards: { setLocalState: () => undefined, isAnyBetter: () => false, waitsFor: null },
+    clock: new VirtualClock(),
     log,
-    isObserver: false,
-    isWaiting: () => false,
-    isLeading: () => false,
-    setDegraded: () => undefined,
-    transferLeadership: () => undefined,
-    halt: () => undefined,
-    onPolled: () => undefined,
+    config: { isObserver: false, faults: DEFAULT_FAULT_RULES },
+    rejoinTimes: REJOIN_TIMES,
+    server: {
+      role: 'following',
+      peer: { othersHaveLeader: true },
+      step: () => undefined,
+      transferLeadership: () => undefined,
+      failStop: () => undefined,
+    },
   });
   await board.start();
   board.stop();

@@ -3,10 +3,9 @@
  * they form one complete ensemble, and the tree contains no application data.
  */
 
-import { parseMode } from '../../../client/four-letter-word.ts';
 import { setTimeout as delay } from 'node:timers/promises';
 import { formatHostPort } from '../../../client/connect-string.ts';
-import { sendFourLetterWord } from '../../../client/four-letter-word.ts';
+import { parseMode, sendFourLetterWord } from '../../../client/four-letter-word.ts';
 import { ZooKeeperClient } from '../../../client/zookeeper-client.ts';
 import { childPath } from '../../../core/tree/path.ts';
 import { isWithin, REGISTRY_SERVICE } from '../../../isos/paths.ts';

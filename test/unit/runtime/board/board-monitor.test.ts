@@ -1,10 +1,13 @@
 /** The actions that a server takes for board faults. */
+
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
+import { DEFAULT_FAULT_RULES } from '../../../../firmware-host/signals/fault-rules.ts';
 import type { Finding } from '../../../../firmware-host/signals/signal.ts';
 import { BoardMonitor } from '../../../../node/runtime/board/board-monitor.ts';
-import { FakeBoardSource, findingOf } from '../../../helpers/boards/fake-board.ts';
+import { REJOIN_TIMES } from '../../../../node/runtime/board/rejoin-backoff.ts';
+import { FakeBoardSource, FakeFaultMemory, findingOf } from '../../../helpers/boards/fake-board.ts';
 import { RecordingLog } from '../../../helpers/net/ports.ts';
 import { VirtualClock } from '../../../helpers/sim/virtual-time.ts';
 
@@ -13,12 +16,12 @@ class Watched {
   readonly log = new RecordingLog();
   readonly board = new FakeBoardSource();
   readonly held = new Set<string>();
-  readonly halts: Finding[] = [];
+  readonly halts: string[] = [];
   readonly transfers: string[] = [];
   readonly failing: boolean[] = [];
   reported = { health: 'sound', reason: '', asksToGo: false };
   isLeading = false;
-  isWaiting = false;
+  readonly faults = new FakeFaultMemory();
   isAnyBetter = true;
   isLowOnSpace = false;
   private hasStarted = false;
@@ -27,11 +30,14 @@ class Watched {
   constructor(isObserver = false) {
     const { held } = this;
     const isLowOnSpace = (): boolean => this.isLowOnSpace;
+    const isLeading = (): boolean => this.isLeading;
     this.watch = new BoardMonitor({
       source: this.board,
-      timers: this.clock,
+      clock: this.clock,
+      faults: this.faults,
+      rejoinTimes: REJOIN_TIMES,
       log: this.log,
-      isObserver,
+      config: { isObserver, faults: DEFAULT_FAULT_RULES },
       store: {
         holdSnapshots: (reason) => held.add(reason),
         releaseSnapshots: (reason) => held.delete(reason),
@@ -44,16 +50,20 @@ class Watched {
           this.reported = own;
         },
         isAnyBetter: () => this.isAnyBetter,
+        waitsFor: null,
       },
-      isLeading: () => this.isLeading,
-      isWaiting: () => this.isWaiting,
-      setDegraded: (isDegraded) => this.failing.push(isDegraded),
-      transferLeadership: (reason) => {
-        this.isLeading = false;
-        this.transfers.push(reason);
+      server: {
+        get role() {
+          return isLeading() ? 'leading' : 'following';
+        },
+        peer: { othersHaveLeader: true },
+        step: (input) => input.type === 'boardDegraded' && this.failing.push(input.isDegraded),
+        transferLeadership: (reason) => {
+          this.isLeading = false;
+          this.transfers.push(reason);
+        },
+        failStop: (_reason, cause) => this.halts.push(cause),
       },
-      halt: (finding) => this.halts.push(finding),
-      onPolled: () => undefined,
     });
   }
 
@@ -87,12 +97,13 @@ describe('the board monitor', () => {
     watched.board.findings = [findingOf(over), findingOf({ signal: 'battery', action: 'halt' })];
     watched.clock.time.runFor(1000);
     await setImmediate();
-    assert.equal(watched.halts[0]?.signal, 'battery');
+    assert.equal(watched.halts[0], 'battery');
   });
 
   it("does not halt while waiting to rejoin, and keeps reporting the board's health", async () => {
     const watched = new Watched();
-    watched.isWaiting = true;
+    watched.watch.recordFault('heat', 'the processor was at 107 °C');
+    watched.watch.join();
     await watched.poll({ action: 'halt', reason: 'the processor was at 107 °C' });
     assert.deepEqual([watched.halts.length, watched.reported.health], [0, 'degraded']);
     const expected = 'the processor was at 107 °C: this server keeps waiting';
