@@ -483,7 +483,8 @@ export class BoardReports {
     const states = boards.map(({ role, health, reason, isSpare }) => {
       return [role, health, reason, isSpare];
     });
-    const shown = JSON.stringify([leaderSid, more, states]);
+    // A quick restart may change nothing but the incarnation, which the host agent must learn.
+    const shown = JSON.stringify([leaderSid, more, states, [...this.latestIncarnations]]);
     // The MQTT broker retains this board's own figures, where they must not go stale.
     const celsius = Math.round(this.own.celsius ?? Number.NaN);
     const figures = `${celsius} ${this.options.card()} ${this.waitsFor?.rejoinsAtMs}`;
