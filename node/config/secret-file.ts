@@ -91,7 +91,8 @@ export function readSecret(
     return { text, verbatim: differs ? verbatim : undefined, warning: secretWarning(line) };
   }
   if (text !== '' && fits(verbatim)) {
-    const warning = `is ${isText ? 'too short as text' : 'binary'}, so its first line is used as is`;
+    const kind = isText ? 'too short as text' : 'binary';
+    const warning = `is ${kind}, so its first line is used as is`;
     return { text: verbatim, verbatim: undefined, warning };
   }
   const size = `${bytesMin} to ${SECRET_BYTES_MAX} bytes`;

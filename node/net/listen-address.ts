@@ -42,7 +42,7 @@ export async function findListenAddress(
     return { isAvailable: true, address: kept ?? best };
   }
   // Debian's /etc/hosts maps the machine's own name to 127.0.1.1.
-  const problem = `${host} leads to ${best} here (see /etc/hosts), which other machines cannot reach`;
+  const problem = `${host} leads to ${best} here (see /etc/hosts), which others cannot reach`;
   if (others.length === 0) return { isAvailable: true, address: best, warning: problem };
   if (await areAllLocal(others, names)) return { isAvailable: true, address: best };
   return {

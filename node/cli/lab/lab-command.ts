@@ -10,7 +10,7 @@ import { BoardsError, type OperatorPrompt } from '../../lab/boards/boards.ts';
 import { cleanUp } from '../../lab/boards/cleanup/clean.ts';
 import { checkOther, usesOther } from '../../lab/boards/local/other-version.ts';
 import type { RunRecord } from '../../lab/record.ts';
-import { formatLabDuration } from '../../lab/report/format.ts';
+import { formatElapsed } from '../../lab/report/format.ts';
 import { liveView } from '../../lab/report/live-view.ts';
 import { runScenario } from '../../lab/run/run-scenario.ts';
 import { findScenario, namesIn, ScenarioError } from '../../lab/scenario/read-scenario.ts';
@@ -90,7 +90,7 @@ export function runLab(names: readonly string[], options: LabRunOptions): Promis
       const { outcome, durationMs, summary } = await runOne(name, scenario, options, signal);
       if (signal.aborted) return signal.reason;
       outcomes.push(outcome);
-      rows.push([name, outcome, formatLabDuration(durationMs), summary]);
+      rows.push([name, outcome, formatElapsed(durationMs), summary]);
       // Inject no more faults into real boards after a failed or aborted run.
       if (options.boards === 'real' && (outcome === 'broken' || outcome === 'aborted')) break;
     }

@@ -180,8 +180,9 @@ function refuseApacheDirectory(directory: string): void {
     if (name === undefined) continue;
     throw new NotPicketDataError(
       `${directory} contains Apache ZooKeeper files, not a Picket journal`,
-      `Specify one file, as in: picket log verify ${shellQuote(path.join(folder, name))}. To check ` +
-        `all of them without changing any: picket import ${shellQuote(home)} --to NEW-DIRECTORY`,
+      `Specify one file, as in: picket log verify ${shellQuote(path.join(folder, name))}. ` +
+        `To check all of them without changing any: picket import ${shellQuote(home)} --to ` +
+        'NEW-DIRECTORY',
     );
   }
 }

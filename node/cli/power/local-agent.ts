@@ -49,7 +49,8 @@ function explained(code: string, { dataDir, file }: AgentLocation): Error {
   const socket = path.join(dataDir, POWER_SOCKET);
   if (code === 'EACCES') return new NotAllowedError(socket);
   if (code === 'ENOENT' || code === 'ECONNREFUSED') {
-    const remedy = `start its service, or run as the server's user: picket host ${shellQuote(file)}`;
+    const command = `picket host ${shellQuote(file)}`;
+    const remedy = `start its service, or run as the server's user: ${command}`;
     return new Error(`no host agent is listening on ${socket}; ${remedy}`);
   }
   return new Error(`cannot connect to ${socket} (${code}); see the host agent's log`);

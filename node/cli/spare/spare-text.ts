@@ -20,7 +20,9 @@ function yes(answer: SpareAnswer, name: string): string {
   if (isObserver)
     return `${capital(name)} is an observer: ${who} ${continueVerb(left)} without it.`;
   const offlinePrefix = role === 'offline' ? `${capital(name)} is already offline: ` : '';
-  const others = `${offlinePrefix}${who} ${continueVerb(left)} without ${offlinePrefix === '' ? name : 'it'}.`;
+  const others =
+    `${offlinePrefix}${who} ${continueVerb(left)} without ` +
+    `${offlinePrefix === '' ? name : 'it'}.`;
   return `${capital(others)} ${nextFailure(answer)}`;
 }
 

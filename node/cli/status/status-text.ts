@@ -177,7 +177,8 @@ function* notesOnVoters({ voters, boards }: EnsembleStatus, askedSid: number): G
   const isLooking = boards.some(({ sid, role }) => sid === askedSid && role === 'looking');
   if (former.length === 0 || !isLooking) return;
   const last = former.map(formatVoters).join(' and ');
-  const both = `it needs a majority of both those and the voters in its zoo.cfg (${formatVoters(own)})`;
+  const listed = formatVoters(own);
+  const both = `it needs a majority of both those and the voters in its zoo.cfg (${listed})`;
   yield `Server ${askedSid} last served with the voters ${last}, and ${both}: see picket members.`;
 }
 

@@ -49,7 +49,8 @@ function checkCampaign({ battles, isExhaustive }: Campaign): Finding {
   if (example === undefined) {
     return { verdict: 'held', evidence: [`In the model, loyal generals agreed in all ${tried}`] };
   }
-  const count = `In the model, loyal generals disagreed in ${formatCount(failed.length)} of ${tried}`;
+  const count =
+    `In the model, loyal generals disagreed in ${formatCount(failed.length)} ` + `of ${tried}`;
   return { verdict: 'broken', evidence: [count, `For example: ${outcomeText(example)}`] };
 }
 

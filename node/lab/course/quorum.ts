@@ -149,7 +149,8 @@ function checkLoss(writes: readonly Traced[]): Finding {
       (it) =>
         `${acknowledgmentText(it)} At the end it is missing on boards ${it.lacking.join(', ')}.`,
     );
-  const proof = `${writes.map(acknowledgmentText).join(' ')} Every board has all acknowledged writes.`;
+  const acknowledged = writes.map(acknowledgmentText).join(' ');
+  const proof = `${acknowledged} Every board has all acknowledged writes.`;
   return { ...findingOf(stored.length, violations, proof), isAboutLoss: true };
 }
 

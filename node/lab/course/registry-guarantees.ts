@@ -2,7 +2,7 @@
 
 import { findingOf, notTried } from '../guarantees/findings.ts';
 import type { Finding } from '../record.ts';
-import { counted, formatLabDuration, formatRunTime } from '../report/format.ts';
+import { counted, formatElapsed, formatRunTime } from '../report/format.ts';
 
 export interface Service {
   readonly name: string;
@@ -47,15 +47,18 @@ export function checkExpiry(
   const violations = later.flatMap(({ board, askedMs, names }) => {
     const sinceMs = Math.max(silentMs, ...electionsMs.filter((atMs) => atMs <= askedMs));
     if (!names.includes(name) || askedMs <= sinceMs + allowedMs) return [];
-    return `Board ${board} still listed ${name} ${formatLabDuration(askedMs - silentMs)} after it stopped.`;
+    return (
+      `Board ${board} still listed ${name} ${formatElapsed(askedMs - silentMs)} after ` +
+      'it stopped.'
+    );
   });
   const gone = later.find(({ names }) => !names.includes(name));
   if (gone === undefined && violations.length === 0) {
     return notTried('No service stopped renewing for long enough.');
   }
   const proof =
-    `The entry of ${name} was removed ${formatLabDuration((gone?.askedMs ?? 0) - silentMs)} after its ` +
-    `last renewal; the limit (TTL plus two ticks) is ${formatLabDuration(allowedMs)}.`;
+    `The entry of ${name} was removed ${formatElapsed((gone?.askedMs ?? 0) - silentMs)} ` +
+    `after its last renewal; the limit (TTL plus two ticks) is ${formatElapsed(allowedMs)}.`;
   return findingOf(later.length, violations, proof);
 }
 

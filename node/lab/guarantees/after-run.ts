@@ -6,7 +6,7 @@ import type { Journal } from '../boards/boards.ts';
 import type { FaultKind } from '../boards/faults.ts';
 import { checkJournalsAgree, committedIn } from '../checkers/journals.ts';
 import type { Finding } from '../record.ts';
-import { BOARD_STATE_LABELS, counted, formatLabDuration, formatRunTime } from '../report/format.ts';
+import { BOARD_STATE_LABELS, counted, formatElapsed, formatRunTime } from '../report/format.ts';
 import { exitText } from '../run/board-states.ts';
 import { boardsText } from '../run/fault-text.ts';
 import { LAB_ZNODE, opensSession, readTree, type Znodes } from '../run/lab-tree.ts';
@@ -38,7 +38,7 @@ export async function recovery(run: RunState): Promise<Finding> {
     const late = missing.map((sid) => `board ${sid} ${BOARD_STATE_LABELS[states.stateOf(sid)]}`);
     return broken(
       [
-        `${formatLabDuration(waitTimeoutMs)} after the last repair, ${late.join(', ')}`,
+        `${formatElapsed(waitTimeoutMs)} after the last repair, ${late.join(', ')}`,
         ...missing.flatMap((sid) => logLines(boards, sid)),
       ],
       clock.nowMs(),
@@ -47,8 +47,10 @@ export async function recovery(run: RunState): Promise<Finding> {
   // A leader that has not noticed the loss of its followers still reports itself as leader.
   for (const board of boards.all) {
     if (await clock.until(waitTimeoutMs, () => opensSession(board, clock.signal))) continue;
-    const claim = `board ${board.sid} reports that it ${BOARD_STATE_LABELS[states.stateOf(board.sid)]}`;
-    const text = `${claim}, but did not open a client session within ${formatLabDuration(waitTimeoutMs)}`;
+    const claim =
+      `board ${board.sid} reports that it ` + `${BOARD_STATE_LABELS[states.stateOf(board.sid)]}`;
+    const text =
+      `${claim}, but did not open a client session within ` + `${formatElapsed(waitTimeoutMs)}`;
     return broken([text, ...logLines(boards, board.sid)], clock.nowMs());
   }
   return faults.length === 0

@@ -78,8 +78,8 @@ function nothingLost(
   if (lost.length > 0)
     return broken(
       [
-        `missing: ${formatCount(lost.length)} of ${counted(entries.length, 'znode')} that clients ` +
-          'created and never deleted',
+        `missing: ${formatCount(lost.length)} of ${counted(entries.length, 'znode')} that ` +
+          'clients created and never deleted',
         ...examples,
       ],
       lost[0]?.write.doneMs,

@@ -2,7 +2,7 @@
 import { type FaultKind, sidsOf } from '../boards/faults.ts';
 import { passes, wiringOf } from '../boards/local/wiring.ts';
 import type { Finding, RunEvent, TimedRequest } from '../record.ts';
-import { counted, formatLabDuration, formatRunTime } from '../report/format.ts';
+import { counted, formatElapsed, formatRunTime } from '../report/format.ts';
 import { boardsText } from '../run/fault-text.ts';
 import type { RunClock } from '../run/run-clock.ts';
 import type { InjectedFault } from '../run/run-state.ts';
@@ -68,13 +68,14 @@ function writesContinue({ faults, recorder: { requests } }: Observed): Finding {
     if (first === undefined)
       return broken(
         [
-          `${injected.text}: no write was acknowledged in ${formatLabDuration(injected.toMs - injected.confirmedMs)}`,
+          `${injected.text}: no write was acknowledged in ` +
+            `${formatElapsed(injected.toMs - injected.confirmedMs)}`,
         ],
         injected.fromMs,
       );
     const when =
       injected.confirmedMs - injected.fromMs < CONFIRMATION_MS_MAX
-        ? `the first after ${formatLabDuration(endOf(first) - injected.fromMs)}`
+        ? `the first after ${formatElapsed(endOf(first) - injected.fromMs)}`
         : `counted from ${formatRunTime(injected.confirmedMs)}, when the fault was confirmed`;
     evidence.push(
       `${injected.text}: ${counted(writes.length, 'write')} acknowledged during the fault, ${when}`,
@@ -90,13 +91,14 @@ function newLeader(run: Observed): Finding {
     if (next === undefined)
       return broken(
         [
-          `${injected.text}: no other board became leader within ${formatLabDuration(injected.toMs - injected.fromMs)}`,
+          `${injected.text}: no other board became leader within ` +
+            `${formatElapsed(injected.toMs - injected.fromMs)}`,
         ],
         injected.fromMs,
       );
     evidence.push(
       `${injected.text}: board ${next.board} was seen as leader ` +
-        `${formatLabDuration(Math.max(0, next.atMs - injected.fromMs))} later`,
+        `${formatElapsed(Math.max(0, next.atMs - injected.fromMs))} later`,
     );
   }
   return evidence.length === 0 ? notTried('no fault required a new leader') : held(...evidence);
@@ -183,7 +185,9 @@ function longestPause(
     ms: (times[index + 1] ?? Math.max(fromMs, settlingMs)) - fromMs,
   }));
   const longest = pauses.reduce((a, b) => (b.ms > a.ms ? b : a));
-  const text = `the longest pause lasted ${formatLabDuration(longest.ms)}, from ${formatRunTime(longest.fromMs)}`;
+  const text =
+    `the longest pause lasted ${formatElapsed(longest.ms)}, from ` +
+    `${formatRunTime(longest.fromMs)}`;
   if (longest.ms <= limitMs) return held(text);
   const unexplained = pauses.find(
     ({ fromMs, ms }) => ms > limitMs && clock.stalledMs(fromMs, fromMs + ms) === 0,

@@ -7,7 +7,7 @@ import { describeEvent, isUnrequestedExit } from './event-text.ts';
 import {
   capitalize,
   counted,
-  formatLabDuration,
+  formatElapsed,
   formatRunTime,
   type Tone,
   toSentence,
@@ -93,8 +93,7 @@ function leaderAnswer(record: RunRecord): SummaryAnswer {
   }
   const named = turns.join(', then ') || 'no leader';
   const many = `${turns.length - 1} leader changes, ending with ${turns.at(-1)}`;
-  const both =
-    overlapMs >= OVERLAP_MS_MIN ? `; two leaders for ${formatLabDuration(overlapMs)}` : '';
+  const both = overlapMs >= OVERLAP_MS_MIN ? `; two leaders for ${formatElapsed(overlapMs)}` : '';
   const headline = capitalize(turns.length > LEADERS_NAMED_MAX ? many : named) + both;
   return { question: 'Who was the leader?', headline, details, tone: 'plain' };
 }
@@ -163,14 +162,11 @@ function waitAnswer(record: RunRecord): SummaryAnswer {
   const [gap] = writeGaps(requests, record);
   const details = [
     wait && `${wait.name} waited from ${period(wait)}`,
-    gap &&
-      `all writes stalled for ${formatLabDuration(lengthOf(gap))}, at ${formatRunTime(gap.atMs)}`,
-    medianMs !== undefined && `the median latency was ${formatLabDuration(medianMs)}`,
+    gap && `all writes stalled for ${formatElapsed(lengthOf(gap))}, at ${formatRunTime(gap.atMs)}`,
+    medianMs !== undefined && `the median latency was ${formatElapsed(medianMs)}`,
     unanswered > 0 && `${counted(unanswered, 'request')} got no response; that is not data loss`,
   ].flatMap((text) => (text ? toSentence(text) : []));
   // Name the client: one on a dead board may wait a long time while all others continue.
-  const most = wait
-    ? `${formatLabDuration(lengthOf(wait))} (${wait.name})`
-    : formatLabDuration(longestMs);
+  const most = wait ? `${formatElapsed(lengthOf(wait))} (${wait.name})` : formatElapsed(longestMs);
   return { question, headline: `Up to ${most}`, details, tone: 'plain' };
 }

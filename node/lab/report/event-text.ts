@@ -1,6 +1,6 @@
 /** Formats run events as sentences, for the terminal and the report's event list. */
 import type { Phase, RunEvent } from '../record.ts';
-import { BOARD_STATE_LABELS, formatLabDuration, type Tone, toSentence } from './format.ts';
+import { BOARD_STATE_LABELS, formatElapsed, type Tone, toSentence } from './format.ts';
 import type { EventOf } from './spans.ts';
 
 export const PHASE_LABELS: Readonly<Record<Phase, string>> = {
@@ -50,7 +50,7 @@ function clauseOf(event: RunEvent): string {
     case 'fault':
     case 'repair':
       if (event.personMs === undefined) return event.text;
-      return `${event.text}, by hand, ${formatLabDuration(event.personMs)} after the prompt`;
+      return `${event.text}, by hand, ${formatElapsed(event.personMs)} after the prompt`;
     case 'not tried':
       return event.text;
     case 'client': {

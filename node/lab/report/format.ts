@@ -50,7 +50,7 @@ export function formatRunTime(atMs: number): string {
   return `${(atMs / 1000).toFixed(1)} s`;
 }
 
-export function formatLabDuration(ms: number): string {
+export function formatElapsed(ms: number): string {
   if (ms >= 999.5) return formatRunTime(ms);
   return `${ms.toFixed(ms < 9.95 ? 1 : 0)} ms`;
 }

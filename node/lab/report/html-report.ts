@@ -9,7 +9,7 @@ import { exhibitHtml } from './exhibit-html.ts';
 import {
   counted,
   formatCount,
-  formatLabDuration,
+  formatElapsed,
   formatRunTime,
   guaranteeText,
   OUTCOME_LABELS,
@@ -74,7 +74,7 @@ function header(record: RunRecord): Html {
   const { scenario, outcome, summary, startedAt } = record;
   const date = `${startedAt.slice(0, 16).replace('T', ' ')} UTC`;
   return html`<header>
-    <p class="soft"><b>Picket lab</b> · ${setupText(record)} · ${formatLabDuration(record.durationMs)} ·
+    <p class="soft"><b>Picket lab</b> · ${setupText(record)} · ${formatElapsed(record.durationMs)} ·
       ${date}</p>
     <h1>${scenario.title}</h1>
     ${paragraphsOf(scenario.lesson).map((text) => html`<p class="lesson">${text}</p>`)}
@@ -106,7 +106,8 @@ function guaranteesSection({ promises }: RunRecord): Content {
 
 function eventsSection({ events }: RunRecord): Html {
   const item = (event: RunEvent): Html => html`<li class="${toneOf(event)}">
-    <span class="soft">${formatRunTime(event.atMs)}</span><span>${describeEvent(event)}</span></li>`;
+    <span class="soft">${formatRunTime(event.atMs)}</span><span>${describeEvent(event)}</span>
+  </li>`;
   const eventList = html`<ol class="story">${events.filter(isHeadline).map(item)}</ol>
     <details><summary>All ${counted(events.length, 'event')}</summary>
     <ol class="story">${events.map(item)}</ol></details>`;
@@ -119,7 +120,7 @@ function latencySection(record: RunRecord): Content {
     if (requests.length === 0) return [];
     const { answered, unanswered, medianMs, p99Ms, longestMs } = latenciesOf(requests);
     const times = [medianMs, p99Ms, longestMs].map((ms) =>
-      ms === undefined ? '–' : formatLabDuration(ms),
+      ms === undefined ? '–' : formatElapsed(ms),
     );
     return [[name, ...times, formatCount(answered), formatCount(unanswered)]];
   };
@@ -143,13 +144,14 @@ function gapsSection(record: RunRecord): Content {
   const rows = gaps.slice(0, GAPS_MAX).map((gap) => {
     const during = faults.filter(({ atMs, endMs }) => atMs <= gap.endMs && endMs >= gap.atMs);
     return [
-      formatLabDuration(lengthOf(gap)),
+      formatElapsed(lengthOf(gap)),
       period(gap),
       during.map(describeEvent).join(' ') || 'none',
     ];
   });
   const caption =
-    `Periods of ${formatLabDuration(WAIT_MS_MIN)} or more in which clients waited and no write completed` +
+    `Periods of ${formatElapsed(WAIT_MS_MIN)} or more in which clients waited and no ` +
+    'write completed' +
     (gaps.length > GAPS_MAX ? `: the ${GAPS_MAX} longest of ${gaps.length}.` : '.');
   const columns = ['Length', 'When', 'Active faults'];
   return rows.length > 0 && section('Gaps', caption, card(table(columns, rows)));

@@ -1,7 +1,7 @@
 /** The live status panel at the bottom of the terminal: boards, clients and the operator prompt. */
 import type { BoardState, RunEvent, RunHeading, RunMoment } from '../record.ts';
 import { PHASE_LABELS, stateText } from './event-text.ts';
-import { byName, counted, formatLabDuration, formatRunTime } from './format.ts';
+import { byName, counted, formatElapsed, formatRunTime } from './format.ts';
 import { type BoardSpan, boardSpans, eventsOf, faultSpans, type History } from './spans.ts';
 import type { Piece, Style, Terminal } from './terminal.ts';
 import { WAIT_MS_MIN } from './waits.ts';
@@ -87,9 +87,7 @@ function clientLines(terminal: Terminal, { clients }: RunMoment, rows: number): 
   const lines = shown.map(({ name, board, answered, waitingMs }) => {
     const isWaiting = waitOf(waitingMs) > 0;
     const style: Style = isWaiting ? 'open' : 'plain';
-    const doing = isWaiting
-      ? `waiting ${formatLabDuration(waitingMs)}`
-      : counted(answered, 'response');
+    const doing = isWaiting ? `waiting ${formatElapsed(waitingMs)}` : counted(answered, 'response');
     return terminal.line(
       [name.padEnd(nameColumns), 'plain'],
       [`${doing.padEnd(17)} `, style],

@@ -4,7 +4,7 @@
  */
 import type { RunEvent, RunHeading, RunListener, RunMoment, RunRecord } from '../record.ts';
 import { describeEvent, isHeadline, toneOf } from './event-text.ts';
-import { formatLabDuration, formatRunTime, setupText, toSentence } from './format.ts';
+import { formatElapsed, formatRunTime, setupText, toSentence } from './format.ts';
 import { panelLines, requestLines } from './live-panel.ts';
 import { summaryLines } from './summary.ts';
 import { type Piece, type Screen, Terminal } from './terminal.ts';
@@ -80,10 +80,7 @@ class LiveView implements RunListener {
       const beforeMs = this.waitsMs.get(name) ?? 0;
       this.waitsMs.set(name, waitingMs);
       if (waitingMs >= beforeMs || beforeMs < LONG_WAIT_MS) continue;
-      this.printAt(atMs, [
-        toSentence(`${name} waited about ${formatLabDuration(beforeMs)}`),
-        'open',
-      ]);
+      this.printAt(atMs, [toSentence(`${name} waited about ${formatElapsed(beforeMs)}`), 'open']);
     }
   }
 

@@ -2,7 +2,7 @@
 import type { BoardHeading, RunRecord } from '../record.ts';
 import { period } from './answers.ts';
 import { describeEvent, stateText } from './event-text.ts';
-import { BOARD_STATE_LABELS, formatCount, formatLabDuration } from './format.ts';
+import { BOARD_STATE_LABELS, formatCount, formatElapsed } from './format.ts';
 import { type Content, type Html, html, percent } from './html.ts';
 import {
   boardSpans,
@@ -149,7 +149,7 @@ function clientLane(record: RunRecord, name: string): Lane {
   const waiting = longestFirst(waits)
     .slice(0, WAITS_MAX)
     .map((wait) => {
-      const label = formatLabDuration(lengthOf(wait));
+      const label = formatElapsed(lengthOf(wait));
       return { ...wait, kind: 'waiting', label, explanation: `${name} waits for ${label}.` };
     });
   return { name, bars: [...connections, ...waiting] };

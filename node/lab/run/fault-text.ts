@@ -1,6 +1,6 @@
 /** Describes faults and repairs for the terminal and the report. */
 import { type Fault, sidsOf } from '../boards/faults.ts';
-import { capitalize, counted, formatLabDuration } from '../report/format.ts';
+import { capitalize, counted, formatElapsed } from '../report/format.ts';
 
 const AND = new Intl.ListFormat('en-GB');
 
@@ -118,7 +118,7 @@ function describeFault(
     case 'slowCard':
       return [
         'slow card',
-        `${part('SD card', subject)} slowed by ${formatLabDuration(fault.delayMs)} per flush`,
+        `${part('SD card', subject)} slowed by ${formatElapsed(fault.delayMs)} per flush`,
         `${part('SD card', plainSubject)} back to normal speed`,
       ];
     case 'forgetfulCard':
@@ -142,5 +142,5 @@ function jumpText(ms: number): string {
     ['minute', 60_000],
   ] as const;
   const unit = units.find(([, unitMs]) => ms % unitMs === 0);
-  return unit === undefined ? formatLabDuration(ms) : counted(ms / unit[1], unit[0]);
+  return unit === undefined ? formatElapsed(ms) : counted(ms / unit[1], unit[0]);
 }

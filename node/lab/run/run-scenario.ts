@@ -19,7 +19,7 @@ import { Guarantee } from '../guarantees/catalog.ts';
 import { conclude, type RunFindings } from '../guarantees/conclusion.ts';
 import { logLines } from '../guarantees/findings.ts';
 import type { Phase, RunHeading, RunListener, RunRecord } from '../record.ts';
-import { formatCount, formatLabDuration, toSentence } from '../report/format.ts';
+import { formatCount, formatElapsed, toSentence } from '../report/format.ts';
 import { type PlannedStep, planOf } from '../scenario/plan.ts';
 import type { Scenario } from '../scenario/scenario.ts';
 import { DOMAIN } from '../scenario/targets.ts';
@@ -250,8 +250,9 @@ class Run {
     }
     for (const sid of missing ?? []) {
       const text =
-        `${boardsText(missing ?? [])} did not start serving within ${formatLabDuration(waitTimeoutMs)}, ` +
-        'before any fault was injected; on a slow machine, increase --patience.';
+        `${boardsText(missing ?? [])} did not start serving within ` +
+        `${formatElapsed(waitTimeoutMs)}, before any fault was injected; on a slow ` +
+        'machine, increase --patience.';
       throw new BoardsError([text, ...logLines(boards, sid)].join(' '));
     }
     if (boards.kind === 'real' && !(await resetLabTree(boards.all, 'empty', clock.signal))) {

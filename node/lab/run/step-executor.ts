@@ -3,7 +3,7 @@ import { Prng } from '../../core/prng.ts';
 import type { Effect, Injected } from '../boards/boards.ts';
 import { type Fault, sidsOf } from '../boards/faults.ts';
 import { isGuaranteePending } from '../guarantees/during-faults.ts';
-import { formatLabDuration, toSentence } from '../report/format.ts';
+import { formatElapsed, toSentence } from '../report/format.ts';
 import type { PlannedStep } from '../scenario/plan.ts';
 import type { FaultStep } from '../scenario/scenario.ts';
 import { absentOf, resolveTarget, type Situation } from '../scenario/targets.ts';
@@ -50,7 +50,7 @@ export class StepExecutor {
   async executeStep(step: PlannedStep): Promise<void> {
     const { clock, states, waitTimeoutMs } = this.run;
     const { action } = step;
-    const waited = `after ${formatLabDuration(waitTimeoutMs)}`;
+    const waited = `after ${formatElapsed(waitTimeoutMs)}`;
     if (action.type === 'fault') await this.faultStep(action, step);
     else if (action.type === 'repair everything') await this.repairAll();
     else if (action.type === 'correct the server lists') await this.correctLists(action.sentence);
@@ -97,7 +97,7 @@ export class StepExecutor {
     if (sides === null)
       return this.giveUp(
         action.sentence,
-        `no board matched within ${formatLabDuration(waitTimeoutMs)}`,
+        `no board matched within ${formatElapsed(waitTimeoutMs)}`,
       );
     this.named = sides.sids;
     await this.injectFault(
@@ -169,8 +169,8 @@ export class StepExecutor {
     if ((await clock.until(quietMs, isKept)) || quietMs === waitTimeoutMs || clock.signal.aborted)
       return;
     const text =
-      `The fault lasts up to ${formatLabDuration(waitTimeoutMs)} longer (--patience): the lab is waiting ` +
-      'for the write or the new leader that the scenario expects.';
+      `The fault lasts up to ${formatElapsed(waitTimeoutMs)} longer (--patience): the lab ` +
+      'is waiting for the write or the new leader that the scenario expects.';
     recorder.add({ type: 'note', text });
     await clock.until(waitTimeoutMs - quietMs, isKept);
   }

@@ -55,7 +55,10 @@ function electionObstacle(
   for (const [other, list] of members.differing) {
     if (!isVoter || !lastVotes.has(other) || verifierOf(list)?.isParticipant(sid) !== false)
       continue;
-    return `the zoo.cfg of server ${other} lists the voters ${formatVoters(list)}, without server ${sid}`;
+    return (
+      `the zoo.cfg of server ${other} lists the voters ${formatVoters(list)}, without ` +
+      `server ${sid}`
+    );
   }
   if (isVoter && peer.assumesFirstStart && present.length < verifier.participants.size) {
     return AWAITING_ALL_SERVERS;
@@ -70,7 +73,10 @@ function electionObstacle(
   const reachable = new Set([sid, ...lastVotes.keys()]);
   const former = members.remembered.find((list) => !verifierOf(list)?.containsQuorum(reachable));
   if (former !== undefined) {
-    return `also needs a majority of the previous voters ${formatVoters(former)} (see picket members)`;
+    return (
+      `also needs a majority of the previous voters ${formatVoters(former)} (see ` +
+      'picket members)'
+    );
   }
   if (leaderSid === -1) return 'leader election is in progress';
   return leaderSid === sid

@@ -1,20 +1,33 @@
 /** An open file of the simulated disk. */
 import type { DiskFile, Done } from '../../../node/log/disk.ts';
-import type { SimDisk } from './sim-disk.ts';
 import type { Inode } from './sim-inode.ts';
 
 /** Thrown by the operation at which the machine crashed, and by all later ones. */
 export class SimCrash extends Error {}
 
+/** The part of the simulated disk that its files use. */
+interface FileDisk {
+  readonly currentIncarnation: number;
+  submit<T>(
+    action: () => T,
+    done: (error: Error | null, value?: T) => void,
+    begin?: () => void,
+  ): void;
+  operate<T>(what: string, action: () => T, onError?: () => void): T;
+  growthLimit(inode: Inode): number;
+  flush(inode: Inode, path: string): void;
+  checkOpen(incarnation: number): void;
+}
+
 export class SimFile implements DiskFile {
   readonly path: string;
-  private readonly disk: SimDisk;
+  private readonly disk: FileDisk;
   private readonly inode: Inode;
   private readonly incarnation: number;
   private readonly isDurable: boolean;
   private isClosed = false;
 
-  constructor(disk: SimDisk, path: string, inode: Inode, isDurable: boolean) {
+  constructor(disk: FileDisk, path: string, inode: Inode, isDurable: boolean) {
     this.disk = disk;
     this.isDurable = isDurable;
     this.path = path;

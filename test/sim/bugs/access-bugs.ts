@@ -20,7 +20,8 @@ export const ACCESS_BUGS: readonly Bug[] = [
         return errorTxn(ErrorCode.noAuth);
     const node = overlay.get(path);`,
     to: `const node = overlay.get(path);
-    if (node !== null && !scope.isAllowed(node.acl, Perms.delete)) return errorTxn(ErrorCode.noAuth);`,
+    if (node !== null && !scope.isAllowed(node.acl, Perms.delete))
+        return errorTxn(ErrorCode.noAuth);`,
     narrow: calm,
     seedsMax: 10,
   },

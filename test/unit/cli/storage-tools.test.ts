@@ -72,7 +72,8 @@ async function interrupted(next: string): Promise<Program> {
     import { stageAndPublish, stagingDirectoryOf } from ${JSON.stringify(staging)};
     const dataDir = ${JSON.stringify(dataDir)};
     await stageAndPublish([dataDir + '/snapshots', dataDir + '/journal'], async () => {
-      for (const name of ['snapshots', 'journal']) fs.mkdirSync(stagingDirectoryOf(dataDir) + '/' + name);
+      const staged = stagingDirectoryOf(dataDir);
+      for (const name of ['snapshots', 'journal']) fs.mkdirSync(staged + '/' + name);
       console.log('writing');
       ${next};
     });`;

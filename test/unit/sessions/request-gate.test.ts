@@ -93,7 +93,7 @@ test('a request from a closed connection is dropped, regardless of load', () => 
 });
 
 test('request_stale_connection_check=false and request_throttle_drop_stale=false', () => {
-  const gone = { ...client(), isGone: true };
+  const gone = { ...client(), isDisconnected: true };
   const unchecked = gateOf({ ...THROTTLED, checksConnection: false });
   unchecked.admit(request(gone), BUSY);
   assert.deepEqual([unchecked.next(BUSY, 0), unchecked.next(IDLE, 0)?.isStale], [null, false]);

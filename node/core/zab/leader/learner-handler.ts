@@ -198,7 +198,10 @@ export function learnerRejection(
       (it) => it.isObserver && it.sid !== info.sid && isUnlisted(it.sid),
     );
     if (unlisted.length >= UNLISTED_OBSERVERS_MAX) {
-      return `${UNLISTED_OBSERVERS_MAX} observers without a server line have joined; add this one to zoo.cfg`;
+      return (
+        `${UNLISTED_OBSERVERS_MAX} observers without a server line have joined; add this one ` +
+        'to zoo.cfg'
+      );
     }
   }
   // ZooKeeper servers with reconfigEnabled raise the version even if the members are unchanged.

@@ -36,7 +36,8 @@ export function hexDump(bytes: Bytes): string {
     byte < 32 || byte > 126 ? '·' : String.fromCharCode(byte);
   return linesOf(bytes, (line, at) => {
     const chars = Array.from(line, charOf).join('');
-    return `${at.toString(16).padStart(4, '0')} ${pairsOf(line).padEnd(3 * BYTES_PER_LINE)}${chars}`;
+    const offset = at.toString(16).padStart(4, '0');
+    return `${offset} ${pairsOf(line).padEnd(3 * BYTES_PER_LINE)}${chars}`;
   });
 }
 
