@@ -219,7 +219,8 @@ test('the manual lists every key, step, guarantee and scenario, and its examples
 });
 
 test('an unexpanded template is reported', () => {
-  assert.match(errorsIn('boards: {{ n }}\nsteps: wait 1s').join(), /^f:1: \{\{ n }} is a template/);
+  const errors = errorsIn('boards: {{ n }}\nsteps: wait 1s').join();
+  assert.match(errors, /^f:1: \{\{ n }} is an unexpanded template/);
 });
 
 test('a scenario parses identically in every editor encoding', (t) => {
