@@ -30,11 +30,12 @@ class PageRunner {
   }
 
   async run(block: Block): Promise<void> {
+    if (block.note.startsWith('not run')) return;
     if (block.language === 'text') return await this.expect(block);
     if (block.language === 'python') {
       await this.finish(this.boards.run(1, `/usr/bin/python3 -c ${quoted(block.text)}`));
     }
-    if (block.language !== 'sh' || block.note.startsWith('not run')) return;
+    if (block.language !== 'sh') return;
     const programs = boardsOf(block).map((sid) => {
       return this.boards.run(sid, this.substitute(block.text, sid));
     });
