@@ -16,7 +16,6 @@ export interface ConnectRequest {
   readonly protocolVersion: number;
   /** A server that is behind this zxid must reject the client. */
   readonly lastZxidSeen: Zxid;
-  /** The requested session timeout. */
   readonly timeoutMs: number;
   /** NO_SESSION to create a new session. */
   readonly session: SessionId;
@@ -32,7 +31,6 @@ export interface ConnectResponse {
   readonly timeoutMs: number;
   readonly session: SessionId;
   readonly password: Uint8Array | null;
-  /** The server itself is read-only. */
   readonly readOnly: boolean;
   /** Whether to write the field: true if and only if the request had it. */
   readonly hasReadOnly: boolean;
@@ -54,7 +52,7 @@ export function decodeConnectRequest(frame: Buffer): ConnectRequest {
   return { protocolVersion, lastZxidSeen, timeoutMs, session, password, readOnly, hasReadOnly };
 }
 
-/** Includes the length prefix. */
+/** The result includes the length prefix. */
 export function encodeConnectRequest(request: ConnectRequest): Buffer {
   const writer = new JuteWriter(64);
   const start = writer.reserveInt();
@@ -64,7 +62,7 @@ export function encodeConnectRequest(request: ConnectRequest): Buffer {
   return writer.patchInt(start, writer.length - 4).take();
 }
 
-/** Includes the length prefix. */
+/** The result includes the length prefix. */
 export function encodeConnectResponse(response: ConnectResponse): Buffer {
   const writer = new JuteWriter(64);
   const start = writer.reserveInt();

@@ -14,9 +14,6 @@ const PROTOCOL_MANY_ADDRESSES = -65535;
 const ADDRESS_BYTES_MAX = 2048;
 const HEAD_BYTES = 20;
 
-/** Maximum wire size of an initial message. */
-export const INITIAL_MESSAGE_BYTES_MAX = HEAD_BYTES + ADDRESS_BYTES_MAX;
-
 export interface ElectionAddress {
   readonly host: string;
   readonly port: number;
@@ -27,7 +24,6 @@ export interface InitialMessage {
   readonly sid: number | null;
   /** The sender's advertised addresses; empty for a peer before 3.5. */
   readonly addresses: readonly ElectionAddress[];
-  /** The wire size of the message. */
   readonly bytesUsed: number;
 }
 

@@ -12,7 +12,6 @@ import { type RecordLayout, RecordScanner } from './record-scanner.ts';
 import { type SnapStreamSink, SnapshotBody } from './snapshot-body.ts';
 
 export interface QuorumStreamOptions {
-  /** Which side sends this stream. */
   readonly from: 'leader' | 'learner';
   /** Maximum size of a packet or a snapshot record. */
   readonly packetBytesMax: number;

@@ -17,7 +17,6 @@ export class JuteReader {
   private at: number;
   private readonly end: number;
 
-  /** Reads `bytes` from `start` up to `end` (exclusive). */
   constructor(bytes: Buffer, start = 0, end = bytes.length) {
     this.bytes = bytes;
     this.at = start;
@@ -37,7 +36,6 @@ export class JuteReader {
     return int32At(this.bytes, at);
   }
 
-  /** Returns the next int without consuming it. */
   peekInt(): number {
     const value = this.int();
     this.at -= 4;
@@ -70,7 +68,6 @@ export class JuteReader {
     return this.bytes[this.take(1)] !== 0;
   }
 
-  /** The string, or null for length -1. */
   stringOrNull(): string | null {
     const length = this.length('ustring');
     if (length === -1) return null;
@@ -78,7 +75,7 @@ export class JuteReader {
     return this.bytes.toString('utf8', at, at + length);
   }
 
-  /** Like `stringOrNull`, but reads null as the empty string. */
+  /** Reads null as the empty string. */
   string(): string {
     return this.stringOrNull() ?? '';
   }
@@ -104,7 +101,6 @@ export class JuteReader {
     return count;
   }
 
-  /** The items, or null for a null vector. */
   vectorOrNull<T>(itemBytesMin: number, item: (reader: JuteReader) => T): T[] | null {
     const count = this.vectorLength(itemBytesMin);
     if (count === -1) return null;
@@ -130,7 +126,6 @@ export class JuteReader {
     return this.bytes.subarray(at, this.end);
   }
 
-  /** Throws if there are trailing bytes. */
   finish(record: string): void {
     if (this.at !== this.end) throw new JuteError(`${record} has ${this.remaining} trailing bytes`);
   }

@@ -44,7 +44,8 @@ export class RecordScanner {
       if (field === undefined) {
         if (this.itemsLeft === null && this.layout.items !== null) {
           if (available < this.scanned + LENGTH_BYTES) return null;
-          this.beginItems(this.lengthAt(bytes, start));
+          // Every item has at least one byte, so a bogus count soon runs out of input.
+          this.itemsLeft = Math.max(this.lengthAt(bytes, start), 0);
         } else if (this.itemsLeft === null || this.itemsLeft === 0) {
           return available < this.scanned ? null : this.finish();
         } else {
@@ -68,11 +69,6 @@ export class RecordScanner {
     if (length < -1) throw new JuteError(`${this.layout.name}: length ${length} is negative`);
     this.take(LENGTH_BYTES);
     return length;
-  }
-
-  /** Every item has at least one byte, so a bogus count soon runs out of input. */
-  private beginItems(count: number): void {
-    this.itemsLeft = Math.max(count, 0);
   }
 
   private take(count: number): void {

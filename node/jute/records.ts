@@ -11,7 +11,6 @@ import type { Stat } from '../core/tree/stat.ts';
 import type { JuteReader } from './reader.ts';
 import { JuteWriter } from './writer.ts';
 
-/** Bytes of a Stat on the wire. */
 export const STAT_BYTES = 68;
 
 /** Minimum item sizes, for validating vector counts. */
@@ -26,16 +25,14 @@ const ACL_BYTES_MIN = 4 + ID_BYTES_MIN;
 const OPEN_ACL_BYTES = new JuteWriter(32).vector(OPEN_ACL_UNSAFE, writeAcl).take();
 
 export function readId(reader: JuteReader): Id {
-  const scheme = reader.string();
-  const id = reader.string();
-  return { scheme, id };
+  return { scheme: reader.string(), id: reader.string() };
 }
 
 export function writeId(writer: JuteWriter, id: Id): void {
   writer.string(id.scheme).string(id.id);
 }
 
-/** A vector of Id; a null vector reads as the empty list. */
+/** A null vector reads as the empty list. */
 export function readIds(reader: JuteReader): Id[] {
   return reader.vectorOrNull(ID_BYTES_MIN, readId) ?? [];
 }
@@ -78,7 +75,7 @@ export function writeStat(writer: JuteWriter, stat: Stat): void {
   writer.int(stat.dataLength).int(stat.numChildren).long(stat.pzxid);
 }
 
-/** A vector of ustring; a null vector reads as the empty list. */
+/** A null vector reads as the empty list. */
 export function readStrings(reader: JuteReader): string[] {
   return reader.vectorOrNull(STRING_BYTES_MIN, readString) ?? [];
 }
@@ -96,9 +93,7 @@ function writeString(writer: JuteWriter, value: string): void {
 }
 
 function readAcl(reader: JuteReader): Acl {
-  const perms = reader.int();
-  const id = readId(reader);
-  return { perms, id };
+  return { perms: reader.int(), id: readId(reader) };
 }
 
 function writeAcl(writer: JuteWriter, acl: Acl): void {

@@ -21,19 +21,19 @@ const SYNC_CONNECTED = 3;
 /** Length, xid, zxid and error. */
 const HEAD_BYTES = 20;
 
-/** An error, or success of an operation without a record: delete, ping, auth, closeSession ... */
+/** Writes the reply to a failed request, or to one that returns no record, such as delete. */
 export function writeHeaderReply(writer: JuteWriter, xid: number, zxid: Zxid, err: number): void {
   finish(writer, begin(writer, xid, zxid, err));
 }
 
-/** create, sync. */
+/** Writes the reply to create or sync. */
 export function writePathReply(writer: JuteWriter, xid: number, zxid: Zxid, path: string): void {
   const start = begin(writer, xid, zxid, 0);
   writer.string(path);
   finish(writer, start);
 }
 
-/** create2, createContainer, createTtl. */
+/** Writes the reply to create2, createContainer or createTtl. */
 export function writeCreate2Reply(
   writer: JuteWriter,
   xid: number,
@@ -47,7 +47,7 @@ export function writeCreate2Reply(
   finish(writer, start);
 }
 
-/** exists, setData, setAcl. */
+/** Writes the reply to exists, setData or setAcl. */
 export function writeStatReply(writer: JuteWriter, xid: number, zxid: Zxid, stat: Stat): void {
   const start = begin(writer, xid, zxid, 0);
   writeStat(writer, stat);
@@ -111,7 +111,7 @@ export function replyHead(xid: number, zxid: Zxid, recordBytes: number): Uint8Ar
   return writer.patchInt(start, writer.length - start - 4 + recordBytes).take();
 }
 
-/** getEphemerals. */
+/** Writes the reply to getEphemerals. */
 export function writePathsReply(
   writer: JuteWriter,
   xid: number,
@@ -123,21 +123,21 @@ export function writePathsReply(
   finish(writer, start);
 }
 
-/** getAllChildrenNumber; addWatch, whose record is an ErrorResponse of 0. */
+/** Writes the reply to getAllChildrenNumber, or to addWatch (an ErrorResponse with code 0). */
 export function writeIntReply(writer: JuteWriter, xid: number, zxid: Zxid, value: number): void {
   const start = begin(writer, xid, zxid, 0);
   writer.int(value);
   finish(writer, start);
 }
 
-/** sasl, from a server without SASL: no token and, like all authentication replies, no zxid. */
+/** This server has no SASL, so the reply has no token. Authentication replies have no zxid. */
 export function writeSaslReply(writer: JuteWriter, xid: number): void {
   const start = begin(writer, xid, 0, 0);
   writer.buffer(null);
   finish(writer, start);
 }
 
-/** whoAmI: scheme and user of each id, never its password. */
+/** The reply holds the scheme and user of each id, never its password. */
 export function writeWhoAmIReply(
   writer: JuteWriter,
   xid: number,
@@ -167,7 +167,6 @@ export function writeMultiReadReply(
   finish(writer, start);
 }
 
-/** One result of a multiRead: MultiHeader and record. */
 export function writeReadResult(writer: JuteWriter, result: ReadResult<ChildNames>): void {
   const err = result.type === OpCode.error ? result.err : 0;
   writer.int(result.type).boolean(false).int(err);
@@ -179,12 +178,10 @@ export function writeReadResult(writer: JuteWriter, result: ReadResult<ChildName
   }
 }
 
-/** Terminates the results of a multi or multiRead. */
 export function writeMultiEnd(writer: JuteWriter): void {
   writer.int(-1).boolean(true).int(-1);
 }
 
-/** A watch event. It is ordered with the replies. */
 export function writeWatcherEvent(
   writer: JuteWriter,
   zxid: Zxid,
@@ -218,31 +215,21 @@ export function writeTxnReply(
   zxid: Zxid,
   result: TxnResult,
 ): void {
-  if (result.results !== null) {
-    writeMultiReply(writer, xid, zxid, result.results);
-    return;
-  }
-  if (result.err !== 0) {
-    writeHeaderReply(writer, xid, zxid, result.err);
-    return;
-  }
+  if (result.results !== null) return writeMultiReply(writer, xid, zxid, result.results);
+  if (result.err !== 0) return writeHeaderReply(writer, xid, zxid, result.err);
   switch (result.type) {
     case OpCode.create:
-      writePathReply(writer, xid, zxid, pathOf(result));
-      return;
+      return writePathReply(writer, xid, zxid, pathOf(result));
     case OpCode.create2:
     case OpCode.createContainer:
     case OpCode.createTtl:
-      writeCreate2Reply(writer, xid, zxid, pathOf(result), statOf(result));
-      return;
+      return writeCreate2Reply(writer, xid, zxid, pathOf(result), statOf(result));
     case OpCode.setData:
     case OpCode.setAcl:
-      writeStatReply(writer, xid, zxid, statOf(result));
-      return;
+      return writeStatReply(writer, xid, zxid, statOf(result));
     case OpCode.delete:
     case OpCode.closeSession:
-      writeHeaderReply(writer, xid, zxid, 0);
-      return;
+      return writeHeaderReply(writer, xid, zxid, 0);
     default:
       invariant(false, 'the transaction has a reply', { type: result.type });
   }

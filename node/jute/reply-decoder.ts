@@ -45,86 +45,62 @@ export interface WatcherEvent {
   readonly path: string;
 }
 
-/** Reads the header and leaves the reader at the record. */
 export function decodeReplyHeader(reader: JuteReader): ReplyHeader {
-  const xid = reader.int();
-  const zxid = reader.long();
-  const err = reader.int();
-  return { xid, zxid, err };
+  return { xid: reader.int(), zxid: reader.long(), err: reader.int() };
 }
 
-/** A reply that is only a header: delete, ping, auth, setWatches, closeSession, any error. */
+/** Decodes a reply that has no record, such as an error or the reply to delete. */
 export function decodeEmptyReply(reader: JuteReader): void {
   reader.finish('reply');
 }
 
-/** create, sync. */
+/** Decodes the reply to create or sync. */
 export function decodePathReply(reader: JuteReader): string {
-  const path = reader.string();
-  reader.finish('CreateResponse');
-  return path;
+  return finish(reader, 'CreateResponse', reader.string());
 }
 
-/** create2, createContainer, createTtl. */
+/** Decodes the reply to create2, createContainer or createTtl. */
 export function decodeCreate2Reply(reader: JuteReader): Created {
   const path = reader.string();
-  const stat = readStat(reader);
-  reader.finish('Create2Response');
-  return { path, stat };
+  return finish(reader, 'Create2Response', { path, stat: readStat(reader) });
 }
 
-/** exists, setData, setAcl. */
+/** Decodes the reply to exists, setData or setAcl. */
 export function decodeStatReply(reader: JuteReader): Stat {
-  const stat = readStat(reader);
-  reader.finish('reply with a Stat');
-  return stat;
+  return finish(reader, 'reply with a Stat', readStat(reader));
 }
 
 export function decodeGetDataReply(reader: JuteReader): NodeData {
   const data = reader.bufferOrNull();
-  const stat = readStat(reader);
-  reader.finish('GetDataResponse');
-  return { data, stat };
+  return finish(reader, 'GetDataResponse', { data, stat: readStat(reader) });
 }
 
 export function decodeGetAclReply(reader: JuteReader): NodeAcl {
   const acl = readAclList(reader) ?? [];
-  const stat = readStat(reader);
-  reader.finish('GetACLResponse');
-  return { acl, stat };
+  return finish(reader, 'GetACLResponse', { acl, stat: readStat(reader) });
 }
 
 export function decodeGetChildrenReply(reader: JuteReader): string[] {
-  const children = readStrings(reader);
-  reader.finish('GetChildrenResponse');
-  return children;
+  return finish(reader, 'GetChildrenResponse', readStrings(reader));
 }
 
 export function decodeGetChildren2Reply(reader: JuteReader): NodeChildren {
   const children = readStrings(reader);
-  const stat = readStat(reader);
-  reader.finish('GetChildren2Response');
-  return { children, stat };
+  return finish(reader, 'GetChildren2Response', { children, stat: readStat(reader) });
 }
 
-/** getEphemerals. */
+/** Decodes the reply to getEphemerals. */
 export function decodePathsReply(reader: JuteReader): string[] {
-  const paths = readStrings(reader);
-  reader.finish('GetEphemeralsResponse');
-  return paths;
+  return finish(reader, 'GetEphemeralsResponse', readStrings(reader));
 }
 
-/** getAllChildrenNumber; addWatch, whose record is an ErrorResponse of 0. */
+/** Decodes the reply to getAllChildrenNumber, or to addWatch (an ErrorResponse with code 0). */
 export function decodeIntReply(reader: JuteReader): number {
-  const value = reader.int();
-  reader.finish('reply with a number');
-  return value;
+  return finish(reader, 'reply with a number', reader.int());
 }
 
 export function decodeWhoAmIReply(reader: JuteReader): Id[] {
-  const users = readIds(reader);
-  reader.finish('WhoAmIResponse');
-  return users;
+  return finish(reader, 'WhoAmIResponse', readIds(reader));
 }
 
 export function decodeWatcherEvent(reader: JuteReader): WatcherEvent {
@@ -137,30 +113,28 @@ export function decodeWatcherEvent(reader: JuteReader): WatcherEvent {
 
 /** One result for each operation. createContainer and createTtl are reported as create2. */
 export function decodeMultiReply(reader: JuteReader): TxnResult[] {
-  const results: TxnResult[] = [];
-  for (;;) {
-    const type = reader.int();
-    const isDone = reader.boolean();
-    reader.int();
-    if (isDone) break;
-    results.push(readMultiResult(type, reader));
-  }
-  reader.finish('multi response');
-  return results;
+  return finish(reader, 'multi response', readResults(reader, readMultiResult));
 }
 
-/** One result for each operation, errors included. */
 export function decodeMultiReadReply(reader: JuteReader): ReadResult[] {
-  const results: ReadResult[] = [];
+  return finish(reader, 'multiRead response', readResults(reader, readMultiReadResult));
+}
+
+/** Returns `value`, or throws if bytes are left after the record. */
+function finish<T>(reader: JuteReader, record: string, value: T): T {
+  reader.finish(record);
+  return value;
+}
+
+function readResults<T>(reader: JuteReader, read: (type: number, reader: JuteReader) => T): T[] {
+  const results: T[] = [];
   for (;;) {
     const type = reader.int();
     const isDone = reader.boolean();
     reader.int();
-    if (isDone) break;
-    results.push(readMultiReadResult(type, reader));
+    if (isDone) return results;
+    results.push(read(type, reader));
   }
-  reader.finish('multiRead response');
-  return results;
 }
 
 function readMultiReadResult(type: number, reader: JuteReader): ReadResult {

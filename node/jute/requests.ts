@@ -11,7 +11,6 @@ import type {
   DeleteRequest,
   MultiOp,
   MultiReadOp,
-  PathWatchRequest,
   ReconfigRequest,
   Request,
   SetDataRequest,
@@ -31,42 +30,37 @@ export interface RequestHeader {
 }
 
 export function decodeRequestHeader(reader: JuteReader): RequestHeader {
-  const xid = reader.int();
-  const type = reader.int();
-  return { xid, type };
+  return { xid: reader.int(), type: reader.int() };
 }
 
 type Decode<T> = (reader: JuteReader) => T;
 
-/** The operations allowed in a multi. They use the same records as standalone requests. */
-const MULTI_OPS: ReadonlyMap<number, Decode<MultiOp>> = new Map<number, Decode<MultiOp>>([
+const CREATE_AND_DELETE: readonly (readonly [number, Decode<CreateRequest | DeleteRequest>])[] = [
   [OpCode.create, (reader) => readCreate(OpCode.create, reader)],
   [OpCode.create2, (reader) => readCreate(OpCode.create2, reader)],
   [OpCode.createContainer, (reader) => readCreate(OpCode.createContainer, reader)],
   [OpCode.createTtl, (reader) => readCreate(OpCode.createTtl, reader)],
   [OpCode.delete, readDelete],
+];
+
+/** The operations allowed in a multi. They use the same records as standalone requests. */
+const MULTI_OPS = new Map<number, Decode<MultiOp>>([
+  ...CREATE_AND_DELETE,
   [OpCode.setData, (reader) => readSetData(reader, readPath)],
   [OpCode.check, readCheck],
 ]);
 
-const MULTI_READ_OPS: ReadonlyMap<number, Decode<MultiReadOp>> = new Map<
-  number,
-  Decode<MultiReadOp>
->([
-  [OpCode.getData, (reader) => readMultiReadOp(OpCode.getData, reader)],
-  [OpCode.getChildren, (reader) => readMultiReadOp(OpCode.getChildren, reader)],
+const MULTI_READ_OPS = new Map<number, Decode<MultiReadOp>>([
+  [OpCode.getData, (reader) => readPathWatch(OpCode.getData, reader)],
+  [OpCode.getChildren, (reader) => readPathWatch(OpCode.getChildren, reader)],
 ]);
 
-const REQUESTS: ReadonlyMap<number, Decode<Request>> = new Map<number, Decode<Request>>([
-  [OpCode.create, (reader) => readCreate(OpCode.create, reader)],
-  [OpCode.create2, (reader) => readCreate(OpCode.create2, reader)],
-  [OpCode.createContainer, (reader) => readCreate(OpCode.createContainer, reader)],
-  [OpCode.createTtl, (reader) => readCreate(OpCode.createTtl, reader)],
-  [OpCode.delete, readDelete],
+const REQUESTS = new Map<number, Decode<Request>>([
+  ...CREATE_AND_DELETE,
   [OpCode.setData, (reader) => readSetData(reader, readPathOrNull)],
   [OpCode.setAcl, readSetAcl],
   [OpCode.multi, readMulti],
-  [OpCode.createSession, readCreateSession],
+  [OpCode.createSession, (reader) => ({ type: OpCode.createSession, timeoutMs: reader.int() })],
   [OpCode.closeSession, () => ({ type: OpCode.closeSession })],
   [OpCode.reconfig, readReconfig],
   [OpCode.exists, (reader) => readPathWatch(OpCode.exists, reader)],
@@ -79,7 +73,7 @@ const REQUESTS: ReadonlyMap<number, Decode<Request>> = new Map<number, Decode<Re
   [OpCode.addWatch, readAddWatch],
   [OpCode.removeWatches, (reader) => readWatchKind(OpCode.removeWatches, reader)],
   [OpCode.checkWatches, (reader) => readWatchKind(OpCode.checkWatches, reader)],
-  [OpCode.getEphemerals, readGetEphemerals],
+  [OpCode.getEphemerals, (reader) => ({ type: OpCode.getEphemerals, prefix: reader.string() })],
   [OpCode.getAllChildrenNumber, readGetAllChildrenNumber],
   [OpCode.whoAmI, () => ({ type: OpCode.whoAmI })],
   [OpCode.multiRead, readMultiRead],
@@ -254,15 +248,11 @@ function readPathOrNull(reader: JuteReader): string {
 }
 
 function readDelete(reader: JuteReader): DeleteRequest {
-  const path = readPath(reader);
-  const version = reader.int();
-  return { type: OpCode.delete, path, version };
+  return { type: OpCode.delete, path: readPath(reader), version: reader.int() };
 }
 
 function readCheck(reader: JuteReader): CheckRequest {
-  const path = readPath(reader);
-  const version = reader.int();
-  return { type: OpCode.check, path, version };
+  return { type: OpCode.check, path: readPath(reader), version: reader.int() };
 }
 
 function readSetData(reader: JuteReader, pathOf: Decode<string>): SetDataRequest {
@@ -279,10 +269,6 @@ function readSetAcl(reader: JuteReader): Request {
   return { type: OpCode.setAcl, path, acl, version };
 }
 
-function readCreateSession(reader: JuteReader): Request {
-  return { type: OpCode.createSession, timeoutMs: reader.int() };
-}
-
 function readReconfig(reader: JuteReader): Request {
   const joiningServers = reader.stringOrNull();
   const leavingServers = reader.stringOrNull();
@@ -291,16 +277,8 @@ function readReconfig(reader: JuteReader): Request {
   return { type: OpCode.reconfig, joiningServers, leavingServers, newMembers, configVersion };
 }
 
-function readPathWatch(type: PathWatchRequest['type'], reader: JuteReader): PathWatchRequest {
-  const path = readPath(reader);
-  const watch = reader.anyBoolean();
-  return { type, path, watch };
-}
-
-function readMultiReadOp(type: MultiReadOp['type'], reader: JuteReader): MultiReadOp {
-  const path = readPath(reader);
-  const watch = reader.anyBoolean();
-  return { type, path, watch };
+function readPathWatch<T extends OpCode>(type: T, reader: JuteReader) {
+  return { type, path: readPath(reader), watch: reader.anyBoolean() };
 }
 
 function readSetWatches(type: SetWatchesRequest['type'], reader: JuteReader): Request {
@@ -323,19 +301,11 @@ function readSetWatches(type: SetWatchesRequest['type'], reader: JuteReader): Re
 }
 
 function readAddWatch(reader: JuteReader): Request {
-  const path = readPath(reader);
-  const mode = reader.int();
-  return { type: OpCode.addWatch, path, mode };
+  return { type: OpCode.addWatch, path: readPath(reader), mode: reader.int() };
 }
 
 function readWatchKind(type: WatchKindRequest['type'], reader: JuteReader): Request {
-  const path = readPath(reader);
-  const watcherType = reader.int();
-  return { type, path, watcherType };
-}
-
-function readGetEphemerals(reader: JuteReader): Request {
-  return { type: OpCode.getEphemerals, prefix: reader.string() };
+  return { type, path: readPath(reader), watcherType: reader.int() };
 }
 
 function readGetAllChildrenNumber(reader: JuteReader): Request {
@@ -345,9 +315,7 @@ function readGetAllChildrenNumber(reader: JuteReader): Request {
 /** AuthPacket: its first field, a type, is 0 in every client and is ignored. */
 function readAuth(reader: JuteReader): Request {
   reader.int();
-  const scheme = reader.string();
-  const auth = reader.bufferOrNull();
-  return { type: OpCode.auth, scheme, auth };
+  return { type: OpCode.auth, scheme: reader.string(), auth: reader.bufferOrNull() };
 }
 
 function readMulti(reader: JuteReader): Request {

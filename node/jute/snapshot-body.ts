@@ -42,7 +42,7 @@ export interface SnapStreamSink extends SnapshotParts {
 export const UNKNOWN_ACL: AclList = [];
 
 /** The aclId of OPEN_ACL_UNSAFE, which is not in the map. */
-export const OPEN_ACL_ID = -1n;
+const OPEN_ACL_ID = -1n;
 
 export const SIGNATURE = 'BenWasHere';
 

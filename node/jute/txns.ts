@@ -89,7 +89,6 @@ export function txnTimeMs(bytes: Uint8Array): number | null {
   return timeMs;
 }
 
-/** The same memory as a Buffer. */
 function bufferOf(bytes: Uint8Array): Buffer {
   if (Buffer.isBuffer(bytes)) return bytes;
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
@@ -107,19 +106,13 @@ function writeSingle(writer: JuteWriter, txn: SingleTxn): void {
   switch (txn.type) {
     case OpCode.create:
     case OpCode.create2:
-      writer.string(txn.path).buffer(txn.data);
-      writeAclList(writer, txn.acl);
-      writer.boolean(txn.ephemeral).int(txn.parentCversion);
-      return;
     case OpCode.createContainer:
-      writer.string(txn.path).buffer(txn.data);
-      writeAclList(writer, txn.acl);
-      writer.int(txn.parentCversion);
-      return;
     case OpCode.createTtl:
       writer.string(txn.path).buffer(txn.data);
       writeAclList(writer, txn.acl);
-      writer.int(txn.parentCversion).long(txn.ttlMs);
+      if (txn.type === OpCode.create || txn.type === OpCode.create2) writer.boolean(txn.ephemeral);
+      writer.int(txn.parentCversion);
+      if (txn.type === OpCode.createTtl) writer.long(txn.ttlMs);
       return;
     case OpCode.delete:
     case OpCode.deleteContainer:
@@ -155,26 +148,21 @@ function writeSingle(writer: JuteWriter, txn: SingleTxn): void {
 function readSingle(type: number, reader: JuteReader, isTopLevel: boolean): SingleTxn {
   switch (type) {
     case OpCode.create:
-    case OpCode.create2: {
-      const path = reader.string();
-      const data = reader.bufferOrNull();
-      const acl = readAclList(reader) ?? [];
-      const ephemeral = reader.boolean();
-      const isV0 = isTopLevel && type === OpCode.create && reader.remaining === 0;
-      const parentCversion = isV0 ? -1 : reader.int();
-      return { type, path, data, acl, ephemeral, parentCversion };
-    }
-    case OpCode.createContainer: {
-      const path = reader.string();
-      const data = reader.bufferOrNull();
-      const acl = readAclList(reader) ?? [];
-      return { type, path, data, acl, parentCversion: reader.int() };
-    }
+    case OpCode.create2:
+    case OpCode.createContainer:
     case OpCode.createTtl: {
       const path = reader.string();
       const data = reader.bufferOrNull();
       const acl = readAclList(reader) ?? [];
-      return { type, path, data, acl, parentCversion: reader.int(), ttlMs: reader.long() };
+      if (type === OpCode.createContainer) {
+        return { type, path, data, acl, parentCversion: reader.int() };
+      }
+      if (type === OpCode.createTtl) {
+        return { type, path, data, acl, parentCversion: reader.int(), ttlMs: reader.long() };
+      }
+      const ephemeral = reader.boolean();
+      const isV0 = isTopLevel && type === OpCode.create && reader.remaining === 0;
+      return { type, path, data, acl, ephemeral, parentCversion: isV0 ? -1 : reader.int() };
     }
     case OpCode.delete:
     case OpCode.deleteContainer:

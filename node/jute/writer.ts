@@ -28,7 +28,6 @@ export class JuteWriter {
     return this.at - this.start;
   }
 
-  /** Bytes of memory that this writer holds. */
   get capacity(): number {
     return this.bytes.length;
   }
@@ -141,10 +140,7 @@ export class JuteWriter {
     return this.bytes.subarray(this.start, this.at);
   }
 
-  /**
-   * The bytes written since the last `take`, for the caller to keep. The writer is empty
-   * afterwards.
-   */
+  /** Returns the bytes written since the last `take`, for the caller to keep. */
   take(): Buffer {
     const taken = this.view();
     this.start = this.at;
@@ -175,8 +171,7 @@ export class JuteWriter {
     const { length } = this;
     const needed = length + count;
     if (needed > this.limit) throw new WriterFullError(this.limit);
-    // Keep the buffer size if earlier records used it up; double it if the current record needs
-    // more.
+    // Double the buffer only if the current record needs it, not if earlier ones filled it.
     const wanted = length * 2 > this.bytes.length ? this.bytes.length * 2 : this.bytes.length;
     const grown = Buffer.allocUnsafe(Math.max(needed, Math.min(wanted, this.limit)));
     this.bytes.copy(grown, 0, this.start, this.at);

@@ -1,6 +1,5 @@
 /** Reserved xids for messages outside the request sequence, which starts at 1. */
 export const Xid = {
-  /** A watch event. */
   notification: -1,
   ping: -2,
   auth: -4,

@@ -7,7 +7,7 @@ import { JuteError } from './errors.ts';
 import type { JuteReader } from './reader.ts';
 
 /** Long.MIN_VALUE: an observer puts it into every field of its vote. */
-export const LONG_MIN = -(2 ** 63);
+const LONG_MIN = -(2 ** 63);
 
 /** A zxid, or -1 for "none". */
 export function readZxid(reader: JuteReader, field: string): Zxid {
