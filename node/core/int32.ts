@@ -4,7 +4,7 @@
  * each call.
  */
 
-/** Signed. The caller checks the bounds. */
+/** Reads a signed integer. The caller checks the bounds. */
 export function int32At(bytes: Uint8Array, at: number): number {
   return (
     ((bytes[at] ?? 0) << 24) |

@@ -1,7 +1,4 @@
-/**
- * A FIFO queue that does not move its items on every shift. An emptied queue keeps its array,
- * because most queues repeatedly fill with a few items and drain.
- */
+/** A FIFO queue with a cheap shift. An emptied queue keeps its array for the next items. */
 const KEPT_MAX = 1024;
 
 export class PendingQueue<T> {

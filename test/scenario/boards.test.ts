@@ -61,5 +61,5 @@ test('a board that starts twice with the same clock reading does not reuse a ses
   assert.ok(first.sessionId !== null && second.sessionId !== null && ended !== null);
   assert.equal(first.isConnected, true, 'the first client resumed its session');
   assert.equal(first.sessionId.equals(second.sessionId), false);
-  assert.equal(ended.equals(second.sessionId), false, 'its client may reconnect late');
+  assert.equal(ended.equals(second.sessionId), false, 'the closed id is not reused');
 });

@@ -98,7 +98,7 @@ test('a crash between the two epoch writes neither prevents a start nor lowers a
       assert.ok(promisedEpoch >= (reached >= 1 ? 2 : 1));
       assert.ok(currentEpoch >= (reached >= 2 ? 2 : 1));
       assert.ok(currentEpoch <= promisedEpoch);
-      if (currentEpoch === 2) assert.equal(found.length, 4, 'history comes before its epoch');
+      if (currentEpoch === 2) assert.equal(found.length, 4, 'the history is written first');
     },
   );
 });

@@ -50,12 +50,12 @@ class Lease {
   /** Advances time to `ageMs` and asserts that the znode still exists. */
   async lastsUntil(ageMs: number): Promise<void> {
     await this.boards.runFor(ageMs - this.ageMs);
-    assert.ok(this.exists, `it exists after ${ageMs} ms`);
+    assert.ok(this.exists, `the znode exists after ${ageMs} ms`);
   }
 
   async isDeletedBy(ageMs: number): Promise<void> {
     await this.boards.runFor(ageMs - this.ageMs);
-    assert.ok(!this.exists, `it is deleted after ${ageMs} ms`);
+    assert.ok(!this.exists, `the znode is deleted after ${ageMs} ms`);
   }
 
   private send(request: Request): void {

@@ -141,7 +141,7 @@ describe('a synchronization interrupted after any event', () => {
       }
     });
 
-    it(`${one.name}: the link breaks`, () => {
+    it(`${one.name}: the learner recovers after its link breaks`, () => {
       for (let cut = 1; cut < events; cut += 1) {
         const commands = start(one.journals);
         commands.run(`next ${cut}`);

@@ -14,13 +14,12 @@ import type { Zxid } from '../zxid.ts';
 /** The znode fields that validation needs. `Znode` implements this. */
 export interface NodeView {
   readonly version: number;
-  /** As stored. */
+  /** The stored value: the number of children ever created. */
   readonly cversion: number;
   readonly aversion: number;
   readonly acl: AclList;
   readonly ephemeralOwner: SessionId;
   readonly numChildren: number;
-  /** Bytes. */
   readonly dataLength: number;
 }
 
@@ -44,7 +43,7 @@ export function viewOf(
 interface Change {
   readonly zxid: Zxid;
   readonly path: string;
-  /** Null if deleted. */
+  /** Null if the znode is deleted. */
   readonly view: NodeView | null;
   /** The previous change to this path, kept for rollback. */
   replaced: Change | undefined;
@@ -66,7 +65,6 @@ export class Overlay {
     this.tree = tree;
   }
 
-  /** Number of pending changes. */
   get size(): number {
     return this.changes.length - this.head;
   }

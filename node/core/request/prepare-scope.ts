@@ -15,7 +15,6 @@ import type { Overlay } from './overlay.ts';
 import type { Ids } from './requests.ts';
 
 export interface PrepareContext {
-  /** The requesting session, as in the transaction header. */
   readonly session: SessionId;
   readonly ids: Ids;
   /** The zxid of the transaction, larger than all earlier ones. */
@@ -41,7 +40,7 @@ export interface PrepareOptions {
   readonly onQuotaExcess?: (excess: QuotaExcess) => void;
   /** Returns true if the tree has reached its memory limit. Default: no limit. */
   readonly isTreeFull?: (tree: DataTree) => boolean;
-  /** Limits on the size of a transaction. Default: `LIMITS`. */
+  /** Default: `LIMITS`. */
   readonly sizes?: TxnSizes;
 }
 

@@ -1,11 +1,9 @@
 /**
  * Turns write requests into transactions on the leader. A request is validated against the tree as
  * it will be when the request is applied, and the transaction states the results in absolute terms.
- * A failed request becomes an ErrorTxn, which is proposed like any other transaction so that its
- * response stays in order. The checks run in ZooKeeper's order (PrepRequestProcessor.java), because
- * clients can see which one failed.
- *
- * Must never modify the tree: prepared changes stay in the overlay until they are applied.
+ * A failed request becomes an ErrorTxn, which is proposed like any other so that its response stays
+ * in order. The checks run in ZooKeeper's order (PrepRequestProcessor.java), because clients can
+ * see which one failed. Only the overlay changes, never the tree.
  */
 import { assertNever, invariant } from '../invariant.ts';
 import { Perms } from '../tree/acl/acl.ts';
@@ -44,7 +42,6 @@ export class Preparer {
     this.scope = new PrepareScope(tree, this.overlay, options);
   }
 
-  /** Changes that are prepared but not applied. */
   get pendingChanges(): number {
     return this.overlay.size;
   }

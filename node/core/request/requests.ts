@@ -56,7 +56,7 @@ export interface CreateSessionRequest {
 export interface CloseSessionRequest {
   readonly type: typeof OpCode.closeSession;
 }
-/** Requests a membership change. A null list means no change. */
+/** A null list means no change. */
 export interface ReconfigRequest {
   readonly type: typeof OpCode.reconfig;
   readonly joiningServers: string | null;
@@ -174,7 +174,6 @@ export type Request =
   | PingRequest
   | AuthRequest;
 
-/** `flags` of a create. */
 export const CreateMode = {
   persistent: 0,
   ephemeral: 1,
@@ -193,7 +192,6 @@ export function isTtlMode(flags: number): boolean {
   return flags === CreateMode.persistentWithTtl || flags === CreateMode.persistentSequentialWithTtl;
 }
 
-/** `mode` of an addWatch. */
 export const AddWatchMode = { persistent: 0, persistentRecursive: 1 } as const;
 
 /** The kind of watch to remove or check. */

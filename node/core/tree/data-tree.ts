@@ -1,11 +1,10 @@
 /**
- * The replicated tree: znodes, sessions and ephemeral ownership. It applies committed transactions,
- * returns their results, and provides walks for listings and snapshots. Recovery, synchronization
- * and broadcast all modify it only through `apply`.
+ * The replicated tree: znodes, sessions and ephemeral ownership. Recovery, synchronization and
+ * broadcast all modify it only through `apply`.
  *
- * Must only receive committed transactions, each once and in zxid order. A transaction states its
- * results, so nothing is decided here. A transaction that does not apply cleanly means that this
- * server has diverged from the ensemble, which is an invariant violation and is never repaired.
+ * Callers must pass only committed transactions, each once and in zxid order. A transaction states
+ * its results, so nothing is decided here. If one does not apply cleanly, this server has diverged
+ * from the ensemble, which is an invariant violation and is never repaired.
  */
 import { assertNever, invariant } from '../invariant.ts';
 import { ErrorCode } from '../request/error-code.ts';
@@ -35,7 +34,6 @@ import { encodeUtf8 } from './utf8.ts';
  */
 export interface TreeListener {
   created(path: string, node: Znode, header: TxnHeader, parent: Znode): void;
-  /** `node` is the deleted znode. */
   deleted(path: string, node: Znode, header: TxnHeader, parent: Znode): void;
   dataChanged(path: string, node: Znode, header: TxnHeader): void;
   aclChanged(path: string, node: Znode, header: TxnHeader): void;
@@ -69,7 +67,6 @@ export class DataTree {
     }
   }
 
-  /** The zxid of the last transaction applied. */
   get lastZxid(): Zxid {
     return this.zxid;
   }
@@ -117,7 +114,7 @@ export class DataTree {
     for (let row = 0; row < rows.end; row += 1) if (rows.isUsed(row)) yield this.at(row);
   }
 
-  /** The paths of the ephemerals of `session`, oldest first. */
+  /** Oldest first. */
   ephemeralsOf(session: SessionId): readonly string[] {
     return Array.from(this.owned.ephemeralsOf(session), (row) => this.table.pathOf(row));
   }
@@ -137,7 +134,6 @@ export class DataTree {
     return this.startNames(new OwnedRows(this.table, owned), owned.size);
   }
 
-  /** Applies one committed transaction. */
   apply(header: TxnHeader, txn: Txn): TxnResult {
     const facts = { zxid: header.zxid, lastZxid: this.zxid };
     invariant(header.zxid > this.zxid, 'transactions are applied once, in order', facts);
@@ -193,7 +189,6 @@ export class DataTree {
     return node;
   }
 
-  /** The distinct ACLs in use. */
   aclLists(): Iterable<AclList> {
     return this.table.acls.lists();
   }

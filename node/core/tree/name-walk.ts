@@ -10,9 +10,8 @@ import type { NameSink, ZnodeTable } from './table/znode-table.ts';
 
 /** Supplies the rows to list and the text of each. */
 export interface RowSource {
-  /** Whether the znode of this row belongs to the source. */
   has(row: number): boolean;
-  /** The next row, or undefined at the end. */
+  /** Returns undefined at the end. */
   next(): number | undefined;
   /** Called before the znode in this row is removed. */
   removing(row: number): void;
@@ -37,12 +36,10 @@ export class NameWalk {
     this.onClose = onClose;
   }
 
-  /** Number of names left to write. */
   get remaining(): number {
     return this.left;
   }
 
-  /** Writes up to `limit` names. */
   write(limit: number, sink: NameSink): void {
     const { source, savedNames } = this;
     for (let i = 0; i < limit && this.left > 0; i += 1) {
@@ -61,7 +58,6 @@ export class NameWalk {
     if (this.left === 0) this.close();
   }
 
-  /** Stops the walk and detaches it from the tree. */
   close(): void {
     if (!this.isOpen) return;
     this.isOpen = false;

@@ -9,7 +9,6 @@ import { SessionId } from '../session-id.ts';
 /** Marks a container: a znode that is deleted after its last child. */
 export const CONTAINER_OWNER = new SessionId(0x80000000, 0);
 
-/** Maximum TTL in milliseconds (40 bits). */
 export const TTL_MAX_MS = 2 ** 40 - 1;
 
 export type OwnerKind = 'none' | 'session' | 'container' | 'ttl';

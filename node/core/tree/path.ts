@@ -30,7 +30,7 @@ export function validatePath(path: string, isSequential: boolean): string | null
  */
 export const PATH_LENGTH_MAX = HASHED_LENGTH_MAX;
 
-/** The path of the parent; '/' is its own parent. */
+/** The root is its own parent. */
 export function parentOf(path: string): string {
   const slash = path.lastIndexOf('/');
   return slash <= 0 ? '/' : path.slice(0, slash);
@@ -45,7 +45,6 @@ export function pathToRead(path: string): string {
   return path === '' ? '/' : path;
 }
 
-/** The last segment of the path. */
 export function nameOf(path: string): string {
   return path.slice(path.lastIndexOf('/') + 1);
 }

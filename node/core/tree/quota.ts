@@ -24,7 +24,6 @@ export interface QuotaNumbers {
   readonly byteHardLimit: number;
 }
 
-/** The part of the tree that `Quotas` uses. */
 export interface QuotaTree {
   get(path: string): Znode | undefined;
   /** Replaces the data of a stats znode without changing its stat. */
@@ -56,8 +55,8 @@ export class Quotas {
     if (path.startsWith(QUOTA_ROOT)) {
       const limited = limitedPath(path, LIMITS);
       if (limited !== null) this.limited.add(limited);
-      const counted = limitedPath(path, STATS);
-      if (counted !== null) this.recount(counted);
+      const statsPath = limitedPath(path, STATS);
+      if (statsPath !== null) this.recount(statsPath);
     }
     if (this.limited.size > 0) this.count(path, node.dataLength, 1);
   }
@@ -97,10 +96,10 @@ export class Quotas {
     const prefix = this.limited.size === 0 ? null : this.limited.longestAbove(path);
     if (prefix === null) return 'within';
     const limits = parseQuota(this.tree.get(QUOTA_ROOT + prefix + LIMITS)?.data ?? null);
-    const counted = this.tree.get(QUOTA_ROOT + prefix + STATS);
+    const statsNode = this.tree.get(QUOTA_ROOT + prefix + STATS);
     // The two znodes of a quota are created separately. Without the second, nothing is counted.
-    if (counted === undefined) return 'within';
-    const stats = parseQuota(counted.data);
+    if (statsNode === undefined) return 'within';
+    const stats = parseQuota(statsNode.data);
     const verdict = (unit: QuotaExcess['unit'], diff: number, hard: number): QuotaVerdict => {
       // The hard limit takes precedence if both are set.
       const isHard = hard > -1;

@@ -5,7 +5,7 @@ import type { ZnodeRecord } from './table/znode.ts';
 
 export const CONFIG_PATH = '/zookeeper/config';
 
-/** The znodes that exist in every tree and cannot be deleted, parents first. */
+/** The znodes that cannot be deleted, parents first. */
 export const SPECIAL_PATHS: readonly string[] = [
   '/',
   '/zookeeper',

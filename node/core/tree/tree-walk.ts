@@ -13,8 +13,6 @@ import { recordOf, Znode, type ZnodeRecord } from './table/znode.ts';
 import { CoveredRows, Field } from './table/znode-rows.ts';
 import type { ZnodeTable } from './table/znode-table.ts';
 
-export type WalkedNode = ZnodeRecord;
-
 export interface WalkedSession {
   readonly id: SessionId;
   readonly timeoutMs: number;
@@ -48,18 +46,17 @@ export class TreeWalk {
     this.covered = new CoveredRows(table.rows.end);
   }
 
-  /** Number of znodes queued because they were about to change. */
+  /** The number of znodes queued because they were about to change. */
   get backlog(): number {
     return this.queue.length;
   }
 
-  /** Approximate memory used by the queued znodes. */
   get backlogBytes(): number {
     return this.queueBytes;
   }
 
   /** Returns up to `limit` znodes, parents before their children; empty at the end. */
-  next(limit: number): readonly WalkedNode[] {
+  next(limit: number): readonly ZnodeRecord[] {
     invariant(limit > 0, 'a slice of a walk has a positive limit', { limit });
     if (!this.isOpen) return [];
     const { rows } = this.table;
@@ -85,7 +82,6 @@ export class TreeWalk {
     return out;
   }
 
-  /** Stops the walk and detaches it from the tree. */
   close(): void {
     if (!this.isOpen) return;
     this.isOpen = false;

@@ -55,7 +55,7 @@ export class TxnAges {
     if (this.zxids.length > POINTS_MAX) this.thinOut(nowMs);
   }
 
-  /** 0 for an unknown transaction. */
+  /** Returns 0 for an unknown transaction. */
   ageOf(zxid: Zxid, nowMs: number): number {
     return nowMs - (this.timesMs[this.firstFrom(zxid)] ?? nowMs);
   }

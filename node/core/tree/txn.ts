@@ -9,7 +9,6 @@ import type { Zxid } from '../zxid.ts';
 import type { AclList } from './acl/acl.ts';
 
 export interface TxnHeader {
-  /** The requesting session. */
   readonly session: SessionId;
   readonly cxid: number;
   readonly zxid: Zxid;

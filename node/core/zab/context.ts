@@ -50,9 +50,9 @@ export interface ZabConfig extends HeartbeatConfig {
 export interface StoredState {
   /** The tree may be corrupt; the history is intact. */
   readonly mustResync?: boolean;
-  /** The lists of the last `keepLists`. */
+  /** The voter lists that the last `keepLists` output stored. */
   readonly remembered?: readonly VoterList[];
-  /** The id of the last `storeId`. */
+  /** The id that the last `storeId` output stored. */
   readonly ensemble?: EnsembleId | null;
   /** The operator has declared this peer's data complete, with the file `initialize`. */
   readonly isBootstrapping?: boolean;
@@ -60,7 +60,6 @@ export interface StoredState {
 
 /** The protocol version that learners and leaders send since ZooKeeper 3.4. */
 export const PROTOCOL_VERSION = 0x10000;
-/** The version of the digest comparison protocol. */
 export const DIGESTS_VERSION = 1;
 
 /** The fields that a Picket peer adds to FOLLOWERINFO and LEADERINFO. */
@@ -251,7 +250,6 @@ export class ZabContext {
     return this.lastAttempt;
   }
 
-  /** Closes the link to the successor. */
   closeSuccessorLink(reason: string): void {
     this.successorLink?.close(reason);
     this.successorLink = null;

@@ -13,20 +13,18 @@ export type DigestVerdict =
   | {
       readonly type: 'diverged';
       readonly zxid: Zxid;
-      /** The quorum's digest. */
       readonly digest: string;
       readonly sids: readonly number[];
     }
   | {
       readonly type: 'undecided';
       readonly zxid: Zxid;
-      /** The reported digests by sid. */
       readonly digests: ReadonlyMap<number, string>;
     };
 
 interface Comparison {
   readonly digests: Map<number, string>;
-  /** The quorum's digest, or null if there is none yet. */
+  /** Null until a quorum has reported the same digest. */
   quorumDigest: string | null;
   isReportedUndecided: boolean;
 }
@@ -43,7 +41,6 @@ export class DigestQuorum {
     this.verifier = verifier;
   }
 
-  /** Records a report and returns the resulting verdicts. */
   report(sid: number, zxid: Zxid, digest: string): readonly DigestVerdict[] {
     const verdicts: DigestVerdict[] = [];
     const { open, dropped } = this.comparisonFor(zxid);

@@ -30,7 +30,6 @@ export class EarlyLinks {
     return early !== undefined;
   }
 
-  /** Removes and returns all links with their messages. */
   take(): readonly EarlyLink[] {
     const taken = this.links;
     this.links = [];

@@ -121,7 +121,7 @@ export class History {
     this.pendingBytes += entry.txn.length;
   }
 
-  /** Whether `zxid` is a transaction in the window, or the window's base. */
+  /** Whether `zxid` is in the window or is its base. */
   contains(zxid: Zxid): boolean {
     return this.floor(zxid) === zxid;
   }
@@ -141,7 +141,6 @@ export class History {
     return [...this.window.entriesAfter(zxid), ...this.pending.slice(this.indexAfter(zxid))];
   }
 
-  /** The transaction that comes after `committed`, if there is one. */
   get nextUncommitted(): HistoryEntry | undefined {
     return this.pending[0];
   }

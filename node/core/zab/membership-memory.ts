@@ -21,7 +21,6 @@
 import type { QuorumVerifier } from './quorum-verifier.ts';
 import { type VoterList, verifierOf, versionIn, voterListIn, voterListOf } from './voter-list.ts';
 
-/** The lists that each peer remembers, by sid. */
 export type ListsBySid = ReadonlyMap<number, readonly VoterList[]>;
 
 const NO_LISTS: ListsBySid = new Map();

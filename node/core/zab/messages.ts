@@ -61,7 +61,7 @@ export interface Trailer {
   readonly heartbeatMs?: number;
   /** The peer also sends heartbeats during discovery and synchronization. */
   readonly earlyHeartbeats?: boolean;
-  /** The peer's incarnation id. Its dying gasp carries the same id. */
+  /** The peer's incarnation id (`boot` in the wire format). Its dying gasp carries the same id. */
   readonly boot?: string;
   /** The peer's version of the digest comparison protocol. */
   readonly digests?: number;
@@ -73,7 +73,7 @@ export interface Trailer {
   readonly acknowledged?: Zxid;
   /** The learner supports leadership transfer. */
   readonly followsSuccessor?: boolean;
-  /** The peer supports board health reports. */
+  /** The peer supports board health reports. The key in the wire format is `boards`. */
   readonly hearsOfBoards?: boolean;
   /** From a learner: the voters in its configuration. */
   readonly voters?: VoterList;
@@ -233,13 +233,15 @@ export interface BoardMessage {
   readonly type: 'board';
   readonly report: BoardReport;
 }
-/** The leader's view of all boards. */
+/**
+ * The leader's view of all boards. The field names are wire format keys; `news` has the summaries.
+ */
 export interface BoardsMessage {
   readonly type: 'boards';
   readonly news: readonly BoardSummary[];
   /** How many more board failures the ensemble tolerates in the worst case. */
   readonly mayFail: number;
-  /** The boards whose request to halt is granted. */
+  /** The sids of the boards whose request to halt is granted. */
   readonly mayGo: readonly number[];
 }
 

@@ -1,11 +1,10 @@
 /**
  * The Zab protocol: one ensemble member as a deterministic state machine. `step` takes an `Input`
  * and the current time, and returns `Output`s that must be executed in order. This class routes
- * each input to the current role (LOOKING, LEADING, FOLLOWING or OBSERVING) and switches roles. The
- * protocol itself is in `election/`, `leader/` and `learner/`.
+ * each input to the current role (`election/`, `leader/` or `learner/`) and switches roles.
  *
- * Must never read a clock, use randomness or do I/O. Must never output a promise (an ACK or
- * ACKEPOCH) before its write is durable. After `halt` or `stop`, it ignores all inputs.
+ * A peer must never read a clock, use randomness, do I/O, or output a promise (an ACK or ACKEPOCH)
+ * before its write is durable. After `halt` or `stop`, it ignores all inputs.
  */
 import { assertNever } from '../invariant.ts';
 import type { Zxid } from '../zxid.ts';
@@ -69,7 +68,7 @@ export class ZabPeer {
   private readonly amnesiacs = new Set<number>();
   /** Remembered lists that have already been logged as blocking an election. */
   private readonly blockingLists = new Set<VoterList>();
-  /** The start time, if this peer has not served yet. */
+  /** When this peer last served, or when it started if it has not served yet. */
   private lastServedMs = 0;
   private isStopped = false;
 
@@ -115,12 +114,10 @@ export class ZabPeer {
     return this.ctx.affiliations.isOutvoted;
   }
 
-  /** Why the last leader rejected this peer, if an operator must act; otherwise null. */
   get refusal(): string | null {
     return this.ctx.refusal;
   }
 
-  /** This peer is empty and has not seen a peer with data: see amnesia.ts. */
   get assumesFirstStart(): boolean {
     return this.ctx.assumesFirstStart;
   }
@@ -149,7 +146,6 @@ export class ZabPeer {
     return this.leader?.isServing === true && !isOnlyVoter(this.ctx);
   }
 
-  /** When the oldest pending journal write was issued, or null if there is none. */
   get oldestAppendMs(): number | null {
     return this.ctx.oldestAppendMs;
   }
@@ -187,7 +183,6 @@ export class ZabPeer {
     return Math.min(roleMs, candidatesMs, this.candidacy.dueMs);
   }
 
-  /** The tree may be corrupt and has not yet been replaced by a leader's snapshot. */
   get mustResync(): boolean {
     return this.ctx.mustResync;
   }

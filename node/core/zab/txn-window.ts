@@ -21,9 +21,7 @@ interface Block {
 export class TxnWindow {
   private blocks: Block[] = [];
   private spare: Block | null = null;
-  /** Number of transactions. */
   length = 0;
-  /** Total size of the transactions. */
   bytes = 0;
 
   /** `zxid` must be greater than every zxid in the window. `txn` is copied. */

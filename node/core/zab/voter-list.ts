@@ -13,7 +13,6 @@ const GROUP_LINE = /^group\.(\d+)=(.*)$/;
 const WEIGHT_LINE = /^weight\.(\d+)=(\d+)$/;
 const VERSION_LINE = /^version=([0-9a-f]{1,13})$/m;
 
-/** Formats a list for messages. */
 export function formatVoters(list: VoterList): string {
   return list.replaceAll(':', ', ').replaceAll('|', ' | ');
 }

@@ -134,7 +134,7 @@ describe('frame parser', () => {
       parsers.push(parser);
     }
     const grown = process.memoryUsage().arrayBuffers - before;
-    assert.ok(grown < 10 * FRAME_BYTES_MAX, `${grown} bytes for ${parsers.length} claims`);
+    assert.ok(grown < 10 * FRAME_BYTES_MAX, `${grown} bytes for ${parsers.length} parsers`);
   });
 
   it('copies a big frame in small chunks a bounded number of times', (t) => {

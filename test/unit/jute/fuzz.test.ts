@@ -22,7 +22,7 @@ import { HEADER, MULTI_RESULTS, REQUESTS, TXNS } from '../../helpers/net/jute-sa
 const RUNS = 3000;
 const writer = new JuteWriter();
 
-describe('fuzzed', () => {
+describe('decoders throw only JuteError for fuzzed', () => {
   it('requests of every op code', () => {
     for (const [seed, sample] of REQUESTS.entries()) {
       encodeRequest(writer.reset(), sample);

@@ -84,7 +84,7 @@ describe('replies', () => {
     assertReply(both, decoder.decodeGetChildren2Reply, { children: names, stat: STAT });
   });
 
-  it('writes the names of children as the tree holds them', () => {
+  it('writes child names directly from the tree', () => {
     const names = ['a', '~', '\u00a0', 'ÿ', 'Ā', 'ü-中', 'x'.repeat(2000)];
     const driver = new TreeDriver();
     for (const path of ['/p', ...names.map((name) => `/p/${name}`)]) driver.write(create(path));

@@ -25,7 +25,7 @@ function encoded(request: Request): Buffer {
 const decoded = (opCode: number, bytes: Buffer) => decodeRequest(opCode, new JuteReader(bytes));
 
 const OPEN = '00000001 0000001f 00000005 776f726c64 00000006 616e796f6e65';
-/** create "/a" with data 01 02, the open list, ephemeral. */
+/** A request to create the ephemeral "/a" with data 01 02 and the open ACL. */
 const CREATE = `00000002 2f61 00000002 0102 ${OPEN} 00000001`;
 
 describe('requests', () => {
@@ -74,7 +74,7 @@ describe('requests', () => {
     assert.deepEqual(encoded(expected), frame);
   });
 
-  it('decodes a ttl of 64 bits', () => {
+  it('decodes a 64-bit TTL', () => {
     const frame = hex(`00000002 2f61 ffffffff ffffffff 00000005 000000ffffffffff`);
     assert.deepEqual(decoded(OpCode.createTtl, frame), {
       type: OpCode.createTtl,
@@ -147,7 +147,7 @@ describe('requests', () => {
     }
   });
 
-  it('refuses lists that claim more than the frame can hold', () => {
+  it('rejects a list whose count does not fit in the frame', () => {
     const claims = [
       [OpCode.create, '00000001 2f 00000000 7fffffff 00000000'],
       [OpCode.setAcl, '00000001 2f 7fffffff 00000000'],

@@ -166,14 +166,14 @@ describe('invalid transactions', () => {
     assert.throws(() => decodeTxn(nested), /transaction type 14 is not known/);
   });
 
-  it('refuses a part of a multi that is null, short or long', () => {
+  it('rejects a multi operation whose body is null, too short or too long', () => {
     for (const body of ['ffffffff', '00000003 000000', '00000005 ffffff9bff', '00000009 ff']) {
       const bytes = hex(`${HEADER_HEX} 0000000e 00000001 ffffffff ${body}`);
       assert.throws(() => decodeTxn(bytes), JuteError, body);
     }
   });
 
-  it('refuses counts that the bytes cannot hold', () => {
+  it('rejects a count that does not fit in the record', () => {
     for (const type of ['0000000e', 'fffffff5']) {
       const bytes = hex(`${HEADER_HEX} ${type} 7fffffff 0000000000000000`);
       assert.throws(() => decodeTxn(bytes), /vector of 2147483647 does not fit in 8 bytes/);

@@ -22,7 +22,6 @@ export function isCheckpoint(zxid: Zxid): boolean {
 }
 
 export class DigestLog {
-  /** Oldest first. */
   private readonly kept: DigestAt[] = [];
   /** A ring buffer of (zxid, high, low). Written on every transaction, so it avoids objects. */
   private readonly recent = new Float64Array(3 * RECENT_MAX).fill(-1);

@@ -18,7 +18,9 @@ export function treeDigest(tree: { all(): Iterable<ZnodeRecord> }): bigint {
   return BigInt.asUintN(64, total);
 }
 
-/** The unsigned digest of one znode; 0 below /zookeeper, which each server writes locally. */
+/**
+ * The unsigned digest of one znode. Znodes below /zookeeper are local to a server and count as 0.
+ */
 export function znodeDigest(node: ZnodeRecord): number {
   return isDigested(node) ? statDigest(contentDigest(node.path, node.data), node) >>> 0 : 0;
 }

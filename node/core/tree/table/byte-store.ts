@@ -64,11 +64,10 @@ export class ByteStore {
       this.dedicatedUsed += size;
       return this.place(index, owner, length, size);
     }
-    let chunk = this.chunks[this.current];
+    const chunk = this.chunks[this.current];
     if (chunk === undefined || chunk === null || chunk.end + size > CHUNK_BYTES) {
       this.current = this.addChunk(this.spare.pop() ?? newChunk(CHUNK_BYTES, true));
       this.sharedChunks += 1;
-      chunk = this.chunks[this.current];
     }
     this.sharedUsed += size;
     return this.place(this.current, owner, length, size);

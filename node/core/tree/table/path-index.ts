@@ -13,7 +13,7 @@ const SLOTS = 7;
 const CHAIN = SLOTS;
 const HASHES = 8;
 const BUCKET_WORDS = 16;
-/** Average number of rows per bucket. */
+/** The average number of rows per bucket. */
 const LOAD = 4;
 const PAGE_BITS = 8;
 const PAGE_MASK = (1 << PAGE_BITS) - 1;

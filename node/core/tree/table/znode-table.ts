@@ -47,7 +47,6 @@ export interface NameSink {
 export class ZnodeTable {
   readonly rows = new ZnodeRows();
   readonly acls = new AclTable();
-  /** Number of znodes. */
   size = 0;
   private readonly key: HashKey;
   private readonly index = new PathIndex(this.rows);

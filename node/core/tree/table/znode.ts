@@ -45,7 +45,6 @@ export class Znode implements ZnodeRecord, ChildNames {
     return this.knownPath;
   }
 
-  /** The last segment of the path. */
   get name(): string {
     return this.table.nameOf(this.row);
   }
@@ -141,7 +140,7 @@ export class Znode implements ZnodeRecord, ChildNames {
     return this.int(Field.numChildren);
   }
 
-  /** Znodes below this one, at any depth. */
+  /** The number of znodes below this one, at any depth. */
   get descendants(): number {
     return this.int(Field.descendants);
   }
@@ -166,7 +165,6 @@ export class Znode implements ZnodeRecord, ChildNames {
     this.table.writeChildNames(this.row, sink);
   }
 
-  /** Total length of the child names in code units. */
   get childNamesLength(): number {
     return this.table.childNamesLength(this.row);
   }

@@ -3,14 +3,10 @@
  * do not exist, so nothing else limits the number of watches or the length of their paths.
  */
 import { invariant } from '../../invariant.ts';
+import type { Limits } from '../../limits.ts';
 import { PATH_LENGTH_MAX } from '../path.ts';
 
-export interface WatchLimits {
-  /** Memory for the watches of one connection. Above this, it cannot set more. */
-  readonly connectionWatchBytesMax: number;
-  /** Memory for the watches of all connections. Above this, no connection can set more. */
-  readonly watchBytesMax: number;
-}
+export type WatchLimits = Pick<Limits, 'connectionWatchBytesMax' | 'watchBytesMax'>;
 
 /**
  * The cost of one watch in both indexes. Measured including the path: 120 bytes each for 486,000

@@ -81,7 +81,6 @@ export class WatchIndex<W> {
     }
   }
 
-  /** For reports: every watcher with its paths. */
   entriesByWatcher(): IterableIterator<readonly [W, Iterable<string>]> {
     return this.byWatcher.entries();
   }
@@ -97,7 +96,6 @@ export class WatchIndex<W> {
     return hit;
   }
 
-  /** True when `watcher` watches `path` in one of `modes` (bits). */
   has(path: string, watcher: W, modes: number): boolean {
     return (this.modesOf(path, watcher) & modes) !== 0;
   }
@@ -146,7 +144,7 @@ export class WatchIndex<W> {
     return watching instanceof Watchers ? watching.modes : [[watching, WatchMode.standard]];
   }
 
-  /** 0 for none. */
+  /** Returns 0 if `watcher` does not watch `path`. */
   private modesOf(path: string, watcher: W): number {
     const watching = this.byPath.get(path);
     if (watching instanceof Watchers) return watching.modes.get(watcher) ?? 0;

@@ -23,7 +23,7 @@ export const WatchEventType = {
 } as const;
 export type WatchEventType = (typeof WatchEventType)[keyof typeof WatchEventType];
 
-/** One connection. */
+/** A client connection that receives watch events. */
 export interface Watcher {
   /**
    * `zxid` is the transaction that fired the watch, or -1 for an event that setWatches synthesizes.
@@ -75,7 +75,6 @@ export class WatchTable implements TreeListener {
     this.child = new WatchIndex(this.budget);
   }
 
-  /** Memory charged for the watches. */
   get bytes(): number {
     return this.budget.bytes;
   }

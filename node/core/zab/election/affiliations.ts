@@ -73,11 +73,11 @@ export class Affiliations {
 
   /** The server may reconnect with different data. */
   disconnected(sid: number): void {
-    const lastVotes = this.lastVotes.get(sid);
-    if (lastVotes === undefined) return;
+    const lastVote = this.lastVotes.get(sid);
+    if (lastVote === undefined) return;
     // Other peers may still forward votes for it, so remember a server that lacks the id.
     if (this.isForeign(sid)) this.lastVotes.delete(sid);
-    else this.lastVotes.set(sid, { ...lastVotes, atMs: Number.NEGATIVE_INFINITY });
+    else this.lastVotes.set(sid, { ...lastVote, atMs: Number.NEGATIVE_INFINITY });
   }
 
   get foreign(): readonly ForeignServer[] {

@@ -25,7 +25,6 @@ export class Candidacy {
     this.declining = new DecliningPeers(ctx.config);
   }
 
-  /** Call when an election starts. */
   begin(): void {
     this.isDeclining = !this.mayLead;
     this.declining = new DecliningPeers(this.ctx.config);

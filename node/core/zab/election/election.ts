@@ -1,11 +1,8 @@
 /**
  * Fast leader election (ZooKeeper's FastLeaderElection, electionAlg 3) as a state machine. One
- * instance covers one period in state LOOKING. It takes notifications and the time, sends
- * notifications, and finally returns `Elected`. It chooses the peer with the most recent history
+ * instance covers one period in state LOOKING. It chooses the peer with the most recent history
  * that a quorum agrees on. Only liveness depends on that choice, not safety: discovery checks it
- * again.
- *
- * Must never count a vote from or for a peer that is not a participant in the configuration.
+ * again. A vote from or for a peer that is not a participant must never be counted.
  */
 import type { QuorumVerifier } from '../quorum-verifier.ts';
 import { AMNESIAC_ZXID, isGreaterVote, type Notification, PeerState, type Vote } from './vote.ts';
@@ -88,7 +85,6 @@ export class Election {
     return this.round;
   }
 
-  /** The sid that this peer votes for. */
   get candidate(): number {
     return this.proposal.leader;
   }

@@ -16,7 +16,6 @@ export interface Vote {
 
 /** A message on the election port. The connection identifies the sender. */
 export interface Notification extends Vote {
-  /** The sender's state. */
   readonly state: PeerState;
   /** The election round: the sender's logical clock. */
   readonly electionEpoch: number;
@@ -28,7 +27,7 @@ export interface Notification extends Vote {
   readonly ensemble?: EnsembleId;
   /** Set if the sender answers pings on the election port and sends heartbeats once elected. */
   readonly heartbeatMs?: number;
-  /** The sender's incarnation. */
+  /** The sender's incarnation id. `boot` is its key in the wire format. */
   readonly boot?: string;
 }
 

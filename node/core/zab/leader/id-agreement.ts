@@ -45,7 +45,6 @@ export class IdAgreement {
     if (isVoter && handler.ensemble !== undefined) this.promised.set(handler.sid, handler);
   }
 
-  /** The learner has stored this id. */
   acknowledged(handler: LearnerHandler, { id }: EnsembleId): void {
     if (this.promised.get(handler.sid) === handler && id === this.offer?.id)
       this.stored(handler.sid);

@@ -1,11 +1,10 @@
 /**
  * The leader role: discovery (choose an epoch that a quorum promises), synchronization (bring each
  * learner to this peer's history) and broadcast. Implements ZooKeeper's Zab 1.0 (Leader.java,
- * LearnerHandler.java), with one method per message. It takes learner messages, new transactions
- * and durable appends, and outputs messages to learners, appends and committed transactions.
+ * LearnerHandler.java), with one method per message.
  *
- * Must never propose before a quorum holds its initial history durably. Must count only voters,
- * each on its current connection.
+ * The leader must never propose before a quorum holds its initial history durably. It must count
+ * only voters, each on its current connection.
  */
 
 import { broken, invariant } from '../../invariant.ts';
@@ -247,7 +246,6 @@ export class Leader {
     this.abandoned ??= 'lost contact with a quorum of learners';
   }
 
-  /** Closes all links when the peer leaves this role. */
   close(reason: string): void {
     for (const handler of this.handlers.values()) {
       if (!handler.isReleased) this.ctx.close(handler.link, reason);

@@ -36,7 +36,6 @@ export class LeadershipTransfer {
   private hasPromised = false;
   /** Followers that promised on their current link. One that reconnects may have lost that. */
   private readonly promised = new Set<LearnerHandler>();
-  /** The leader has stopped proposing. */
   hasStoppedProposing = false;
   private dueMs: number;
 

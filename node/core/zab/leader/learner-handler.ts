@@ -53,7 +53,6 @@ export class LearnerHandler {
   isCumulative = false;
   /** The learner joined through a leadership transfer and is synchronized without an ACKEPOCH. */
   isFromTransfer = false;
-  /** The learner supports leadership transfer. */
   followsSuccessor = false;
   /** The voters in the learner's configuration, or null if it did not send them. */
   voters: VoterList | null = null;

@@ -43,7 +43,6 @@ export class LeaderDial {
     return this.ctx.nowMs + connectLimitTicks * tickTimeMs;
   }
 
-  /** The first dial, after `delayMs`. */
   begin(delayMs: number): void {
     if (delayMs === 0) this.dial();
     else this.retryAtMs = this.ctx.nowMs + delayMs;

@@ -28,7 +28,6 @@ export class LeaderMonitor {
   isCumulative = false;
   /** The leader is a successor that expects this peer, so its LEADERINFO must arrive soon. */
   isDue = false;
-  /** The leader timed out. */
   hasTimedOut = false;
 
   constructor(ctx: ZabContext, leader: number) {

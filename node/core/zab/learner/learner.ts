@@ -1,12 +1,10 @@
 /**
  * The learner role: a follower or observer of one leader, from dialing until the link closes (Zab
- * 1.0, as in ZooKeeper's Learner.java, Follower.java and Observer.java). It takes the leader's
- * messages and durable appends, and outputs appends, acknowledgments and committed transactions.
+ * 1.0, as in ZooKeeper's Learner.java, Follower.java and Observer.java).
  *
- * Must never acknowledge anything that is not durable: the history and then currentEpoch are
- * written in one append to one log, and only then is NEWLEADER acknowledged. Must never apply
- * anything that is not known to be committed, so no part of a synchronization reaches the tree
- * before UPTODATE.
+ * A learner must never acknowledge anything that is not durable: the history and then currentEpoch
+ * are written in one append to one log, and only then is NEWLEADER acknowledged. It must apply only
+ * committed transactions, so no part of a synchronization reaches the tree before UPTODATE.
  */
 
 import { invariant } from '../../invariant.ts';
@@ -58,7 +56,6 @@ export class Learner {
   private commitZxid: Zxid = 0;
   private isFromTransfer = false;
   private isUpToDate = false;
-  /** The voters in the leader's configuration. */
   private leadersList: VoterList;
   /** The leader's ensemble id, held until this peer knows that it can accept its history. */
   private offeredId: EnsembleId | null = null;

@@ -32,7 +32,6 @@ export class Succession {
     this.ctx = ctx;
   }
 
-  /** Whether this peer is the successor. */
   get isOwn(): boolean {
     return this.named?.sid === this.ctx.config.sid;
   }

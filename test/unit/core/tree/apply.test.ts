@@ -34,7 +34,7 @@ test('a fresh tree has four znodes, with the same stats as in ZooKeeper', () => 
   assert.deepEqual([tree.nodeCount, tree.approximateDataSize, tree.lastZxid], [5, 44, 0]);
 });
 
-test('a create fills the stat of the znode and touches the parent', () => {
+test('a create sets the stat of the znode and updates the parent', () => {
   const tree = new DataTree();
   const result = tree.apply(header(7), createTxn('/a', 1));
   const { timeMs } = header(7);
@@ -96,7 +96,7 @@ test('null data stays null', () => {
   assert.equal(statAt(tree, '/a').dataLength, 0);
 });
 
-test('setAcl touches the aversion and nothing else', () => {
+test('setAcl changes only aversion in the stat', () => {
   const tree = new DataTree();
   tree.apply(header(1), createTxn('/a', 1));
   const before = statAt(tree, '/a');

@@ -73,7 +73,11 @@ test("the digest matches ZooKeeper's after every kind of transaction", () => {
     timeMs += 1;
     tree.apply({ session, cxid: 0, zxid, timeMs }, txn);
     assert.equal(treeDigest(tree), expected, `after ${zxid.toString(16)}`);
-    assert.equal(BigInt(`0x${tree.digest.text}`), expected, `kept, ${zxid.toString(16)}`);
+    assert.equal(
+      BigInt(`0x${tree.digest.text}`),
+      expected,
+      `running digest after ${zxid.toString(16)}`,
+    );
   }
 });
 

@@ -96,7 +96,7 @@ test('a scan resumes where it stopped despite creates and deletes, then restarts
   bench.write(create('/t5', OpCode.createTtl, 1));
   assert.deepEqual(next(1), ['/t3']);
   assert.deepEqual(next(), ['/t4', '/t5']);
-  assert.deepEqual(next(), [], 'the end');
+  assert.deepEqual(next(), [], 'the scan reached the end');
   assert.deepEqual(next(), ['/t1', '/t3']);
 });
 

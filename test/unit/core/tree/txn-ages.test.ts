@@ -35,7 +35,7 @@ test('ages match an exact record within the error bound', () => {
       zxid = first + prng.below(3);
       for (let each = first; each <= zxid; each += 1) times.set(each, nowMs);
       ages.applied(zxid, nowMs);
-      // A restart.
+      // Simulate a restart.
       if (prng.oneIn(3000)) ages = new TxnAges(ages.points);
     }
     assert.ok(ages.points.length <= POINTS_MAX, `seed ${seed}: ${ages.points.length} points`);

@@ -3,17 +3,17 @@ import { test } from 'node:test';
 import { Prng } from '../../../../node/core/prng.ts';
 import type { DataTree } from '../../../../node/core/tree/data-tree.ts';
 import { parentOf } from '../../../../node/core/tree/path.ts';
-import { recordOf } from '../../../../node/core/tree/table/znode.ts';
-import type { TreeWalk, WalkedNode } from '../../../../node/core/tree/tree-walk.ts';
+import { recordOf, type ZnodeRecord } from '../../../../node/core/tree/table/znode.ts';
+import type { TreeWalk } from '../../../../node/core/tree/tree-walk.ts';
 import { randomRequest } from '../../../helpers/tree/random-requests.ts';
 import { CLOSE, create, remove, setData, TreeDriver } from '../../../helpers/tree/tree-driver.ts';
 
-function byPath(nodes: readonly WalkedNode[]): readonly WalkedNode[] {
+function byPath(nodes: readonly ZnodeRecord[]): readonly ZnodeRecord[] {
   return [...nodes].sort((a, b) => (a.path < b.path ? -1 : 1));
 }
 
-function rest(walk: TreeWalk, limit = 3): WalkedNode[] {
-  const out: WalkedNode[] = [];
+function rest(walk: TreeWalk, limit = 3): ZnodeRecord[] {
+  const out: ZnodeRecord[] = [];
   for (;;) {
     const some = walk.next(limit);
     assert.ok(some.length <= limit);
@@ -22,7 +22,7 @@ function rest(walk: TreeWalk, limit = 3): WalkedNode[] {
   }
 }
 
-function copyOf(tree: DataTree): WalkedNode[] {
+function copyOf(tree: DataTree): ZnodeRecord[] {
   return Array.from(tree.all(), recordOf);
 }
 
@@ -99,8 +99,8 @@ test('a closed walk yields nothing and is detached from the tree', () => {
 
 interface Running {
   readonly walk: TreeWalk;
-  readonly expected: readonly WalkedNode[];
-  readonly got: WalkedNode[];
+  readonly expected: readonly ZnodeRecord[];
+  readonly got: ZnodeRecord[];
 }
 
 function verify({ walk, expected, got }: Running, seed: number): void {

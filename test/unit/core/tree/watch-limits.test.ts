@@ -27,7 +27,11 @@ test('watches are limited per connection and in total', () => {
   assert.equal(watches.addChild('/a', first), false);
   assert.equal(watches.hasWatch('/d', WatcherType.any, first), false);
   assert.equal(watches.addData('/a', first), true, 'the watch already exists');
-  assert.equal(watches.addPersistent('/a', first, true), true, 'in one more mode');
+  assert.equal(
+    watches.addPersistent('/a', first, true),
+    true,
+    'another mode of the same watch is free',
+  );
   assert.equal(watches.addChild('/d', second), true);
   assert.equal(watches.addData('/d', second), true);
   assert.equal(watches.addData('/e', second), false, 'the total limit is reached');

@@ -13,7 +13,7 @@ test('a lone peer on a degraded board leads again', () => {
   assert.equal(driver.peer.state, PeerState.leading);
 });
 
-test('one of three on a degraded board does not vote for itself', () => {
+test('a peer on a degraded board does not vote for itself in an ensemble of three', () => {
   const driver = new PeerDriver();
   driver.step({ type: 'boardDegraded', isDegraded: true });
   const candidates = driver.peer

@@ -15,7 +15,7 @@ import type { Zxid } from '../../../../node/core/zxid.ts';
 import { type DriverOptions, stateOf } from '../../../helpers/zab/zab-driver.ts';
 import { entriesText, entry, parseZxid, zxidText } from '../../../helpers/zab/zab-text.ts';
 
-function history(options: DriverOptions, limits?: WindowLimits): History {
+function createHistory(options: DriverOptions, limits?: WindowLimits): History {
   return new History(stateOf(options), limits);
 }
 
@@ -30,7 +30,7 @@ function broken(name: string): (error: unknown) => boolean {
 describe('history', () => {
   it('evicts transactions by size as well as by count', () => {
     const limits = { entriesMax: 100, bytesMax: 1000 };
-    const large = history({}, limits);
+    const large = createHistory({}, limits);
     for (let counter = 1; counter <= 200; counter += 1) {
       const zxid = z(`1.${counter}`);
       large.append({ zxid, txn: new Uint8Array(400) });
@@ -59,18 +59,18 @@ describe('history', () => {
     for (const [last, next, expected] of cases) {
       assert.equal(isNext(z(last), z(next)), expected, `${next} after ${last}`);
     }
-    const one = history({ log: '1.1-2' });
+    const one = createHistory({ log: '1.1-2' });
     assert.throws(() => one.append(entry('1.4')), broken('history is contiguous'));
   });
 
   it('ends at its last transaction, or at its base snapshot', () => {
-    assert.equal(zxidText(history({}).last), '0.0');
-    assert.equal(zxidText(history({ base: '3.7' }).last), '3.7');
-    assert.equal(zxidText(history({ base: '3.7', log: '3.8 4.1-2' }).last), '4.2');
+    assert.equal(zxidText(createHistory({}).last), '0.0');
+    assert.equal(zxidText(createHistory({ base: '3.7' }).last), '3.7');
+    assert.equal(zxidText(createHistory({ base: '3.7', log: '3.8 4.1-2' }).last), '4.2');
   });
 
   it('finds contained zxids and floors', () => {
-    const one = history({ base: '1.2', log: '1.3-4 3.1' });
+    const one = createHistory({ base: '1.2', log: '1.3-4 3.1' });
     const held = ['1.2', '1.3', '1.4', '3.1'];
     for (const text of ['0.0', '1.1', '1.2', '1.3', '1.4', '1.5', '2.0', '3.0', '3.1', '3.2']) {
       assert.equal(one.contains(z(text)), held.includes(text), text);
@@ -84,7 +84,7 @@ describe('history', () => {
   });
 
   it('returns the entries after a zxid in its window, and rejects an earlier zxid', () => {
-    const one = history({ base: '1.2', log: '1.3-4 3.1' });
+    const one = createHistory({ base: '1.2', log: '1.3-4 3.1' });
     assert.equal(entriesText(one.entriesAfter(z('1.2'))), '1.3-4 3.1');
     assert.equal(entriesText(one.entriesAfter(z('2.0'))), '3.1');
     assert.equal(entriesText(one.entriesAfter(z('3.1'))), '');
@@ -93,7 +93,7 @@ describe('history', () => {
   });
 
   it('commits in order and returns each newly committed entry once', () => {
-    const one = history({ log: '1.1-4', committed: '1.1' });
+    const one = createHistory({ log: '1.1-4', committed: '1.1' });
     assert.equal(one.outstanding, 3);
     assert.equal(one.nextUncommitted?.zxid, z('1.2'));
     assert.equal(entriesText(one.commitTo(z('1.3'))), '1.2-3');
@@ -101,20 +101,20 @@ describe('history', () => {
     assert.deepEqual(one.commitTo(z('1.1')), []);
     assert.deepEqual([one.committed, one.confirmed, one.outstanding], [z('1.3'), z('1.3'), 1]);
     assert.equal(entriesText(one.commitTo(z('9.9'))), '1.4');
-    assert.equal(zxidText(one.committed), '1.4', 'never beyond the last entry');
+    assert.equal(zxidText(one.committed), '1.4', 'the commit stops at the last entry');
     assert.equal(one.nextUncommitted, undefined);
   });
 
   it('truncates only uncommitted transactions', () => {
     for (const to of ['1.2', '1.3', '1.4', '2.1', '2.2', '5.0']) {
-      const one = history({ log: '1.1-4 2.1-2', committed: '1.2' });
+      const one = createHistory({ log: '1.1-4 2.1-2', committed: '1.2' });
       one.truncateTo(z(to));
       const kept = ['1.1', '1.2', '1.3', '1.4', '2.1', '2.2'].filter((it) => z(it) <= z(to));
       assert.equal(entriesText(one.entriesAfter(0)), entriesText(kept.map((it) => entry(it))), to);
       one.append(entry('7.1'));
       assert.equal(zxidText(one.last), '7.1');
     }
-    const one = history({ log: '1.1-4', committed: '1.2' });
+    const one = createHistory({ log: '1.1-4', committed: '1.2' });
     assert.throws(
       () => one.truncateTo(z('1.1')),
       broken('only uncommitted transactions are truncated'),
@@ -122,7 +122,7 @@ describe('history', () => {
   });
 
   it('drops epochs that started in the truncated part', () => {
-    const one = history({ log: '1.1-3 2.1', currentEpoch: 2 });
+    const one = createHistory({ log: '1.1-3 2.1', currentEpoch: 2 });
     one.joinEpoch(3, z('2.1'));
     one.joinEpoch(4, z('2.1'));
     assert.equal(one.baseOfEpoch(4), z('2.1'));
@@ -133,7 +133,7 @@ describe('history', () => {
   });
 
   it('is replaced as a whole by a snapshot, which is committed but not confirmed', () => {
-    const one = history({ log: '1.1-3', committed: '1.2', currentEpoch: 1 });
+    const one = createHistory({ log: '1.1-3', committed: '1.2', currentEpoch: 1 });
     one.joinEpoch(2, z('1.3'));
     one.reset(z('2.5'));
     assert.deepEqual([one.last, one.windowBase, one.committed, one.confirmed].map(zxidText), [
@@ -150,7 +150,7 @@ describe('history', () => {
   });
 
   it('limits its window by count, but never drops uncommitted entries', () => {
-    const one = history({ log: '1.1-9' }, { entriesMax: 3, bytesMax: 1000 });
+    const one = createHistory({ log: '1.1-9' }, { entriesMax: 3, bytesMax: 1000 });
     assert.equal(zxidText(one.windowBase), '0.0');
     one.commitTo(z('1.4'));
     assert.equal(zxidText(one.windowBase), '1.4');
@@ -160,7 +160,7 @@ describe('history', () => {
   });
 
   it('keeps its window through thousands of transactions', () => {
-    const one = history({}, { entriesMax: 100, bytesMax: 1e6 });
+    const one = createHistory({}, { entriesMax: 100, bytesMax: 1e6 });
     for (let counter = 1; counter <= 5000; counter += 1) {
       one.append(entry(`1.${counter}`));
       if (counter > 3) one.commitTo(z(`1.${counter - 3}`));
@@ -171,7 +171,7 @@ describe('history', () => {
   });
 
   it('limits its window by bytes', () => {
-    const one = history({ log: '1.1-9', committed: '1.9' }, { entriesMax: 100, bytesMax: 7 });
+    const one = createHistory({ log: '1.1-9', committed: '1.9' }, { entriesMax: 100, bytesMax: 7 });
     assert.equal(entriesText(one.entriesAfter(one.windowBase)), '1.8-9');
   });
 });
@@ -190,7 +190,7 @@ it('history matches a plain list of transactions for any window size', () => {
   const prng = new Prng(7);
   for (let round = 0; round < 200; round += 1) {
     const limits = { entriesMax: 1 + prng.below(6), bytesMax: 1000 };
-    const one = history({}, limits);
+    const one = createHistory({}, limits);
     const model = new Model();
     for (let i = 0; i < 60; i += 1) {
       const kind = prng.below(10);

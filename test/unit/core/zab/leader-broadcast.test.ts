@@ -95,7 +95,7 @@ describe('a proposal is committed', () => {
     driver.propose('2.1');
     driver.durable();
     assert.deepEqual(driver.ack(20, '2.1'), []);
-    assert.deepEqual(driver.ack(20, '2.1'), [], 'the same voter twice');
+    assert.deepEqual(driver.ack(20, '2.1'), [], 'a voter counts only once');
     assert.equal(driver.ack(30, '2.1').at(-1), 'apply 2.1');
   });
 

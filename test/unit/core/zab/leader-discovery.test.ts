@@ -89,7 +89,7 @@ describe('a learner is rejected', () => {
     assert.deepEqual(driver.message(20, message), close(20, reason));
   });
 
-  it('but not if it only has a higher version of the same voters', () => {
+  it('for a newer configuration only if it lists different voters', () => {
     const driver = elected();
     driver.step({ type: 'linkAccepted', link: 20 });
     const message = { ...learnerInfo(2, 1), configVersion: 5, voters: '1:2:3' };
@@ -118,7 +118,7 @@ describe('LEADERINFO', () => {
   it("is sent only once the leader's own promise is durable", () => {
     const driver = elected();
     driver.learner(20, 2, 1);
-    assert.deepEqual(driver.learner(30, 3, 1), [], 'not to a later learner either');
+    assert.deepEqual(driver.learner(30, 3, 1), [], 'a later learner also waits');
     assert.deepEqual(driver.durable(), [
       'send 20: LEADERINFO epoch 2',
       'send 30: LEADERINFO epoch 2',
@@ -258,7 +258,7 @@ describe('discovery is abandoned', () => {
     assert.deepEqual(driver.after(0), [`close 20: ${reason}`, ...startsElection(2)]);
   });
 
-  it('and the failed epoch is never reused', () => {
+  it('without its epoch ever being reused', () => {
     const driver = elected();
     driver.learner(20, 2, 1);
     driver.durable();

@@ -74,7 +74,7 @@ describe('a leader that has announced heartbeats', () => {
 
   it('gets a new timeout after this process has stalled', () => {
     const driver = serving(20);
-    assert.deepEqual(driver.after(500), [], 'a stall of half a second');
+    assert.deepEqual(driver.after(500), [], 'a stall is not a leader timeout');
     silent(driver, 100);
     assert.deepEqual(driver.after(1), timedOut(601));
   });

@@ -76,7 +76,7 @@ describe('a follower', () => {
       [],
       'a halted peer has no outputs',
     );
-    assert.deepEqual(early.durable(), [], 'not even an ACK');
+    assert.deepEqual(early.durable(), [], 'a halted peer sends no ACK');
     assert.deepEqual(serving().receive(leaderMessage('COMMIT 2.1')), [halt]);
     const twice = serving();
     twice.receive(leaderMessage('PROPOSAL 2.1'), leaderMessage('COMMIT 2.1'));

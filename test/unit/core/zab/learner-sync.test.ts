@@ -214,7 +214,7 @@ describe('a difference that does not apply', () => {
     ]);
   });
 
-  it('does not keep a new promise from carrying the real history', () => {
+  it('does not change the history that a new promise reports', () => {
     const driver = promised(unconfirmed);
     driver.receive(leaderMessage('TRUNC 1.4'));
     driver.step({ type: 'resign', reason: 'test' });

@@ -154,7 +154,7 @@ describe('voter lists', () => {
       runScenario(new Ensemble(seed, [1, 2, 3]));
   });
 
-  test('that also holds with a server that does not remember lists', () => {
+  test('a server that does not remember lists does not cause a second ensemble either', () => {
     for (let seed = FIRST; seed < FIRST + SEEDS; seed += 1) {
       runScenario(new Ensemble(seed, [1, 2, 3], 1 + (seed % BOARDS)));
     }

@@ -47,7 +47,7 @@ function oracle(groups: number[][], weights: Record<number, number>, set: Set<nu
   return won.length / counting.length > 0.5;
 }
 
-describe('majority', () => {
+describe('a majority quorum', () => {
   it('is more than half of the participants, for every subset of up to 7', () => {
     for (let n = 1; n <= 7; n++) {
       const sids = Array.from({ length: n }, (_, index) => index * 3 + 1);
@@ -80,7 +80,7 @@ describe('majority', () => {
   });
 });
 
-describe('hierarchical', () => {
+describe('a hierarchical quorum', () => {
   const layouts: Array<[number[][], Record<number, number>]> = [
     [[[1, 2, 3]], {}],
     [

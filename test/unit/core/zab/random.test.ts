@@ -38,7 +38,7 @@ function runSeed(seed: number, participants: number, observers: number): ZabClus
   cluster.runUntil(() => cluster.isSettled(), 60_000, 'all peers serve the same history');
   const before = cluster.agreed.length;
   assert.ok(cluster.propose('last'));
-  cluster.runUntil(() => cluster.agreed.length > before && cluster.isSettled(), 10_000, 'a write');
+  cluster.runUntil(() => cluster.agreed.length > before && cluster.isSettled(), 10_000, 'a commit');
   const agreed = cluster.agreed.map(entryOf);
   for (const { sid, tree } of cluster.nodes.values()) {
     assert.deepEqual(tree.map(entryOf), agreed, `seed ${seed}: the tree of peer ${sid}`);

@@ -101,7 +101,7 @@ describe('a LOOKING peer', () => {
   });
 });
 
-it('a follower with a stalled journal stays, because it acknowledges nothing unwritten', () => {
+it('a follower with a stalled journal keeps following, because it acknowledges only durable writes', () => {
   const driver = new LearnerDriver({ log: '1.1-2', config: STALL });
   driver.serving(2);
   driver.receive(leaderMessage('PROPOSAL 2.1'));

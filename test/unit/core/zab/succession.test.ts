@@ -141,7 +141,7 @@ describe('during a leadership transfer, a follower', () => {
     driver.step({ type: 'linkDown', link: 5, reason: 'reset' });
     const theirs = { state: PeerState.leading, leader: 3, zxid: driver.peer.history.last };
     driver.receiveVote(3, { ...theirs, peerEpoch: 2 });
-    assert.equal(driver.peer.state, PeerState.looking, 'not yet: it leads another epoch');
+    assert.equal(driver.peer.state, PeerState.looking, 'the successor leads another epoch');
     assert.deepEqual(driver.receiveVote(3, { ...theirs, peerEpoch: 3 }), ['dial 3, attempt 3']);
     assert.equal(driver.peer.leaderSid, 3);
   });
