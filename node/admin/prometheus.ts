@@ -1,7 +1,6 @@
 /**
- * The Prometheus endpoint, on a separate port. Names and formats match ZooKeeper's
- * PrometheusMetricsProvider, so existing dashboards work. All values are read at scrape time, so
- * there is no cost between scrapes.
+ * The Prometheus endpoint. Names and formats match ZooKeeper's PrometheusMetricsProvider, so
+ * existing dashboards work. Values are read at scrape time and cost nothing between scrapes.
  */
 import http from 'node:http';
 import {
@@ -17,7 +16,7 @@ import type { Log } from '../core/log-sink.ts';
 import { Listener, type ListenPolicy } from '../net/listener.ts';
 import { gaugesOf } from './view/gauges.ts';
 import { addHeapMetrics } from './view/heap-metrics.ts';
-import type { MetricsView, ServerView, SummaryView } from './view/view-types.ts';
+import type { ServerView, SummaryView } from './view/view-types.ts';
 
 export interface PrometheusOptions extends ListenPolicy {
   readonly host: string;
@@ -29,10 +28,7 @@ export interface PrometheusOptions extends ListenPolicy {
 
 /** There are few scrapers, and a public port must not exhaust the file descriptors. */
 const CONNECTIONS_MAX = 16;
-/**
- * Sampling interval for event-loop delay. Every sample wakes the CPU, so the default of 10 ms would
- * use too much power on a battery-powered board.
- */
+/** Sampling interval for event-loop delay. The default of 10 ms wakes the CPU too often. */
 const DELAY_SAMPLE_MS = 100;
 
 /** Quantiles as ZooKeeper's provider exports them. */
@@ -68,7 +64,6 @@ export class PrometheusPort {
     return this.listener.port;
   }
 
-  /** See `Listener.start`. */
   start(): Promise<void> {
     return this.listener.start();
   }
@@ -93,7 +88,7 @@ export class PrometheusPort {
       },
       (error: unknown) => {
         if (error instanceof InvariantError) throw error;
-        this.logError(error);
+        this.options.log.error('cannot collect the metrics', { error: String(error) });
         end(response, 500, 'the metrics could not be collected; see the log\n');
       },
     );
@@ -102,10 +97,6 @@ export class PrometheusPort {
   /** Async, so that an error while reading the view also becomes a rejection. */
   private async collect(): Promise<string> {
     return await Registry.merge([registryOf(this.options.view()), this.processRegistry]).metrics();
-  }
-
-  private logError(error: unknown): void {
-    this.options.log.error('cannot collect the metrics', { error: String(error) });
   }
 }
 
@@ -123,11 +114,7 @@ function registryOf(view: ServerView): Registry {
   for (const [name, value] of view.metrics.counters) {
     new Counter({ name, help: name, registers }).inc(value);
   }
-  addSummaries(registry, view.metrics);
-  return registry;
-}
-
-function addSummaries(registry: Registry, metrics: MetricsView): void {
+  const { metrics } = view;
   for (const [name, summary] of metrics.summaries) {
     addSummary(registry, name, [[undefined, summary]], BASIC);
   }
@@ -136,9 +123,9 @@ function addSummaries(registry: Registry, metrics: MetricsView): void {
   }
   for (const [name, byKey] of metrics.sets) addSummary(registry, name, byKey, BASIC);
   for (const [name, byKey] of metrics.detailedSets) addSummary(registry, name, byKey, DETAILED);
+  return registry;
 }
 
-/** Adds a summary that exports the already aggregated values from the view. */
 function addSummary(
   registry: Registry,
   name: string,

@@ -1,7 +1,4 @@
-/**
- * One HTTP request and its response. Adds the security headers to every response and counts
- * buffered bytes against the port's memory limit.
- */
+/** One HTTP request and its response, with security headers and memory accounting. */
 import { isUtf8 } from 'node:buffer';
 import type { IncomingMessage, OutgoingHttpHeaders, ServerResponse } from 'node:http';
 import { EventStream } from './event-stream.ts';
@@ -131,7 +128,6 @@ export class Exchange {
     this.response.end(body);
   }
 
-  /** Sends a response without a body, such as 204. */
   empty(status: number, headers: OutgoingHttpHeaders = {}): void {
     this.writeHead(status, headers);
     this.response.end();

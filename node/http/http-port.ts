@@ -1,9 +1,8 @@
 /**
- * Entry point of the `http` module, which all HTTP ports share. It enforces limits, checks the
- * caller and passes requests to a `Site`. A bad request must never affect more than its own
- * connection, and cross-site request forgery must be impossible.
- * This file only accepts connections. The HTTP server is loaded on the first one, so an unused port
- * costs no memory.
+ * Entry point of the `http` module, which enforces limits, checks the caller and passes requests to
+ * a `Site`. A bad request must affect only its own connection, and cross-site request forgery must
+ * be impossible. The HTTP server is loaded on the first connection, so an unused port costs no
+ * memory.
  */
 import net from 'node:net';
 import type { Log } from '../core/log-sink.ts';

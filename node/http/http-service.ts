@@ -1,7 +1,4 @@
-/**
- * The HTTP server of one port. Rejects forged requests, passes the rest to the site, and turns the
- * site's errors into a status and a message.
- */
+/** The HTTP server of one port. It rejects forged requests and maps site errors to responses. */
 import http from 'node:http';
 import type net from 'node:net';
 import { ZooKeeperError } from '../client/client-error.ts';
@@ -37,7 +34,6 @@ export interface HttpServiceOptions {
 }
 
 interface Connection {
-  /** Whether keep-alive is allowed. */
   readonly keepAlive: boolean;
   readonly open: Set<Exchange>;
 }

@@ -36,7 +36,7 @@ interface FailedLogins {
 
 /** The address used for a proxied caller. Only an ACL for all addresses matches it. */
 const UNKNOWN_ADDRESS = '0.0.0.0';
-/** The same for every failed login, so that it cannot confirm the super user's password. */
+/** Every failed login gets this message, so that it cannot confirm the super user's password. */
 const REFUSED =
   'Wrong user or password. The user must appear in an ACL, and the super user can log in only ' +
   'from localhost.';

@@ -11,7 +11,7 @@ export class OriginGuard {
   private readonly known: ReadonlySet<string>;
   private readonly listed: ReadonlySet<string>;
 
-  /** `boards`: the host names of this board and the other servers. `listed`: picket.http.names. */
+  /** `boards` holds the host names of all servers, and `listed` holds picket.http.names. */
   constructor(boards: readonly string[], listed: readonly string[]) {
     const names = boards.filter((name) => isIP(name) === 0).map(nameOf);
     this.listed = new Set(listed.map(nameOf));

@@ -26,6 +26,7 @@ export interface Instance {
 /** The new state of one znode. */
 export interface RegistryChange {
   readonly path: string;
+  /** JSON key that marks a deleted znode. */
   readonly gone?: true;
   readonly hidden?: true;
   readonly data?: unknown;

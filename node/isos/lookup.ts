@@ -1,6 +1,5 @@
 /**
- * Reads the registry through one caller's in-process client. It reads in batches, so that a large
- * response does not block other clients.
+ * Reads the registry through a caller's in-process client, in batches so as not to block others.
  */
 import { hasCode, ZooKeeperError } from '../client/client-error.ts';
 import { shuffled } from '../client/client-options.ts';
@@ -104,9 +103,9 @@ export class RegistryLookup {
     paths: readonly string[],
     withChildren: boolean,
   ): AsyncGenerator<EntryRead> {
-    const { batchEntries: portionEntries } = REGISTRY_LIMITS;
-    for (let at = 0; at < paths.length; at += portionEntries) {
-      const batch = paths.slice(at, at + portionEntries);
+    const { batchEntries } = REGISTRY_LIMITS;
+    for (let at = 0; at < paths.length; at += batchEntries) {
+      const batch = paths.slice(at, at + batchEntries);
       yield* await this.batches.run(() => {
         return Promise.all(batch.map((path) => this.read(path, withChildren)));
       });

@@ -1,9 +1,7 @@
 /**
  * Entry point of the `isos` module, the service registry (ISoS I0). Over HTTP, systems declare
- * themselves, services register and renew leases, and clients look them up. Entries are znodes
- * under /ISoS.
- * Must never access a znode outside /ISoS, write for a renewal, or keep alive a session that a
- * ZooKeeper client opened.
+ * themselves, services register and renew leases, and clients look them up. It must never access a
+ * znode outside /ISoS, write for a renewal, or keep alive a session that a ZooKeeper client opened.
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import { hasCode } from '../client/client-error.ts';

@@ -26,7 +26,7 @@ const DEFAULT_PORTS = new Map([
   ['ftp:', 21],
 ]);
 
-/** Throws 400. */
+/** Validates a request body, and throws 400 if it is not a valid registration. */
 export function registrationOf({ endpoint, ...data }: JsonObject): Registration {
   if (endpoint === undefined) throw new HttpError(400, `The endpoint is missing; send ${EXAMPLE}.`);
   if (typeof endpoint !== 'string' || !isEndpoint(endpoint)) {

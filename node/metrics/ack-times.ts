@@ -23,7 +23,7 @@ export class AckTimes {
   }
 }
 
-/** `zxid % REACH` on the low 32 bits, which is several times faster. REACH divides 2^32. */
+/** Computes `zxid % RING_SIZE` on the low 32 bits, which is faster. RING_SIZE divides 2^32. */
 function slotOf(zxid: Zxid): number {
   return (zxid >>> 0) % RING_SIZE;
 }

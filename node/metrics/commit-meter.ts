@@ -1,13 +1,7 @@
-/**
- * Times each transaction in a batch of commits, under the metric names of ZooKeeper's
- * CommitProcessor and FinalRequestProcessor.
- */
+/** Times each transaction in a batch of commits, under ZooKeeper's metric names. */
 import type { MetricsRegistry } from './metrics.ts';
 
-/**
- * In a batch of at least `LARGE_BATCH` commits, the clock is read once per `COMMITS_PER_SAMPLE`
- * commits.
- */
+/** In a batch of at least this size, the clock is read only once per COMMITS_PER_SAMPLE commits. */
 const LARGE_BATCH = 32;
 const COMMITS_PER_SAMPLE = 8;
 

@@ -1,8 +1,7 @@
 /**
- * Entry point of the `metrics` module. Other modules update these counters and summaries; `mntr`
- * and the Prometheus endpoint read them on demand. The keys are ZooKeeper's metric names
- * (ServerMetrics.java), so existing dashboards work.
- * Must never cost a request more than a few additions, or affect the server's behavior.
+ * Entry point of the `metrics` module. Other modules update these counters and summaries, and
+ * `mntr` and Prometheus read them. The keys are ZooKeeper's metric names (ServerMetrics.java).
+ * Recording a metric must cost only a few additions and must not affect the server's behavior.
  */
 import { Summary, SummarySet } from './summary.ts';
 

@@ -1,7 +1,6 @@
 /**
- * Metrics for the Zab core: elections, synchronizations, and the count and latency of messages that
- * a learner receives. Sees each input before the core does and each output before it is executed,
- * and modifies neither.
+ * Metrics for the Zab core: elections, synchronizations and message latencies. It observes each
+ * input and output before it is processed, and modifies neither.
  */
 import { type Clock, WallTime } from '../core/clock.ts';
 import { PendingQueue } from '../core/pending-queue.ts';
@@ -22,7 +21,8 @@ export class PeerMetrics {
   private readonly metrics: MetricsRegistry;
   private readonly wallTime: WallTime;
   private readonly commits: CommitMeter;
-  private readonly syncs: SyncCount;
+  /** By link: whether the running synchronization is a SNAP. It ends with the ACK of NEWLEADER. */
+  private readonly syncs = new Map<number, boolean>();
   private readonly acks = new AckTimes();
   /** On the leader: the sid of the learner on each link. */
   private readonly sids = new Map<number, string>();
@@ -39,7 +39,6 @@ export class PeerMetrics {
     this.metrics = metrics;
     this.wallTime = new WallTime(clock);
     this.commits = new CommitMeter(metrics, () => clock.monotonicMs());
-    this.syncs = new SyncCount(metrics);
   }
 
   input(input: Input, nowMs: number): void {
@@ -60,11 +59,11 @@ export class PeerMetrics {
   output(output: Output, nowMs: number): void {
     switch (output.type) {
       case 'sendSnapshot':
-        return this.syncs.started(output.link, true);
+        return this.syncStarted(output.link, true);
       case 'send':
         // A TRUNC also starts an incremental synchronization.
         if (output.message.type === 'diff' || output.message.type === 'trunc') {
-          this.syncs.started(output.link, false);
+          this.syncStarted(output.link, false);
         }
         return;
       case 'append':
@@ -117,7 +116,7 @@ export class PeerMetrics {
         this.sids.set(link, String(message.sid));
         break;
       case 'ack':
-        this.syncs.finished(link);
+        if (this.syncs.size > 0) this.syncs.delete(link);
         this.acknowledged(message.zxid, this.sids.get(link), nowMs);
         break;
       case 'proposal':
@@ -159,9 +158,17 @@ export class PeerMetrics {
     this.metrics.peers.ack_latency.record(sid, Math.max(0, nowMs - timeMs));
   }
 
+  private syncStarted(link: number, isSnapshot: boolean): void {
+    const { counters, summaries } = this.metrics;
+    this.syncs.set(link, isSnapshot);
+    const inFlight = [...this.syncs.values()].filter((it) => it === isSnapshot).length;
+    counters[isSnapshot ? 'snap_count' : 'diff_count'] += 1;
+    summaries[isSnapshot ? 'inflight_snap_count' : 'inflight_diff_count'].record(inFlight);
+  }
+
   private linkClosed(link: number): void {
     this.sids.delete(link);
-    this.syncs.finished(link);
+    this.syncs.delete(link);
   }
 
   private enter(role: Role, nowMs: number): void {
@@ -186,36 +193,4 @@ export class PeerMetrics {
 function recordSince(txn: Uint8Array, wallMs: number, summary: Summary): void {
   const timeMs = txnTimeMs(txn);
   if (timeMs !== null) summary.record(Math.max(0, wallMs - timeMs));
-}
-
-/**
- * Counts learner synchronizations in progress as ZooKeeper does: from the first packet until the
- * learner acknowledges NEWLEADER.
- */
-class SyncCount {
-  private readonly metrics: MetricsRegistry;
-  private readonly isSnapshot = new Map<number, boolean>();
-
-  constructor(metrics: MetricsRegistry) {
-    this.metrics = metrics;
-  }
-
-  started(link: number, isSnapshot: boolean): void {
-    const { counters, summaries } = this.metrics;
-    this.isSnapshot.set(link, isSnapshot);
-    let same = 0;
-    for (const kind of this.isSnapshot.values()) if (kind === isSnapshot) same += 1;
-    if (isSnapshot) {
-      counters.snap_count += 1;
-      summaries.inflight_snap_count.record(same);
-    } else {
-      counters.diff_count += 1;
-      summaries.inflight_diff_count.record(same);
-    }
-  }
-
-  /** The learner on this link has finished synchronizing or has disconnected. */
-  finished(link: number): void {
-    if (this.isSnapshot.size > 0) this.isSnapshot.delete(link);
-  }
 }

@@ -1,7 +1,4 @@
-/**
- * Summary statistics: count, sum, minimum, maximum, and quantiles of recent values. Recording a
- * value updates a few numbers and does not allocate.
- */
+/** Summary statistics with quantiles of recent values. Recording a value does not allocate. */
 import { LIMITS } from '../core/limits.ts';
 
 /** 16 buckets per octave, so a bucket is at most 6% wide. */

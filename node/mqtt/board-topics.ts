@@ -15,7 +15,6 @@ const OFFLINE_GRACE_MS = 3000;
 /** Smaller temperature changes are sensor noise. */
 const NOTABLE_CELSIUS = 2;
 
-/** A status message for one board. */
 interface BoardStatusMessage {
   readonly payload: string;
   /** Changes only when there is something worth republishing. */
@@ -71,7 +70,6 @@ export class BoardTopics {
     this.publishAll();
   }
 
-  /** Handles a message on `ownTopic`. */
   onMessage(payload: Uint8Array): void {
     const own = this.statuses.get(this.sid);
     if (own === undefined || isSelfReported(payload)) return;

@@ -1,13 +1,13 @@
 /**
- * Entry point of the `mqtt` module. The bridge receives committed changes through `observe`, and
- * the leader publishes them at least once, in zxid order. It uses the commit stream instead of
- * watches, so it misses no change. Every server keeps recent changes in a ring buffer, so a new
- * leader can resume from the cursor at the broker. If a broker outage outlasts the ring, the whole
- * tree is republished.
- * Must never block or crash the server because of the broker: all calls return immediately, do not
- * throw on broker errors, and keep a bounded number of changes. Must never publish under a topic
- * that another ensemble owns, or publish ACL-protected data unless configured to.
- * Call `observe` for all changes of a transaction in the same event-loop iteration.
+ * Entry point of the `mqtt` module. The bridge receives every committed change through `observe`,
+ * and the leader publishes them at least once, in zxid order. Every server keeps recent changes in
+ * a ring buffer, so a new leader can resume from the cursor at the broker. If a broker outage
+ * outlasts the ring, the whole tree is republished.
+ *
+ * A broker failure must never block or crash the server: calls return immediately and buffer a
+ * bounded number of changes. The bridge must not publish under another ensemble's topic, nor
+ * publish ACL-protected data unless configured to. All changes of a transaction must be observed in
+ * the same event-loop iteration.
  */
 
 import { DEFAULT_BASE } from '../config/keys/mqtt-base.ts';
@@ -146,7 +146,6 @@ export class MqttBridge {
     this.boardTopics = new BoardTopics(base, sid, this.outbox, clock);
   }
 
-  /** Starts connecting in the background. */
   start(): void {
     const other = enclosingBase(this.base);
     if (other !== undefined) {
@@ -169,10 +168,7 @@ export class MqttBridge {
     this.publisher?.committed(change.zxid);
   }
 
-  /**
-   * The tree jumped to `zxid` without its changes being observed: after recovery at startup, or
-   * after a snapshot from the leader.
-   */
+  /** Call when the tree jumps to `zxid` without observed changes: after recovery or a snapshot. */
   restart(zxid: Zxid): void {
     this.ring.reset(zxid);
     this.idMayHaveChanged();
@@ -202,7 +198,6 @@ export class MqttBridge {
     this.publishRole();
   }
 
-  /** Call when this server's view of the boards changes. */
   boards(view: EnsembleView): void {
     this.boardTopics.update(view);
   }

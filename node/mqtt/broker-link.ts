@@ -1,12 +1,8 @@
-/**
- * The bridge's connection to a broker. It reconnects automatically, and discards in-flight packets
- * on disconnect. Implemented by `link.ts`.
- */
+/** The bridge's broker connection. It reconnects by itself and then discards in-flight packets. */
 export interface BrokerLink {
   readonly isUp: boolean;
   /** True if another PUBLISH fits in the in-flight window. */
   readonly hasCapacity: boolean;
-  /** Connects, and keeps reconnecting until `stop`. */
   start(): void;
   /** Publishes with QoS 1. `onAck` runs on PUBACK, and never after a disconnect. */
   publish(topic: string, payload: string, isRetained: boolean, onAck: () => void): void;
@@ -36,7 +32,6 @@ export interface LinkEvents {
   readonly onUp: () => void;
   /** `loss` is undefined if the connection was closed on request. */
   readonly onDown: (loss?: ConnectionLoss) => void;
-  /** A connection attempt failed. */
   readonly onUnreachable: (reason: string) => void;
   readonly onMessage: (topic: string, payload: Uint8Array, isRetained: boolean) => void;
 }

@@ -1,7 +1,6 @@
 /**
- * A ring buffer of recent committed changes. Every server keeps one, so that a new leader can
- * resume publishing and broker outages can be bridged. It is bounded by count and bytes, and evicts
- * the oldest transactions. It contains every change after `coveredAfter`.
+ * A ring buffer of committed changes, bounded by count and bytes, from which a leader resumes
+ * publishing after a failover or a broker outage. It contains every change after `coveredAfter`.
  */
 import type { Zxid } from '../core/zxid.ts';
 import type { CommittedChange } from './committed-change.ts';

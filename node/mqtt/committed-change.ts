@@ -1,7 +1,4 @@
-/**
- * A committed change, as the apply path reports it to the bridge. A transaction yields one change
- * per znode that it touches: none, one, or several for a multi or a session with ephemerals.
- */
+/** A committed change as the bridge receives it: one for each znode that a transaction touches. */
 import type { SessionId } from '../core/session-id.ts';
 import type { Stat } from '../core/tree/stat.ts';
 import type { Zxid } from '../core/zxid.ts';
@@ -27,7 +24,6 @@ export interface CommittedChange {
   readonly isOwnEphemeral?: boolean;
 }
 
-/** The current state of a znode. */
 export interface ZnodeState {
   readonly path: string;
   readonly data: Uint8Array | null;

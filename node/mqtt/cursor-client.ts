@@ -20,7 +20,6 @@ export class BrokerError extends Error {
 }
 
 export class CursorClient {
-  /** The last cursor received. */
   cursor: Cursor | undefined;
   private readonly url: string;
   private readonly topic: string;

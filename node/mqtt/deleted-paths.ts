@@ -1,7 +1,4 @@
-/**
- * Recently deleted paths, kept for longer than their changes stay in the ring. The sweep clears
- * them if a broker cannot list all of its retained messages.
- */
+/** Recently deleted paths, which the sweep clears if the broker's listing is incomplete. */
 const BYTES_MAX = 1024 * 1024;
 /** Approximate overhead per entry, excluding its path. */
 const ENTRY_BYTES = 64;

@@ -169,10 +169,7 @@ function dataFields(data: Uint8Array | null, length: number, bytesMax: number): 
   return { data: bytes.toString('base64'), encoding: 'base64' };
 }
 
-/**
- * Data with control characters other than tab, LF and CR counts as binary, because JSON would need
- * six bytes for each.
- */
+/** Control characters other than tab, LF and CR count as binary: JSON needs six bytes for each. */
 function isText(bytes: Buffer): boolean {
   for (const byte of bytes) {
     if (byte < 0x20 && byte !== 0x09 && byte !== 0x0a && byte !== 0x0d) return false;

@@ -1,7 +1,4 @@
-/**
- * Limits of the MQTT bridge. They bound the memory and time that an unreachable, slow or hostile
- * broker can cost a server.
- */
+/** Limits on the memory and time that an unreachable, slow or hostile broker can cost a server. */
 export interface BridgeLimits {
   /** Committed changes buffered for a leader change or a broker outage. */
   readonly ringCountMax: number;

@@ -1,11 +1,8 @@
 /**
- * The connection to the broker. Each attempt uses a new MQTT.js client with automatic reconnection
- * disabled. The library's reconnection replays unacknowledged packets (forever, if the broker
- * refuses one), does not retry after a refused CONNACK, and has no backoff or jitter. Here, a dead
- * connection is discarded with its in-flight packets. `onDown` notifies the publisher, which
- * restarts from the broker's retained state.
- * Nothing is queued: messages published while the link is down are dropped. An exception in the
- * library or in a bridge callback closes the connection and never crashes the server.
+ * The connection to the broker. Each attempt uses a new MQTT.js client, because the library's own
+ * reconnection replays unacknowledged packets forever, does not retry after a refused CONNACK, and
+ * has no backoff. Nothing is queued while the link is down: the publisher restarts from the
+ * broker's retained state. An exception in the library or a callback only closes the connection.
  */
 import type { IClientOptions, MqttClient } from 'mqtt';
 import { withIpv6Brackets } from '../core/broker-url.ts';
@@ -26,7 +23,6 @@ const CLOSED_EARLY =
   'connection closed during login; check the protocol and port in picket.mqtt.url';
 
 export interface LinkOptions extends LinkEvents {
-  /** mqtt://, mqtts://, ws:// or wss://; without credentials. */
   readonly url: string;
   /** Called for each connection, as is `will`. */
   readonly clientId: () => string;
@@ -73,7 +69,6 @@ export class MqttLink implements BrokerLink {
     return this.isConnected && this.packets < inFlightMax && this.bytes < inFlightBytesMax;
   }
 
-  /** Loads MQTT.js on demand, then connects and keeps reconnecting until `stop`. */
   start(): void {
     import('mqtt').then(
       ({ default: mqtt }) => {

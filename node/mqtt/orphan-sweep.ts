@@ -24,7 +24,6 @@ export interface OrphanSweepOptions {
   readonly log: Log;
 }
 
-/** The listing result for one filter. */
 interface ListingResult {
   count: number;
   /** Messages for znodes that exist. */

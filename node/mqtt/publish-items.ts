@@ -1,6 +1,6 @@
 /**
- * Generates the leader's messages from the ring and the tree, in order and on demand: for each
- * change its retained state, then its event. A resync interleaves the state of every znode.
+ * Generates the leader's messages on demand and in order: the retained state of each change, then
+ * its event. A resync interleaves the state of every znode.
  */
 import type { Zxid } from '../core/zxid.ts';
 import type { ChangePosition, ChangeRing } from './change-ring.ts';
@@ -61,10 +61,7 @@ export class PublishItems {
     this.isStateTaken = false;
   }
 
-  /**
-   * Starts a walk of the whole tree, interleaved with the changes after `zxid`. Returns the marker
-   * that follows the last znode.
-   */
+  /** Starts a tree walk, interleaved with the changes after `zxid`. Returns its end marker. */
   walkAndStreamAfter(zxid: Zxid, reason: string, from: Zxid | undefined): Item {
     const { base, ring, source } = this.options;
     this.end();
@@ -150,11 +147,8 @@ export class PublishItems {
     const { path, stat } = change;
     const topic = stateTopic(this.options.base, path);
     if (change.kind === 'deleted' || stat === null) return this.clear(topic);
-    return {
-      topic,
-      isRetained: true,
-      ...this.payloadsOf({ ...change, stat }, change, encodeState),
-    };
+    const payloads = this.payloadsOf({ ...change, stat }, change, encodeState);
+    return { topic, isRetained: true, ...payloads };
   }
 
   private eventOf(change: CommittedChange, isLastOfTransaction: boolean): Item {

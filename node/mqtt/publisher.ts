@@ -1,10 +1,8 @@
 /**
- * The leader's publisher for one broker connection. It reads the retained cursor, publishes every
- * later committed change in zxid order, and advances the cursor as the broker acknowledges. If
- * there is no cursor, or the ring no longer has the changes after it, it also republishes the whole
- * tree (a resync).
- * It lives for one connection and one leadership. A new connection trusts only the broker's
- * retained state, because the broker may have lost or rolled back its state.
+ * The leader's publisher. It reads the retained cursor, publishes every later change in zxid order,
+ * and advances the cursor as the broker acknowledges. If there is no cursor, or the ring no longer
+ * covers it, it also republishes the whole tree (a resync). An instance lasts for one connection
+ * and one leadership, because the broker may lose or roll back its state between connections.
  */
 
 import type { Clock } from '../core/clock.ts';
@@ -26,7 +24,6 @@ const NO_ECHO =
   'the broker acknowledges the cursor but does not deliver it; check that its ACL lets this ' +
   'user publish and subscribe under picket.mqtt.topic';
 
-/** One term as leader. */
 export interface Leadership {
   readonly epoch: number;
   /** The last transaction in the tree when this server became leader. */
@@ -129,7 +126,6 @@ export class Publisher {
     this.stopPublishing();
   }
 
-  /** Call after a committed change is added to the ring. */
   committed(zxid: Zxid): void {
     if (this.displaced !== undefined && epochOf(zxid) === this.options.leadership.epoch) {
       this.displaced.hasCommitted = true;

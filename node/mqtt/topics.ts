@@ -56,12 +56,10 @@ export function pathToTopic(base: string, kind: TopicKind, path: string): string
   return isTooBig(topic) ? hashTopic(prefix, Buffer.from(path, 'utf8')) : topic;
 }
 
-/**
- * The path of a state or event topic. Undefined if no path maps to exactly this topic, and for a
- * hashed topic, whose path is only in the payload.
- */
+/** The inverse of `pathToTopic`. Returns undefined for a hashed or non-canonical topic. */
 export function topicToPath(base: string, topic: string): string | undefined {
-  const kind = topicKind(base, topic);
+  const kinds = ['state', 'event'] as const;
+  const kind = kinds.find((it) => `${topic}/`.startsWith(`${base}/${it}/`));
   if (kind === undefined) return undefined;
   const rest = topic.slice(base.length + 1 + kind.length);
   const path = rest === '' ? '/' : decode(rest);
@@ -69,7 +67,6 @@ export function topicToPath(base: string, topic: string): string | undefined {
   return path;
 }
 
-/** Throws an Error that explains the rule if the configured base topic is invalid. */
 export function checkBase(base: string): void {
   if (isUsableBase(base)) return;
   throw new Error(`picket.mqtt.topic is ${JSON.stringify(base)}: it ${BASE_RULE}`);
@@ -80,22 +77,10 @@ export function enclosingBase(base: string): string | undefined {
   return /^(.+?)\/state(?:\/|$)/.exec(base)?.[1];
 }
 
-function topicKind(base: string, topic: string): TopicKind | undefined {
-  for (const kind of ['state', 'event'] as const) {
-    const prefix = `${base}/${kind}`;
-    if (topic === prefix || topic.startsWith(`${prefix}/`)) return kind;
-  }
-  return undefined;
-}
-
 function escapePath(path: string): string {
   const escaped = NEEDS_ESCAPE.test(path) ? path.replace(ESCAPE_EACH, encodeURIComponent) : path;
   // A znode actually named @sha256 must not collide with the hashed topics.
-  return isUnderHashLevel(escaped) ? `/%40${escaped.slice(2)}` : escaped;
-}
-
-function isUnderHashLevel(path: string): boolean {
-  return path === `/${HASH_LEVEL}` || path.startsWith(`/${HASH_LEVEL}/`);
+  return `${escaped}/`.startsWith(`/${HASH_LEVEL}/`) ? `/%40${escaped.slice(2)}` : escaped;
 }
 
 function isTooBig(topic: string): boolean {

@@ -1,7 +1,4 @@
-/**
- * A sliding window of in-flight items. Acks can arrive in any order, but an item settles only after
- * all earlier ones, so progress never skips a lost item.
- */
+/** A sliding window. Items settle in order, so that progress never skips a lost item. */
 interface Entry<T> {
   readonly item: T;
   isAcknowledged: boolean;
@@ -25,14 +22,10 @@ export class Window<T> {
     this.entries.push(entry);
     return () => {
       entry.isAcknowledged = true;
-      this.settle();
+      while (this.entries[0]?.isAcknowledged) {
+        const first = this.entries.shift();
+        if (first !== undefined) this.onSettled(first.item);
+      }
     };
-  }
-
-  private settle(): void {
-    while (this.entries[0]?.isAcknowledged) {
-      const entry = this.entries.shift();
-      if (entry !== undefined) this.onSettled(entry.item);
-    }
   }
 }

@@ -19,7 +19,6 @@ import type { PeerRuntime } from '../../runtime/peer-runtime.ts';
 /** Backlog limit, as a fraction of `picket.tree.bytesMax`. */
 const BACKLOG_SHARE = 1 / 4;
 const POLL_MS = 100;
-/** Bytes encoded per event-loop iteration. */
 const CHUNK_BYTES = 128 * 1024;
 
 export class Backups {
@@ -35,7 +34,7 @@ export class Backups {
     this.log = log;
   }
 
-  /** Throws HttpError. */
+  /** Streams a backup, or throws an HttpError if the request is rejected. */
   async send(exchange: Exchange): Promise<void> {
     this.checkAuthorized(exchange);
     if (!exchange.source.isLoopback) this.checkAllReadable(exchange);
@@ -84,7 +83,7 @@ export class Backups {
     throw new HttpError(403, `Not authorized: a backup requires ${who}`);
   }
 
-  /** Any client can add itself to the default ACL of /. That must not expose other znodes. */
+  /** Any client can add itself to the default ACL of /, which must not expose other znodes. */
   private checkAllReadable(exchange: Exchange): void {
     const { ids } = exchange.caller();
     const { config, replica } = this.runtime;

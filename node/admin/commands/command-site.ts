@@ -28,7 +28,6 @@ export interface CommandDependencies {
 const COMMANDS = [...SERVER_COMMANDS, ...CLIENT_COMMANDS, ...ENSEMBLE_COMMANDS];
 const SNAPSHOT: Command['names'] = ['snapshot', 'snap'];
 const RESTORE: Command['names'] = ['restore', 'rest'];
-/** Each command's primary name and aliases. */
 export const COMMAND_NAMES = [...COMMANDS.map(({ names }) => names), SNAPSHOT, RESTORE];
 
 /** Replacing the tree of a running voter would break the promises recorded in its journal. */

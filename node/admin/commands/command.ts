@@ -23,11 +23,9 @@ export function resetCommand(
   names: Command['names'],
   reset: (call: AdminCommandContext) => void,
 ): Command {
-  return {
-    names,
-    run: (call) => {
-      reset(call);
-      return {};
-    },
+  const run = (call: AdminCommandContext): JsonObject => {
+    reset(call);
+    return {};
   };
+  return { names, run };
 }

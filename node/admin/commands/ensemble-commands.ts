@@ -77,7 +77,7 @@ function multipleAddresses(host: string, port: number): JsonObject {
   };
 }
 
-/** For other servers, the only source is their server line. */
+/** The client address of another server is known only from its `server.N` line. */
 function clientAddress(server: ServerSpec, config: PeerConfig): string | null {
   const isOwn = server.sid === config.sid;
   const host = isOwn ? config.clientPortAddress : server.clientHost;

@@ -7,7 +7,6 @@ import type { BoardView } from '../../core/boards/board-report.ts';
 import type { OwnerKind } from '../../core/tree/owner.ts';
 
 export interface CurrentUser {
-  /** Null if not logged in. */
   readonly user: string | null;
   /** False if the configuration gives this caller read-only access. */
   readonly isWritable: boolean;
@@ -15,15 +14,17 @@ export interface CurrentUser {
 
 export interface BoardsResponse {
   readonly timeMs: number;
+  /** JSON key for the sid of the responding server. */
   readonly askedSid: number;
   readonly leaderSid: number | null;
+  /** JSON key for the number of further failures that the quorum tolerates. */
   readonly mayFail: number | null;
-  /** Why the server is not serving; null if it is. */
+  /** JSON key for the reason why the server is not serving; null if it is. */
   readonly waitsFor: string | null;
   readonly boards: readonly BoardView[];
   /** Warnings about failure domains (racks, supplies, switches) that the quorum depends on. */
   readonly risks: readonly string[];
-  /** Without a quorum the tree is `old` in read-only mode, and `closed` otherwise. */
+  /** Wire names: without a quorum the tree is `old` (stale, read-only mode) or else `closed`. */
   readonly tree: 'current' | 'old' | 'closed';
 }
 
@@ -116,11 +117,11 @@ export interface ChangeDetail extends Change {
   readonly isSuperseded: boolean;
   /** The version (or ACL version) of `now`. An undo is conditional on it. */
   readonly version: number;
-  /** Number of descendants deleted with this znode. An undo restores them too. */
+  /** JSON key for the number of descendants deleted with this znode, which an undo restores. */
   readonly below: number;
   /** True if more descendants may have been deleted than the history retains. */
   readonly isPartial: boolean;
-  /** Why the change cannot be undone; null if it can. */
+  /** JSON key for the reason why the change cannot be undone; null if it can. */
   readonly obstacle: string | null;
 }
 
@@ -129,7 +130,7 @@ export interface SubtreeCount {
   readonly ephemerals: readonly string[];
   /** False if the subtree does not fit in the history, or the caller may not create all of it. */
   readonly isUndoable: boolean;
-  /** True if no ACL outside the subtree names the caller. */
+  /** True if the delete would invalidate the login, because no other ACL names the caller. */
   readonly endsLogin: boolean;
   /** The latest change in the subtree. The delete is rejected if there is a newer one. */
   readonly zxid: string;

@@ -3,6 +3,6 @@ export declare const BROWSER_FILES: readonly {
   /** Relative URL; empty for the HTML document. All other names contain a content hash. */
   readonly name: string;
   readonly type: string;
-  /** In base64. */
+  /** The gzipped content, in base64. */
   readonly gzip: string;
 }[];

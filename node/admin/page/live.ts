@@ -1,7 +1,7 @@
 /**
- * Live updates for all open web UI tabs. Polls the change history once a second, so the cost of a
- * write does not depend on the number of tabs. Idle while there are no subscribers.
- * Must never send znode data, or a path that the current ACLs hide from the subscriber.
+ * Live updates for all open web UI tabs. While there are subscribers, it polls the change history
+ * once a second, so the cost of a write does not depend on the number of tabs. It must never send
+ * znode data, or a path that the current ACLs hide from the subscriber.
  */
 import type { DataTree } from '../../core/tree/data-tree.ts';
 import { formatZxid } from '../../core/zxid.ts';
@@ -89,11 +89,8 @@ export class LiveStreams {
         const json = JSON.stringify(znode);
         if (subscriber.sentZnode !== json) message.znode = znode;
         subscriber.sentZnode = json;
-        addChangedPaths(
-          message,
-          withoutSelfRegistrations(history.visible(access, path, latest), path),
-          subscriber.since,
-        );
+        const visible = withoutSelfRegistrations(history.visible(access, path, latest), path);
+        addChangedPaths(message, visible, subscriber.since);
       }
       if (Object.keys(message).length > 0) subscriber.stream.send('news', message);
     }
@@ -103,13 +100,8 @@ export class LiveStreams {
 /** A fingerprint that changes whenever the board state must be resent. */
 function stateOf({ timeMs, leaderSid, mayFail, tree, boards }: BoardsResponse): string {
   const states = boards.map(({ role, health, reason }) => [role, health, reason]);
-  return JSON.stringify([
-    Math.floor(timeMs / READINGS_INTERVAL_MS),
-    leaderSid,
-    mayFail,
-    tree,
-    states,
-  ]);
+  const interval = Math.floor(timeMs / READINGS_INTERVAL_MS);
+  return JSON.stringify([interval, leaderSid, mayFail, tree, states]);
 }
 
 function latestOfEachPath(changes: readonly RecordedChange[]): RecordedChange[] {
@@ -132,11 +124,8 @@ function addChangedPaths(message: Message, changes: Iterable<RecordedChange>, si
     message.newest ??= idOf(change);
     if (change.serial < since) break;
     chars += change.path.length;
-    if (
-      paths.push(change.path) === WEB_UI_LIMITS.changedPathsMax ||
-      chars > CHANGED_PATHS_CHARS_MAX
-    )
-      break;
+    paths.push(change.path);
+    if (paths.length === WEB_UI_LIMITS.changedPathsMax || chars > CHANGED_PATHS_CHARS_MAX) break;
   }
   if (paths.length > 0) message.paths = paths;
 }

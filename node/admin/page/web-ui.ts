@@ -1,8 +1,7 @@
 /**
- * Server side of the web UI. Serves the static files built from `browser/` and the API in `calls/`.
- * `memory/` records changes and events; `queries/` reads them and the tree.
- * Must never reveal what an ACL hides from the caller, modify the tree except through the caller's
- * in-process client, or write anything for a caller that only reads.
+ * Server side of the web UI: serves the static files built from `browser/` and the API in `calls/`.
+ * It must enforce the caller's ACLs, modify the tree only through the caller's in-process client,
+ * and cause no writes for a read request.
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import { gunzipSync } from 'node:zlib';

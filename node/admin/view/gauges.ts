@@ -26,7 +26,10 @@ export function* gaugesOf(view: ServerView): Generator<readonly [name: string, v
   yield ['max_file_descriptor_count', view.maxFileDescriptors];
   yield ['uptime', view.uptimeMs];
   yield ['connection_drop_probability', view.connectionDropProbability];
-  yield* absentFeatures();
+  // Picket has no TLS, but dashboards expect these gauges.
+  yield ['non_mtls_remote_conn_count', 0];
+  yield ['non_mtls_local_conn_count', 0];
+  yield ['outstanding_tls_handshake', 0];
   const { quorum } = view.conf;
   // A read-only ZooKeeper server does not report a quorum size.
   if (quorum !== undefined && view.mode !== 'read-only') yield ['quorum_size', quorum.size];
@@ -45,13 +48,6 @@ function* boardGauges({ boards: view }: ServerView): Generator<[name: string, va
   if (health !== null) yield ['board_health', HEALTH[health]];
   if (view.leaderSid !== view.askedSid || view.mayFail === null) return;
   yield ['boards_that_may_fail', view.mayFail];
-}
-
-/** Picket has no TLS, but dashboards expect these gauges. */
-function* absentFeatures(): Generator<[name: string, value: number]> {
-  yield ['non_mtls_remote_conn_count', 0];
-  yield ['non_mtls_local_conn_count', 0];
-  yield ['outstanding_tls_handshake', 0];
 }
 
 function* leaderGauges({ leader }: ServerView): Generator<[name: string, value: number]> {

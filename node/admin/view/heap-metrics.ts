@@ -1,7 +1,4 @@
-/**
- * Exports V8 statistics under the JVM metric names that ZooKeeper dashboards and alerts use: heap
- * size and limit, heap spaces, and garbage collection time.
- */
+/** Exports V8 heap and GC statistics under the JVM metric names that ZooKeeper dashboards use. */
 import v8 from 'node:v8';
 import { Gauge, type Registry, Summary } from 'prom-client';
 

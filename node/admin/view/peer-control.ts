@@ -1,7 +1,4 @@
-/**
- * The operations that four-letter words perform on a running server: reset statistics, store the
- * trace mask, and list the tree digests.
- */
+/** The operations that four-letter words perform on a running server. */
 import type { DigestAt } from '../../core/tree/digest/digest-log.ts';
 import type { PeerRuntime } from '../../runtime/peer-runtime.ts';
 import type { ServerControl } from './view-types.ts';

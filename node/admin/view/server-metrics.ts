@@ -1,7 +1,4 @@
-/**
- * The counters and summaries that mntr and Prometheus export: runtime metrics, client port metrics,
- * and zeros for ZooKeeper features that Picket lacks.
- */
+/** Collects the counters and summaries that mntr and Prometheus export. */
 
 import type { SummarySet } from '../../metrics/summary.ts';
 import type { ClientPort } from '../../net/client/client-port.ts';
@@ -40,9 +37,9 @@ function* countersOf({ metrics, clientPort }: MetricsSource): Generator<[string,
 }
 
 /**
- * Always zero: Picket has no TLS, SASL, response cache or dead-watcher cleanup thread, does not
- * count insecure admin requests, and halts on an unrecoverable error. Dashboards expect these
- * metrics. docs/monitoring.md lists the ZooKeeper metrics that are omitted.
+ * Dashboards expect these metrics, but they are always zero: Picket has no TLS, SASL, response
+ * cache or dead-watcher thread, does not count insecure admin requests, and halts on an
+ * unrecoverable error. docs/metrics.md lists the ZooKeeper metrics that are omitted.
  */
 const ABSENT = [
   ...['ensemble_auth_success', 'ensemble_auth_fail', 'ensemble_auth_skip'],

@@ -1,8 +1,7 @@
 /**
- * Entry point of the `admin` module. Reads the state of the running server into a ServerView, which
- * `four-letter.ts` and `prometheus.ts` format for operators.
- * Must never modify the server while reading it, expose a secret, or block clients with a long
- * response.
+ * Entry point of the `admin` module. It reads the running server's state into a ServerView for
+ * `four-letter.ts` and `prometheus.ts`. It must never modify the server, expose a secret, or block
+ * clients with a long response.
  */
 import fs from 'node:fs';
 import os from 'node:os';
@@ -55,7 +54,7 @@ export function viewOf(runtime: PeerRuntime, context: ViewContext): ServerView {
     packetsReceived: clientPort.stats.received,
     packetsSent: clientPort.stats.sent,
     get connections() {
-      return connectionsOf(runtime);
+      return Array.from(clientPort.connections, (it) => connectionView(runtime, it));
     },
     outstandingRequests: clients.outstanding,
     zxid: replica.tree.lastZxid,
@@ -71,7 +70,7 @@ export function viewOf(runtime: PeerRuntime, context: ViewContext): ServerView {
     clientResponseBytes: clients.responseBytes,
     uptimeMs: Math.floor(performance.now() - context.startedAtMs),
     get openFileDescriptors() {
-      return openFileDescriptors();
+      return os.platform() === 'linux' ? fs.readdirSync('/proc/self/fd').length : -1;
     },
     get maxFileDescriptors() {
       return openFilesMax() ?? -1;
@@ -146,12 +145,6 @@ function modeOf(runtime: PeerRuntime): ServerMode {
   }
 }
 
-function connectionsOf(runtime: PeerRuntime): ConnectionView[] {
-  return Array.from(runtime.clientPort.connections, (connection) =>
-    connectionView(runtime, connection),
-  );
-}
-
 function connectionView(runtime: PeerRuntime, connection: ClientConnection): ConnectionView {
   const { stats } = connection;
   const session = runtime.clients.sessionOf(connection);
@@ -174,7 +167,7 @@ function connectionView(runtime: PeerRuntime, connection: ClientConnection): Con
       : {
           id: session.id,
           timeoutMs: session.timeoutMs,
-          lastOp: opCodeOf(stats.lastOpCode),
+          lastOp: Object.values(OpCode).find((code) => code === stats.lastOpCode),
           lastCxid: stats.lastXid,
           lastZxid: stats.lastZxid,
           lastResponseMs: stats.lastReplyAtMs,
@@ -193,10 +186,6 @@ const EXPIRY_INTERVAL_MS = 10_000;
 
 function expiryOf(lastActiveMs: number, timeoutMs: number): number {
   return (Math.floor((lastActiveMs + timeoutMs) / EXPIRY_INTERVAL_MS) + 1) * EXPIRY_INTERVAL_MS;
-}
-
-function opCodeOf(code: number | null): OpCode | undefined {
-  return Object.values(OpCode).find((known) => known === code);
 }
 
 /** Parses `/ip:port`. An IPv6 address may be in brackets. */
@@ -285,9 +274,4 @@ function directoryBytes(directory: string): number {
     bytes += fs.statSync(path.join(directory, name), { throwIfNoEntry: false })?.size ?? 0;
   }
   return bytes;
-}
-
-function openFileDescriptors(): number {
-  if (os.platform() !== 'linux') return -1;
-  return fs.readdirSync('/proc/self/fd').length;
 }

@@ -1,7 +1,4 @@
-/**
- * The view of a server that four-letter words and metrics use: plain values, read from the runtime
- * on demand. ServerView is read-only; mutations are in ServerControl.
- */
+/** The read-only view of a server that four-letter words and metrics use. */
 import type { OpCode } from '../../core/request/op-code.ts';
 import type { SessionId } from '../../core/session-id.ts';
 import type { DigestAt } from '../../core/tree/digest/digest-log.ts';
@@ -10,7 +7,6 @@ import type { BoardsView } from '../words/boards.ts';
 
 export type ServerMode = 'standalone' | 'leader' | 'follower' | 'observer' | 'read-only';
 
-/** The unit depends on the metric. */
 export interface MinAvgMax {
   readonly min: number;
   readonly avg: number;
@@ -24,7 +20,6 @@ export interface LastMinMax {
   readonly max: number;
 }
 
-/** The session of a connection. */
 export interface ConnectionSessionView {
   readonly id: SessionId;
   readonly timeoutMs: number;
@@ -57,7 +52,6 @@ export interface ConnectionView {
   readonly session: ConnectionSessionView | undefined;
 }
 
-/** Sessions that expire together. */
 export interface SessionSetView {
   /** Unix milliseconds. */
   readonly expiresAtMs: number;
@@ -96,7 +90,6 @@ export interface SummaryView {
   quantile(q: number): number;
 }
 
-/** One summary per key. */
 export type SummarySetView = readonly [
   name: string,
   byKey: Iterable<readonly [key: string, summary: SummaryView]>,
@@ -113,7 +106,6 @@ export interface MetricsView {
   readonly detailedSets: Iterable<SummarySetView>;
 }
 
-/** Present only on the leader. */
 export interface LeaderView {
   /** Connected learners, observers included. */
   readonly learners: number;
@@ -128,7 +120,7 @@ export interface LeaderView {
 
 /** The values of `conf`. `quorum` is undefined for a standalone server. */
 export interface ConfView {
-  /** -1: no listener. */
+  /** The value is -1 if there is no listener. */
   readonly clientPort: number;
   readonly dataDir: string;
   readonly dataDirBytes: number;
@@ -186,7 +178,6 @@ export interface ServerView {
   readonly memory: MemoryUsageView;
   readonly ephemeralCount: number;
   readonly watchCount: number;
-  /** Total size of all paths and data. */
   readonly approximateDataBytes: number;
   readonly globalSessions: number;
   readonly localSessions: number;
@@ -216,11 +207,10 @@ export interface ServerView {
   readonly boards: BoardsView;
 }
 
-/** The server operations available to four-letter words. */
 export interface ServerControl {
-  /** `crst`. */
+  /** Implements `crst`. */
   resetConnections(): void;
-  /** `srst`: latencies, packets, sizes and every metric. */
+  /** Implements `srst`, which resets latencies, packet counts, sizes and all metrics. */
   resetStatistics(): void;
   /** Signed 64-bit mask for `stmk` and `gtmk`. It has no effect, because Picket has no tracing. */
   traceMask: bigint;

@@ -1,6 +1,6 @@
 /**
- * The Picket-specific `brds` command: this server's view of all boards as one line of JSON, read by
- * `picket status`. It also works without a leader, which is when operators need it most.
+ * The Picket-specific `brds` command prints this server's view of all boards as one line of JSON
+ * for `picket status`. It also works without a leader. Field names are part of the wire format.
  */
 
 import { quorumVerifierOf } from '../../config/config-text.ts';
@@ -46,7 +46,7 @@ export interface VotersView {
 }
 
 export interface BrdsResponse extends BoardsView {
-  /** As in `srvr`. */
+  /** The same version string as in `srvr`. */
   readonly version: string;
 }
 

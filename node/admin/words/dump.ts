@@ -27,12 +27,12 @@ export function* dumpText(view: ServerView): Generator<string> {
 }
 
 export function* wchcText({ watchesBySession }: ServerView): Generator<string> {
-  yield* groupsText(watchesBySession, String, String);
+  yield* groupsText(watchesBySession);
   yield '\n';
 }
 
 export function* wchpText({ watchesByPath }: ServerView): Generator<string> {
-  yield* groupsText(watchesByPath, String, String);
+  yield* groupsText(watchesByPath);
   yield '\n';
 }
 
@@ -66,7 +66,7 @@ function* sessionSetsText(sets: readonly SessionSetView[]): Generator<string> {
 function* ephemeralsText(ephemerals: ServerView['ephemerals']): Generator<string> {
   const owners = Array.from(ephemerals);
   yield `Sessions with Ephemerals (${owners.length}):\n`;
-  yield* groupsText(owners, (id) => `${id}:`, String);
+  yield* groupsText(owners, ':');
 }
 
 function* connectionsText(connections: readonly ConnectionView[]): Generator<string> {
@@ -100,14 +100,11 @@ function* setsText<T>(
   }
 }
 
-/** A title for each group, and its members indented below it. */
-function* groupsText<T, M>(
-  groups: Iterable<readonly [title: T, members: Iterable<M>]>,
-  titleOf: (title: T) => string,
-  memberOf: (member: M) => string,
-): Generator<string> {
+type Group = readonly [title: SessionId | string, members: Iterable<SessionId | string>];
+
+function* groupsText(groups: Iterable<Group>, titleSuffix = ''): Generator<string> {
   for (const [title, members] of groups) {
-    yield `${titleOf(title)}\n`;
-    for (const member of members) yield `\t${memberOf(member)}\n`;
+    yield `${title}${titleSuffix}\n`;
+    for (const member of members) yield `\t${member}\n`;
   }
 }

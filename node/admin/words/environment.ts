@@ -1,7 +1,4 @@
-/**
- * The process and board properties for `envi`. They use ZooKeeper's names where the meaning is the
- * same, with `node.` in place of `java.`.
- */
+/** The properties for `envi`, under ZooKeeper's names with `node.` in place of `java.`. */
 import os from 'node:os';
 import process from 'node:process';
 
@@ -9,7 +6,6 @@ const MIB = 1024 * 1024;
 /** What ZooKeeper prints for a missing value. */
 const UNKNOWN = '<NA>';
 
-/** Lines for ServerView.environment, in order. */
 export function processEnvironment(): Array<readonly [name: string, value: string]> {
   return [
     ['host.name', orUnknown(os.hostname)],
@@ -19,22 +15,14 @@ export function processEnvironment(): Array<readonly [name: string, value: strin
     ['os.name', os.type()],
     ['os.arch', os.arch()],
     ['os.version', os.release()],
-    ['user.name', userName()],
-    ['user.home', userHome()],
+    // A service may run as a user that has no entry in the user database.
+    ['user.name', orUnknown(() => os.userInfo().username, String(process.getuid?.() ?? UNKNOWN))],
+    ['user.home', orUnknown(() => os.userInfo().homedir, orUnknown(os.homedir))],
     ['user.dir', orUnknown(process.cwd)],
     ['os.memory.free', `${Math.floor(os.freemem() / MIB)}MB`],
     ['os.memory.max', `${Math.floor(os.totalmem() / MIB)}MB`],
     ['os.memory.total', orUnknown(() => `${Math.floor(process.memoryUsage.rss() / MIB)}MB`)],
   ];
-}
-
-/** A service may run as a user that has no entry in the user database. */
-function userName(): string {
-  return orUnknown(() => os.userInfo().username, String(process.getuid?.() ?? UNKNOWN));
-}
-
-function userHome(): string {
-  return orUnknown(() => os.userInfo().homedir, orUnknown(os.homedir));
 }
 
 function orUnknown(read: () => string, fallback = UNKNOWN): string {

@@ -44,8 +44,8 @@ const COMMANDS: ReadonlyMap<string, Command> = new Map<string, Command>([
   ['wchp', whileServing(wchpText)],
   ['isro', ({ view }) => isroText(view())],
   ['envi', ({ view }) => enviText(view())],
-  ['crst', resetConnections],
-  ['srst', resetStatistics],
+  ['crst', whileServing(resetConnections)],
+  ['srst', whileServing(resetStatistics)],
   ['gtmk', ({ control }) => String(control.traceMask)],
   ['stmk', setTraceMask],
   ['hash', hash],
@@ -78,10 +78,7 @@ export function fourLetterWhitelist(configured: Iterable<string>, readOnlyMode =
   return allowed;
 }
 
-/**
- * The full response to one of FOUR_LETTER_WORDS, after which the connection closes. `argument`
- * holds the bytes received after the word.
- */
+/** Returns the response to a word. `argument` holds the bytes received after the word. */
 export function runFourLetterWord(
   word: string,
   argument: Uint8Array,
@@ -93,10 +90,12 @@ export function runFourLetterWord(
   return COMMANDS.get(word)?.(server, argument) ?? null;
 }
 
-function whileServing(textOf: (view: ServerView) => string | Generator<string>): Command {
+function whileServing(
+  run: (view: ServerView, control: ServerControl) => FourLetterResponse,
+): Command {
   return (server) => {
     const view = server.view();
-    return view.isServing ? textOf(view) : `${NOT_SERVING}\n`;
+    return view.isServing ? run(view, server.control) : `${NOT_SERVING}\n`;
   };
 }
 
@@ -113,14 +112,12 @@ function isroText(view: ServerView): string {
   return view.mode === 'read-only' ? 'ro' : 'rw';
 }
 
-function resetConnections({ view, control }: FourLetterServer): string {
-  if (!view().isServing) return `${NOT_SERVING}\n`;
+function resetConnections(_view: ServerView, control: ServerControl): string {
   control.resetConnections();
   return 'Connection stats reset.\n';
 }
 
-function resetStatistics({ view, control }: FourLetterServer): string {
-  if (!view().isServing) return `${NOT_SERVING}\n`;
+function resetStatistics(_view: ServerView, control: ServerControl): string {
   control.resetStatistics();
   return 'Server stats reset.\n';
 }
@@ -136,8 +133,7 @@ function setTraceMask({ control }: FourLetterServer, argument: Uint8Array): stri
 }
 
 /**
- * The digest at every 128th zxid in ZooKeeper's format, plus the current digest, so that idle trees
- * can always be compared.
+ * Prints the digest at every 128th zxid, and the current one so that idle trees can be compared.
  */
 function hash({ view, control }: FourLetterServer): string {
   if (!view().isServing) return NOT_SERVING;

@@ -1,12 +1,6 @@
-/**
- * Formats times like Java's Date.toString, as zkCli and `dump` do: `Tue Nov 24 12:18:30 UTC 2026`,
- * in the process's time zone.
- */
+/** Formats local times like Java's Date.toString: `Tue Nov 24 12:18:30 UTC 2026`. */
 
-/**
- * Each locale knows only some zone abbreviations (`EST` in en-US, `CET` in en-GB). The first locale
- * that has one for this zone wins.
- */
+/** These are tried in order, because each has only some zone abbreviations (`CET` needs en-GB). */
 const LOCALES = ['en-US', 'en-GB', 'en-AU', 'en-NZ', 'en-IN', 'en-ZA', 'en-CA'];
 const DAYS = ['Sun', 'Mon', 'Tue', 'Wed', 'Thu', 'Fri', 'Sat'];
 const MONTHS = [

@@ -1,7 +1,4 @@
-/**
- * Output of mntr: one `zk_<key>` TAB value per line. The keys match ZooKeeper's, so existing
- * collectors work.
- */
+/** Output of mntr: one `zk_<key>` TAB value per line, with ZooKeeper's keys. */
 
 import { gaugesOf } from '../view/gauges.ts';
 import type { MetricsView, ServerView, SummaryView } from '../view/view-types.ts';

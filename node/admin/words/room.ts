@@ -1,6 +1,6 @@
 /**
- * The Picket-specific `memory` command: memory usage and limits for znodes and watches. A client
- * sees only SystemError at the limit, so `picket cli` uses this to explain the error.
+ * The Picket-specific `room` command reports memory usage and limits for znodes and watches. A
+ * client sees only SystemError at the limit, so `picket cli` uses this to explain the error.
  */
 import type { ServerView } from '../view/view-types.ts';
 

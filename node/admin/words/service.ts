@@ -1,7 +1,4 @@
-/**
- * Serves four-letter words on the client port. Long responses are time-sliced so that they do not
- * block other clients.
- */
+/** Serves four-letter words on the client port, and time-slices long responses. */
 import { InvariantError } from '../../core/invariant.ts';
 import type { Log } from '../../core/log-sink.ts';
 import type { ClientConnection } from '../../net/client/client-connection.ts';
@@ -44,7 +41,7 @@ export class FourLetterService {
 }
 
 class SlicedResponse implements SlicedJob {
-  /** Unknown, so jobs of known size go first. */
+  /** The size is unknown, so jobs of known size run first. */
   readonly remaining = Number.MAX_SAFE_INTEGER;
   readonly isBoundToState = false;
   private readonly connection: ClientConnection;

@@ -9,7 +9,7 @@ import { base64Of, utf8Of } from './data/bytes.ts';
 export type Query = Readonly<Record<string, string | number>>;
 
 export class ApiError extends Error {
-  /** 0 if there was no response. */
+  /** The HTTP status, or 0 if there was no response. */
   readonly status: number;
 
   constructor(status: number, message: string) {

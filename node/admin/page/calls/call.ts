@@ -51,7 +51,7 @@ export class ApiCall {
     throw new HttpError(400, 'The parameter version must be the version that was read.');
   }
 
-  /** Throws whenever clients cannot read either. Callers must check ACLs with `access`. */
+  /** Throws if the server is not serving reads. Callers must check ACLs with `access`. */
   get tree(): DataTree {
     this.checkServing();
     return this.ui.runtime.replica.tree;
@@ -72,7 +72,7 @@ export class ApiCall {
     return fieldsOf(await this.exchange.jsonBody(WEB_UI_LIMITS.subtreeBytesMax), 'The body', known);
   }
 
-  /** Valid until the next `await`. As with `exists`, anyone may learn whether a znode exists. */
+  /** The result is valid until the next `await`. Like `exists`, this checks no ACL. */
   existing(path: string): Znode {
     const node = this.tree.get(path);
     if (node === undefined) throw new HttpError(404, `The znode ${path} does not exist.`);

@@ -31,7 +31,7 @@ export function deleteSubtree(call: ApiCall): Promise<void> {
 }
 
 interface Plan extends Omit<SubtreeCount, 'count'> {
-  /** Children first. */
+  /** The deletes, with children before their parents. */
   readonly ops: readonly DeleteRequest[];
 }
 

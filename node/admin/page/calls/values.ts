@@ -11,6 +11,8 @@ import { WEB_UI_LIMITS } from '../limits.ts';
 
 export type JsonFields = Readonly<Record<string, unknown>>;
 
+const ACL_KEYS = ['scheme', 'id', 'perms', 'password'];
+
 export function contentOf(data: Data): Content {
   if (data === null) return {};
   const text = textOf(data);
@@ -56,12 +58,7 @@ export function parseAcl(value: unknown, field: string, algorithm: string | null
   }
   return value.map((entry: unknown, index) => {
     const name = `${field}[${index}]`;
-    const { scheme, id, perms, password } = fieldsOf(entry, name, [
-      'scheme',
-      'id',
-      'perms',
-      'password',
-    ]);
+    const { scheme, id, perms, password } = fieldsOf(entry, name, ACL_KEYS);
     const isPerms = typeof perms === 'number' && (perms & Perms.all) === perms;
     if (typeof scheme !== 'string' || typeof id !== 'string' || !isPerms) {
       throw new HttpError(400, `${name} needs a scheme, an id, and perms from 0 to 31.`);

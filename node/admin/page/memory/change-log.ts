@@ -1,8 +1,7 @@
 /**
  * The recent changes to the tree, each with its previous value. This is on the hot path of every
- * write, so slots are reused and old data is copied into a single ring buffer.
- * Must never have a gap between its oldest change and the current tree: the value that a change
- * wrote, and who could read the znode afterwards, are derived from later changes.
+ * write, so slots are reused and old data is copied into a single ring buffer. The log must have no
+ * gap up to the current tree, because a change's new value and ACL are derived from later changes.
  */
 import { NO_SESSION, type SessionId } from '../../../core/session-id.ts';
 import { aclBytes } from '../../../core/tree/acl/access.ts';
@@ -89,7 +88,6 @@ export class ChangeLog implements ChangeRecorder {
     return 2 * path.length + dataLength + this.bytesOf(oldAcl);
   }
 
-  /** Whether `count` changes with a total size of `bytes` fit. */
   canHold(count: number, bytes: number): boolean {
     return count <= this.countMax && bytes <= this.bytesMax;
   }

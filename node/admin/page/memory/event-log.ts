@@ -1,8 +1,7 @@
 /**
  * The recent faults, elections and warnings seen by this server. Warnings have a separate list,
- * because any client can trigger them and could otherwise evict the faults.
- * Anyone with access to the web UI can read these. Therefore only the message of a log line is
- * kept, and a message that names a znode must also pass it as the `path` field so it can be
+ * because any client can trigger them and could otherwise evict the faults. Every web UI user can
+ * read the events, so log fields are dropped, and a path that is also in the `path` field is
  * redacted.
  */
 import type { BoardView, EnsembleView } from '../../../core/boards/board-report.ts';

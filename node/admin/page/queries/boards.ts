@@ -7,16 +7,8 @@ import type { BoardsResponse } from '../api-types.ts';
 export function boardsOf(runtime: PeerRuntime, view: ServerView): BoardsResponse {
   const { timeMs, askedSid, leaderSid, mayFail, boards, domains, waitsFor = null } = view.boards;
   const risks = [...domains.lethal.map(criticalDomainText), ...domains.shared.map(sharedText)];
-  return {
-    timeMs,
-    askedSid,
-    leaderSid,
-    mayFail,
-    waitsFor,
-    boards,
-    risks,
-    tree: treeStateOf(runtime),
-  };
+  const tree = treeStateOf(runtime);
+  return { timeMs, askedSid, leaderSid, mayFail, waitsFor, boards, risks, tree };
 }
 
 export function treeStateOf({ peer, clients }: PeerRuntime): BoardsResponse['tree'] {

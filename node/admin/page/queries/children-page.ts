@@ -12,7 +12,6 @@ import { BYTES_PER_UNIT, type Scan } from './scan.ts';
 
 const STEP_NAMES = 64;
 
-/** Up to `limit` children of `path` whose names come after `after`. */
 export function* childrenPage(
   tree: DataTree,
   access: AccessChecker,

@@ -1,8 +1,7 @@
 /**
- * Filters the change history by ACL. The caller names a subtree root, `top`. A change in that
- * subtree is visible only if the caller could read every znode from `top` down to the changed one
- * continuously, from just before the change until now.
- * Valid until the next transaction. Results that do not depend on the caller are cached.
+ * Filters the change history by ACL. A change in the requested subtree is visible only if the
+ * caller has been able to read every znode from the subtree root down to the changed one ever since
+ * just before the change. An instance is valid until the next transaction.
  */
 import { type AclList, OPEN_ACL_UNSAFE } from '../../../core/tree/acl/acl.ts';
 import type { DataTree } from '../../../core/tree/data-tree.ts';
@@ -21,8 +20,8 @@ interface Guard {
 }
 
 /**
- * Looking up all ancestors of very deep paths would block the event loop. Past this many
- * characters, changes count as hidden. This also limits the recursion to about 1000 calls.
+ * Limits ancestor lookups, so that very deep paths neither block the event loop nor recurse more
+ * than about 1000 calls. Changes beyond this budget count as hidden.
  */
 const LOOKUP_CHARS_MAX = 1_000_000;
 

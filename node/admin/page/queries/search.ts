@@ -1,8 +1,7 @@
 /**
- * Searches names and data in a subtree. It scans the znode table in storage order, which is several
- * times faster than a tree traversal.
- * Must never examine a name or data that the caller could not reach by listing down from the
- * subtree root: even the search time would leak information.
+ * Searches names and data in a subtree by scanning the znode table in storage order, which is
+ * several times faster than a traversal. It must never examine a znode that the caller could not
+ * reach by listing from the subtree root, because even the search time would leak information.
  */
 import type { DataTree } from '../../../core/tree/data-tree.ts';
 import type { Znode } from '../../../core/tree/table/znode.ts';

@@ -1,6 +1,6 @@
 /**
- * Case-insensitive substring search in names and data. ASCII patterns run as a Knuth-Morris-Pratt
- * automaton on the stored bytes: one step per byte for any input, and no copying.
+ * Case-insensitive substring search in names and data. An ASCII pattern is compiled to a
+ * Knuth-Morris-Pratt automaton, which scans the stored bytes in linear time without copying them.
  */
 import { isAscii } from 'node:buffer';
 import type { Znode } from '../../../core/tree/table/znode.ts';

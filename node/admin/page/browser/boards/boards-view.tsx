@@ -57,7 +57,7 @@ function BoardCard({ board, view }: { board: BoardView; view: BoardsResponse }):
   const { sid, host, role, reason, sinceMs, celsius, card, facts, behind } = board;
   const { tone, title } = stateOf(board, view);
   const { rejoinsAtMs } = board;
-  // For another server, a dying gasp is the only source of the failed state.
+  // Another server can be known to have failed only from its dying gasp.
   const isPast = board.health === 'failed' && sid !== view.askedSid && reason !== '';
   const why =
     (isPast ? `halt reason: ${reason}` : reason) ||

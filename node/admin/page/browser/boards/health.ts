@@ -4,7 +4,7 @@ import { serversText } from '../../../../core/boards/domains.ts';
 import type { BoardsResponse } from '../../api-types.ts';
 import { counted, sentence } from '../parts/format.ts';
 
-/** Most severe first. */
+/** The tones are ordered from most to least severe. */
 export const TONES = ['bad', 'warn', 'unknown', 'good'] as const;
 
 export interface State {

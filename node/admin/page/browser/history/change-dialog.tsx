@@ -21,8 +21,7 @@ function Detail({ change }: { readonly change: ChangeDetail }): VNode {
   const obstacle = isWritable ? change.obstacle : 'The web UI is read-only';
   const undo = async (): Promise<void> => {
     if (user === null) return askForLogin();
-    // Once the history evicts entries, each write lowers the count, so checking it would always
-    // fail.
+    // Skip the count check for a partial undo: each write evicts an entry, so it would always fail.
     await put('undo', { id, path, version, below: change.isPartial ? 0 : change.below }).catch(
       (error) => {
         refresh();

@@ -72,7 +72,6 @@ function Dialog({ entry }: { readonly entry: Entry }): VNode {
 }
 
 interface FormProps {
-  /** The label of the submit button. */
   readonly action: string;
   readonly isDangerous?: boolean;
   readonly isDisabled?: boolean;

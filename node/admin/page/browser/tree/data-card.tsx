@@ -68,7 +68,7 @@ function Data({ stored, bytes, name }: Unpacked & { readonly name: string }): VN
   );
 }
 
-/** Most readable format first. */
+/** Returns the applicable formats, with the most readable one first. */
 function formatsOf(bytes: Bytes): [form: string, text: string][] {
   const formats: [string, string][] = [['Hex', hexDump(bytes.subarray(0, SHOWN_CHARS_MAX / 4))]];
   const text = textOf(bytes);
