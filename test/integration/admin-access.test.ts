@@ -28,7 +28,9 @@ async function start(t: TestContext, ...lines: string[]) {
     const call = ['curl', '-si', '--noproxy', '*', ...more, `http://${host}:8080${path}`];
     return String(spawnSync('nsenter', ['-t', String(peer.pid(1)), '-n', ...call]).stdout);
   };
-  await until('the peer to serve', 20_000, () => curl(LOCAL, '/commands/ruok').includes(': null'));
+  await until('the server to start serving', 20_000, () =>
+    curl(LOCAL, '/commands/ruok').includes(': null'),
+  );
   const status = (...call: Parameters<typeof curl>) => Number(curl(...call).slice(9, 12));
   const reach = (host: string) => [status(host, '/commands/ruok'), status(host, '/')];
   return { curl, status, reach, log: peer.log(1) };

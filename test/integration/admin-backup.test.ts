@@ -120,7 +120,7 @@ describe('a backup over HTTP', () => {
     await writer.start();
     let writesMax = Number.POSITIVE_INFINITY;
     const load = writer.run(() => writer.acknowledged < writesMax);
-    await eventually('load', () => writer.acknowledged > 20);
+    await eventually('the first writes', () => writer.acknowledged > 20);
     const response = await begin();
     writesMax = writer.acknowledged + 100;
     await Promise.all([load, client.setData(LOAD, 'after'), client.delete('/large10')]);

@@ -99,7 +99,7 @@ describe('four-letter words on three servers', () => {
     const [led, followed] = [await mntr(leader), await mntr(follower)];
     const number = (from: Map<string, string>, name: string) => Number(from.get(`zk_${name}`));
     const txns = number(led, 'proposal_count');
-    // Two sessions, four znodes.
+    // The clients created two sessions and four znodes.
     assert.ok(txns >= 6);
     assert.equal(number(led, 'commit_count'), txns);
     assert.equal(number(led, 'cnt_quorum_ack_latency'), txns);
@@ -184,7 +184,7 @@ describe('four-letter words on three servers', () => {
     });
     const grown = (after: Map<string, string>, name: string) =>
       Number(after.get(`zk_${name}`)) - Number(before.get(`zk_${name}`));
-    const later = await until('the connection to be gone', WAIT_MS, async () => {
+    const later = await until('the dropped connection to be counted', WAIT_MS, async () => {
       const values = await mntr(follower);
       return grown(values, 'connection_drop_count') === 1 && values;
     });

@@ -66,7 +66,7 @@ class BoardListener {
   async expectMessages(sid: number, expected: readonly object[]): Promise<void> {
     const wanted = expected.map((it) => JSON.stringify(it)).join('\n');
     await until(
-      `of board ${sid}: ${wanted}`,
+      `the messages of board ${sid}: ${wanted}`,
       WAIT_MS,
       () => this.of(sid).join('\n') === wanted,
     ).catch((error: Error) =>
@@ -91,12 +91,14 @@ describe('the board topic', () => {
     third.boards(seenBy(3));
     await topics.expectMessages(3, [healthy]);
     third.boards(seenBy(3, { celsius: 54 }));
-    third.boards(seenBy(3, { health: 'degraded', reason: 'it is hot', sinceMs: 7, celsius: 85.5 }));
-    const hot = { state: 'degraded', sid: 3, reason: 'it is hot', since: 7, celsius: 85.5 };
+    third.boards(
+      seenBy(3, { health: 'degraded', reason: 'overheating', sinceMs: 7, celsius: 85.5 }),
+    );
+    const hot = { state: 'degraded', sid: 3, reason: 'overheating', since: 7, celsius: 85.5 };
     await topics.expectMessages(3, [healthy, { ...hot, card: CARD }]);
-    assert.deepEqual(topics.of(1), [], 'it reports no other board');
+    assert.deepEqual(topics.of(1), [], 'a follower reports only its own board');
     const later = await listen(topics.broker.url, 'picket/peer/3/board');
-    await later.until('what is retained', () => later.received.length === 1);
+    await later.until('the retained message', () => later.received.length === 1);
     assert.deepEqual(
       [later.received[0]?.isRetained, later.received[0]?.payload],
       [true, topics.of(3)[1]],
@@ -106,11 +108,16 @@ describe('the board topic', () => {
   it('tracks the temperature and includes the rejoin time', async () => {
     const topics = await BoardListener.open();
     const third = await topics.peer(3, new ManualClock());
-    const waits = { role: 'waiting', health: 'failed', reason: 'it waits', card: null } as const;
+    const waits = {
+      role: 'waiting',
+      health: 'failed',
+      reason: 'cooling down',
+      card: null,
+    } as const;
     third.boards(seenBy(3, { ...waits, celsius: 106 }));
     third.boards(seenBy(3, { ...waits, celsius: 50 }));
     third.boards(seenBy(3, { ...waits, celsius: 50, rejoinsAtMs: 90_000 }));
-    const failed = { state: 'failed', sid: 3, reason: 'it waits' };
+    const failed = { state: 'failed', sid: 3, reason: 'cooling down' };
     await topics.expectMessages(3, [
       { ...failed, celsius: 106 },
       { ...failed, celsius: 50 },

@@ -26,7 +26,7 @@ describe('MQTT bridge', () => {
   });
   after(cleanUp);
 
-  test('publishes state and events in order; deletes; keeps empty data', async () => {
+  test('publishes state and events in order, clears deleted znodes and keeps empty data', async () => {
     const broker = await startAedes();
     const listener = await listen(broker.url);
     const one = startBridge(broker.url, tree, 1);
@@ -208,18 +208,18 @@ describe('MQTT bridge', () => {
     await assertRetainedEquals(broker.url, tree);
   });
 
-  test('server status: role, last will, and shutdown with a reason', async () => {
+  test('publishes the role, a last will and the reason for a shutdown', async () => {
     const broker = await startAedes();
     const listener = await listen(broker.url, 'picket/peer/#');
     const one = startBridge(broker.url, tree, 1);
     const two = startBridge(broker.url, tree, 2);
     const last = (sid: number): string | undefined =>
       listener.received.filter((m) => m.topic === `picket/peer/${sid}/state`).at(-1)?.payload;
-    await listener.until('both', () => last(1) !== undefined && last(2) !== undefined);
+    await listener.until('both messages', () => last(1) !== undefined && last(2) !== undefined);
     one.setRole('leading');
     two.setRole('following');
-    await listener.until('one role', () => last(1) === '{"state":"leading","sid":1}');
-    await listener.until('the other', () => last(2) === '{"state":"following","sid":2}');
+    await listener.until('the role of server 1', () => last(1) === '{"state":"leading","sid":1}');
+    await listener.until('the role of server 2', () => last(2) === '{"state":"following","sid":2}');
     await one.stop('halted: voltage');
     await listener.until('the shutdown message', () => /offline/.test(last(1) ?? ''));
     // Anything that server 1 published after its shutdown message arrives before this.
@@ -230,7 +230,7 @@ describe('MQTT bridge', () => {
     await broker.cut();
     const again = await TestBroker.start({ port: broker.port, aedes: broker.aedes });
     cleanups.push(() => again.cut());
-    await until('the last will, then the state again', WAIT_MS, async () => {
+    await until('the status to replace the last will', WAIT_MS, async () => {
       const topic = 'picket/peer/2/state';
       return /following/.test((await retained(again.url, topic)).get(topic) ?? '');
     });

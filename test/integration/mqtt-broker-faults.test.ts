@@ -34,7 +34,7 @@ describe('MQTT bridge with a faulty broker', () => {
     await cursorAt(broker.url, tree.zxid);
 
     await broker.cut();
-    await until('the bridge to notice', WAIT_MS, () => !one.status().isConnected);
+    await until('the bridge to disconnect', WAIT_MS, () => !one.status().isConnected);
     for (let i = 0; i < 100; i += 1) tree.set('/a', `away ${i}`);
     const again = await TestBroker.start({ port: broker.port, aedes: broker.aedes });
     cleanups.push(() => again.cut());
@@ -82,7 +82,7 @@ describe('MQTT bridge with a faulty broker', () => {
     for (let i = 0; i < 40; i += 1) tree.create(`/n${i}`, `${i}`);
     await published(one, tree.zxid);
     await broker.stop();
-    await until('the bridge to notice', WAIT_MS, () => !one.status().isConnected);
+    await until('the bridge to disconnect', WAIT_MS, () => !one.status().isConnected);
     const fresh = await startAedes({ port: broker.port });
     const listener = await listen(fresh.url);
     await cursorAt(fresh.url, tree.zxid);
@@ -104,7 +104,7 @@ describe('MQTT bridge with a faulty broker', () => {
     await assertRetainedEquals(broker.url, tree);
 
     await broker.cut();
-    await until('the bridge to notice', WAIT_MS, () => !one.status().isConnected);
+    await until('the bridge to disconnect', WAIT_MS, () => !one.status().isConnected);
     tree.delete('/gone/child', '/gone', `${deep}/gone`);
     for (let i = 0; i < 100; i += 1) tree.set('/stays', `${i}`);
     assert.ok(one.status().ringCount < 20);
@@ -132,7 +132,7 @@ describe('MQTT bridge with a faulty broker', () => {
     tree.create('/poison', 'x');
     for (let i = 0; i < 30; i += 1) tree.set('/a', `${i}`);
     await cursorAt(broker.url, tree.zxid);
-    // The state and the event of /poison.
+    // The broker refused the state and the event of /poison.
     assert.equal(one.status().refused, 2);
     tree.znodes.delete('/poison');
     await assertRetainedEquals(broker.url, tree);

@@ -60,7 +60,7 @@ describe('MQTT bridge when other clients modify the cursor', { skip: mosquittoMi
       const { url, tree, bridge } = await publishing();
       const listener = await listen(url);
       await retain(url, CURSOR, JSON.stringify({ zxid: '0x6300000001', epoch: 99, sid }));
-      await until('the pause', WAIT_MS, () => !bridge.status().isPublishing);
+      await until('publishing to pause', WAIT_MS, () => !bridge.status().isPublishing);
       tree.set('/a', 'y');
       tree.delete('/b');
       await cursorAt(url, tree.zxid);

@@ -68,11 +68,11 @@ describe("the manual's deduplication rule", () => {
     bridge.lead(16, tree.zxid);
     tree.epoch = 16;
     tree.create('/in-16');
-    await listener.until('both', () => listener.zxids().length === 2);
+    await listener.until('both messages', () => listener.zxids().length === 2);
     await bridge.stop();
     await leadingBridge(url, restored);
     restored.create('/restored');
-    await listener.until('the third', () => listener.zxids().length === 3);
+    await listener.until('the third event', () => listener.zxids().length === 3);
     assert.deepEqual(kept(listener.events()), [
       'resync',
       '/in-15',

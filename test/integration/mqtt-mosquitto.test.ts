@@ -22,7 +22,7 @@ import { readFile } from '../tidy/source-files.ts';
 describe('MQTT bridge with mosquitto', () => {
   after(cleanUp);
 
-  test('create, change, delete, resume, orphans', async (context) => {
+  test('publishes changes and resumes after a leader change', async (context) => {
     await cleanUp();
     const broker = await startMosquitto();
     if (broker === undefined) return context.skip('mosquitto is not installed');

@@ -75,13 +75,17 @@ describe('a shared broker', { skip: mosquittoMissing() }, () => {
     const before = await retained(url, 'picket/#');
     const other = startBridge(url, treeWith('/garage'), 2);
     other.setRole('following');
-    await until('the refusal', WAIT_MS, () => other.status().ownership === 'foreign');
+    await until(
+      'the topic to be seen as foreign',
+      WAIT_MS,
+      () => other.status().ownership === 'foreign',
+    );
     await other.stop();
     const { peer } = await peerWith(url, '/attic');
     await peer.waitFor(/another ensemble[\s\S]*MQTT broker connected/, WAIT_MS);
     const topic = 'picket/peer/1/state';
     await until(
-      'the first to be back',
+      'the first server to restore its status',
       WAIT_MS,
       async () => (await retained(url, topic)).get(topic) === before.get(topic),
     );
@@ -115,15 +119,22 @@ describe('a shared broker', { skip: mosquittoMissing() }, () => {
     const listener = await listen(url, 'picket/cursor');
     const bridge = startBridge(url, tree, 1, { publishesAll: true });
     bridge.lead(2, tree.zxid);
-    await listener.until('the name', () => listener.received.length > 1);
+    await listener.until('a cursor with the ensemble id', () => listener.received.length > 1);
     assert.equal(JSON.parse(listener.received[1]?.payload ?? '').ensemble, tree.id);
     assert.equal(bridge.status().resyncs, 0);
 
     const other = startBridge(url, treeWith('/b'), 2);
-    await until('the refusal', WAIT_MS, () => other.status().ownership === 'foreign');
+    await until(
+      'the topic to be seen as foreign',
+      WAIT_MS,
+      () => other.status().ownership === 'foreign',
+    );
     await bridge.stop();
     await retain(url, 'picket/cursor', unnamed);
-    await listener.until('the old version', () => listener.received.at(-1)?.payload === unnamed);
+    await listener.until(
+      'the cursor without an id',
+      () => listener.received.at(-1)?.payload === unnamed,
+    );
     assert.equal(other.status().ownership, 'foreign');
   });
 

@@ -31,7 +31,7 @@ function reports(bridge: MqttBridge, pattern: RegExp): Promise<unknown> {
 describe('the state of the MQTT bridge', () => {
   afterEach(cleanUp);
 
-  test('a broker that starts late and refuses the login', async () => {
+  test('reports a broker that starts late and refuses the login', async () => {
     const [port = 0] = await claimPorts(1);
     const server = new BridgedServer();
     const client = await server.start(`mqtt://127.0.0.1:${port}`, '4lw.commands.whitelist=*');

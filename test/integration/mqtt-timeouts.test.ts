@@ -50,7 +50,7 @@ const PHASES = [
   ['the ping of an idle connection', [PINGRESP], 1, /Keepalive timeout/],
 ] as const;
 
-describe('MQTT bridge with a broker that does not respond to', () => {
+describe('the MQTT bridge reconnects if the broker does not respond to', () => {
   afterEach(cleanUp);
 
   for (const [phase, dropped, count, reason] of PHASES) {

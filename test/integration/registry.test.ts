@@ -213,7 +213,7 @@ test('the session of a dead client is not kept alive, even with a forged lease m
   model.isos.lease = String(SessionId.fromBigInt(dying.sessionId));
   await client.setData(path, JSON.stringify(model));
   dying.detach();
-  await until('its lock to expire', 15_000, async () => {
+  await until('the lock to expire', 15_000, async () => {
     await at(2).put(`${path}?ttl=2`, { endpoint });
     return (await client.exists('/lock')) === null;
   });
@@ -367,7 +367,7 @@ test('a server that cannot reach its leader serves lookups but confirms no renew
   } finally {
     for (const sid of [leader, third]) await ensemble.kill(sid, 'SIGCONT');
   }
-  await until('it to serve again', TIMEOUT_MS, async () => {
+  await until('the server to serve again', TIMEOUT_MS, async () => {
     return (await at(cut).put('/ISoS/Cut/C/S/i?ttl=120', { endpoint })).status === 200;
   });
 });

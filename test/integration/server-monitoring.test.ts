@@ -26,7 +26,8 @@ afterEach(() => {
 });
 
 const ask = (word: string): Promise<string> => fourLetter(port, word, 20_000);
-const serving = (): Promise<unknown> => until('the server', 20_000, () => serverReport(port));
+const serving = (): Promise<unknown> =>
+  until('the server to start serving', 20_000, () => serverReport(port));
 
 test('envi works for a user with no passwd entry and no HOME', {
   skip: process.getuid?.() !== 0 && 'needs root',

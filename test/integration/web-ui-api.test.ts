@@ -177,12 +177,12 @@ test('a stream sends paths but never data, and stops while an ACL denies its sub
   const stream = await anonymous.live('/live');
   t.after(stream.close);
   await client.create('/live/seen', 'payload');
-  await until('the mark', 20_000, () => stream.text.includes('"paths":["/live/seen"]'));
+  await until('the changed path', 20_000, () => stream.text.includes('"paths":["/live/seen"]'));
   await Promise.all([client.setAcl('/live', ONLY_ANA), client.create('/live/hidden', '')]);
-  await until('the ACL', 20_000, () => stream.text.includes('"znode":"forbidden"'));
+  await until('the ACL to deny access', 20_000, () => stream.text.includes('"znode":"forbidden"'));
   await client.setAcl('/live', OPEN_ACL_UNSAFE);
   await client.create('/live/again', '');
-  await until('the next mark', 20_000, () => stream.text.includes('/live/again'));
+  await until('the next changed path', 20_000, () => stream.text.includes('/live/again'));
   assert.doesNotMatch(stream.text, /payload|hidden/);
 });
 

@@ -49,7 +49,7 @@ const SAME: Readonly<Record<string, readonly string[]>> = {
   'default settings': [SHA1],
   'skipACL=yes': ['skipACL=yes'],
   'skipACL=true': ['skipACL=true'],
-  'skipACL has the prefix': ['zookeeper.skipACL=yes'],
+  'skipACL with the zookeeper. prefix': ['zookeeper.skipACL=yes'],
   'digests are SHA-256': [`${DIGEST}.digestAlg=SHA-256`, SHA256],
   'the superuser has another hash': [`${DIGEST}.digestAlg=SHA-256`, SHA1],
   'digests are off': [`${DIGEST}.enabled=false`, SHA1],

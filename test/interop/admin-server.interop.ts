@@ -26,7 +26,7 @@ const SAME_BUT_FOR_NUMBERS = /^(wch[cp]|voting_view|lead|dirs|obsr)/;
 
 /** Each check, and whether it passes without a quorum. */
 const HEALTH_CHECKS: ReadonlyArray<readonly [script: string, passesAlways: boolean]> = [
-  // Bitnami's chart, SigNoz, Docker's health checks, Canonical's operator, scripts around Solr.
+  // Taken from Bitnami's chart, SigNoz, Docker images, Canonical's operator and Solr scripts.
   ['curl -s -m 2 $URL/commands/ruok | grep ruok', true],
   ['curl -s -m 2 $URL/commands/ruok | grep error | grep null', false],
   ['curl -fs $URL/commands/stat && curl -fsI $URL/commands/ruok', true],

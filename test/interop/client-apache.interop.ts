@@ -69,7 +69,7 @@ describe('the client against one ZooKeeper server', { skip, timeout: 120_000 }, 
     return opened;
   }
 
-  test('the six operations', async () => {
+  test('supports the basic operations', async () => {
     assert.equal(await client.create('/six', 'one'), '/six');
     await assert.rejects(client.create('/six', 'one'), isNamed('NodeExists'));
     const read = await client.getData('/six');
@@ -91,7 +91,7 @@ describe('the client against one ZooKeeper server', { skip, timeout: 120_000 }, 
     assert.equal(await client.sync('/'), '/');
   });
 
-  test('sequential, ephemeral and container znodes', async () => {
+  test('creates sequential, ephemeral and container znodes', async () => {
     const other = await open();
     assert.equal(await client.create('/seq', null), '/seq');
     const modes = [CreateMode.persistentSequential, CreateMode.ephemeralSequential];
@@ -167,7 +167,7 @@ describe('the client against one ZooKeeper server', { skip, timeout: 120_000 }, 
     assert.equal(await client.exists('/m2'), null);
   });
 
-  test('authentication and ACLs', async () => {
+  test('authenticates and sets ACLs', async () => {
     const owner = await open();
     await assert.rejects(owner.create('/acl', null, { acl: ALL_U }), isNamed('InvalidACL'));
     await owner.addAuth('digest', 'u:p');

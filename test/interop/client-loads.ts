@@ -39,11 +39,11 @@ export async function ownClientLoad(connectString: string): Promise<StepLoad> {
   const verify = async (): Promise<void> => {
     const tree = await readTree(client, LOAD);
     writer.assertIn(tree);
-    assert.equal(client.sessionId, sessionId, 'the session');
+    assert.equal(client.sessionId, sessionId, 'the session survives');
     assert.equal(
       tree.get(mine)?.ephemeralOwner.toBigInt(),
       sessionId,
-      'the owner of the ephemeral',
+      'the session still owns the ephemeral',
     );
   };
   return new StepLoad({ name: "Picket's client", step, verify, close: () => client.close() });
@@ -90,8 +90,8 @@ export async function nodeClientLoad(connectString: string): Promise<StepLoad> {
     assert.deepEqual(new Set(names), new Set(['mine', ...wanted]));
     assert.equal(events, steps, 'one event per watch');
     const mine = await answered(() => node.exists('/node/mine'));
-    assert.deepEqual(mine?.ephemeralOwner, session, 'the owner of the ephemeral');
-    assert.deepEqual(node.client.getSessionId(), session, 'the session');
+    assert.deepEqual(mine?.ephemeralOwner, session, 'the session still owns the ephemeral');
+    assert.deepEqual(node.client.getSessionId(), session, 'the session survives');
   };
   const close = async (): Promise<void> => {
     ending.abort();
@@ -113,7 +113,7 @@ export function ansibleLoad(connectString: string, dir: string): StepLoad {
 /** The database leader must accept every write and stay leader; all nodes must reconnect. */
 export async function patroniLoad(cluster: PatroniCluster, leader: PatroniNode): Promise<Load> {
   const before = await leader.status();
-  assert.ok(before !== undefined, 'a status of the leader');
+  assert.ok(before !== undefined, 'the leader reports its status');
   let written = 0;
   const step = async (n: number): Promise<void> => {
     await write(leader, `under kills ${n}`);
@@ -121,8 +121,8 @@ export async function patroniLoad(cluster: PatroniCluster, leader: PatroniNode):
   };
   const verify = async (): Promise<void> => {
     const after = await leader.status();
-    assert.equal(after?.role, before.role, 'the leader');
-    assert.equal(after?.timeline, before.timeline, 'the timeline: no promotion in between');
+    assert.equal(after?.role, before.role, 'the leader is unchanged');
+    assert.equal(after?.timeline, before.timeline, 'no replica was promoted');
     assert.equal(after?.postmasterStart, before.postmasterStart, 'PostgreSQL was not restarted');
     for (const node of cluster.nodes) await holds(node, 1 + written);
   };

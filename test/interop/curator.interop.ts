@@ -45,7 +45,11 @@ interopTest('Curator: two processes, and the owner is killed', ['curator'], () =
       const heir = await curator('Processes', ['heir', ...args], flags);
       await holder.waitFor(/^HELD$/m, TIMEOUT_MS);
       await heir.waitFor(/^CONTENDED$/m, TIMEOUT_MS);
-      assert.equal(fs.readFileSync(file, 'utf8'), String(2 * ROUNDS), 'two owners at a time');
+      assert.equal(
+        fs.readFileSync(file, 'utf8'),
+        String(2 * ROUNDS),
+        'the lock was held by one process at a time',
+      );
       heir.write('held\n');
       await heir.waitFor(/^WAITING$/m, TIMEOUT_MS);
       await holder.stop('SIGKILL');

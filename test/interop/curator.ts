@@ -21,7 +21,6 @@ export const FOR_CURATOR: EnsembleOptions = {
 
 let compiled: Promise<string> | undefined;
 
-/** Compiles all programs on first use, into a directory that is removed at exit. */
 function classesDir(): Promise<string> {
   compiled ??= compile();
   return compiled;
@@ -41,7 +40,6 @@ async function compile(): Promise<string> {
   return dir;
 }
 
-/** Starts one of the programs. */
 export async function curator(
   program: string,
   args: readonly string[],

@@ -48,7 +48,7 @@ async function readsAndWrites(
   };
   // A new follower serves before it has persisted its right to vote.
   await until(
-    'its vote',
+    'the follower to become a voter',
     WAIT_MS,
     async () => role === 'observing' || runtime.peer.history.hasVote,
   );
@@ -77,7 +77,7 @@ async function readsAndWrites(
     [sessionId, sessionId],
   );
   assert.deepEqual(events, ['NodeChildrenChanged /']);
-  assert.equal(await zxid(), before + 3, 'its session and two writes');
+  assert.equal(await zxid(), before + 3, 'the session and two writes are logged');
   assert.match(
     await apache.fourLetterWord(leader, 'dump'),
     new RegExp(`0x${sessionId.toString(16)}`),

@@ -50,7 +50,7 @@ async function killedLockHolder(ensemble: Ensemble): Promise<void> {
   const next = kazoo('kazoo_lock.py', hosts, '/killed-lock', 'next');
   await next.waitFor(/^WAITING$/m);
   await holder.stop('SIGKILL');
-  assert.doesNotMatch(next.output, /ACQUIRED/, 'two holders at once');
+  assert.doesNotMatch(next.output, /ACQUIRED/, 'the lock has only one holder');
   await next.waitFor(/^ACQUIRED$/m);
   next.write('release\n');
   await next.succeeded();

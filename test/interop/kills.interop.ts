@@ -26,7 +26,7 @@ import { startCluster, withPatroni } from './patroni-database.ts';
 import type { SoftwareName } from './software.ts';
 
 const TIMEOUT_MS = (KILLS + 1) * LOAD_TIMEOUT_MS;
-/** A minute of kills. */
+/** Six kills take one minute. */
 const PATRONI_KILLS = 6;
 /** Number of checks that UnderKills.java prints. */
 const CURATOR_LOADS = 15;
@@ -59,7 +59,7 @@ killsTest('Curator', ['curator'], FOR_CURATOR, async (ensemble) => {
   const program = await curator('UnderKills', args, ['-DsessionMs=20000']);
   const [output = ''] = await underKills(ensemble, [new ProgramLoad(program)]);
   // Clients of a follower stay connected through a failover, so one kill may go unnoticed.
-  if (KILLS > 0) assert.match(output, /^suspended: [1-9]/m, 'no client has noticed anything');
+  if (KILLS > 0) assert.match(output, /^suspended: [1-9]/m, 'at least one client was suspended');
   assert.ok(checksOf(output).length >= CURATOR_LOADS, output);
 });
 

@@ -31,7 +31,7 @@ describe('boards that need root', { concurrency: true, skip: skipFor(virtualMiss
   });
 
   localBoardsContract('virtual');
-  describe('the guardian', () => killedRuns(localSubject('virtual'), 'few'));
+  describe('the cleanup after a killed run', () => killedRuns(localSubject('virtual'), 'few'));
 
   it('lists the packages that provide missing programs', async () => {
     const args = [PICKET_MAIN, 'lab', 'run', 'leader-unplugged', '--boards', 'virtual'];
@@ -40,7 +40,9 @@ describe('boards that need root', { concurrency: true, skip: skipFor(virtualMiss
     assert.match(lab.output, /need ip, nft, .*: apt-get install iproute2 nftables util-linux/);
   });
 
-  it('real boards, by relays', { skip: skipFor(supervisorMissing()) }, async () => {
+  it('physical boards can be controlled through relays', {
+    skip: skipFor(supervisorMissing()),
+  }, async () => {
     // With this variable set, the child would report in the test runner's binary format.
     const args = ['-u', 'NODE_TEST_CONTEXT', process.execPath, BY_RELAYS];
     assert.match(await run('env', args, { timeoutMs: 300_000 }), /fail 0/);

@@ -65,11 +65,11 @@ describe('a network that comes up late', { skip, concurrency: true }, () => {
       /requests\nReason: waiting for the address of server 3 \(from myid\): the name/,
     );
 
-    t.diagnostic(`served ${await plugAll(boards)} ms after the network came`);
+    t.diagnostic(`served ${await plugAll(boards)} ms after the network came up`);
     assertWarnsOncePerReason(third, 1);
     // The host agent and its server share this output.
     assertWarnsOncePerReason(second, 2);
-    await until('the ports of host and metrics', WAIT_MS, async () => {
+    await until('the host agent and metrics ports to open', WAIT_MS, async () => {
       return (
         second.output.match(/(host|metrics) port \d+ now listens on 10\.99\.0\.2/g)?.length === 2
       );
@@ -117,10 +117,10 @@ describe('a network that comes up late', { skip, concurrency: true }, () => {
     ]);
     const peers = [serve(three), serve(one)];
     for (const peer of peers) await peer.waitFor(/picket is up/);
-    await until('ZooKeeper to wait', WAIT_MS, async () =>
+    await until('ZooKeeper to start without a quorum', WAIT_MS, async () =>
       /not currently/.test(await two.ask('srvr')),
     );
-    t.diagnostic(`served ${await plugAll(boards)} ms after the network came`);
+    t.diagnostic(`served ${await plugAll(boards)} ms after the network came up`);
     await one.picket(['cli', '-server', 'board2', 'create', '/mixed']).succeeded();
     assert.match(peers[0]?.output ?? '', /election port 3888 now listens on 10\.99\.0\.3/);
     for (const peer of peers) assert.doesNotMatch(peer.output, /key differs/);
@@ -191,7 +191,7 @@ function publish([one, ...others]: Three, numbers: readonly number[]): void {
 /** Resolves to the milliseconds from connecting the last board until all are serving. */
 async function plugAll(boards: Three): Promise<number> {
   const dueMs = Date.now() + LATE_MS;
-  await until('the network', LATE_MS + WAIT_MS, async () => Date.now() >= dueMs);
+  await until('the network delay to pass', LATE_MS + WAIT_MS, async () => Date.now() >= dueMs);
   await Promise.all(boards.map((board, index) => board.plug(index + 1)));
   publish(boards, [1, 2, 3]);
   const pluggedMs = Date.now();

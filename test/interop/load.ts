@@ -161,7 +161,6 @@ export async function underKills(
   }
 }
 
-/** Prints the statistics from the summaries. */
 function printStatistics(summaries: readonly string[]): void {
   const figures = summaries.flatMap((text) => text.match(/^(killed|steps|suspended).*$/gm) ?? []);
   process.stdout.write(figures.map((line) => `kills: ${line}\n`).join(''));

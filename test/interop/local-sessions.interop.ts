@@ -24,7 +24,7 @@ function scenariosOn(
   kindOfLeader: 'apache' | 'picket',
 ): void {
   for (const config of [UPGRADING, ENABLED]) {
-    const how = config === UPGRADING ? 'with upgrading' : 'without';
+    const how = config === UPGRADING ? 'with upgrading' : 'without upgrading';
     interopTest(`local sessions ${how}: ${name}`, ['zookeeper'], () =>
       withEnsemble(start(config), async (ensemble) => {
         await ensemble.serving();
@@ -53,7 +53,7 @@ function kindOf(ensemble: Ensemble, sid: number): 'apache' | 'picket' {
   return ensemble instanceof MixedEnsemble ? ensemble.kindOf(sid) : 'apache';
 }
 
-scenariosOn('ZooKeeper alone', (config) => ApacheEnsemble.start(3, { config }), 'apache');
+scenariosOn('only ZooKeeper servers', (config) => ApacheEnsemble.start(3, { config }), 'apache');
 
 scenariosOn(
   'a Picket follower of a ZooKeeper leader',

@@ -100,7 +100,7 @@ async function move({ from, to, copy }: Move): Promise<void> {
     await assert.rejects(
       early,
       /exited with 22:.*(?:is still writing to|is using)/s,
-      'while it runs',
+      'the copy is refused while the server runs',
     );
     for (const { sid } of from.servers) await from.kill(sid);
     for (const { sid } of to.servers) await copy(dataOf(from, source), dataOf(to, sid));
@@ -180,7 +180,11 @@ async function restoredFrom(
     const restored = await restoreApacheTree(options);
     assert.deepEqual(restored.warnings, []);
     assert.ok(restored.tree.get('/later') !== undefined);
-    assert.equal(restored.tree.get('/here'), undefined, 'deleted with its session');
+    assert.equal(
+      restored.tree.get('/here'),
+      undefined,
+      'the ephemeral is deleted with its session',
+    );
     return { restored, digest: restored.tree.digest.text };
   } finally {
     await server.stop();

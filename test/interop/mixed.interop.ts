@@ -176,7 +176,7 @@ async function orphanedWrite(
   await run.work([leader]);
   const tree = await assertEqualTrees(ensemble, `after ${leader} came back with an orphaned write`);
   const orphans = [...tree.keys()].filter((name) => name.startsWith('/orphan'));
-  assert.deepEqual(orphans, [], 'writes that were never committed');
+  assert.deepEqual(orphans, [], 'uncommitted writes are discarded');
 }
 
 /**

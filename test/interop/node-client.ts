@@ -68,7 +68,11 @@ export class NodeClient {
 
   /** Waits until this client's server has the znode. */
   async seen(path: string): Promise<void> {
-    await until(`${path} to be seen`, TIMEOUT_MS, async () => (await this.exists(path)) !== null);
+    await until(
+      `${path} to be replicated`,
+      TIMEOUT_MS,
+      async () => (await this.exists(path)) !== null,
+    );
   }
 
   create(path: string, ...more: CreateArgument[]): Promise<string> {

@@ -138,7 +138,7 @@ export class PatroniNode {
     const rest = `127.0.0.1:${this.restPort}`;
     const sql = `127.0.0.1:${this.sqlPort}`;
     const user = (name: string) => ({ username: name, password: PASSWORD });
-    // JSON is YAML.
+    // JSON is valid YAML.
     return JSON.stringify({
       scope: CLUSTER_NAME,
       name: this.name,
@@ -267,7 +267,7 @@ function giveToPostgres(file: string): void {
 /** Polls /proc, because the postmaster is not our child. */
 async function endPostmaster(pid: number, signal: NodeJS.Signals): Promise<void> {
   process.kill(pid, signal);
-  await until(`the end of PostgreSQL (${pid})`, END_TIMEOUT_MS, () => {
+  await until(`PostgreSQL (${pid}) to exit`, END_TIMEOUT_MS, () => {
     return !fs.existsSync(`/proc/${pid}`) || isZombie(pid);
   });
 }

@@ -78,7 +78,7 @@ async function storeLosesLeader(
   await election;
   assert.equal((await cluster.leader(PATRONI_TIMEOUT_MS)).name, leader.name);
   const after = await leader.status();
-  assert.equal(after?.timeline, before?.timeline, 'the timeline: no promotion in between');
+  assert.equal(after?.timeline, before?.timeline, 'no replica was promoted');
   assert.equal(after?.postmasterStart, before?.postmasterStart, 'PostgreSQL was not restarted');
   for (const node of cluster.nodes) await holds(node, 2 + written);
   await ensemble.restart(storeLeader);

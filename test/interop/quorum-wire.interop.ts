@@ -195,7 +195,7 @@ test(
       () => new TreeImage(),
       async (wire, ensemble) => {
         await ensemble.serving();
-        // Both dial us back: their sids are smaller.
+        // Both servers connect back to us, because their sids are smaller.
         await until('the votes of a leader and its follower', TIMEOUT_MS, () => {
           for (const sid of [1, 2]) wire.election.send(sid, looking(3, 0, 1));
           return (
@@ -325,7 +325,11 @@ test(
         wire.onVote = (from, { electionEpoch }) => {
           wire.election.send(from, { ...looking(2, base, electionEpoch, 4), state });
         };
-        await until('its vote for us', TIMEOUT_MS, () => wire.votes.get(1)?.leader === 2);
+        await until(
+          'the follower to vote for us',
+          TIMEOUT_MS,
+          () => wire.votes.get(1)?.leader === 2,
+        );
         state = PeerState.leading;
         wire.quorum.accepting = true;
         const info = await wire.next('learnerInfo');

@@ -1,7 +1,6 @@
 /**
- * Records a read-only server's responses to a raw client as comparable lines: accepted and rejected
- * sessions, every kind of request, watches and four-letter words. Ids, times and zxids are
- * normalized.
+ * Records a read-only server's responses to a raw client as text lines, so that two servers can be
+ * compared. Session ids, times and zxids are normalized.
  */
 import { OpCode } from '../../node/core/request/op-code.ts';
 import type { Request } from '../../node/core/request/requests.ts';
@@ -31,7 +30,7 @@ export interface Past {
 export async function prepare(port: number): Promise<Past> {
   const client = await WireClient.open(port);
   const response = await client.hello({ timeoutMs: 40_000 });
-  if (response === null) throw new Error('the whole ensemble refused a client');
+  if (response === null) throw new Error('the ensemble refused a client');
   const create = { type: OpCode.create, data: DATA, acl: OPEN, ttlMs: 0 } as const;
   await client.call(1, { ...create, path: '/ro', flags: 0 });
   await client.call(2, { ...create, path: '/ro/child', flags: 0 });
@@ -53,7 +52,6 @@ export async function isolateFirst(ensemble: Ensemble): Promise<number> {
   return left.clientPort;
 }
 
-/** Runs all parts in a fixed order. */
 export async function recordResponses(port: number, past: Past): Promise<string[]> {
   return [
     ...(await handshakes(port, past)),
@@ -70,12 +68,12 @@ async function handshakes(port: number, past: Past): Promise<string[]> {
   const wrong = new Uint8Array(16).fill(7);
   const asked: Record<string, Partial<ConnectRequest>> = {
     'new, read-write': { readOnly: false },
-    'new, 44 bytes': { hasReadOnly: false },
+    'new, without the readOnly field': { hasReadOnly: false },
     'new, read-only': { readOnly: true },
     'new, short timeout': { readOnly: true, timeoutMs: 1 },
     'new, long timeout': { readOnly: true, timeoutMs: 10_000_000 },
-    'seen what is here': { readOnly: true, lastZxidSeen: past.lastZxid },
-    'seen more than is here': { readOnly: true, lastZxidSeen: past.lastZxid + 1000 },
+    'client zxid equals server zxid': { readOnly: true, lastZxidSeen: past.lastZxid },
+    'client zxid ahead of server': { readOnly: true, lastZxidSeen: past.lastZxid + 1000 },
     'global session, read-write': { session, password, readOnly: false },
     'global session, read-only': { session, password, readOnly: true },
     'global session, wrong password': { session, password: wrong, readOnly: true },
@@ -108,7 +106,7 @@ function handshakeText(response: ConnectResponse | null, asked: SessionId): stri
   else if (session.equals(asked)) id = 'the same id';
   const proof =
     password !== null && Buffer.from(password).equals(Buffer.from(sessionPassword(session)))
-      ? 'its password'
+      ? 'the session password'
       : `${password?.length} other bytes`;
   return `timeout ${timeoutMs}, ${id}, ${proof}, readOnly ${hasReadOnly ? readOnly : 'absent'}`;
 }
@@ -126,9 +124,9 @@ async function requests(port: number, past: Past): Promise<string[]> {
   lines.push(`ping: ${replyText(await client.reply(), past)}`);
   client.send(Xid.auth, { type: OpCode.auth, scheme: 'digest', auth: Buffer.from('u:p') });
   lines.push(`auth: ${replyText(await client.reply(), past)}`);
-  // A truncated record: the server rejects a write without parsing it.
+  // The server rejects a write without parsing it, so a truncated record gets the same error.
   client.sendRaw(bareFrame(100, OpCode.setData, Buffer.from([0, 0])));
-  lines.push(`setData, cut off: ${replyText(await client.reply(), past)}`);
+  lines.push(`setData, truncated: ${replyText(await client.reply(), past)}`);
   client.send(101, { type: OpCode.closeSession });
   lines.push(`closeSession: ${replyText(await client.reply(), past)}`);
   lines.push(`then ${(await client.frame()) === null ? 'closed' : 'more'}`);
@@ -190,7 +188,7 @@ async function watches(port: number, past: Past): Promise<string[]> {
   return lines;
 }
 
-/** Invalid operations and their effect on the connection; resuming a session. */
+/** Records whether invalid operations close the connection, and how a session is resumed. */
 async function endings(port: number): Promise<string[]> {
   const lines: string[] = [];
   for (const opCode of [OpCode.check, OpCode.deleteContainer, OpCode.reconfig, 99]) {
@@ -211,7 +209,7 @@ async function endings(port: number): Promise<string[]> {
   const second = await WireClient.open(port);
   const again = await second.hello({ readOnly: true, session, password });
   lines.push(`resuming the session: ${handshakeText(again, session)}`);
-  lines.push(`the connection it was on: ${(await first.frame()) === null ? 'closed' : 'open'}`);
+  lines.push(`the previous connection: ${(await first.frame()) === null ? 'closed' : 'open'}`);
   second.drop();
   return lines;
 }
@@ -251,7 +249,7 @@ async function readOnlyClient(port: number): Promise<WireClient> {
   return client;
 }
 
-/** The response's xid, error, zxid and body size. */
+/** Formats the xid, error code, zxid and body size of a response. */
 function replyText(reply: WireReply | null, past: Past): string {
   if (reply === null) return 'closed';
   const zxid = reply.zxid === past.lastZxid ? 'LAST' : String(reply.zxid);

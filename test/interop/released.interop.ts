@@ -1,6 +1,6 @@
 /**
- * The state during every upgrade: current and released servers in one ensemble, with either as
- * leader, while a board overheats. A released version closes a link on an unknown packet.
+ * Tests current and released servers in one ensemble, as during an upgrade, while a board
+ * overheats. A released version closes a link on an unknown packet, so it must not receive one.
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -47,7 +47,9 @@ for (const release of RELEASES) {
       board.heat(90);
       let isHot = false;
       const writtenMeanwhile = writer.run(() => !isHot && !isOver);
-      await until('it to notice', WAIT_MS, () => ensemble.log(1, 400).includes(HOT));
+      await until('the server to log the overheating', WAIT_MS, () =>
+        ensemble.log(1, 400).includes(HOT),
+      );
       isHot = true;
       await writtenMeanwhile;
       assert.equal(await ensemble.mode(1), 'follower');
@@ -58,10 +60,14 @@ for (const release of RELEASES) {
       const started = ensemble.log(OLD, 1e6).length;
       await ensemble.restart(OLD);
       const before = writer.acknowledged;
-      await until('writes with all three', WAIT_MS, () => writer.acknowledged > before + 100);
+      await until(
+        'writes with all three servers running',
+        WAIT_MS,
+        () => writer.acknowledged > before + 100,
+      );
       // Board reports are sent every five seconds.
       const nextReportMs = performance.now() + 6000;
-      await until('the next round', WAIT_MS, () => performance.now() > nextReportMs);
+      await until('the next board report', WAIT_MS, () => performance.now() > nextReportMs);
       assert.equal(await ensemble.mode(OLD), 'follower');
       assert.doesNotMatch(
         ensemble.log(OLD, 1e6).slice(started),

@@ -87,7 +87,7 @@ function serve(board: LateBoard): Program {
 }
 
 async function allServe(boards: readonly LateBoard[]): Promise<void> {
-  await until('all to serve', WAIT_MS, async () => {
+  await until('all servers to serve', WAIT_MS, async () => {
     const answers = await Promise.all(boards.map((board) => board.ask('srvr')));
     return answers.every((answer) => /Mode: /.test(answer));
   });

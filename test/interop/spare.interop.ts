@@ -25,7 +25,7 @@ async function losesOne(ensemble: Ensemble, lost: number): Promise<void> {
     return codes.every(({ code }) => code === 0);
   });
   await ensemble.kill(lost);
-  await until('the others to be needed', WAIT_MS, async () => {
+  await until('the remaining servers to be required for the quorum', WAIT_MS, async () => {
     const { code, leaderSid } = await spareJson(rest, clientPort);
     return code === 35 && leaderSid !== null;
   });

@@ -62,7 +62,7 @@ for (const release of RELEASES) {
     });
     try {
       for (const isOldLeading of [true, false]) {
-        await until('the intended leader', WAIT_MS, async () => {
+        await until('the intended server to lead', WAIT_MS, async () => {
           const leader = await awaitLeader(ensemble);
           if ((leader === 3) === isOldLeading) return true;
           await ensemble.kill(leader, 'SIGUSR2');

@@ -6,7 +6,6 @@ import assert from 'node:assert/strict';
 import { awaitEqualZxids, connectStringOf, type Ensemble } from '../helpers/servers/ensemble.ts';
 import { kazoo } from './harness.ts';
 
-/** Znodes by path. */
 export type Tree = ReadonlyMap<string, Znode>;
 
 export interface Znode {
@@ -19,7 +18,6 @@ export interface Znode {
 /** Each server writes this znode locally at startup, so its Stat differs. */
 const OWN_STAT = '/zookeeper/config';
 
-/** The trees of `sids`, in their order. */
 export async function dumpTrees(ensemble: Ensemble, sids: readonly number[]): Promise<Tree[]> {
   const hosts = connectStringOf(ensemble, sids);
   const output = await kazoo('dump_trees.py', hosts).succeeded();

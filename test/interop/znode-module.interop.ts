@@ -94,7 +94,7 @@ async function resultsOf(
 ): Promise<Results> {
   const file = path.join(dir, 'results.json');
   const output = await runPlaybook(playbook, { ...variables, results: file }, dir);
-  assert.doesNotMatch(output, /not for logs|password/, 'a secret in the output');
+  assert.doesNotMatch(output, /not for logs|password/, 'the output contains no secret');
   return new Map(Object.entries(JSON.parse(fs.readFileSync(file, 'utf8'))));
 }
 

@@ -29,7 +29,7 @@ export interface HttpResponse {
 
 /** The admin port that the server logged at its last start. */
 export function adminPortOf(ensemble: PicketEnsemble, sid: number): Promise<number> {
-  return until(`the admin port of peer ${sid}`, 30_000, () => {
+  return until(`the admin port of server ${sid}`, 30_000, () => {
     const port = [...ensemble.log(sid, 10_000).matchAll(/"adminPort":(\d+)/g)].at(-1)?.[1];
     return port === undefined ? undefined : Number(port);
   });

@@ -10,7 +10,7 @@ export function setUp() {
   const metrics = new MetricsRegistry();
   const clock = new VirtualClock(1_000_000);
   const advance = (ms: number): void => clock.time.runFor(ms);
-  return { metrics, clock, pass: advance, peerMetrics: new PeerMetrics(metrics, clock) };
+  return { metrics, clock, advance, peerMetrics: new PeerMetrics(metrics, clock) };
 }
 
 export function sumOf({ count, sum }: Summary): [count: number, sum: number] {

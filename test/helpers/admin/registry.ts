@@ -63,13 +63,16 @@ export class RegistryCaller {
 export async function startRegistries(count: number, options: PicketOptions = {}) {
   const ports = await claimPorts(count);
   const firstSid = options.members?.[0]?.sid ?? 1;
-  const at = (sid: number) => new RegistryCaller(ports[sid - firstSid] ?? 0);
+  const registryOf = (sid: number) => new RegistryCaller(ports[sid - firstSid] ?? 0);
   const ensemble = await PicketEnsemble.start(count, {
     ...options,
-    configOf: (sid) => [`picket.isos.port=${at(sid).port}`, ...(options.configOf?.(sid) ?? [])],
+    configOf: (sid) => [
+      `picket.isos.port=${registryOf(sid).port}`,
+      ...(options.configOf?.(sid) ?? []),
+    ],
   });
-  await listed(at(firstSid), count);
-  return { ensemble, at };
+  await listed(registryOf(firstSid), count);
+  return { ensemble, at: registryOf };
 }
 
 export async function listed(registry: RegistryCaller, count: number): Promise<void> {

@@ -24,7 +24,6 @@ export const NO_METRICS: MetricsView = {
   detailedSets: [],
 };
 
-/** Records its calls. */
 export class RecordingControl implements ServerControl {
   readonly calls: string[] = [];
   traceMask = 306n;

@@ -139,7 +139,7 @@ export function retains(url: string, topic: string, pattern: RegExp): Promise<st
 }
 
 export async function published(bridge: MqttBridge, zxid: number): Promise<void> {
-  await until('all to be published', WAIT_MS, () => bridge.status().publishedTo >= zxid);
+  await until('all changes to be published', WAIT_MS, () => bridge.status().publishedTo >= zxid);
 }
 
 /**
@@ -147,7 +147,7 @@ export async function published(bridge: MqttBridge, zxid: number): Promise<void>
  * aedes sends it before processing the message.
  */
 export async function cursorAt(url: string, zxid: number, base = 'picket'): Promise<void> {
-  await until('the cursor to follow', WAIT_MS, async () => {
+  await until('the cursor to reach the zxid', WAIT_MS, async () => {
     const text = (await retained(url, `${base}/cursor`)).get(`${base}/cursor`);
     const { zxid: at, resync = false } = JSON.parse(text ?? '{}');
     return Number(at) === zxid && !resync;

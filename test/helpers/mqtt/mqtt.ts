@@ -71,7 +71,7 @@ export class TestBroker {
     const closed = new Promise((resolve) => this.server.close(resolve));
     for (const socket of this.sockets) socket.destroy();
     await closed;
-    await until('the broker to notice', WAIT_MS, () => this.aedes.connectedClients === 0);
+    await until('the broker to drop all clients', WAIT_MS, () => this.aedes.connectedClients === 0);
   }
 
   async stop(): Promise<void> {

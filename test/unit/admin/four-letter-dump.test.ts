@@ -30,7 +30,6 @@ const apache: Readonly<Record<string, Readonly<Record<string, string>>>> = JSON.
   fs.readFileSync(FIXTURE, 'utf8'),
 );
 
-/** The output captured from ZooKeeper. */
 function captured(server: string, word: string): string {
   const text = apache[server]?.[word];
   assert.ok(text !== undefined, `no capture of ${word} from ${server}`);

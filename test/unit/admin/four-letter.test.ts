@@ -31,7 +31,6 @@ const apache: Readonly<Record<string, Answers>> = JSON.parse(
   fs.readFileSync(new URL('apache-3.8.json', FIXTURES), 'utf8'),
 );
 
-/** The output captured from ZooKeeper. */
 function captured(server: string, word: string): string {
   const text = apache[server]?.[word];
   assert.ok(text !== undefined, `no capture of ${word} from ${server}`);

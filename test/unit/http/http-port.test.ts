@@ -168,9 +168,13 @@ describe('an HTTP port', () => {
     assert.equal(await status({ ...put(101), headers: { 'transfer-encoding': 'chunked' } }), 413);
     const slow = await RawSocket.connect(port);
     slow.write('PUT / HTTP/1.1\r\nHost: localhost\r\nContent-Length: 90\r\n\r\n[1,');
-    await until('a refusal', 5000, async () => (await status(put(100))) === 503);
+    await until('status 503', 5000, async () => (await status(put(100))) === 503);
     slow.socket.destroy();
-    await until('capacity', 5000, async () => (await status(put(100))) === 200);
+    await until(
+      'the port to accept requests again',
+      5000,
+      async () => (await status(put(100))) === 200,
+    );
   });
 
   it('sends events, and drops a subscriber that does not read them', async (t) => {
@@ -196,7 +200,7 @@ describe('an HTTP port', () => {
     socket.write(request.repeat(3));
     await eventually('three streams', () => streams.size === 3);
     socket.write(request);
-    await eventually('no stream', () => streams.size === 0);
+    await eventually('all streams to close', () => streams.size === 0);
   });
 
   it('closes a connection whose headers never end', async (t) => {
@@ -221,7 +225,7 @@ describe('an HTTP port', () => {
     assert.deepEqual(kept, ['keep-alive', 'close']);
     await assert.rejects(status({}));
     for (const reader of readers) reader.destroy();
-    await until('capacity', 5000, () => status({}).catch(() => undefined));
+    await until('the port to accept requests again', 5000, () => status({}).catch(() => undefined));
   });
 
   it('asks for a restart if its files were removed', async (t) => {

@@ -33,7 +33,7 @@ function append(token: number, ...txns: (readonly [zxid: number, txn: Uint8Array
 
 describe('a proposal', () => {
   it("is timed on a learner from the leader's timestamp", () => {
-    const { metrics, clock, pass: advance, peerMetrics } = setUp();
+    const { metrics, clock, advance, peerMetrics } = setUp();
     const txn = txnAt({ wallMs: clock.wallMs() });
     // Transactions received during synchronization are old and are not timed.
     peerMetrics.input(message({ type: 'proposal', zxid: 1, txn }), clock.nowMs());
@@ -59,7 +59,7 @@ describe('a proposal', () => {
   });
 
   it('is timed on the leader until each peer has acknowledged it', () => {
-    const { metrics, clock, pass: advance, peerMetrics } = setUp();
+    const { metrics, clock, advance, peerMetrics } = setUp();
     const txn = txnAt({ wallMs: clock.wallMs() });
     const info = {
       isObserver: false,
@@ -109,7 +109,7 @@ describe('a proposal', () => {
   });
 
   it('is timed in the queue and during preparation', () => {
-    const { metrics, clock, pass: advance } = setUp();
+    const { metrics, clock, advance } = setUp();
     const preparer = { pendingChanges: 0 };
     const meter = new PrepMeter(metrics, clock, preparer);
     const window = new ProposalWindow({ proposalBytesMax: 10, unproposedBytesMax: 100 }, meter);
@@ -153,7 +153,7 @@ describe('a proposal', () => {
 
 describe('a batch of commits', () => {
   it('is timed transaction by transaction', () => {
-    const { metrics, clock, pass: advance, peerMetrics } = setUp();
+    const { metrics, clock, advance, peerMetrics } = setUp();
     const entry = { zxid: 1, txn: new Uint8Array(1) };
     // A batch applied during synchronization is not timed.
     peerMetrics.output({ type: 'apply', entries: [entry] }, 0);
@@ -225,7 +225,7 @@ describe('the queue of a session', () => {
     driver.propose({ ...create('/big'), data: new Uint8Array(100 * 512) });
     driver.commit();
     queue.push(readOf('/big'));
-    assert.equal(queue.weight, 1, 'it need not wait');
+    assert.equal(queue.weight, 1, 'a read that does not wait has weight 1');
     queue.shift();
     // The queued write could create the missing znode.
     for (const item of [{ ...write, body: Buffer.alloc(512) }, readOf('/big'), readOf('/new')]) {
@@ -287,7 +287,6 @@ class SlowSocket extends FakeSocket {
   }
 }
 
-/** A handler that must not be called. */
 const unexpected = (): never => assert.fail();
 
 describe('closing a link', () => {

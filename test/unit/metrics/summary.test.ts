@@ -10,19 +10,18 @@ function summaryOf(values: readonly number[]): Summary {
   return summary;
 }
 
-/** The exact quantile. */
 function exact(values: readonly number[], part: number): number {
   const sorted = [...values].sort((a, b) => a - b);
   return sorted[Math.max(1, Math.ceil(part * sorted.length)) - 1] ?? 0;
 }
 
-describe('a summary', () => {
-  it('is all zero before the first value', () => {
+describe('Summary', () => {
+  it('reports zeros before the first value', () => {
     const { count, sum, min, avg, max } = new Summary();
     assert.deepEqual([count, sum, min, avg, max, new Summary().quantile(0.5)], [0, 0, 0, 0, 0, 0]);
   });
 
-  it('keeps count, sum, minimum, maximum and average exactly', () => {
+  it('computes the exact count, sum, minimum, maximum and average', () => {
     const { count, sum, min, avg, max } = summaryOf([4, 0.5, 10.5, 1]);
     assert.deepEqual([count, sum, min, avg, max], [4, 16, 0.5, 4, 10.5]);
   });
@@ -35,7 +34,7 @@ describe('a summary', () => {
     }
   });
 
-  it('has quantiles accurate to a sixteenth for any values', () => {
+  it('estimates quantiles with a relative error of at most 1/16', () => {
     const prng = new Prng(7);
     for (let round = 0; round < 50; round += 1) {
       const range = 2 ** (1 + prng.below(31));
@@ -44,7 +43,10 @@ describe('a summary', () => {
       for (const q of [0.5, 0.9, 0.99, 0.999]) {
         const wanted = exact(values, q);
         const got = summary.quantile(q);
-        assert.ok(Math.abs(got - wanted) <= wanted / 16, `${got} for ${wanted}, range ${range}`);
+        assert.ok(
+          Math.abs(got - wanted) <= wanted / 16,
+          `got ${got}, expected ${wanted}, range ${range}`,
+        );
       }
     }
   });
@@ -71,8 +73,8 @@ describe('a summary', () => {
   });
 });
 
-describe('a set of summaries', () => {
-  it('has one per key, and one for all keys past the limit', () => {
+describe('SummarySet', () => {
+  it('keeps a summary per key, and merges the keys beyond the limit', () => {
     const set = new SummarySet();
     for (let i = 0; i < LIMITS.metricKeysMax + 10; i += 1) set.record(`key${i}`, 1);
     set.record('key0', 3);
@@ -82,8 +84,8 @@ describe('a set of summaries', () => {
   });
 });
 
-describe('sizes', () => {
-  it('are -1 before the first sample and after a reset', () => {
+describe('SizeStats', () => {
+  it('reports -1 before the first sample and after a reset', () => {
     const sizes = new SizeStats();
     assert.deepEqual({ ...sizes }, { last: -1, min: -1, max: -1 });
     for (const bytes of [5, 0, 7, 6]) sizes.record(bytes);

@@ -46,7 +46,7 @@ function dataOf(bytes: Uint8Array | null): DataFields {
   return JSON.parse(text) as DataFields;
 }
 
-test('state of a znode with text', () => {
+test('encodes the state of a znode with text data', () => {
   const node = {
     path: '/osgi',
     data: Buffer.from('hello'),
@@ -65,7 +65,7 @@ test('state of a znode with text', () => {
   });
 });
 
-test('data: null, empty, text, binary, too long', () => {
+test('encodes null, empty, text, binary and oversized data', () => {
   assert.equal(dataOf(null).data, null);
   assert.equal(dataOf(new Uint8Array(0)).data, '');
   assert.equal(dataOf(Buffer.from('\ufeff\u6f22\t"\n')).data, '\ufeff\u6f22\t"\n');
@@ -92,12 +92,12 @@ test('any data round-trips', () => {
   }
 });
 
-test('data that is a view into a larger buffer', () => {
+test('encodes data that is a view into a larger buffer', () => {
   const frame = Buffer.from('xxhelloxx');
   assert.equal(dataOf(frame.subarray(2, 7)).data, 'hello');
 });
 
-test('events', () => {
+test('encodes create, delete and resync events', () => {
   const change = {
     zxid: makeZxid(3, 4),
     index: 0,

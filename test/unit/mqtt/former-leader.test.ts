@@ -70,7 +70,7 @@ test('a deposed leader sends one cursor after its in-flight messages', () => {
   assert.equal(fixture.finalCursors, 1);
 });
 
-test('it also does so if it stepped down before seeing the new leader', () => {
+test('a leader that stepped down sends that cursor when it sees the new leader', () => {
   const fixture = new Fixture();
   fixture.bridge.stopLeading();
   assert.equal(fixture.finalCursors, 0);
@@ -78,7 +78,7 @@ test('it also does so if it stepped down before seeing the new leader', () => {
   assert.equal(fixture.finalCursors, 1);
 });
 
-test('it sends none if the broker has acknowledged everything', () => {
+test('a deposed leader sends no cursor if the broker has acknowledged everything', () => {
   const fixture = new Fixture();
   fixture.bridge.stopLeading();
   for (const { onAck } of fixture.sent) onAck();

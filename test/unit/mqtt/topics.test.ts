@@ -45,7 +45,7 @@ test('only characters that MQTT forbids are percent-encoded', () => {
   assert.equal(stateTopic('p', '/a/@sha256'), 'p/state/a/@sha256');
 });
 
-test('random paths: injective, reversible, legal', () => {
+test('random paths map to unique, reversible and valid topics', () => {
   const prng = new Prng(20260101);
   const seen = new Map<string, string>();
   for (let i = 0; i < 20_000; i += 1) {

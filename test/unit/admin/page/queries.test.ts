@@ -161,5 +161,5 @@ test('old data is returned intact while the history stays within its byte limit'
   assert.deepEqual([...memory.newestFirst()], [], 'a change that is too large leaves no gap');
   write(setData('/a', 'y'));
   replica.replace(new DataTree());
-  assert.deepEqual([...memory.newestFirst()], [], 'nor does a snapshot from the leader');
+  assert.deepEqual([...memory.newestFirst()], [], 'a snapshot from the leader leaves no gap');
 });
