@@ -53,7 +53,6 @@ function item(term: string, text: string): string {
   return `.TP\n\\fB${roff(term)}\\fR\n${roff(text)}`;
 }
 
-/** Escapes roff markup. */
 function roff(text: string): string {
   return text.replaceAll('\\', '\\e').replaceAll('-', '\\-').replace(/^[.']/gm, '\\&$&');
 }

@@ -26,7 +26,7 @@ export class Staging {
     this.files.push(name);
   }
 
-  /** Writes `name`.gz. */
+  /** Writes the gzipped text to `name`.gz. */
   writeCompressed(name: string, text: string): void {
     this.write(`${name}.gz`, gzipSync(text, { level: 9 }));
   }

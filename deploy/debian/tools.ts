@@ -22,7 +22,6 @@ export function runTool(
   });
 }
 
-/** Strips the debug symbols from a binary. */
 export async function strip(file: string, { binutils }: Architecture): Promise<void> {
   const args = ['--strip-unneeded', '--remove-section=.comment', file];
   await runTool(`${binutils}-strip`, `binutils-${binutils.replace('_', '-')}`, args);

@@ -1,4 +1,4 @@
-/** Errors for Apache ZooKeeper data directories. Each includes a remedy. */
+/** Errors for reading an Apache ZooKeeper data directory. Each message includes a remedy. */
 import { StorageError } from '../log/errors.ts';
 
 /** The directory contains no ZooKeeper data, or only part of it. */
@@ -8,7 +8,7 @@ export class NotApacheDataError extends StorageError {
   }
 }
 
-/** Some of the server's data is, or may be, in another directory that the files do not name. */
+/** A log or snapshot is missing. It may be in a separate dataLogDir or dataDir. */
 export class ApacheDataMissingError extends NotApacheDataError {
   readonly missing: 'log' | 'snapshot';
 
@@ -18,10 +18,11 @@ export class ApacheDataMissingError extends NotApacheDataError {
   }
 }
 
+/** A running ZooKeeper server is still writing to the directory. */
 export class ServerRunsError extends StorageError {
   constructor(directory: string, pid: number) {
     super(
-      'ServerRunsError',
+      'ApacheDataInUseError',
       `process ${pid} is still writing to ${directory}`,
       'Stop that server and the rest of its ensemble first',
     );
@@ -37,5 +38,5 @@ export class ApacheDataDamagedError extends StorageError {
 
 export const ANOTHER_SERVER = 'Use the data of another server in that ensemble';
 
-/** One snapshot is damaged; an older one may be intact. */
+/** One snapshot is damaged. The caller falls back to an older one. */
 export class ApacheSnapshotDamagedError extends ApacheDataDamagedError {}

@@ -71,7 +71,6 @@ export function isApacheLog(name: string): boolean {
   return LOG.test(name);
 }
 
-/** Strips a trailing `version-2` from `directory`. */
 export function stripVersionDirectory(directory: string): string {
   const full = path.resolve(directory);
   return path.basename(full) === VERSION_DIRECTORY ? path.dirname(full) : full;
@@ -120,7 +119,7 @@ function filesIn(directory: string, names: RegExp): ApacheFile[] {
   return files.sort((a, b) => a.zxid - b.zxid);
 }
 
-/** Returns no entries if the directory is missing or unreadable. */
+/** Returns an empty list if the directory is missing or unreadable. */
 export function listOrEmpty(directory: string): string[] {
   try {
     return fs.readdirSync(directory);

@@ -45,10 +45,7 @@ export class ApacheLogReader {
     this.fd = fs.openSync(file, 'r');
   }
 
-  /**
-   * Returns the next transaction as a view that stays valid, or null at the end. Throws
-   * ApacheDataDamagedError.
-   */
+  /** Returns the next transaction, or null at the end. Throws ApacheDataDamagedError. */
   next(): Buffer | null {
     if (this.offset === 0 && !this.readHeader()) return null;
     if (!this.fill(RECORD_HEAD_BYTES)) return this.end();

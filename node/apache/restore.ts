@@ -53,7 +53,7 @@ export interface RestoredTree {
   readonly digestsMatched: number;
   /** The last zxid at which the tree was compared with a digest, or 0. */
   readonly comparedUntil: Zxid;
-  /** Whether that comparison failed. */
+  /** Whether the tree differed from the digest at `comparedUntil`. */
   readonly hasDifference: boolean;
   readonly warnings: readonly string[];
 }

@@ -2,11 +2,13 @@
  * Decodes snappy-java's SnappyOutputStream, which ZooKeeper uses for snapshots: a 16-byte header,
  * then blocks prefixed with their compressed length.
  */
+
 import { Transform, type TransformCallback } from 'node:stream';
 import { snappyUncompressor } from 'hysnappy';
 import { errorMessage } from '../core/system-error.ts';
 import { JuteError } from '../jute/errors.ts';
 import { InputBuffer } from '../jute/input-buffer.ts';
+import { toError } from '../log/errors.ts';
 
 const MAGIC = Buffer.from('\x82SNAPPY\0', 'latin1');
 /** The magic and two versions. */
@@ -25,7 +27,7 @@ export class SnappyDecoder extends Transform {
       this.readBlocks();
       done();
     } catch (error) {
-      done(error instanceof Error ? error : new Error(String(error)));
+      done(toError(error));
     }
   }
 

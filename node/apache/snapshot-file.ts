@@ -50,7 +50,6 @@ export interface SnapshotDigest extends TreeDigest {
   readonly zxid: Zxid;
 }
 
-/** Snapshot metadata. */
 export interface ApacheSnapshotInfo {
   /** Null when the file has no digest, or one of an unknown version. */
   readonly digest: SnapshotDigest | null;
@@ -60,10 +59,7 @@ export interface ApacheSnapshotInfo {
   readonly exportEpoch: number | null;
 }
 
-/**
- * Passes the contents to `sink`. Throws ApacheSnapshotDamagedError, possibly after `sink` has
- * received some of them.
- */
+/** Streams the contents to `sink`. Throws ApacheSnapshotDamagedError, possibly midway. */
 export async function readApacheSnapshot(
   file: string,
   sink: SnapshotParts,
@@ -168,7 +164,7 @@ class SnapshotFileReader {
     }
   }
 
-  /** Reads bytes that the next seal covers. */
+  /** Adds the bytes to the checksum of the next seal, and returns a reader for them. */
   private covered(bytes: Buffer): JuteReader {
     this.checksum = adler32(bytes, this.checksum);
     return new JuteReader(bytes);

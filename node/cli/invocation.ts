@@ -61,9 +61,9 @@ function currentContext(): InvocationContext {
 /** The folder where npm looks for commands: the nearest one with a package.json or node_modules. */
 function npmFolder(directory: string): string {
   for (let folder = directory; ; folder = path.dirname(folder)) {
-    const isFound = ['package.json', 'node_modules'].some((it) => {
-      return fs.existsSync(path.join(folder, it));
-    });
+    const isFound = ['package.json', 'node_modules'].some((it) =>
+      fs.existsSync(path.join(folder, it)),
+    );
     if (isFound || folder === path.dirname(folder)) return folder;
   }
 }

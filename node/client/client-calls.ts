@@ -3,16 +3,18 @@
  * while the reply is being read, so that an event directly after the reply finds its watcher. The
  * registry stores server paths; watchers receive client paths.
  */
+
 import { ErrorCode } from '../core/request/error-code.ts';
 import { OpCode } from '../core/request/op-code.ts';
 import {
+  AddWatchMode,
   CreateMode,
   type PathWatchRequest,
   type Request,
   WatcherType,
 } from '../core/request/requests.ts';
 import type { JuteReader } from '../jute/reader.ts';
-import { decodeEmptyReply, decodeWatcherEvent } from '../jute/reply-decoder.ts';
+import { decodeEmptyReply, decodeIntReply, decodeWatcherEvent } from '../jute/reply-decoder.ts';
 import { hasCode, ZooKeeperError } from './client-error.ts';
 import { pathProblem, prependChroot, stripChroot } from './client-path.ts';
 import { isSequentialMode } from './create-request.ts';
@@ -97,20 +99,15 @@ export class ClientCalls {
     });
   }
 
-  addWatch(
-    path: string,
-    kind: 'persistent' | 'recursive',
-    mode: number,
-    watch: Watcher | true,
-    decode: (body: JuteReader) => unknown,
-  ): Promise<void> {
+  addWatch(path: string, kind: 'persistent' | 'recursive', watch: Watcher | true): Promise<void> {
+    const mode = kind === 'persistent' ? AddWatchMode.persistent : AddWatchMode.persistentRecursive;
     const serverPath = this.prepend(path);
     const request = { type: OpCode.addWatch, path: serverPath, mode } as const;
     const watcher = this.watcherOf(watch);
     const onErr = (err: number): void => {
       if (err === 0) this.watches.add(kind, serverPath, watcher);
     };
-    return this.call(request, path, (body) => void decode(body), onErr);
+    return this.call(request, path, (body) => void decodeIntReply(body), onErr);
   }
 
   /** Rejects with NoWatcher if this client has no such watch; see `ZooKeeperClient`. */
@@ -199,10 +196,7 @@ export function badPath(path: string, flags: number): ZooKeeperError | undefined
   return new ZooKeeperError(ErrorCode.badArguments, path, { cause: new Error(problem) });
 }
 
-/**
- * Settles a call's promise. An error in the reply body rejects it; a malformed reply closes the
- * connection.
- */
+/** Settles a call's promise. Rethrows for a malformed reply, which closes the connection. */
 function settle<T>(
   decode: () => T,
   resolve: (value: T) => void,

@@ -46,16 +46,14 @@ export function errorName(code: number): string {
   return NAMES.get(code) ?? `Unknown error ${code}`;
 }
 
-/** Whether `error` is a ZooKeeperError with this code. */
 export function hasCode(error: unknown, code: ErrorCode): error is ZooKeeperError {
   return error instanceof ZooKeeperError && error.code === code;
 }
 
 /** The error of a failed multi: the operation that failed, and the server's result for each. */
 export class MultiError extends ZooKeeperError {
-  /** The position of the operation that failed. */
   readonly index: number;
-  /** 0 before `index`, the error at it, RuntimeInconsistency ("not tried") after it. */
+  /** The codes are 0 before `index`, the error at `index`, and RuntimeInconsistency after it. */
   readonly results: readonly TxnResult[];
 
   constructor(code: number, path: string | undefined, index: number, results: TxnResult[]) {

@@ -16,10 +16,7 @@ export interface ZooKeeperClientOptions {
   readonly canBeReadOnly?: boolean;
   /** Called whenever the session state changes. */
   readonly onState?: (event: SessionEvent) => void;
-  /**
-   * Called when a server could not be reached or refused the session; the client then tries the
-   * next one.
-   */
+  /** Called when a connection attempt fails, before the client tries the next server. */
   readonly onConnectFailure?: (server: string, reason: Error) => void;
   /** The default watcher: called for watches that were set with `true`. */
   readonly onWatch?: Watcher;

@@ -23,7 +23,6 @@ export function pathProblem(path: string, isSequential = false): string | undefi
   return undefined;
 }
 
-/** The path on the server. */
 export function prependChroot(chroot: string, path: string): string {
   if (chroot === '') return path;
   return path === '/' ? chroot : chroot + path;

@@ -31,7 +31,7 @@ export function sendFourLetterWord(
       answer += chunk.toString('latin1');
       if (answer.length > ANSWER_BYTES_MAX) socket.destroy();
     });
-    // `close` follows.
+    // The `close` event follows an error and settles the promise.
     socket.on('error', () => undefined);
     socket.on('close', () => {
       clearTimeout(timer);

@@ -1,8 +1,7 @@
 /**
- * Chooses the next server to try and the backoff before it. Each server is first tried once without
- * delay, so that failover is immediate. After each full round of failures the backoff doubles, up
- * to one second. Half of it is jitter, so that clients do not all reconnect together after an
- * outage.
+ * Chooses the next server to try, and the backoff before the attempt. The first round has no
+ * backoff, so failover is immediate. After each failed round the backoff doubles, up to one second.
+ * Half of it is random jitter, so that clients do not all reconnect together after an outage.
  */
 import type { HostPort } from './connect-string.ts';
 
@@ -21,7 +20,7 @@ export class HostRotation {
   private failures = 0;
   private preferred: HostPort | undefined;
 
-  /** `hosts` must not be empty; they are used in the order given. `random` is in [0, 1). */
+  /** `hosts` must not be empty, and is tried in order. `random` returns a number in [0, 1). */
   constructor(hosts: readonly HostPort[], random: () => number) {
     this.hosts = hosts;
     this.random = random;
@@ -39,12 +38,12 @@ export class HostRotation {
     return { host, delayMs: rounds === 0 ? 0 : this.pauseMs(rounds) };
   }
 
-  /** Makes `host` the next attempt, without delay. */
+  /** Makes the next attempt go to `host`, without a backoff. */
   prefer(host: HostPort): void {
     this.preferred = host;
   }
 
-  /** Called after a stable connection, so that the next failure starts a new round. */
+  /** Resets the backoff. The session calls this after a connection has been stable. */
   reset(): void {
     this.failures = 0;
   }

@@ -18,7 +18,7 @@ export type IsReadWrite = (host: HostPort) => Promise<boolean>;
 export type After = (delayMs: number, action: () => void) => () => void;
 
 export interface ReadWriteSearchOptions {
-  /** Not empty. */
+  /** Must not be empty. */
   readonly hosts: readonly HostPort[];
   /** Called at most once for each `start`, and never after `stop`. */
   readonly onFound: (host: HostPort) => void;
@@ -82,7 +82,7 @@ const afterDelay: After = (delayMs, action) => {
   return () => clearTimeout(timer);
 };
 
-/** Never rejects. */
+/** Sends `isro` to the server. Resolves to false if it does not respond. */
 export async function isReadWrite({ host, port }: HostPort, dial = dialTcp): Promise<boolean> {
   const answer = await sendFourLetterWord('isro', {
     host,

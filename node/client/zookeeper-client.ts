@@ -9,7 +9,6 @@
 import { ErrorCode } from '../core/request/error-code.ts';
 import { OpCode } from '../core/request/op-code.ts';
 import {
-  AddWatchMode,
   CreateMode,
   type MultiOp,
   type MultiReadOp,
@@ -112,12 +111,11 @@ export class ZooKeeperClient {
     return this.session.state;
   }
 
-  /** 0 before the first server has answered. */
+  /** The session id, or 0 before the first handshake. */
   get sessionId(): bigint {
     return this.session.sessionId.toBigInt();
   }
 
-  /** Whether any request is queued or in flight. */
   get isBusy(): boolean {
     return this.session.isBusy;
   }
@@ -239,10 +237,7 @@ export class ZooKeeperClient {
     return this.calls.call(request, path, decodeStatReply);
   }
 
-  /**
-   * Once this has resolved, reads on this client show at least what was committed when it was
-   * called.
-   */
+  /** After this resolves, reads on this client see everything committed before the call. */
   sync(path: string): Promise<string> {
     return this.calls.call({ type: OpCode.sync, path: this.calls.prepend(path) }, path, (body) =>
       this.calls.strip(decodePathReply(body)),
@@ -291,9 +286,7 @@ export class ZooKeeperClient {
    * without events for changes made while disconnected.
    */
   addWatch(path: string, mode: 'persistent' | 'recursive', watch: Watcher | true): Promise<void> {
-    const { persistent, persistentRecursive } = AddWatchMode;
-    const wireMode = mode === 'persistent' ? persistent : persistentRecursive;
-    return this.calls.addWatch(path, mode, wireMode, watch, decodeIntReply);
+    return this.calls.addWatch(path, mode, watch);
   }
 
   /**

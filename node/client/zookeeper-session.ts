@@ -51,13 +51,13 @@ export interface SessionOptions {
   readonly random: () => number;
   readonly onEvent: (event: SessionEvent) => void;
   readonly onConnectFailure: (server: string, reason: Error) => void;
-  /** A watch event, with the reader at its record. */
+  /** Called for each watch event. `body` is positioned after the reply header. */
   readonly onNotification: (body: JuteReader) => void;
   /** The setWatches requests to send on a new connection. */
   readonly watchesSince: (zxid: number) => Request[];
 }
 
-/** Reads the reply: `err` of the header and, when it is 0, the record. */
+/** Handles a reply. `err` is the header's error code; `body` has the response if that is 0. */
 export type OnReply = (err: number, body: JuteReader) => void;
 
 interface Call {
@@ -66,7 +66,7 @@ interface Call {
   readonly onReply: OnReply;
   readonly onFailure: (error: ZooKeeperError) => void;
   xid: number;
-  /** Runs while the call waits for a connection. */
+  /** Times out the call while it is waiting for a connection. */
   timer: NodeJS.Timeout | undefined;
 }
 
@@ -79,10 +79,7 @@ interface Authentication {
 /** Limit on requests that are queued or in flight. */
 const CALLS_MAX = 10_000;
 const XID_MAX = 0x7fffffff;
-/**
- * Minimum number of connection attempts per session timeout. A starting server may accept a
- * connection and never respond, and it may be the only server.
- */
+/** Minimum attempts per session timeout, because a starting server may accept and not respond. */
 const TRIES_MIN = 3;
 /** Losing a connection that has lasted this long does not count as a failed attempt. */
 const STABLE_MS = 1_000;
@@ -97,10 +94,7 @@ export class ZooKeeperSession {
   private dialTimer: NodeJS.Timeout | undefined;
   private connectedAtMs = 0;
   private id: SessionId = NO_SESSION;
-  /**
-   * Whether the ensemble has this session. An id from a read-only server is not valid on any other
-   * server.
-   */
+  /** False for a session id from a read-only server, which no other server accepts. */
   private hasRealSession = false;
   private password: Uint8Array = new Uint8Array(PASSWORD_BYTES);
   private grantedTimeoutMs: number;
@@ -108,7 +102,7 @@ export class ZooKeeperSession {
   private lastXid = 0;
   private currentState: ClientState = 'NOT_CONNECTED';
   /** Requests that were sent, in order of their xids. */
-  private inFlight: Call[] = [];
+  private readonly inFlight: Call[] = [];
   /** Requests that wait for a connection. */
   private waiting: Call[] = [];
   private readonly auths: Authentication[] = [];
@@ -165,10 +159,7 @@ export class ZooKeeperSession {
     onFailure: (error: ZooKeeperError) => void,
   ): void {
     const rejectionCode = this.rejectionCode();
-    if (rejectionCode !== undefined) {
-      onFailure(new ZooKeeperError(rejectionCode, path));
-      return;
-    }
+    if (rejectionCode !== undefined) return onFailure(new ZooKeeperError(rejectionCode, path));
     const call: Call = { request, path, onReply, onFailure, xid: 0, timer: undefined };
     if (this.isConnected) this.sendCall(call);
     else this.wait(call);
@@ -181,10 +172,7 @@ export class ZooKeeperSession {
     onFailure: (error: ZooKeeperError) => void,
   ): void {
     const rejectionCode = this.rejectionCode();
-    if (rejectionCode !== undefined) {
-      onFailure(new ZooKeeperError(rejectionCode));
-      return;
-    }
+    if (rejectionCode !== undefined) return onFailure(new ZooKeeperError(rejectionCode));
     const authentication = { request, onDone, onFailure };
     this.auths.push(authentication);
     if (this.isConnected) this.sendAuthentication(authentication);
@@ -292,9 +280,7 @@ export class ZooKeeperSession {
     for (const request of this.options.watchesSince(this.lastZxidSeen)) {
       this.sendFrame(Xid.setWatches, request);
     }
-    const calls = this.waiting;
-    this.waiting = [];
-    for (const call of calls) this.sendCall(call);
+    for (const call of this.waiting.splice(0)) this.sendCall(call);
     this.options.onEvent(response.readOnly ? 'ConnectedReadOnly' : 'SyncConnected');
   }
 
@@ -346,9 +332,7 @@ export class ZooKeeperSession {
     this.connection = undefined;
     connection?.end(new Error('the session has ended'));
     this.failInFlight(code);
-    const calls = this.waiting;
-    this.waiting = [];
-    for (const call of calls) {
+    for (const call of this.waiting.splice(0)) {
       clearTimeout(call.timer);
       call.onFailure(new ZooKeeperError(code, call.path));
     }
@@ -358,9 +342,8 @@ export class ZooKeeperSession {
   }
 
   private failInFlight(code: ErrorCode): void {
-    const calls = this.inFlight;
-    this.inFlight = [];
-    for (const call of calls) call.onFailure(new ZooKeeperError(code, call.path));
+    for (const { onFailure, path } of this.inFlight.splice(0))
+      onFailure(new ZooKeeperError(code, path));
   }
 
   private wait(call: Call): void {

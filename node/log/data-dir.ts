@@ -13,6 +13,7 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { errorCode } from '../core/system-error.ts';
 import { deniedFiles } from './denied-access.ts';
+import type { Disk } from './disk.ts';
 import {
   ApacheDataError,
   DirectoryNotWritableError,
@@ -46,7 +47,7 @@ export interface DataDirs {
 }
 
 export interface OpenedDataDirs {
-  /** Holds the segments. */
+  /** The directory of the segment files. */
   readonly journalDirectory: string;
   readonly snapshotDirectory: string;
   readonly lock: DirectoryLock;
@@ -61,12 +62,7 @@ export function openDataDirs(dirs: DataDirs, options?: LockOptions): OpenedDataD
   const directories = [path.resolve(dirs.dataDir), path.resolve(dirs.dataLogDir)];
   const journalDirectory = path.join(dirs.dataLogDir, 'journal');
   for (const directory of directories) {
-    try {
-      // Durably, so that power loss cannot remove a directory with acknowledged writes.
-      new OsDisk().makeDirectorySync(directory);
-    } catch (error) {
-      throw explainDirectoryError(error, directory);
-    }
+    makeDirectory(new OsDisk(), directory);
     expectAccess(directory);
     expectNoApacheData(directory, journalDirectory);
   }
@@ -109,6 +105,15 @@ function expectOwnFiles(journalDirectory: string, snapshotDirectory: string): vo
   const denied = deniedFiles(journalDirectory, names);
   if (denied.length > 0) throw new FilesDeniedError(journalDirectory, denied);
   expectJournal(journalDirectory, snapshotDirectory);
+}
+
+/** Creates it durably, so that power loss cannot remove a directory with acknowledged writes. */
+export function makeDirectory(disk: Disk, directory: string): void {
+  try {
+    disk.makeDirectorySync(directory);
+  } catch (error) {
+    throw explainDirectoryError(error, directory);
+  }
 }
 
 function expectAccess(directory: string): void {

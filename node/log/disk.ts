@@ -18,10 +18,7 @@ export type OpenMode = 'create' | 'update' | 'durable' | 'read';
 
 export interface DiskFile {
   readonly path: string;
-  /**
-   * Writes the buffers consecutively from `offset`. Either all bytes are written, or `done` gets an
-   * error.
-   */
+  /** Writes the buffers consecutively from `offset`. A partial write is an error. */
   write(buffers: readonly Uint8Array[], offset: number, done: Done): void;
   /** Once this completes, the written data and the file length survive power loss. */
   datasync(done: Done): void;
@@ -49,10 +46,7 @@ export interface Disk {
   renameSync(from: string, to: string): void;
   removeSync(path: string): void;
   syncDirectorySync(directory: string): void;
-  /**
-   * Free space available to this user, ignoring quotas. Infinity if the file system does not report
-   * it.
-   */
+  /** Free space for this user, ignoring quotas. Infinity if the file system does not report it. */
   freeBytesSync(directory: string): number;
 
   open(

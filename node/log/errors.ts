@@ -91,11 +91,7 @@ export class ApacheDataError extends StorageError {
 /** The journal is missing, although the file or directory `evidence` shows that it existed. */
 export class JournalElsewhereError extends StorageError {
   constructor(journal: string, evidence: string, remedy = missingJournalRemedy(evidence)) {
-    super(
-      'JournalElsewhereError',
-      `${journal} contains no journal, but ${evidence} exists`,
-      remedy,
-    );
+    super('JournalMissingError', `${journal} contains no journal, but ${evidence} exists`, remedy);
   }
 }
 
@@ -214,7 +210,7 @@ export class DiskFullError extends StorageError {
 export class MediumForgetsError extends StorageError {
   constructor(file: string) {
     super(
-      'MediumForgetsError',
+      'WritesDroppedError',
       `the disk does not store writes: ${file} still has its old contents`,
       'Worn-out SD cards become read-only in this way. Replace the disk and start this server ' +
         'with an empty dataDir: it then copies everything from the leader',
@@ -225,10 +221,7 @@ export class MediumForgetsError extends StorageError {
 /** The errors that shared folders and FUSE return for unsupported system calls. */
 const UNSUPPORTED: ReadonlySet<string> = new Set(['EINVAL', 'ENOSYS', 'ENOTSUP']);
 
-/**
- * Converts system errors that have a remedy to StorageErrors. `file` is used if the error has no
- * path.
- */
+/** Converts a system error with a known remedy to a StorageError. `file` is the default path. */
 export function explainDiskError(error: unknown, file: string): Error {
   const code = errorCode(error);
   if (code === 'ENOSPC' || code === 'EDQUOT') return new DiskFullError(file);
@@ -245,12 +238,15 @@ export function explainDiskError(error: unknown, file: string): Error {
       'requires: choose a directory on another file system, such as ext4';
     return new DirectoryNotWritableError(file, code, true, remedy);
   }
-  return error instanceof Error ? error : new Error(String(error));
+  return toError(error);
+}
+
+export function toError(thrown: unknown): Error {
+  return thrown instanceof Error ? thrown : new Error(String(thrown));
 }
 
 /**
- * Like `explainDiskError`, for a directory that could not be created or listed. Every system error
- * gets a remedy.
+ * Like `explainDiskError`, but converts every system error from creating or listing a directory.
  */
 export function explainDirectoryError(error: unknown, directory: string): Error {
   const explained = explainDiskError(error, directory);
@@ -259,9 +255,7 @@ export function explainDirectoryError(error: unknown, directory: string): Error 
   return new DirectoryNotWritableError(directory, code);
 }
 
-/**
- * Replaces the remedy of a permission error if the data directories contain another user's files.
- */
+/** Replaces the remedy of a permission error if another user owns some of the data files. */
 export function explainOwnership<T>(error: T, directories: readonly string[]): T | StorageError {
   const isDenied =
     error instanceof FilesDeniedError ||

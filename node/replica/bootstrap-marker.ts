@@ -16,7 +16,7 @@ export function hasBootstrapMarker(disk: Disk, dataDir: string): boolean {
   return disk.listSync(dataDir).includes(BOOTSTRAP_MARKER);
 }
 
-/** Blocks. Call this once the server is serving; until then the marker may be needed again. */
+/** Call this only once the server is serving; until then the marker may be needed again. */
 export function removeBootstrapMarker(disk: Disk, dataDir: string): void {
   if (!hasBootstrapMarker(disk, dataDir)) return;
   disk.removeSync(path.join(dataDir, BOOTSTRAP_MARKER));

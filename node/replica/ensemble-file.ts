@@ -2,9 +2,9 @@
  * The `ensemble` file in dataDir stores this server's ensemble id (core/zab/identity.ts). It is not
  * a journal record, because earlier versions treat an unknown record as a torn tail.
  *
- * The id belongs to one journal. An empty file `NAME.id` in the journal directory names the
- * journal, and `ensemble` repeats that name. The id is therefore void once the journal is removed,
- * imported again, or replaced by another server's.
+ * The ensemble id is valid for only one journal. Each journal has a random journal id, stored as an
+ * empty marker file `ID.id` in its directory, and the `ensemble` file repeats that id. Removing,
+ * importing or replacing the journal therefore invalidates the ensemble id.
  */
 import path from 'node:path';
 import type { Log } from '../core/log-sink.ts';
@@ -19,8 +19,8 @@ export const ENSEMBLE_NAME = 'ensemble';
 const MARKER = /^[0-9a-f]{32}\.id$/;
 
 /**
- * Blocks. Returns the journal's name, or null if it has none. Call this before recovery, so that a
- * newly created journal does not inherit the name.
+ * Returns the journal id, or null after removing any stale markers. Call this before recovery, so
+ * that a newly created journal does not inherit an old id.
  */
 export function journalName(disk: Disk, { dataLogDir }: DataDirs): string | null {
   const directory = path.join(dataLogDir, 'journal');
@@ -34,15 +34,15 @@ export function journalName(disk: Disk, { dataLogDir }: DataDirs): string | null
   return null;
 }
 
-/** Blocks. `name` is 32 random hexadecimal digits. */
-export function nameJournal(disk: Disk, { dataLogDir }: DataDirs, name: string): string {
+/** Durably creates the marker for a new journal id, which is 32 random hexadecimal digits. */
+export function nameJournal(disk: Disk, { dataLogDir }: DataDirs, id: string): string {
   const directory = path.join(dataLogDir, 'journal');
-  disk.openSync(path.join(directory, `${name}.id`), 'create').closeSync();
+  disk.openSync(path.join(directory, `${id}.id`), 'create').closeSync();
   disk.syncDirectorySync(directory);
-  return name;
+  return id;
 }
 
-/** Blocks. Null if there is no id for this journal; the next leader then supplies one. */
+/** Returns null if this journal has no ensemble id; the next leader then supplies one. */
 export function readEnsembleId(
   disk: Disk,
   dataDir: string,

@@ -4,16 +4,16 @@
  * lead. The journal stays in use, so a resynchronized server keeps its promises and
  * acknowledgments.
  *
- * The state is the name of a marker file: `found`, `copied` or `markResynchronized`. Only the copy
- * from the last divergence is kept.
+ * The state is the name of a marker file: `found`, `copied` or `resynchronised`. Only the copy from
+ * the last divergence is kept.
  */
+
 import path from 'node:path';
+import type { DataDirs } from '../log/data-dir.ts';
 import type { Disk } from '../log/disk.ts';
 
-export interface QuarantineOptions {
+export interface QuarantineOptions extends DataDirs {
   readonly disk: Disk;
-  readonly dataDir: string;
-  readonly dataLogDir: string;
 }
 
 const CHUNK_BYTES = 1024 * 1024;
@@ -27,7 +27,7 @@ export class Quarantine {
     this.directory = path.join(options.dataDir, 'diverged');
   }
 
-  /** Durable when this returns. */
+  /** Durably marks the data as diverged. */
   mark(reason: string): void {
     const { disk } = this.options;
     disk.makeDirectorySync(this.directory);
@@ -46,8 +46,8 @@ export class Quarantine {
   }
 
   /**
-   * Blocks. Returns true if this server must resynchronize. Call this before opening the journal,
-   * which may truncate it. Throws if there is no space for the copy.
+   * Copies the marked data, and returns true if this server must resynchronize. Call this before
+   * opening the journal, which may truncate it. Throws if there is no space for the copy.
    */
   open(): boolean {
     const marks = this.options.disk.listSync(this.directory);

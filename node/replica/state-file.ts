@@ -7,7 +7,7 @@ import type { Disk } from '../log/disk.ts';
 import { TEMPORARY_SUFFIX } from '../log/journal/segment-pool.ts';
 import { replaceFile } from '../log/replace-file.ts';
 
-/** Blocks. The lines without comments; null if the file does not exist. */
+/** Returns the lines without comments, or null if the file does not exist. */
 export function readStateLines(disk: Disk, dataDir: string, name: string): string[] | null {
   if (!disk.listSync(dataDir).includes(name)) return null;
   const lines = new TextDecoder().decode(disk.readFileSync(path.join(dataDir, name))).split('\n');
@@ -23,7 +23,7 @@ export class StateFile {
   private next: { readonly text: string; readonly token: number } | null = null;
   private isClosed = false;
 
-  /** Blocks: creates the directory and removes any temporary file left by a crash. */
+  /** Creates the directory and removes any temporary file left by a crash. */
   constructor(
     disk: Disk,
     file: string,

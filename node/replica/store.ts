@@ -82,7 +82,7 @@ export class Store {
     this.throttle = new SnapshotThrottle(options.timers);
   }
 
-  /** Blocks. Throws the same errors as `recoverJournal`. */
+  /** Runs recovery synchronously. Throws the same errors as `recoverJournal`. */
   static open(options: StoreOptions): OpenedStore {
     const { summaries } = options.metrics;
     const startMs = performance.now();
@@ -175,10 +175,7 @@ export class Store {
     this.journal.append([record], committed, done);
   }
 
-  /**
-   * Aborts the current snapshot and suspends further ones until the same reason is released.
-   * Reasons include overheating and low voltage.
-   */
+  /** Aborts and suspends snapshots until `reason`, such as overheating, is released. */
   holdSnapshots(reason: string): void {
     this.throttle.hold(reason);
   }
@@ -187,10 +184,7 @@ export class Store {
     this.throttle.release(reason);
   }
 
-  /**
-   * Whether free space is low. Segments are recycled only after a snapshot, and a full disk stops
-   * the server.
-   */
+  /** Whether space is running out, which only a snapshot can fix by freeing segments. */
   get isLowOnSpace(): boolean {
     const { disk, dataDir, dataLogDir, journal } = this.options;
     const freeBytes = Math.min(disk.freeBytesSync(dataDir), disk.freeBytesSync(dataLogDir));

@@ -27,10 +27,7 @@ export interface TransientAgesOptions {
   readonly log: Log;
 }
 
-/**
- * Delay before the first save. It doubles after each save, so a kill loses at most half of the time
- * that the process has served.
- */
+/** Delay before the first save. It then doubles, so a kill loses at most half the time served. */
 const FIRST_SAVE_MS = 10_000;
 /** The longest interval, and therefore the most time that a kill can lose. */
 const SAVE_INTERVAL_MAX_MS = 3_600_000;
@@ -50,7 +47,7 @@ export class TransientAges {
   private onSaved: (() => void) | null = null;
   private isAbandoned = false;
 
-  /** Blocks to load the saved ages. */
+  /** Loads the saved ages synchronously. */
   constructor(options: TransientAgesOptions) {
     this.options = options;
     const saved = load(options);

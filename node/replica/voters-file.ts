@@ -16,7 +16,7 @@ const EXPLANATION = `# The servers with a vote when this peer last served.
 # It needs a majority of them even with an old zoo.cfg: see picket members.
 `;
 
-/** Blocks. Throws VotersFileError if the file is invalid. */
+/** Returns no lists if the file does not exist. Throws VotersFileError if it is invalid. */
 export function readVoters(disk: Disk, dataDir: string): readonly VoterList[] {
   const lists = readStateLines(disk, dataDir, VOTERS_NAME);
   if (lists === null) return [];

@@ -63,7 +63,7 @@ export class BenchTree {
     }
   }
 
-  /** Closes the session and keeps the znodes. */
+  /** Closes the session without deleting the znodes. */
   async close(): Promise<void> {
     await this.client.close();
   }

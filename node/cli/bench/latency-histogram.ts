@@ -1,7 +1,4 @@
-/**
- * A fixed-size latency histogram of a few kilobytes. Each power of two has 128 buckets, so the
- * error of a percentile is below 1%.
- */
+/** A fixed-size latency histogram. With 128 buckets per power of two, the error is below 1%. */
 import { bucketOf, middleOf } from '../../metrics/summary.ts';
 
 const SUB_BITS = 7;

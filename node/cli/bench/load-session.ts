@@ -219,7 +219,7 @@ class TagRing {
     this.count += 1;
   }
 
-  /** Removes and returns the oldest number. The queue must not be empty. */
+  /** The queue must not be empty. */
   shift(): number {
     const tag = this.tags[this.head] ?? 0;
     this.head = (this.head + 1) & (this.tags.length - 1);

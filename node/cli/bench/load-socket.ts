@@ -3,9 +3,11 @@
  * one buffer that all sockets share. Allocating per chunk would take CPU time from the servers
  * under test.
  */
+
 import net from 'node:net';
 import type { HostPort } from '../../client/connect-string.ts';
 import { fillMessage } from '../../core/system-error.ts';
+import { toError } from '../../log/errors.ts';
 
 const READ_BYTES = 64 * 1024;
 const WRITE_BYTES = 16 * 1024;
@@ -88,7 +90,7 @@ export class LoadSocket {
     try {
       this.events.data(received.subarray(0, bytes));
     } catch (error) {
-      this.fail(error instanceof Error ? error : new Error(String(error)));
+      this.fail(toError(error));
     }
     return true;
   }

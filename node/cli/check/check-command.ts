@@ -32,7 +32,6 @@ export interface CheckFinding {
   readonly text: string;
 }
 
-/** Resolves to the exit code. */
 export async function runCheck(file: string, { json }: { json: boolean }): Promise<number> {
   let reading: ConfigReadResult | undefined;
   let findings: CheckFinding[];

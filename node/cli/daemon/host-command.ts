@@ -28,10 +28,7 @@ export interface HostCommandOptions {
   readonly watch: boolean;
 }
 
-/**
- * Exit codes that need an operator, so the server is not restarted. A full disk is not one of them:
- * the server recovers when space is freed.
- */
+/** The server is not restarted after these exit codes. It can recover from a full disk. */
 const FINAL_CODES: ReadonlySet<number> = new Set([
   ExitCode.ok,
   ExitCode.invalidInvocation,

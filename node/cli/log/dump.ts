@@ -49,10 +49,7 @@ export function isDumpable(name: string): boolean {
   return isOurs || isApacheLog(name) || isApacheSnapshot(name);
 }
 
-/**
- * Dumps the segments in order, each up to the end recorded in the next one. Segments that a running
- * server purges in the meantime are listed, so that the gap is visible.
- */
+/** Dumps the segments in order. Segments that are purged meanwhile are listed as purged. */
 export function dumpJournal(directory: string, emit: Emit): void {
   for (const { seq, segment, seal } of readSegments(new OsDisk(), directory)) {
     if (segment !== null) dumpRecords(segment, seal, emit);
@@ -92,6 +89,7 @@ function recordsOf(
 function placedFields(record: PlacedRecord): DumpFields {
   if (record.type === RecordType.begin) {
     const { previous } = decodeSegmentBegin(record.payload);
+    // Output fields: `after` is the previous segment, and `endOfThat` its end offset.
     return { type: 'begin', after: previous?.seq ?? 0, endOfThat: previous?.end ?? 0 };
   }
   if (record.type !== RecordType.mark) return recordFields(decodeRecord(record));

@@ -2,6 +2,7 @@
  * `picket log`: dumps and verifies a server's files and estimates flash wear. It only reads, so the
  * server may be running; the command prints a note in that case.
  */
+
 import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
@@ -17,6 +18,7 @@ import {
 import { loadConfigFile } from '../../config/load-config.ts';
 import { printable, printableLines } from '../../core/printable.ts';
 import { shellQuote } from '../../formats/shell-quote.ts';
+import type { DataDirs } from '../../log/data-dir.ts';
 import { lockOwner } from '../../log/lock/lock-file.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { journalDirectoryOf, NotPicketDataError } from '../storage/picket-data.ts';
@@ -42,7 +44,6 @@ const TOO_BUSY =
   'cannot verify the files: the server recycles them faster than they can be read. Try again ' +
   'when the write load is lower';
 
-/** Resolves to the exit code, as do the next two functions. */
 export function runDump(target: string, options: LogOptions): Promise<number> {
   const emit = (place: string, fields: DumpFields): void => {
     const { session, zxid } = fields;
@@ -148,10 +149,7 @@ function isFile(target: string): boolean {
 const SPECIFY_TARGET =
   "Specify a server's dataDir, or a file: *.seg, *.snap, or ZooKeeper's log.* or snapshot.*";
 
-function directoriesOf(
-  dataDir: string,
-  { logDir }: LogOptions,
-): { readonly dataDir: string; readonly dataLogDir: string } {
+function directoriesOf(dataDir: string, { logDir }: LogOptions): DataDirs {
   const directories = { dataDir, dataLogDir: logDir ?? dataDir };
   const journal = journalDirectoryOf(directories);
   if (fs.existsSync(journal)) return directories;

@@ -88,7 +88,8 @@ export function verifyData(directories: PicketDirectories): DataReport {
     // A missing snapshot has no entry in `files`.
     else if (reading.history.damagedSnapshots.length > 0) states.add('damaged');
   });
-  const state = problem !== null || states.has('damaged') ? 'damaged' : worstOf(states);
+  if (problem !== null) states.add('damaged');
+  const state = states.has('damaged') ? 'damaged' : states.has('torn') ? 'torn' : 'whole';
   return { files, state, canStart: problem === null, problem };
 }
 
@@ -114,10 +115,6 @@ export async function verifyFile(file: string): Promise<FileReport> {
 
 /** Discards transactions after checking them, because they may need as much memory as the tree. */
 const DISCARD: CommittedSink = { begin() {}, apply() {} };
-
-function worstOf(states: ReadonlySet<FileState>): FileState {
-  return states.has('torn') ? 'torn' : 'whole';
-}
 
 /** The end of each segment, as recorded in the next one. */
 function sealsOf(journal: string): ReadonlyMap<number, Seal> {

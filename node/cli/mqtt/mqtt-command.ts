@@ -19,7 +19,6 @@ export interface MqttOptions {
 
 type Action = 'status' | 'take-over' | 'resync';
 
-/** Resolves to the exit code. */
 export async function runMqtt(action: Action, file: string, options: MqttOptions): Promise<number> {
   try {
     return await act(action, file, options);

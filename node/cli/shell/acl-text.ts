@@ -10,8 +10,8 @@ const LETTERS: readonly (readonly [string, number])[] = [
 ];
 
 /**
- * Parses `scheme:id:perms,...`. An id may contain colons (`digest:user:hash:cdrwa`). Returns
- * undefined if an entry is malformed. `warn` receives each error; unknown letters are skipped.
+ * Parses `scheme:id:perms,...`, where an id may contain colons. Returns undefined if an entry is
+ * malformed. `warn` receives each error; unknown letters are skipped.
  */
 export function parseAcl(text: string, warn: (line: string) => void): AclList | undefined {
   const list: Acl[] = [];
@@ -29,11 +29,11 @@ export function parseAcl(text: string, warn: (line: string) => void): AclList | 
   return list;
 }
 
-/** The inverse of `parseAcl`. */
 export function aclText(acl: AclList): string {
   return acl.map(({ perms, id }) => `${id.scheme}:${id.id}:${permsText(perms)}`).join(',');
 }
 
+/** The unbalanced quotes are zkCli's. */
 export function aclLines(acl: AclList): string[] {
   return acl.flatMap(({ perms, id }) => [`'${id.scheme},'${id.id}`, `: ${permsText(perms)}`]);
 }

@@ -17,7 +17,7 @@ export class CliError extends Error {
   }
 }
 
-/** The session is closed. zkCli prints this as a result and does not count it as a failure. */
+/** The session is closed. zkCli prints this on stdout and does not count it as a failure. */
 export class NotConnectedError extends Error {
   constructor() {
     super('Not connected');
@@ -25,6 +25,7 @@ export class NotConnectedError extends Error {
   }
 }
 
+/** zkCli's messages, verbatim, including their grammar and trailing spaces. */
 const TEXTS = new Map<number, string>([
   [ErrorCode.noNode, 'Node does not exist'],
   [ErrorCode.noChildrenForEphemerals, 'Ephemerals cannot have children'],
@@ -37,7 +38,7 @@ const TEXTS = new Map<number, string>([
   [ErrorCode.badVersion, 'version No is not valid '],
   [ErrorCode.quotaExceeded, 'Quota has exceeded '],
 ]);
-/** Errors without a path. */
+/** zkCli's messages for errors without a path, verbatim, including the typo "commmitted". */
 const PATHLESS_TEXTS = new Map<number, string>([
   [
     ErrorCode.reconfigInProgress,
@@ -56,11 +57,8 @@ export function errorText(error: unknown): string {
   if (hasCode(error, ErrorCode.badArguments) && error.cause instanceof Error) {
     return error.cause.message;
   }
-  const text = error instanceof ZooKeeperError ? TEXTS.get(error.code) : undefined;
-  if (text !== undefined && error instanceof ZooKeeperError) {
-    return `${text}: ${error.path ?? 'null'}`;
-  }
-  const whole = error instanceof ZooKeeperError ? PATHLESS_TEXTS.get(error.code) : undefined;
-  if (whole !== undefined) return whole;
-  return errorMessage(error);
+  if (!(error instanceof ZooKeeperError)) return errorMessage(error);
+  const text = TEXTS.get(error.code);
+  if (text !== undefined) return `${text}: ${error.path ?? 'null'}`;
+  return PATHLESS_TEXTS.get(error.code) ?? error.message;
 }

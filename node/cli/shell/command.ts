@@ -67,10 +67,7 @@ function checkOneOf({ oneOf }: Command, words: readonly string[], flags: Flags):
   );
 }
 
-/**
- * Returns whether a watch is requested. The `get path true` syntax of zkCli before 3.5 still works,
- * and prints a deprecation notice with the current syntax (`form`).
- */
+/** Whether a watch is requested. zkCli's old `get path true` prints a deprecation notice. */
 export function wantsWatch(name: string, form: string, output: CliOutput, flags: Flags): boolean {
   if (flags.operands.length < 2) return flags.has('w');
   output.err(`'${name} path [watch]' has been deprecated. Please use '${name} ${form}' instead.`);

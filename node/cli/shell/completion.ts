@@ -6,7 +6,6 @@ import { printable } from '../../core/printable.ts';
 import { Shell } from './shell.ts';
 import { scanWords } from './words.ts';
 
-/** The part of the shell that completion needs. */
 export interface CompletionSource {
   childrenOf(path: string): Promise<string[]>;
 }

@@ -104,6 +104,7 @@ function membersOf(file: string): string {
   } catch (error) {
     if (!(error instanceof TextFileError)) throw error;
     const why = error.code === 'ENOENT' ? 'No such file or directory' : error.reason;
+    // zkCli prints the file name twice, too.
     throw new CliError(`Error processing ${file}${file} (${why})`);
   }
   const lines = parseProperties(text)

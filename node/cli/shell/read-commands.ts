@@ -121,10 +121,7 @@ export const READ_COMMANDS: readonly Command[] = [
 const JAVA_REPLY_BYTES_MAX = 0xfffff;
 const REPLY_HEAD_BYTES = 100;
 
-/**
- * Java clients, including zkCli.sh, close the connection on an oversized reply and report only
- * ConnectionLoss. Returns null if the list fits.
- */
+/** Java clients report only ConnectionLoss for an oversized reply. Null if the list fits. */
 export function longListWarning(children: readonly string[]): string | null {
   const bytes = children.reduce((sum, name) => sum + 4 + Buffer.byteLength(name), REPLY_HEAD_BYTES);
   if (bytes <= JAVA_REPLY_BYTES_MAX) return null;

@@ -90,12 +90,10 @@ export class Shell {
     return this.status;
   }
 
-  /** True after `quit`. */
   get isFinished(): boolean {
     return this.hasQuit;
   }
 
-  /** The names of all commands, sorted. */
   static commandNames(): string[] {
     return [...COMMANDS.keys(), ...BUILT_INS.keys()].sort();
   }
@@ -108,7 +106,6 @@ export class Shell {
     return [...letters, ...(command.names ?? [])].map((option) => `-${option}`);
   }
 
-  /** The usage of every command, sorted by name. */
   static usageLines(): string[] {
     return Shell.commandNames().map((name) => {
       const usage = COMMANDS.get(name)?.usage ?? BUILT_INS.get(name)?.[0] ?? '';
@@ -166,7 +163,7 @@ export class Shell {
     await this.client.close();
   }
 
-  // The built-in commands.
+  // The following methods implement the built-in commands.
 
   async close(): Promise<void> {
     assertOpen(this.client);
@@ -208,6 +205,7 @@ export class Shell {
     if (number === undefined || !/^\d+$/.test(number)) {
       throw new CliError('redo takes a command number: see history');
     }
+    // The next two messages are zkCli's.
     const line = Number(number) < this.count ? this.history.get(Number(number)) : undefined;
     if (line === undefined) throw new CliError('Command index out of range');
     const words = splitWords(line);
@@ -217,6 +215,7 @@ export class Shell {
   }
 
   showVersion(words: readonly string[]): void {
+    // As in zkCli, the error is the usage line: the name, a space and no arguments.
     if (parseFlags('', words).operands.length > 0) throw new CliError('version ');
     this.output.out(`Picket CLI version: ${packageVersion()}`);
   }
@@ -241,6 +240,7 @@ export class Shell {
     if (command === undefined) {
       this.output.err(CLI_USAGE);
       for (const line of Shell.usageLines()) this.output.err(line);
+      // zkCli repeats the phrase too, and scripts may match its output.
       throw new CliError(`Command not found: Command not found ${name}`, EXIT_NOT_FOUND);
     }
     const { client, output } = this;
@@ -275,7 +275,7 @@ export class Shell {
 
   private show(state: SessionEvent, type: WatchEventType, path: string | null): void {
     if (this.isSilent || !this.showsWatches) return;
-    // Use a single write, because a terminal prints it above the line that is being edited.
+    // This is zkCli's format. It is one write, because each write redraws the input line.
     const event = `WatchedEvent state:${state} type:${type} path:${path}`;
     this.output.out(`\nWATCHER::\n\n${event}`);
   }

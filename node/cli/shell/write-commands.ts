@@ -122,10 +122,7 @@ const ADD_AUTH: Command = {
   },
 };
 
-export const WRITE_COMMANDS: readonly Command[] = [
-  ...[CREATE, SET, DELETE, DELETE_ALL, SET_ACL],
-  ADD_AUTH,
-];
+export const WRITE_COMMANDS = [CREATE, SET, DELETE, DELETE_ALL, SET_ACL, ADD_AUTH];
 
 /** Sets the ACL on each znode. Like zkCli, it prints a failure and continues. */
 async function setAclBelow(

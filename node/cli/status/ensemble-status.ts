@@ -28,7 +28,7 @@ export interface EnsembleStatus
   > {
   /** `impaired`: the ensemble is serving, but a board is missing, degraded or unknown. */
   readonly state: 'well' | 'impaired' | 'noQuorum';
-  /** The source of this view: the queried server, or one with a leader if it has none. */
+  /** JSON field: the server whose view this is. It may differ from the queried server. */
   readonly toldBySid: number;
   readonly leaderSid: number | null;
   /** How many more failures of any boards the ensemble tolerates; null if unknown. */
@@ -128,9 +128,10 @@ async function queryIndividually(first: BrdsResponse, port: number): Promise<Res
     if (first.mqtt !== undefined && role !== 'offline') return true;
     return leaderSid === null || role === null || (health === null && role !== 'offline');
   };
-  const addressOf = ({ host, clientPort }: BoardView): HostPort => {
-    return { host, port: clientPort ?? port };
-  };
+  const addressOf = ({ host, clientPort }: BoardView): HostPort => ({
+    host,
+    port: clientPort ?? port,
+  });
   const addresses = boards.map((board) => formatHostPort(addressOf(board)));
   const asked = boards.filter(isUnknown).map(async (board) => {
     const address = addressOf(board);

@@ -25,7 +25,6 @@ const EXIT_CODES: Readonly<Record<EnsembleStatus['state'], ExitCode>> = {
   noQuorum: ExitCode.noQuorum,
 };
 
-/** Resolves to the exit code. */
 export async function runStatus({ server, json, facts }: StatusOptions): Promise<number> {
   let hosts: readonly HostPort[];
   try {

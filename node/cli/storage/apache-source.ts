@@ -42,19 +42,13 @@ export function apacheSourceOf(source: string, logDir: string | undefined): Apac
   throw new ConfigError([{ file, line: undefined, key: 'dataDir', value, message }]);
 }
 
-/**
- * Candidates for the server's working directory, which is not recorded. `conf` is usually next to
- * `bin` and `data`.
- */
+/** The server's possible working directories. `conf` is usually next to `bin` and `data`. */
 function basesOf(file: string): string[] {
   const beside = path.dirname(file);
   return [...new Set([process.cwd(), beside, path.dirname(beside), path.parse(file).root])];
 }
 
-/**
- * Resolves the directories to absolute paths. Returns several results if a relative dataDir
- * contains data under more than one base.
- */
+/** Resolves the directories to absolute paths, once for each base under which they have data. */
 function resolvedFrom(
   file: string,
   { dataDir, dataLogDir = dataDir }: NamedDirectories,
@@ -163,7 +157,6 @@ function nearbyDirectories(dataDir: string): string[] {
     .filter((directory) => directory !== home && path.basename(directory) !== VERSION_DIRECTORY);
 }
 
-/** The ZooKeeper files in `directory`. */
 function filesOf(directory: string): string[] {
   return listOrEmpty(path.join(directory, VERSION_DIRECTORY));
 }

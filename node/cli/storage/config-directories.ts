@@ -52,10 +52,7 @@ function valuesIn(file: string): Map<string, string> {
 /** Location of a problem that concerns the whole file. */
 const WHOLE_FILE = { line: undefined, key: 'file', value: undefined };
 
-/**
- * The directories of a Picket server, or of the target of an export. `location` is a zoo.cfg or a
- * dataDir.
- */
+/** Resolves the directories of a server or an export target from a zoo.cfg or a dataDir. */
 export function picketDirectoriesOf(
   location: string,
   logDir: string | undefined,

@@ -27,7 +27,6 @@ const DATA_LOSS_WARNING = [
   'Those servers must never start again with their old data: empty their dataDir, except for myid.',
 ];
 
-/** Resolves to the exit code. */
 export function runMembers(file: string, { forget }: MembersOptions): Promise<number> {
   return runTool(new Progress(), async () => {
     const { config } = loadConfigFile(file);

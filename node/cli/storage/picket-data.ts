@@ -33,10 +33,7 @@ export function snapshotDirectoryOf({ dataDir }: PicketDirectories): string {
   return path.join(dataDir, 'snapshots');
 }
 
-/**
- * Reads the journal regardless of its sid; null if there is none. `sink` receives the committed
- * transactions. Throws StorageError.
- */
+/** Reads the journal of any server; null if there is none. Throws StorageError. */
 export function readHistory(
   directories: PicketDirectories,
   sink: CommittedSink | null = null,
@@ -84,7 +81,11 @@ export class NotPicketDataError extends StorageError {
 /** The data is intact but may differ from what the ensemble committed. */
 class UnfitPeerError extends StorageError {
   constructor(problem: string) {
-    super('UnfitPeerError', problem, 'Use the data of another server, or start this one first');
+    super(
+      'UnconfirmedDataError',
+      problem,
+      'Use the data of another server, or start this one first',
+    );
   }
 }
 

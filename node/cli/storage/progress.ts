@@ -10,7 +10,7 @@ export class Progress {
     this.stream = stream;
   }
 
-  /** `fraction` is a fraction from 0 to 1. */
+  /** `fraction` ranges from 0 to 1. */
   show(what: string, fraction: number): void {
     if (!this.stream.isTTY || performance.now() - this.shownAtMs < INTERVAL_MS) return;
     this.shownAtMs = performance.now();

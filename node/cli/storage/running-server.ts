@@ -20,10 +20,7 @@ export function serverOn(dataDir: string): number | null {
   return null;
 }
 
-/**
- * The server's dataDir as a path valid in this process, even if the server runs in a container.
- * Empty for other programs.
- */
+/** The server's dataDir as seen from this process. Empty if the process is not a server. */
 function dataDirOf(proc: string): string {
   try {
     const args = fs.readFileSync(path.join(proc, 'cmdline'), 'utf8').split('\0');

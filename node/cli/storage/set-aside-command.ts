@@ -24,7 +24,6 @@ import { runTool } from './tool-errors.ts';
 /** The playbooks use the same name. */
 const PREFIX = 'set-aside.';
 
-/** Resolves to the exit code. */
 export function runSetAside(file: string): Promise<number> {
   return runTool(new Progress(), async () => {
     const { config } = loadConfigFile(file);

@@ -7,8 +7,8 @@
  */
 import fs from 'node:fs';
 import path from 'node:path';
-import { STAGING_NAME } from '../../log/data-dir.ts';
-import { explainDirectoryError, StorageError } from '../../log/errors.ts';
+import { makeDirectory, STAGING_NAME } from '../../log/data-dir.ts';
+import { StorageError } from '../../log/errors.ts';
 import { lockDirectories } from '../../log/lock/lock-file.ts';
 import { OsDisk } from '../../log/os-disk.ts';
 
@@ -19,7 +19,6 @@ const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
  */
 const MARK_NAME = 'publishing';
 
-/** The staging directory for `directory`. */
 export function stagingDirectoryOf(directory: string): string {
   return path.join(directory, STAGING_NAME);
 }
@@ -35,7 +34,7 @@ export async function stageAndPublish(
 ): Promise<void> {
   refuseExisting(paths.filter((it) => !isLeftover(it)));
   const directories = [...new Set(paths.map((it) => path.dirname(it)))];
-  for (const directory of directories) makeDirectory(directory);
+  for (const directory of directories) makeDirectory(new OsDisk(), directory);
   const lock = lockDirectories(directories);
   const removeStaged = (): void => {
     for (const to of paths.filter(isLeftover)) fs.rmSync(to, { recursive: true, force: true });
@@ -54,7 +53,7 @@ export async function stageAndPublish(
   try {
     // A killed command leaves its staged files behind.
     removeStaged();
-    for (const directory of directories) makeDirectory(stagingDirectoryOf(directory));
+    for (const directory of directories) makeDirectory(new OsDisk(), stagingDirectoryOf(directory));
     await write();
     await handlePendingSignals();
     refuseExisting(paths);
@@ -82,10 +81,7 @@ function refuseExisting(paths: readonly string[]): void {
   if (found !== undefined) throw new TargetExistsError(found);
 }
 
-/**
- * True for a leftover of an interrupted command. A server that has used the data since then has
- * removed the marker: see openDataDirs.
- */
+/** Whether an interrupted command left this file. A starting server removes the marker. */
 function isLeftover(file: string): boolean {
   const markFile = path.join(stagingDirectoryOf(path.dirname(file)), MARK_NAME);
   if (!fs.existsSync(markFile)) return false;
@@ -98,18 +94,7 @@ function mark(directory: string, last: string): void {
   fs.writeFileSync(path.join(stagingDirectoryOf(directory), MARK_NAME), last, { flush: true });
 }
 
-function makeDirectory(directory: string): void {
-  try {
-    new OsDisk().makeDirectorySync(directory);
-  } catch (error) {
-    throw explainDirectoryError(error, directory);
-  }
-}
-
-/**
- * Some steps block for seconds. A signal received meanwhile is handled two event-loop iterations
- * later.
- */
+/** Node handles a signal that arrived during a blocking step two event-loop iterations later. */
 async function handlePendingSignals(): Promise<void> {
   for (let tick = 0; tick < 2; tick += 1) await new Promise((resolve) => setImmediate(resolve));
 }

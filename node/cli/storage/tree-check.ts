@@ -39,7 +39,7 @@ export class TreeCheck {
 
   private differs(what: string): never {
     throw new StorageError(
-      'WrittenWrongError',
+      'SnapshotMismatchError',
       `${this.file} failed verification after writing: ${what} differs`,
       "Check this board's disk and memory",
     );

@@ -25,6 +25,7 @@ interface RecordedProcess {
   readonly pid: number;
   /** A word of the command line, to detect pid reuse. */
   readonly mark: string;
+  /** The name in messages, such as `server 1`. The field names are the format of up.json. */
   readonly what: string;
 }
 
@@ -116,7 +117,6 @@ export function removeRecord(plan: UpPlan): void {
   fs.rmSync(recordFile(plan.dir), { force: true });
 }
 
-/** The last lines of a server's log. */
 export function logTail(peer: PeerPlan, lines: number): string {
   if (!fs.existsSync(peer.logFile)) return '';
   const file = fs.openSync(peer.logFile, 'r');

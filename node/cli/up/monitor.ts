@@ -21,7 +21,6 @@ export interface PollResult {
   readonly leader: number | undefined;
 }
 
-/** Queries all servers in parallel. */
 export async function pollServers(plan: UpPlan): Promise<PollResult> {
   const entries = await Promise.all(
     plan.peers.map(async ({ sid, clientPort }) => {

@@ -121,7 +121,7 @@ export class Fold {
     };
   }
 
-  /** Returns what was expected instead of `record`, or null if it may come next. */
+  /** Returns what was expected instead of `record`, or null if the record is valid here. */
   problem(record: JournalRecord): string | null {
     switch (record.type) {
       case 'txn':

@@ -31,9 +31,7 @@ export function readHighWaterMarks(disk: Disk, directory: string): Map<string, J
   return ends;
 }
 
-/**
- * Synchronously and durably records that the journal continues in segment `seq`, which is on disk.
- */
+/** Synchronously and durably records that the journal continues in segment `seq`. */
 export function writeStartMarker(disk: Disk, directory: string, seq: number): void {
   const name = segmentName(seq).replace('.seg', '.start');
   const [last, ...others] = disk.listSync(directory).filter((it) => START.test(it));

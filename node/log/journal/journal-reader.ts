@@ -17,7 +17,7 @@ import { decoded, type OpenedSegment, type ScannedSegment, scanSegment } from '.
 
 export interface JournalLocation {
   readonly disk: Disk;
-  /** Holds the segments. */
+  /** The directory of the segment files. */
   readonly directory: string;
   readonly snapshotDirectory: string;
   readonly sid: number;
@@ -72,10 +72,7 @@ export interface JournalReading {
   readonly sinceSnapshot: LogSize;
 }
 
-/**
- * Returns null if there is no journal. A null `sid` accepts any server's journal. Throws
- * JournalDamagedError or ForeignJournalError.
- */
+/** Returns null if there is no journal. A null `sid` accepts the journal of any server. */
 export function readJournal(
   location: Omit<JournalLocation, 'sid'> & { readonly sid: number | null },
   sink: CommittedSink | null = null,

@@ -33,11 +33,10 @@ const BATCH_BYTES_MAX = 1024 * 1024;
 
 export interface BatchReport {
   readonly records: number;
-  /** Whole blocks. */
+  /** The bytes written, rounded up to whole blocks. */
   readonly bytes: number;
   /** Queue length when the batch was formed, including its own records. */
   readonly queuedRecords: number;
-  /** The appends in the batch. */
   readonly appends: readonly { readonly appendedAtMs: number }[];
   /** When the batch was formed and when it became durable, by `performance.now()`. */
   readonly takenAtMs: number;
@@ -57,7 +56,7 @@ export interface JournalOptions extends JournalLocation {
    */
   readonly onFull?: (error: Error) => void;
   readonly onBatch?: (report: BatchReport) => void;
-  /** Size of a segment file, whole blocks. */
+  /** The size of a segment file, a multiple of the block size. */
   readonly segmentBytes?: number;
   readonly blockBytes?: number;
   /**
@@ -68,10 +67,7 @@ export interface JournalOptions extends JournalLocation {
   readonly batchBytesMax?: number;
   /** Minimum time between the starts of two flushes. An isolated write never waits. */
   readonly flushIntervalMs?: number;
-  /**
-   * Schedules the first write of an idle journal. Default: after the other I/O of this event-loop
-   * iteration.
-   */
+  /** Schedules the first write of an idle journal. Default: `setImmediate`. */
   readonly defer?: (run: () => void) => void;
   readonly after?: (delayMs: number, run: () => void) => void;
 }
@@ -147,7 +143,6 @@ export class Journal {
     return this.segments.end;
   }
 
-  /** Segment files that exist. */
   get segmentCount(): number {
     return this.segments.count;
   }
@@ -188,10 +183,7 @@ export class Journal {
     });
   }
 
-  /**
-   * Asynchronously removes the segments that the two newest durable snapshots make unnecessary,
-   * oldest first, and then all older snapshots.
-   */
+  /** Removes the segments and snapshots that the two newest durable snapshots make obsolete. */
   purge(done: () => void = () => {}): void {
     const { disk, snapshotDirectory } = this.options;
     if (this.isPurging || this.phase === 'failed' || this.phase === 'closed') return done();
@@ -207,10 +199,7 @@ export class Journal {
     });
   }
 
-  /**
-   * Stops accepting records. `done` runs once all appends are durable and the file is closed, or
-   * the journal has failed.
-   */
+  /** Stops accepting records. `done` runs once the file is flushed and closed, or on failure. */
   close(done: () => void): void {
     if (this.phase === 'failed' || this.phase === 'closed') return done();
     this.onClosed = done;
@@ -250,7 +239,7 @@ export class Journal {
 
   private writeLater(waitMs: number): void {
     this.phase = 'deferred';
-    const after = this.options.after ?? setTimeoutFor;
+    const after = this.options.after ?? ((delayMs, run) => void setTimeout(run, delayMs));
     after(waitMs, () => {
       if (this.phase === 'deferred') this.writeNext();
     });
@@ -359,8 +348,4 @@ function bodiesOf(appends: readonly Append[]): readonly RecordBody[] {
   const bodies: RecordBody[] = [];
   for (const append of appends) for (const body of append.bodies) bodies.push(body);
   return bodies;
-}
-
-function setTimeoutFor(delayMs: number, run: () => void): void {
-  setTimeout(run, delayMs);
 }

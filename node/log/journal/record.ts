@@ -69,7 +69,6 @@ export interface PlacedRecord extends RecordBody {
   readonly batch: number;
 }
 
-/** Bytes that a record with this payload takes. */
 export function recordBytes(payloadBytes: number): number {
   return RECORD_HEADER_BYTES + payloadBytes + paddingBytes(payloadBytes);
 }

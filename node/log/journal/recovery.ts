@@ -8,10 +8,12 @@
  * segment and reads it back from the device, so a server makes no promises on a card that drops
  * writes.
  */
+
 import path from 'node:path';
 import { BlockingDisk } from '../blocking-disk.ts';
+import { makeDirectory } from '../data-dir.ts';
 import type { Disk } from '../disk.ts';
-import { explainDirectoryError, explainDiskError, JournalDamagedError } from '../errors.ts';
+import { explainDiskError, JournalDamagedError } from '../errors.ts';
 import { snapshotZxid } from '../snapshots/snapshot-format.ts';
 import { EMPTY_STATE, lastOf } from './fold.ts';
 import { writeStartMarker } from './high-water-mark.ts';
@@ -26,7 +28,7 @@ import { type JournalHistory, type JournalReading, readJournal } from './journal
 import type { CommittedSink } from './replay.ts';
 import { segmentName } from './segment-header.ts';
 import { buildSegment, type FirstBatch, sealedBlock, sealedBlockAt } from './segment-image.ts';
-import { SegmentPool, sparesIn, TEMPORARY_SUFFIX } from './segment-pool.ts';
+import { SegmentPool, SPARE_NAME, TEMPORARY_SUFFIX } from './segment-pool.ts';
 
 export interface Recovered extends JournalHistory {
   readonly journal: Journal;
@@ -34,10 +36,7 @@ export interface Recovered extends JournalHistory {
   readonly isNew: boolean;
 }
 
-/**
- * Blocks. Throws JournalDamagedError, ForeignJournalError, DiskFullError or
- * DirectoryNotWritableError; each names its remedy.
- */
+/** Runs synchronously. Throws a StorageError, such as JournalDamagedError or DiskFullError. */
 export function recoverJournal(
   options: JournalOptions,
   sink: CommittedSink | null = null,
@@ -81,10 +80,7 @@ function beginJournal(options: JournalOptions): Recovered {
   };
 }
 
-/**
- * For a directory without a journal: throws JournalDamagedError if a snapshot shows that there was
- * one.
- */
+/** Throws JournalDamagedError if a snapshot exists. Call this when there is no journal. */
 export function expectNoSnapshot(disk: Disk, directory: string, snapshotDirectory: string): void {
   const orphan = disk.listSync(snapshotDirectory).find((name) => snapshotZxid(name) !== null);
   if (orphan === undefined) return;
@@ -118,7 +114,7 @@ function startSegment(
 ): Pick<JournalStart, 'file' | 'chain' | 'segments' | 'spares'> {
   const { disk, directory, sid, newSeed } = options;
   const rule = blockRuleOf(options);
-  const spares = sparesIn(disk.listSync(directory));
+  const spares = disk.listSync(directory).filter((name) => SPARE_NAME.test(name));
   // On disk, a spare may still have its old segment name. Flush the directory before writing to it.
   if (spares.length > 0) disk.syncDirectorySync(directory);
   const { segmentBytes = SEGMENT_BYTES } = options;
@@ -144,14 +140,6 @@ function startSegment(
     segments: [...segments, { seq, startLast: lastOf(first.state) }],
     spares: pool.spareNames,
   };
-}
-
-function makeDirectory(disk: Disk, directory: string): void {
-  try {
-    disk.makeDirectorySync(directory);
-  } catch (error) {
-    throw explainDirectoryError(error, directory);
-  }
 }
 
 /** A crash while creating a file leaves a temporary file that nothing refers to. */

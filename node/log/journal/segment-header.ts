@@ -30,7 +30,7 @@ const U32_MAX = 2 ** 32 - 1;
 
 export interface PreviousSegment {
   readonly seq: number;
-  /** Bytes. */
+  /** The offset after its last valid record. */
   readonly end: number;
   /** The crc of its last record before `end`. */
   readonly crc: number;
@@ -39,7 +39,7 @@ export interface PreviousSegment {
 export interface SegmentHeader {
   readonly version: number;
   readonly sid: number;
-  /** 1 for the first segment ever. */
+  /** The sequence number, starting at 1. */
   readonly seq: number;
   /** Random initial value of every crc in the segment. */
   readonly seed: number;

@@ -66,10 +66,7 @@ export function buildSegment(
   return { seq, bytes: Buffer.concat([header.bytes, laid.bytes]), chain: laid.chain };
 }
 
-/**
- * Written to a segment once the next one has a batch. Without this block, a journal whose last file
- * is missing would look complete.
- */
+/** Builds the block that marks a segment as having a successor, so a lost last file is detected. */
 export function sealedBlock(key: RecordKey, { blockBytes }: BlockRule, zerosBefore = 0): Buffer {
   const bytes = Buffer.alloc(zerosBefore + alignUp(recordBytes(0), blockBytes));
   const body = { type: RecordType.sealed, payload: NOTHING };
@@ -77,9 +74,7 @@ export function sealedBlock(key: RecordKey, { blockBytes }: BlockRule, zerosBefo
   return bytes;
 }
 
-/**
- * Offset of the sealed block: the segment's last block, or the block after `end` if the file grew.
- */
+/** Offset of the sealed block: the last block, or the one after `end` if the file grew. */
 export function sealedBlockAt(
   end: number,
   segmentBytes: number,

@@ -14,7 +14,7 @@ import { segmentName } from './segment-header.ts';
 import type { SegmentImage } from './segment-image.ts';
 
 export const TEMPORARY_SUFFIX = '.tmp';
-const SPARE = /^[0-9a-f]{16}\.spare$/;
+export const SPARE_NAME = /^[0-9a-f]{16}\.spare$/;
 /** A new file is flushed in pieces, so that no batch has to wait for the whole file. */
 const FILL_BYTES_MIN = 256 * 1024;
 const PIECES_MAX = 64;
@@ -51,7 +51,6 @@ export class SegmentPool {
     this.spares = [...spares];
   }
 
-  /** The files available for reuse. */
   get spareNames(): readonly string[] {
     return this.spares;
   }
@@ -184,10 +183,7 @@ export class SegmentPool {
     });
   }
 
-  /**
-   * Verifies that the device stored the write. The header has a new random seed, so old contents
-   * cannot match.
-   */
+  /** Verifies that the device stored the write. Old contents cannot match the new random seed. */
   private verifyOnDisk(file: DiskFile, written: Buffer, done: Done): void {
     this.options.disk.readDirect(file.path, 0, DIRECT_READ_BYTES, (error, bytes) => {
       if (error !== null || bytes === null) return done(error);
@@ -196,8 +192,4 @@ export class SegmentPool {
       done(isSame ? null : new MediumForgetsError(file.path));
     });
   }
-}
-
-export function sparesIn(names: readonly string[]): string[] {
-  return names.filter((name) => SPARE.test(name));
 }

@@ -79,7 +79,7 @@ export class SegmentWriter {
   /** Number of files whose sealing write is in progress. */
   private sealing = 0;
   private onSealed: (() => void) | null = null;
-  private next: ReadySegment | Error | 'none' | 'being made' = 'none';
+  private next: ReadySegment | Error | 'none' | 'preparing' = 'none';
   private onNext: (() => void) | null = null;
 
   constructor(options: SegmentWriterOptions, start: SegmentWriterStart) {
@@ -92,7 +92,6 @@ export class SegmentWriter {
     this.filledTo = Math.max(options.segmentBytes, alignUp(start.chain.offset, options.blockBytes));
   }
 
-  /** Number of segments in the journal. */
   get count(): number {
     return this.segments.length;
   }
@@ -146,7 +145,7 @@ export class SegmentWriter {
   roll(state: FoldState, done: Done): void {
     const { next } = this;
     if (next instanceof Error) return done(next);
-    if (next === 'none' || next === 'being made') {
+    if (next === 'none' || next === 'preparing') {
       this.onNext = () => this.roll(state, done);
       if (next === 'none') this.makeNext();
       return;
@@ -250,7 +249,7 @@ export class SegmentWriter {
 
   private makeNext(): void {
     const { sid, newSeed, segmentBytes, onNextFailed } = this.options;
-    this.next = 'being made';
+    this.next = 'preparing';
     const seq = this.open.seq + 1;
     const grows = this.nextGrows;
     const identity = { sid, seq, seed: newSeed(), fileBytes: grows ? 0 : segmentBytes };

@@ -11,10 +11,7 @@ import { Worker } from 'node:worker_threads';
 
 /** Long, to limit the wear on an SD card. */
 export const LOCK_HEARTBEAT_MS = 5000;
-/**
- * The owner is presumed dead after this many intervals without a change, which tolerates one late
- * beat.
- */
+/** The owner is presumed dead after this many idle intervals, which tolerates one late beat. */
 const BEATS_WATCHED = 2.4;
 const POLLS_PER_BEAT = 25;
 /** Enough digits for any process lifetime. */
@@ -56,7 +53,7 @@ export function startLockHeartbeat(work: HeartbeatWork, onLost: () => void): () 
   };
 }
 
-/** Blocks. Returns true as soon as the file changes, or false once its owner is presumed dead. */
+/** Polls synchronously. Returns true if the file changes before its owner is presumed dead. */
 export function waitForFileChange(file: string, beatMs: number): boolean {
   const before = fs.readFileSync(file, 'utf8');
   const untilMs = performance.now() + watchMs(beatMs);
@@ -68,7 +65,7 @@ export function waitForFileChange(file: string, beatMs: number): boolean {
   return false;
 }
 
-/** Blocks the whole process. Never call this while serving. */
+/** Blocks the whole process, so a serving server must never call this. */
 export function sleep(ms: number): void {
   Atomics.wait(new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT)), 0, 0, ms);
 }

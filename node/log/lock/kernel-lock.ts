@@ -41,10 +41,7 @@ const SHARED_FILE_SYSTEMS: ReadonlyMap<bigint, string> = new Map([
 /** On 32-bit boards the type is sign-extended. */
 const TYPE_BITS = 32;
 
-/**
- * The type of shared file system that `directory` is on, or null if the kernel lock is reliable
- * there.
- */
+/** The type of shared file system that `directory` is on, or null for a local one. */
 export function sharedFileSystem(directory: string): string | null {
   const { type } = fs.statfsSync(directory, { bigint: true });
   return SHARED_FILE_SYSTEMS.get(BigInt.asUintN(TYPE_BITS, type)) ?? null;

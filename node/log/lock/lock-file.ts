@@ -35,10 +35,7 @@ import { LOCK_NAME, oldOwner, readOldLock, removeOldLock, writeOldLock } from '.
 export { LOCK_NAME };
 export const KERNEL_LOCK_NAME = 'picket.flock';
 
-/**
- * Retry this long, because tools briefly take the lock to test it, and a stopping server needs a
- * moment to release it.
- */
+/** Retry this long: tools take the lock briefly, and a stopping server may still hold it. */
 const LOCK_TIMEOUT_MS = 2000;
 const RETRY_MS = 100;
 
@@ -62,8 +59,8 @@ export interface LockOptions {
 }
 
 /**
- * Locks all of the directories or none; several paths may refer to the same one. Blocks. Throws
- * DataDirLockedError if any process, including this one, holds one of the locks.
+ * Synchronously locks all of the directories or none. Several paths may refer to the same one.
+ * Throws DataDirLockedError if any process, including this one, holds one of the locks.
  */
 export function lockDirectories(
   directories: readonly string[],

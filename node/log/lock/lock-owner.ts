@@ -32,7 +32,6 @@ export function thisProcess(): Owner {
   return { pid: process.pid, startTime: startTimeOf('self'), bootId: bootId() };
 }
 
-/** The text of a lock file; `parseLockOwner` reads it. */
 export function formatLockOwner({ pid, startTime, bootId }: Owner): string {
   return `${pid} ${startTime || '-'} ${bootId || '-'}`;
 }

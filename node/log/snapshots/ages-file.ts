@@ -28,7 +28,7 @@ export interface SavedAges {
   readonly points: readonly { readonly zxid: Zxid; readonly atMs: number }[];
 }
 
-/** Blocks. Null when there is no such file; throws CborError or the disk's error. */
+/** Returns null if the file does not exist. Throws CborError or a system error. */
 export function loadAges(disk: Disk, directory: string): SavedAges | null {
   if (!disk.listSync(directory).includes(AGES_NAME)) return null;
   return decodeAges(disk.readFileSync(path.join(directory, AGES_NAME)));

@@ -56,18 +56,12 @@ export interface JournalEnd {
 /** The committed tree as it was at `zxid`, however it changes during the walk. */
 export interface SnapshotSource {
   readonly zxid: Zxid;
-  /**
-   * The journal position when the snapshot was started. Recovery rejects a journal that ends
-   * earlier.
-   */
+  /** The journal position at the start of the snapshot. Recovery rejects a shorter journal. */
   readonly journal?: JournalEnd;
   sessions(): Iterable<readonly [SessionId, number]>;
   /** Up to `limit` further znodes, parents before children; none at the end. */
   next(limit: number): readonly SnapshotNode[];
-  /**
-   * Rate limit: called with the number of bytes written. It calls `done` when writing may continue,
-   * or with an error to abort the snapshot.
-   */
+  /** Called after each write. Calls `done` to continue, or with an error to abort the snapshot. */
   throttle?(bytes: number, done: Done): void;
   /** Returning an error aborts the snapshot at its next step and removes the file. */
   problem?(): Error | null;

@@ -167,9 +167,7 @@ class PackedReader {
   /** Cached, because accessing `bytes.buffer` costs as much as reading a znode. */
   private readonly buffer: ArrayBufferLike;
   private at = 0;
-  /**
-   * The parent path, a slash and the current name. Decoding one string is cheaper than joining two.
-   */
+  /** Holds the parent path, a slash and the name, so that only one string is decoded. */
   private path = Buffer.from('/');
   private parentEnd = 1;
   /** Bitwise OR of the parent path's bytes, and of the bytes copied last, to detect ASCII. */

@@ -34,48 +34,11 @@ import {
 } from './snapshot-format.ts';
 import { unpackNodes } from './snapshot-nodes.ts';
 
-/**
- * Nearly all slices inflate to less than this. Larger output is produced in pieces and
- * concatenated, which doubles the garbage.
- */
+/** Output chunk size. Nearly all slices fit, which avoids concatenating chunks. */
 const INFLATED_BYTES = 128 * 1024;
 
-/** Blocks. Throws SnapshotDamagedError, possibly after the sink has received some of the data. */
+/** Passes the contents to `sink`, if any. Throws SnapshotDamagedError, possibly midway. */
 export function loadSnapshot(
-  disk: Disk,
-  directory: string,
-  zxid: Zxid,
-  sink: SnapshotSink,
-): { readonly bytes: number } {
-  return readSnapshot(disk, directory, zxid, sink);
-}
-
-/** Reads and checks every byte. Throws SnapshotDamagedError, also for a file that is missing. */
-export function verifySnapshot(
-  disk: Disk,
-  directory: string,
-  zxid: Zxid,
-): { readonly bytes: number } {
-  return readSnapshot(disk, directory, zxid, null);
-}
-
-/** The journal position when the snapshot was started; null if it is not recorded. */
-export function journalEndOf(disk: Disk, file: string): JournalEnd | null {
-  const open = disk.openSync(file, 'read');
-  try {
-    const reader = new SnapshotReader(open, snapshotZxid(path.basename(file)) ?? 0, null);
-    reader.readFrame();
-    return reader.journal;
-  } catch (error) {
-    // Damage is reported when the snapshot is needed.
-    if (error instanceof SnapshotDamagedError) return null;
-    throw error;
-  } finally {
-    open.closeSync();
-  }
-}
-
-function readSnapshot(
   disk: Disk,
   directory: string,
   zxid: Zxid,
@@ -96,6 +59,31 @@ function readSnapshot(
     return { bytes: reader.offset };
   } finally {
     file.closeSync();
+  }
+}
+
+/** Reads and checks every byte. Throws SnapshotDamagedError, also for a file that is missing. */
+export function verifySnapshot(
+  disk: Disk,
+  directory: string,
+  zxid: Zxid,
+): { readonly bytes: number } {
+  return loadSnapshot(disk, directory, zxid, null);
+}
+
+/** The journal position when the snapshot was started; null if it is not recorded. */
+export function journalEndOf(disk: Disk, file: string): JournalEnd | null {
+  const open = disk.openSync(file, 'read');
+  try {
+    const reader = new SnapshotReader(open, snapshotZxid(path.basename(file)) ?? 0, null);
+    reader.readFrame();
+    return reader.journal;
+  } catch (error) {
+    // Damage is reported when the snapshot is needed.
+    if (error instanceof SnapshotDamagedError) return null;
+    throw error;
+  } finally {
+    open.closeSync();
   }
 }
 

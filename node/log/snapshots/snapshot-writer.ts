@@ -43,7 +43,7 @@ interface Slice {
   readonly acls: readonly unknown[];
   readonly count: number;
   readonly isDeflated: boolean;
-  /** Not deflated yet. */
+  /** The packed znodes, before compression. */
   readonly packed: Uint8Array;
 }
 
@@ -103,7 +103,7 @@ export function writeSnapshot(
 class SnapshotWriter {
   bytes = 0;
   nodes = 0;
-  /** Over every byte of the file. */
+  /** The checksum of the whole file. */
   fileCrc = 0;
   private readonly disk: Disk;
   private readonly file: DiskFile;

@@ -75,7 +75,7 @@ export function zxidsOf(recovered: Recovered): Zxid[] {
   return recovered.txns.map((entry) => entry.zxid);
 }
 
-/** What two recoveries of the same disk must agree on. */
+/** The fields on which two recoveries of the same disk must agree. */
 export function summary(recovered: Recovered): unknown {
   const { promisedEpoch, currentEpoch, epochs, committed, snapshotZxid, txns } = recovered;
   const bytes = txns.map((entry) => [entry.zxid, Buffer.from(entry.txn).toString('hex')]);

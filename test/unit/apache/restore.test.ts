@@ -48,7 +48,11 @@ describe('restoring a ZooKeeper data directory', () => {
     fs.writeFileSync(path.join(fixture.dataDir, 'myid'), '3\n');
     const restored = await assertRestored();
     assert.equal(restored.transactions, 2);
-    assert.equal(restored.digestsMatched, 3, 'of the snapshot and of each transaction');
+    assert.equal(
+      restored.digestsMatched,
+      3,
+      "the snapshot's digest and both transaction digests match",
+    );
     assert.deepEqual([...restored.tree.sessions.entries()], [[SESSION, 4000]]);
     const { sid, acceptedEpoch, currentEpoch, warnings } = restored;
     assert.deepEqual(

@@ -38,7 +38,7 @@ test('passwords and lines with a leading space are not saved', () => {
   assert.equal(fs.readFileSync(file, 'utf8'), 'ls /\n');
 });
 
-test('the file is bounded', () => {
+test('the history file is limited in lines and bytes', () => {
   const file = path.join(dir, 'history');
   const lines = Array.from({ length: HISTORY_LINES_MAX + 5 }, (_, i) => `get /${i}`);
   saveHistory(file, lines);

@@ -269,7 +269,7 @@ test('a full tree is explained with the enforcing server, the usage and the key 
   assert.match(watchReason(room, 'a:1'), /200 bytes of 400 bytes at a:1, and one .* 200 bytes/);
   const follower = parseMemoryUsage(roomText(FOLLOWER), 'a:1');
   assert.ok(follower !== null);
-  assert.doesNotMatch(treeReason(follower), / of 1\.9 MiB/, 'its own limit does not count');
+  assert.doesNotMatch(treeReason(follower), / of 1\.9 MiB/, "a follower's limit is not shown");
   for (const other of ['', 'This ZooKeeper instance is not currently serving requests\n']) {
     assert.equal(parseMemoryUsage(other, 'a:1'), null);
   }

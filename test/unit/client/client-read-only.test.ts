@@ -130,11 +130,11 @@ function searching(answers: readonly boolean[]) {
     timers.advance(ms);
     await new Promise((next) => setImmediate(next));
   };
-  return { search, timers, asked: probed, found, pass };
+  return { search, timers, probed, found, pass };
 }
 
 test('the search probes the servers in turn, with exponential backoff', async () => {
-  const { search, timers, asked: probed, found, pass } = searching([]);
+  const { search, timers, probed, found, pass } = searching([]);
   search.start();
   let pauseMs = 100;
   for (let i = 1; i <= 12; i += 1) {
@@ -151,7 +151,7 @@ test('the search probes the servers in turn, with exponential backoff', async ()
 });
 
 test('the search stops at the first read-write server and can be restarted', async () => {
-  const { search, timers, asked: probed, found, pass } = searching([false, true, true]);
+  const { search, timers, probed, found, pass } = searching([false, true, true]);
   search.start();
   await pass(100);
   await pass(200);

@@ -96,7 +96,7 @@ for (const code of ['EIO', 'ENOSPC']) {
         disk.clearFaults();
         disk.powerCut(new Prng(failAt));
         const recovered = recoverSmall(disk);
-        workload.check(recovered, `life ${seed}, operation ${failAt}`);
+        workload.check(recovered, `seed ${seed}, operation ${failAt}`);
         checkStable(disk, recovered, failAt);
       }
     }

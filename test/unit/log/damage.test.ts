@@ -251,7 +251,7 @@ test('records that recovery copied are never a torn tail: they were flushed befo
   assert.ok(!intact.paths.includes(path));
   const content = Buffer.from(disk.peek(path));
   const spans = spansOf(disk, path, undefined);
-  assert.ok(spans.length > 5, 'header, mark, begin and tail');
+  assert.ok(spans.length > 5, 'the segment has a header, mark, begin record and transactions');
   for (const { from, to } of spans) {
     for (let offset = from; offset < to; offset += 1) {
       const flipped = Buffer.from(content);
@@ -330,5 +330,9 @@ test('the error has the file, the offset, what was expected and the remedy', () 
       return true;
     },
   );
-  assert.deepEqual(Buffer.from(disk.peek(path)), content, 'the evidence is left as it was');
+  assert.deepEqual(
+    Buffer.from(disk.peek(path)),
+    content,
+    'recovery does not modify the damaged file',
+  );
 });

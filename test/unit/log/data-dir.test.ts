@@ -43,7 +43,10 @@ test(
     assert.throws(() => openDataDirs(shared, NO_RETRY), DataDirLockedError);
     opened.lock.release();
     opened.lock.release();
-    assert.ok(!fs.existsSync(path.join(directory, 'd', LOCK_NAME)), 'a failure keeps no lock');
+    assert.ok(
+      !fs.existsSync(path.join(directory, 'd', LOCK_NAME)),
+      'a failed attempt releases its locks',
+    );
     openDataDirs(dirs).lock.release();
     assert.deepEqual(fs.readdirSync(dirs.dataLogDir), [KERNEL_LOCK_NAME]);
   }),
@@ -97,7 +100,11 @@ test(
     openDataDirs(dirs).lock.release();
     fs.renameSync(dirs.dataLogDir, path.join(directory, 'away'));
     assert.throws(() => openDataDirs(dirs), JournalElsewhereError);
-    assert.throws(() => openDataDirs(dirs), /Mount the disk for dataLogDir/, 'no lock is left');
+    assert.throws(
+      () => openDataDirs(dirs),
+      /Mount the disk for dataLogDir/,
+      'the failed attempt released its lock',
+    );
     fs.rmSync(snapshotDirectory, { recursive: true });
     openDataDirs(dirs).lock.release();
   }),

@@ -139,7 +139,7 @@ describe('the directory lock', () => {
   it('holds between processes that cannot see each other', { skip }, async () => {
     const inside = await hold({ inNamespace: true });
     const pid = lockOwner(directory);
-    assert.ok(typeof pid === 'number' && pid !== 1, 'its pid in this namespace');
+    assert.ok(typeof pid === 'number' && pid !== 1, 'the pid is translated to this namespace');
     assert.throws(() => lockDirectory(directory, NO_RETRY), DataDirLockedError);
     const hidden =
       /^DataDirLockedError: a process in another container or on another board is using/;
@@ -186,7 +186,7 @@ describe('a server of version 0.1.0', () => {
     return `${pid} ${startTime} ${bootId}\n`;
   }
 
-  it('keeps others out while it runs', async () => {
+  it('blocks other processes from locking while it runs', async () => {
     const peer = run("console.log('runs'); setInterval(() => {}, 1000);");
     await peer.waitFor(/runs/);
     const file = path.join(directory, LOCK_NAME);
@@ -228,7 +228,7 @@ describe('a server of version 0.1.0', () => {
   });
 });
 
-describe('without a reliable kernel lock, locking', () => {
+describe('locking without a reliable kernel lock', () => {
   it('warns once and detects a dead owner', async () => {
     Object.assign(process.env, { PATH: '/nowhere' });
     const owner = await hold({ withoutFlock: true });

@@ -11,7 +11,7 @@ diskContract('simulated disk', () => {
   return { disk, root: '/d', run: () => disk.run(), dispose: () => {} };
 });
 
-/** Creates a durable file of four sectors, then overwrites it without a flush. */
+/** Creates a disk with a durable file of four sectors of 1s, overwritten with unflushed 2s. */
 function overwritten(): SimDisk {
   const disk = new SimDisk();
   disk.makeDirectorySync('/d');
@@ -33,8 +33,11 @@ test('power loss tears an unsynced write at sector boundaries, but a kill loses 
     for (const sector of sectors) assert.equal(new Set(sector).size, 1);
     seen.add(sectors.map((sector) => sector[0]).join(''));
   }
-  assert.ok(seen.has('1111') && seen.has('2222'), 'nothing and everything');
-  assert.ok(seen.has('1212') || seen.has('2121') || seen.has('1221'), 'not only a suffix');
+  assert.ok(seen.has('1111') && seen.has('2222'), 'some seeds keep no sector and some keep all');
+  assert.ok(
+    seen.has('1212') || seen.has('2121') || seen.has('1221'),
+    'sectors survive independently of their order',
+  );
   const killed = overwritten();
   killed.kill();
   assert.equal(killed.readFileSync('/d/a')[2047], 2);
@@ -96,7 +99,7 @@ test('a full disk fails writes, and a crash fails all later operations', () => {
   assert.equal(disk.hasCrashed, true);
   assert.throws(() => disk.removeSync('/d/a'), SimCrash);
   disk.kill();
-  assert.throws(() => file.syncSync(), SimCrash, 'a file opened before the kill');
+  assert.throws(() => file.syncSync(), SimCrash, 'a kill invalidates open files');
   assert.equal(disk.readFileSync('/d/a').length, 100, 'the write filled the remaining space');
 });
 
@@ -149,7 +152,11 @@ test('corruption is visible once the cache is dropped, and can be undone', () =>
   file.syncSync();
   disk.rot('/d/a', 600, Uint8Array.of(9), true);
   assert.equal(disk.readFileSync('/d/a')[600], 2);
-  assert.equal(disk.durable().readFileSync('/d/a')[600], 2, 'as it was written');
+  assert.equal(
+    disk.durable().readFileSync('/d/a')[600],
+    2,
+    'the durable view excludes the corruption',
+  );
   disk.powerCut(new Prng(1));
   assert.equal(disk.readFileSync('/d/a')[600], 9);
   disk.rot('/d/a', 600, Uint8Array.of(8, 8), false);

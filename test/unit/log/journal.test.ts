@@ -155,7 +155,7 @@ for (const [what, operation] of [
     assert.equal(purges, 1, 'purge still calls back');
     assert.equal(failures.length, 1);
     assert.equal(durable, 0);
-    assert.equal(disk.operations, operations, 'the disk is left alone');
+    assert.equal(disk.operations, operations, 'no disk operation follows the failure');
   });
 }
 
@@ -183,7 +183,10 @@ test('a nearly full disk is reported while the open segment still has space', ()
     }
     assert.deepEqual(events, hasOnFull ? ['full', 'DiskFullError'] : ['DiskFullError']);
     assert.ok(durable >= durableWhenFull + (hasOnFull ? 3 : 0));
-    assert.ok(!disk.listSync('/j').some((name) => name.endsWith('.tmp')), 'no temporary file');
+    assert.ok(
+      !disk.listSync('/j').some((name) => name.endsWith('.tmp')),
+      'no temporary file remains',
+    );
     disk.kill();
     disk.clearFaults();
     assert.throws(() => recover(disk, { segmentBytes: 1024 }), DiskFullError);

@@ -1,7 +1,4 @@
-/**
- * Tools read the journal while the server writes, purges and recycles segments at the worst
- * moments.
- */
+/** Tools read the journal while the server concurrently writes, purges and recycles segments. */
 import assert from 'node:assert/strict';
 import { beforeEach, test } from 'node:test';
 import { stableReport } from '../../../node/cli/log/stable-report.ts';
@@ -185,6 +182,6 @@ test('damage is reported only when two consecutive passes agree', () => {
   assert.equal(
     stableReport(busy, () => reading === 20),
     null,
-    'no stable result',
+    'the report is null if no two passes agree',
   );
 });

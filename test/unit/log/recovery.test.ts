@@ -111,7 +111,7 @@ test('restarts that append nothing leave no files behind', () => {
   for (let i = 0; i < 5; i += 1) {
     on.disk.powerCut(new Prng(i));
     assert.equal(recover(on.disk).txns.length, 3);
-    assert.equal(on.disk.listSync(JOURNAL).length, files + 1, 'one spare');
+    assert.equal(on.disk.listSync(JOURNAL).length, files + 1, 'only one spare file is added');
   }
 });
 
@@ -196,7 +196,7 @@ test('a truncation can go back to zxid 0, past a joined epoch', () => {
   const recovered = recover(on.disk);
   assert.deepEqual(zxidsOf(recovered), [at(3, 1)]);
   assert.deepEqual(recovered.epochs, [{ epoch: 1, base: 0 }]);
-  assert.equal(recovered.currentEpoch, 2, 'an epoch once joined is not forgotten');
+  assert.equal(recovered.currentEpoch, 2, 'a truncation does not lower the current epoch');
 });
 
 test('a snapshot from the leader replaces the history', () => {

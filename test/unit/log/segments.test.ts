@@ -138,7 +138,10 @@ test('stale bytes that look like long records do not slow down recovery', () => 
   disk.poke(path, content);
   const before = process.cpuUsage().user;
   assert.equal(zxidsOf(recover(disk, shape)).length, 3);
-  assert.ok(process.cpuUsage().user - before < 5_000_000, 'microseconds');
+  assert.ok(
+    process.cpuUsage().user - before < 5_000_000,
+    'recovery takes less than 5 s of CPU time',
+  );
 });
 
 test('a torn first batch proves that the previous segment was flushed', () => {
@@ -157,7 +160,11 @@ test('a torn first batch proves that the previous segment was flushed', () => {
   assert.ok(begin !== undefined);
   // Tear the begin record, and leave the transactions after it valid.
   disk.poke(open, content.fill(0, begin.offset, begin.end));
-  assert.throws(() => recover(disk.clone()), /the next segment, because/, 'it had been flushed');
+  assert.throws(
+    () => recover(disk.clone()),
+    /the next segment, because/,
+    'the previous segment is sealed',
+  );
   disk.poke(before, Buffer.from(disk.peek(before)).fill(0, 1536));
   assert.equal(zxidsOf(recover(disk.clone())).length, 3 * (i - 1));
   const sealed = Buffer.from(disk.peek(before));
@@ -182,7 +189,7 @@ test('under heavy load a new file grows with its batches, and is full size when 
     on.recovered.journal.purge();
     disk.run();
   }
-  assert.ok(sizes.size > 5, 'files were seen to grow');
+  assert.ok(sizes.size > 5, 'the file sizes increase over time');
   const files = disk.listSync(JOURNAL).map((name) => `${JOURNAL}/${name}`);
   const sealed = files.filter((file) => file < (segmentPaths(disk).at(-1) ?? ''));
   for (const file of sealed) assert.equal(disk.peek(file).length, 8192, file);

@@ -137,7 +137,7 @@ test('a large tree is written in slices that yield to the event loop', () => {
   assert.deepEqual(plain(load(disk).nodes), plain(nodes));
 });
 
-test('a slice is bounded in bytes, too', () => {
+test('a slice is also limited by its size in bytes', () => {
   const disk = newDisk();
   const nodes = Array.from({ length: 60 }, (_, i) =>
     node(`/n${i}`, i, { data: Buffer.alloc(100_000, i) }),
@@ -177,7 +177,7 @@ test('any flipped, missing or additional byte is damage', () => {
   assert.throws(() => verifySnapshot(disk, SNAPSHOTS, ZXID), SnapshotDamagedError);
 });
 
-test('a snapshot under the name of another zxid is damage', () => {
+test('a snapshot whose file name has the wrong zxid is reported as damaged', () => {
   const disk = newDisk();
   write(disk, sourceOf(ZXID, ODD_NODES));
   disk.renameSync(snapshotPath(ZXID), snapshotPath(ZXID + 1));
@@ -269,7 +269,11 @@ test('a snapshot abandoned at any point is not published', () => {
     };
     const result = write(disk, { ...sourceOf(ZXID, ODD_NODES), isAbandoned });
     if (result !== null) {
-      assert.equal(disk.operations, operations, 'it was never abandoned');
+      assert.equal(
+        disk.operations,
+        operations,
+        'a snapshot that completes performs all its operations',
+      );
       assert.ok(until > 2);
       return;
     }

@@ -61,8 +61,8 @@ class Guarded {
   }
 }
 
-describe('a learner reports its digest', () => {
-  it('when it starts serving, and once after writes stop', () => {
+describe('the digest report of a learner', () => {
+  it('is sent when the learner starts serving, and once after writes stop', () => {
     const learner = new Guarded(2, 3);
     learner.write();
     learner.guard.entered('following');
@@ -73,7 +73,7 @@ describe('a learner reports its digest', () => {
     assert.deepEqual(learner.after(60_000), []);
   });
 
-  it('at every 128th zxid while there are writes', () => {
+  it('is sent at every 128th zxid while there are writes', () => {
     const learner = new Guarded(2, 3);
     learner.guard.entered('following');
     learner.after(0);
@@ -85,7 +85,7 @@ describe('a learner reports its digest', () => {
     assert.deepEqual(reports, [128, 256]);
   });
 
-  it('only while it has a leader', () => {
+  it('is sent only while the learner has a leader', () => {
     const learner = new Guarded(2, 3);
     learner.guard.entered('looking');
     for (let i = 0; i < 130; i += 1) learner.write();
@@ -93,7 +93,7 @@ describe('a learner reports its digest', () => {
   });
 });
 
-describe('a leader', () => {
+describe('the digest check on a leader', () => {
   function leading(voters = 3): Guarded {
     const leader = new Guarded(1, voters);
     leader.write();

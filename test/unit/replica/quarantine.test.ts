@@ -33,7 +33,7 @@ function assertCopied(disk: Disk): void {
   assert.equal(read(disk, '/data/diverged/snapshots/2'), 'a snapshot');
 }
 
-it('without a mark there is nothing to do', () => {
+it('open returns false if the data is not marked as diverged', () => {
   assert.equal(new Quarantine({ disk: damaged(), ...DIRS }).open(), false);
 });
 

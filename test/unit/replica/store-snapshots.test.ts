@@ -83,7 +83,7 @@ test('a snapshot is taken once enough has been logged, not at startup', () => {
   peer.log();
   peer.commit();
   assert.equal(peer.snapshots.length, 1);
-  assert.ok(peer.clock.time.nowMs > 0, 'it was rate-limited');
+  assert.ok(peer.clock.time.nowMs > 0, 'the snapshot was rate-limited');
 });
 
 test('no snapshot starts while any hold is active', () => {
@@ -105,7 +105,7 @@ test('a hold aborts a running snapshot, which is taken again after the release',
   peer.log();
   peer.store.snapshotIfDue(peer.tree, () => peer.tree.lastZxid);
   peer.disk.run();
-  assert.equal(peer.snapshots.length, 1, 'a file that is being written');
+  assert.equal(peer.snapshots.length, 1, 'the temporary file exists');
   peer.store.holdSnapshots('the voltage is low');
   peer.run();
   assert.deepEqual(peer.snapshots, []);
