@@ -14,8 +14,9 @@ export type ListenAddress =
   | { readonly isAvailable: false; readonly reason: string };
 
 /**
- * Never rejects. An empty `host` means all addresses. `others` are the hosts of the servers that
- * must reach the port. Among equally good addresses, the current one (`current`) is preferred.
+ * Finds the address to listen on, and never rejects. An empty `host` means all addresses. `others`
+ * are the hosts of the servers that must reach the port. Among equally good addresses, `current` is
+ * preferred.
  */
 export async function findListenAddress(
   host: string,

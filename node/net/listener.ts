@@ -28,7 +28,9 @@ export interface ListenPolicy {
 }
 
 export interface ListenerOptions extends ListenAt, ListenPolicy {
-  /** For messages: "the `purpose` port", "change `setting`". */
+  /**
+   * The port's name and its configuration key, for messages such as "the client port is in use".
+   */
   readonly purpose: string;
   readonly setting: string;
   readonly log: Log;
@@ -36,7 +38,7 @@ export interface ListenerOptions extends ListenAt, ListenPolicy {
   readonly names?: Names | undefined;
 }
 
-/** A non-TCP port. It can be reopened as soon as `close` has been called. */
+/** A port that is not a TCP server, such as a UDP port. It can be reopened right after `close`. */
 export interface Bindable {
   /** Resolves to the port number. */
   open(at: ListenAt): Promise<number>;
@@ -101,7 +103,7 @@ export class Listener {
     });
   }
 
-  /** Also stops retrying. Resolves once the caller has closed all connections. */
+  /** Closes the port and stops retrying. Resolves once the caller has closed all connections. */
   close(): Promise<void> {
     this.isClosed = true;
     this.cancel();
@@ -201,7 +203,7 @@ function bindableOf(server: Server, { purpose, log }: ListenerOptions): Bindable
           resolve(address !== null && typeof address === 'object' ? address.port : at.port);
         };
         refuse = (error) => {
-          // Node keeps the callback of a failed attempt.
+          // Node.js would keep the callback of a failed attempt, so remove it.
           server.off('listening', ready);
           reject(error);
         };

@@ -2,7 +2,9 @@
  * Suppresses repeated log lines that a remote party can trigger, such as refused connections. The
  * first line of a burst is logged; the rest are counted and reported with the next burst.
  */
+
 import type { Timers } from '../core/clock.ts';
+import type { Log } from '../core/log-sink.ts';
 
 const QUIET_MS = 10_000;
 const KEYS_MAX = 1000;
@@ -30,5 +32,11 @@ export class LogBurst {
     if (this.bursts.size >= KEYS_MAX) this.bursts.clear();
     this.bursts.set(key, { lastMs: nowMs, hidden: 0 });
     return burst?.hidden ?? 0;
+  }
+
+  /** Logs a warning with the number of suppressed lines, unless it continues a burst of `key`. */
+  warn(log: Log, key: string, text: string): void {
+    const hidden = this.open(key);
+    if (hidden !== null) log.warn(text, { hidden });
   }
 }

@@ -75,7 +75,7 @@ async function systemLookup(name: string): Promise<readonly string[]> {
   return addresses;
 }
 
-/** Tries to bind, because the interface list omits 127.0.1.1 and unplugged interfaces. */
+/** Checks by binding, because the interface list omits 127.0.1.1 and unplugged interfaces. */
 function isOwn(address: string): Promise<boolean> {
   if (address === '127.0.0.1' || address === '0.0.0.0') return Promise.resolve(true);
   return new Promise((resolve) => {

@@ -17,7 +17,7 @@ export const systemNetwork: Network = {
   ...systemNames,
   createServer: (options, onConnection) => net.createServer(options, onConnection),
   connect: dial,
-  bindDatagrams: (at, peers, onDatagram) => bindUdp(at, peers, onDatagram),
+  bindDatagrams: bindUdp,
 };
 
 const ADDRESSES_MAX = 8;

@@ -40,7 +40,6 @@ import { TxnMaker } from './txn-maker.ts';
 
 /** The operations that the service needs from the Zab peer. */
 export interface Proposer {
-  /** The last proposed zxid. */
   readonly lastZxid: Zxid;
   /** Null when the epoch has no zxid left. */
   nextZxid(): Zxid | null;
@@ -72,9 +71,6 @@ export interface LeaderServiceOptions {
   readonly log: Log;
 }
 
-/** The origin of a sync: a learner's link, or null for local clients. */
-type SyncWaiter = number | null;
-
 const NO_CXID = 0;
 
 export class LeaderService implements Upstream {
@@ -86,7 +82,7 @@ export class LeaderService implements Upstream {
   private readonly window: ProposalWindow;
   private isPumpDue = false;
   private readonly maker: TxnMaker;
-  private readonly syncs = new Map<number, SyncWaiter>();
+  private readonly syncs = new Map<number, RequestOrigin>();
   private lastSync = 0;
   /** Revalidation callbacks that wait for a closing session's closeSession to be applied. */
   private readonly awaitingClose = new SessionMap<((isValid: boolean) => void)[]>();
@@ -107,8 +103,7 @@ export class LeaderService implements Upstream {
       isTreeFull: options.isTreeFull,
       sizes: options.sizes,
     });
-    const { log, clock, sizes } = options;
-    const { ageOf, containers } = options;
+    const { log, clock, sizes, ageOf, containers } = options;
     this.transients = new TransientExpiry(options.replica.tree, ageOf, containers);
     this.expiry = new ExpiryPacer({
       tree: () => options.replica.tree,
@@ -139,7 +134,6 @@ export class LeaderService implements Upstream {
     return this.tracker.size;
   }
 
-  /** Syncs that wait for a commit. */
   get pendingSyncs(): number {
     return this.syncs.size;
   }
@@ -357,7 +351,7 @@ export class LeaderService implements Upstream {
     else waiters.push(answer);
   }
 
-  private awaitSync(waiter: SyncWaiter): void {
+  private awaitSync(waiter: RequestOrigin): void {
     this.lastSync += 1;
     this.syncs.set(this.lastSync, waiter);
     this.options.proposer.sync(this.lastSync);

@@ -53,7 +53,6 @@ export class PrepMeter implements WindowMeter {
     this.metrics.summaries.proposal_process_time.record(this.nowMs() - madeMs);
   }
 
-  /** Records that a transaction was applied to the tree. */
   applied(): void {
     const changes = this.preparer.pendingChanges;
     this.metrics.counters.outstanding_changes_removed += this.changes - changes;

@@ -17,7 +17,6 @@ export interface WindowMeter {
   nowMs(): number;
   /** A request arrived with `before` requests ahead of it. */
   queued(before: number): void;
-  /** The request left the queue. */
   dequeued(waitedMs: number): void;
 }
 

@@ -26,7 +26,6 @@ export const UNCHECKED = verdict(ErrorCode.ok, ErrorCode.ok);
 export class SessionGate {
   private readonly tracker: SessionTracker;
   private readonly sid: number;
-  /** This server's local sessions; null if they are disabled. */
   private readonly local: LocalSessions | null;
   private readonly ended = new SessionMap<true>();
   private readonly endedInOrder = new PendingQueue<SessionId>();

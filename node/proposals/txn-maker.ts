@@ -48,11 +48,9 @@ export class TxnMaker {
   }
 
   private warn({ session }: TxnHeader, bytes: number): void {
-    const hidden = this.bursts.open(String(session));
-    if (hidden === null) return;
+    const { log, txnBytesMax } = this.options;
     const text = `refused a request of session ${session}: its transaction is ${bytes} bytes`;
     const remedy = 'use fewer ids in the ACL, or fewer operations in the multi';
-    const allowed = this.options.txnBytesMax;
-    this.options.log.warn(`${text}, and the limit is ${allowed}; ${remedy}`, { hidden });
+    this.bursts.warn(log, String(session), `${text}, and the limit is ${txnBytesMax}; ${remedy}`);
   }
 }

@@ -10,19 +10,17 @@ import { LIMITS, limitsFor, packetBytesMaxOf } from '../core/limits.ts';
 import type { Log } from '../core/log-sink.ts';
 import type { DataTree } from '../core/tree/data-tree.ts';
 import { TreeImage } from '../core/tree/tree-image.ts';
-import type { Notification } from '../core/zab/election/vote.ts';
 import { silenceLimitMs } from '../core/zab/heartbeats.ts';
 import type { Input } from '../core/zab/inputs.ts';
 import type { ZabMessage } from '../core/zab/messages.ts';
 import type { Summary } from '../metrics/summary.ts';
 import type { Listener, ListenPolicy } from '../net/listener.ts';
 import type { Network } from '../net/network.ts';
-import type { IdConflict } from '../net/peer/election-identity.ts';
 import { ElectionPort } from '../net/peer/election-port.ts';
 import { GaspPort } from '../net/peer/gasp-port.ts';
 import type { LinkStats } from '../net/peer/link-stats.ts';
 import { QuorumPort } from '../net/peer/quorum-port.ts';
-import { formatAddress } from '../net/sockets.ts';
+import { formatAddress, type NetAddress } from '../net/sockets.ts';
 import { HASH_KEY } from '../replica/hash-key.ts';
 import { ExitCode } from './exit-codes.ts';
 import { HaltError, startPort } from './halt.ts';
@@ -48,7 +46,7 @@ export interface EnsembleNetOptions {
 
 export class EnsembleNet {
   readonly keys: KeyCheck;
-  private readonly election: ElectionPort;
+  readonly election: ElectionPort;
   private readonly quorum: QuorumPort;
   private readonly gasps: GaspPort | null;
   private readonly onInput: (input: Input) => void;
@@ -58,7 +56,7 @@ export class EnsembleNet {
   private isElectionPortPending = false;
 
   constructor(options: EnsembleNetOptions) {
-    const { config, log, timers, network } = options;
+    const { config, log, timers, network, boot, clusterKey } = options;
     const own = ownSpec(config);
     const limits = limitsFor(config.juteMaxBufferBytes, config.watchBytesMax, config.memoryBytes);
     this.onInput = options.onInput;
@@ -75,7 +73,7 @@ export class EnsembleNet {
     const { intervalMs: heartbeatMs, limitMs: heartbeatLimitMs } = config.heartbeats;
     this.election = new ElectionPort({
       sid: config.sid,
-      boot: options.boot,
+      boot,
       limits: {
         heartbeatMs,
         silenceMs: silenceLimitMs({ ...config, heartbeatLimitMs }, heartbeatMs),
@@ -128,7 +126,6 @@ export class EnsembleNet {
       timers,
       network,
     });
-    const { boot, clusterKey } = options;
     this.gasps =
       clusterKey === undefined
         ? null
@@ -158,9 +155,7 @@ export class EnsembleNet {
 
   /** Why a port is not open yet; null if no bind is pending. */
   get pendingReason(): string | null {
-    return (
-      this.listeners.find(({ pendingReason: waitsFor }) => waitsFor !== null)?.pendingReason ?? null
-    );
+    return this.listeners.find((port) => port.pendingReason !== null)?.pendingReason ?? null;
   }
 
   /**
@@ -171,28 +166,6 @@ export class EnsembleNet {
     await startPort(ExitCode.electionPort, this.election.start());
     if (this.election.listener.isOpen) await this.startOthers();
     else this.isElectionPortPending = true;
-  }
-
-  get idConflicts(): readonly IdConflict[] {
-    return this.election.idConflicts;
-  }
-
-  /** See `ElectionPort.watch`. */
-  watch(sids: ReadonlySet<number>): void {
-    this.election.watch(sids);
-  }
-
-  unwatch(): void {
-    this.election.unwatch();
-  }
-
-  /** See `ElectionPort.redial`. */
-  redial(sids: Iterable<number>): void {
-    this.election.redial(sids);
-  }
-
-  notify(to: number, notification: Notification): void {
-    this.election.send(to, notification);
   }
 
   dial(sid: number, attempt: number): void {
@@ -209,7 +182,6 @@ export class EnsembleNet {
     return this.quorum.linkStats(link);
   }
 
-  /** Writes buffered messages to the sockets now. */
   flush(): void {
     this.quorum.flush();
   }
@@ -297,7 +269,7 @@ function ownSpec(config: PeerConfig): ServerSpec {
 function addressesOf(
   servers: readonly ServerSpec[],
   portOf: (server: ServerSpec) => number,
-): Map<number, { host: string; port: number }> {
+): Map<number, NetAddress> {
   return new Map(
     servers.map((server) => [server.sid, { host: server.host, port: portOf(server) }]),
   );

@@ -26,23 +26,23 @@ export const ExitCode = {
   diverged: 27,
   cardFailed: 28,
   lostWrites: 29,
-  /** `picket status`. */
+  /** Returned by `picket status`. */
   impaired: 30,
-  /** `picket status`. */
+  /** Returned by `picket status`. */
   noQuorum: 31,
-  /** `picket status` and `picket spare`. */
+  /** Returned by `picket status` and `picket spare`. */
   notAsked: 32,
-  /** `picket board`. */
+  /** Returned by `picket board`. */
   boardDegraded: 33,
-  /** `picket board`. */
+  /** Returned by `picket board`. */
   boardFailed: 34,
-  /** `picket spare` and `picket power`. */
+  /** Returned by `picket spare` and `picket power`. */
   boardNeeded: 35,
-  /** `picket power`. */
+  /** Returned by `picket power`. */
   notSwitched: 36,
-  /** `picket lab`. */
+  /** Returned by `picket lab`. */
   promiseBroken: 37,
-  /** `picket lab`. */
+  /** Returned by `picket lab`. */
   notTried: 38,
 } as const;
 export type ExitCode = (typeof ExitCode)[keyof typeof ExitCode];

@@ -34,15 +34,11 @@ export class HaltError extends Error {
   }
 }
 
-const CAUSES: Readonly<Record<HaltCause, ExitCode>> = {
+export const HALT_EXIT_CODES: Readonly<Record<HaltCause, ExitCode>> = {
   unmatchedCommit: ExitCode.unmatchedCommit,
   lostWrites: ExitCode.lostWrites,
   epochExhausted: ExitCode.unexpected,
 };
-
-export function exitCodeOfCause(cause: HaltCause): ExitCode {
-  return CAUSES[cause];
-}
 
 /** The exit code for a startup error. */
 export function exitCodeOf(error: unknown): ExitCode {

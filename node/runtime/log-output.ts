@@ -45,7 +45,6 @@ export class LogOutput {
     this.scheduleRetry();
   }
 
-  /** Blocks briefly if the reader is slow. */
   flushAtExit(): void {
     for (let waitedMs = 0; waitedMs < EXIT_WAIT_MS; waitedMs += EXIT_RETRY_MS) {
       if (this.flush() || !this.isReaderSlow) return;

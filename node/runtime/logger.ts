@@ -28,7 +28,6 @@ const STDERR = 2;
 /** syslog priorities. journald reads them from a `<N>` prefix: see sd-daemon(3). */
 const PRIORITIES: Readonly<Record<string, number>> = { error: 3, warn: 4, info: 6, debug: 7 };
 
-/** Turns a line of JSON into the text that is written. */
 type Format = (json: string) => string;
 
 let stderr: LogOutput | null = null;
@@ -40,7 +39,8 @@ export function droppedLogLines(): number {
 
 /** Throws an Error that lists the allowed levels if PICKET_LOG_LEVEL is invalid. */
 export function createLogger(options: LoggerOptions = {}): Log {
-  const level = options.level ?? parseLogLevel(levelFromEnvironment());
+  const { PICKET_LOG_LEVEL = 'info' } = process.env;
+  const level = options.level ?? parseLogLevel(PICKET_LOG_LEVEL);
   const isPretty = options.isPretty ?? isPrettyByDefault(options.destination !== undefined);
   const isJournal = options.destination === undefined && isStderrJournal();
   // JSON does not escape C1 controls or bidirectional overrides, and viewers interpret them.
@@ -69,11 +69,6 @@ export function parseLogLevel(text: string): LogLevel {
   const level = LOG_LEVELS.find((known) => known === text.toLowerCase());
   if (level !== undefined) return level;
   throw new Error(`PICKET_LOG_LEVEL=${text}: must be one of ${LOG_LEVELS.join(', ')}`);
-}
-
-function levelFromEnvironment(): string {
-  const { PICKET_LOG_LEVEL: level = 'info' } = process.env;
-  return level;
 }
 
 type Write = (message: string, facts?: Readonly<Record<string, unknown>>) => void;

@@ -33,7 +33,7 @@ export interface OpenedData extends OpenedStore {
   /** The voter lists that this server remembers. */
   readonly voters: readonly VoterList[];
   readonly ensemble: EnsembleId | null;
-  /** The name by which the file `ensemble` refers to this journal. */
+  /** The random id by which the `ensemble` file refers to this journal. */
   readonly journal: string;
   readonly isBootstrapping: boolean;
   readonly quarantine: Quarantine;

@@ -48,7 +48,7 @@ import { REJOIN_TIMES } from './board/rejoin-backoff.ts';
 import { lostWritesAdvice } from './data-advice.ts';
 import { EnsembleNet } from './ensemble-net.ts';
 import { ExitCode } from './exit-codes.ts';
-import { exitCodeOfCause, startPort } from './halt.ts';
+import { HALT_EXIT_CODES, startPort } from './halt.ts';
 import type { PeerRuntimeOptions } from './peer-options.ts';
 import {
   newClientPort,
@@ -212,12 +212,11 @@ export class PeerRuntime {
         if (address === null) return this.monitor.waitsFor;
         return `waiting for the address of server ${config.sid} (from myid): ${address}`;
       },
-      redial: () => net?.redial(zab.verifier.participants),
+      redial: () => net?.election.redial(zab.verifier.participants),
       onPolled: () => hooks.onWaiting?.(),
     });
   }
 
-  /** A human-readable reason why this server is not serving, or null. */
   get waitsFor(): string | null {
     return this.waiting.reason;
   }
@@ -227,13 +226,12 @@ export class PeerRuntime {
     return this.net?.pendingReason ?? this.clientPort.listener.pendingReason;
   }
 
-  /** The connected servers whose cluster key differs from this server's. */
   get otherKeySids(): readonly number[] {
     return this.net?.keys.differing ?? [];
   }
 
   get idConflicts(): readonly IdConflict[] {
-    return this.net?.idConflicts ?? [];
+    return this.net?.election.idConflicts ?? [];
   }
 
   get role(): Role {
@@ -275,7 +273,7 @@ export class PeerRuntime {
     if (this.isHalted) return;
     this.slowFlushes.watch(() => this.journalWaitsMs);
     this.waiting.begin();
-    this.net?.watch(this.zab.verifier.participants);
+    this.net?.election.watch(this.zab.verifier.participants);
     this.awaitsPorts = true;
     this.joinIfPortsOpen();
   }
@@ -400,7 +398,7 @@ export class PeerRuntime {
     if (this.isHalted) return;
     switch (output.type) {
       case 'notify':
-        return this.net?.notify(output.to, output.notification);
+        return this.net?.election.send(output.to, output.notification);
       case 'dial':
         return this.net?.dial(output.sid, output.attempt);
       case 'send':
@@ -429,7 +427,7 @@ export class PeerRuntime {
       case 'fromLearner':
         this.guard.fromLearner(output.link, output.sid, output.message);
         this.boards.fromLearner(output.link, output.sid, output.message);
-        return this.service.fromLearner(output.link, output.sid, output.message);
+        return this.service.leading?.fromLearner(output.link, output.sid, output.message);
       case 'learnerRefused':
         if (!this.boards.refused(output.sid, output.reason)) return;
         return this.options.log.error(`server ${output.sid} cannot join: ${output.reason}`);
@@ -439,15 +437,15 @@ export class PeerRuntime {
           this.boards.fromLeader(output.message);
           this.monitor.handlePermission(output.message.mayGo.includes(this.config.sid));
         }
-        return this.service.fromLeader(output.message);
+        return this.service.learning?.fromLeader(output.message);
       case 'answerPing': {
-        const sessions = this.service.takeTouched();
+        const sessions = this.service.learning?.takeTouched() ?? [];
         return this.net?.send(output.link, { type: 'ping', zxid: output.zxid, sessions });
       }
       case 'lastProposal':
-        return this.service.end();
+        return this.service.leading?.end();
       case 'syncDone':
-        return this.service.syncDone(output.token);
+        return this.service.leading?.syncDone(output.token);
       case 'log':
         return this.options.log[output.level](output.text, { ...output.facts });
       case 'halt':
@@ -468,7 +466,7 @@ export class PeerRuntime {
       this.clients.applying(entry.txn);
       const applied = this.replica.apply(entry);
       this.guard.applied(entry.zxid);
-      this.service.applied(applied);
+      this.service.leading?.applied(applied.header, applied.txn);
       const isLocal = this.clients.applied(applied);
       if (!isServing) continue;
       this.peerMetrics.applied(nowMs - applied.header.timeMs, isLeader, isLocal);
@@ -484,8 +482,8 @@ export class PeerRuntime {
     this.roleSinceMs = this.options.clock.monotonicMs();
     if (role === 'looking') this.waiting.begin();
     else this.waiting.end();
-    if (role === 'looking') this.net?.watch(this.zab.verifier.participants);
-    else this.net?.unwatch();
+    if (role === 'looking') this.net?.election.watch(this.zab.verifier.participants);
+    else this.net?.election.unwatch();
     this.ages.setServing(role !== 'looking');
     this.service.enter(role, leader, epoch);
     if (role === 'following' || role === 'observing') this.onSteppedDown?.();
@@ -560,7 +558,7 @@ export class PeerRuntime {
     const { after } = facts;
     const advice = cause === 'lostWrites' ? `. ${lostWritesAdvice(this.config, `${after}`)}` : '';
     this.options.log.error(`${text}${advice}`, { ...facts });
-    this.halt(exitCodeOfCause(cause), `${text}${advice}`);
+    this.halt(HALT_EXIT_CODES[cause], `${text}${advice}`);
   }
 
   /** Sends this server's final messages. */
@@ -582,7 +580,7 @@ export class PeerRuntime {
     this.ages.abandon();
     this.readOnlyMode?.leave();
     this.stopWatching();
-    this.service.end();
+    this.service.leading?.end();
     // Close now, so that peers see the disconnect before the last log lines are written.
     Promise.all([this.net?.close(), this.clientPort.close(), this.inProcessClients?.close()]).catch(
       (error: unknown) => {

@@ -5,13 +5,12 @@
 import { assertNever } from '../core/invariant.ts';
 import type { Limits } from '../core/limits.ts';
 import type { Input } from '../core/zab/inputs.ts';
-import type { SessionTouch, ZabMessage } from '../core/zab/messages.ts';
 import type { Role } from '../core/zab/outputs.ts';
 import type { ZabPeer } from '../core/zab/peer.ts';
 import { BatchProposer } from '../proposals/batch-proposer.ts';
 import type { LeaderService } from '../proposals/leader-service.ts';
 import { LearnerService } from '../proposals/learner-service.ts';
-import type { Applied, Replica } from '../replica/replica.ts';
+import type { Replica } from '../replica/replica.ts';
 import type { Store } from '../replica/store.ts';
 import type { TransientAges } from '../replica/transient-ages.ts';
 import type { ClientService } from '../sessions/client-service.ts';
@@ -33,21 +32,18 @@ export interface RoleServiceParts {
 
 export class RoleService {
   private readonly parts: RoleServiceParts;
-  private leaderService: LeaderService | null = null;
-  private learnerService: LearnerService | null = null;
+  /** Null unless this server is the leader. */
+  leading: LeaderService | null = null;
+  /** Null unless this server is a follower or an observer. */
+  learning: LearnerService | null = null;
   private proposer: BatchProposer | null = null;
 
   constructor(parts: RoleServiceParts) {
     this.parts = parts;
   }
 
-  /** Null unless this server is the leader. */
-  get leading(): LeaderService | null {
-    return this.leaderService;
-  }
-
   get isServing(): boolean {
-    return (this.leaderService ?? this.learnerService) !== null;
+    return (this.leading ?? this.learning) !== null;
   }
 
   enter(role: Role, leader: number, epoch: number): void {
@@ -69,36 +65,10 @@ export class RoleService {
 
   leave(): void {
     this.parts.clients.suspend();
-    this.end();
+    this.leading?.end();
     this.proposer?.end();
-    this.leaderService = null;
-    this.learnerService = null;
-  }
-
-  /** Stops a leader from proposing. */
-  end(): void {
-    this.leaderService?.end();
-  }
-
-  fromLearner(link: number, sid: number, message: ZabMessage): void {
-    this.leaderService?.fromLearner(link, sid, message);
-  }
-
-  fromLeader(message: ZabMessage): void {
-    this.learnerService?.fromLeader(message);
-  }
-
-  /** The sessions that have been active since the leader's last ping. */
-  takeTouched(): readonly SessionTouch[] {
-    return this.learnerService?.takeTouched() ?? [];
-  }
-
-  syncDone(token: number): void {
-    this.leaderService?.syncDone(token);
-  }
-
-  applied({ header, txn }: Applied): void {
-    this.leaderService?.applied(header, txn);
+    this.leading = null;
+    this.learning = null;
   }
 
   private lead(epoch: number): void {
@@ -106,7 +76,7 @@ export class RoleService {
     const { config, clock: timers } = options;
     this.proposer = new BatchProposer({ zab, step, timers, store, net });
     const service = newLeaderService(options, limits, replica, ages, this.proposer, clients);
-    this.leaderService = service;
+    this.leading = service;
     // leaderServes=no applies only if other servers can serve the clients.
     if (config.leaderServes || config.servers.length <= 1) clients.begin(service, epoch);
     else clients.end('this server is the leader, and leaderServes is off');
@@ -115,7 +85,7 @@ export class RoleService {
   private learn(isVoter: boolean, epoch: number): void {
     const { zab, clients, step } = this.parts;
     const service = new LearnerService((message) => step({ type: 'toLeader', message }), clients);
-    this.learnerService = service;
+    this.learning = service;
     clients.begin(service, epoch, zab.isOldLinkClosed);
     if (isVoter && !zab.history.hasVote) service.provokeTxn();
   }

@@ -44,7 +44,7 @@ export class HttpPorts {
   private async startRegistry(number: number): Promise<void> {
     const { runtime, log } = this.parts;
     const { config } = runtime;
-    const { keepSelfRegistered: keepOwnEntry } = await import('../isos/self-registration.ts');
+    const { keepSelfRegistered } = await import('../isos/self-registration.ts');
     const { Registry } = await import('../isos/registry.ts');
     const registry = new Registry(runtime, await runtime.openInProcessClients());
     const host = listenHost(config.clientPortAddress);
@@ -58,7 +58,7 @@ export class HttpPorts {
     const url = (): string =>
       `${urlOf(host === ALL_ADDRESSES ? ownHost(config) : host, number)}/ISoS`;
     log.info(`the service registry is at ${url()}`);
-    void keepOwnEntry(registry, {
+    void keepSelfRegistered(registry, {
       sid: config.sid,
       endpoint: () => (listener.isOpen && runtime.role !== 'looking' ? url() : null),
       isWanted: () => !this.isClosed,

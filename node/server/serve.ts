@@ -21,6 +21,7 @@ import { FOUR_LETTER_WORDS, fourLetterWhitelist } from '../admin/words/four-lett
 import { FourLetterService } from '../admin/words/service.ts';
 import { readClusterKey } from '../config/cluster-key.ts';
 import type { PeerConfig } from '../config/peer-config.ts';
+import { MQTT_PASSWORD, readSecret } from '../config/secret-file.ts';
 import { type BoardFacts, boardFactsOf } from '../core/boards/board-facts.ts';
 import type { Clock } from '../core/clock.ts';
 import { LIMITS } from '../core/limits.ts';
@@ -30,7 +31,7 @@ import { explainOwnership } from '../log/errors.ts';
 import type { DirectoryLock } from '../log/lock/lock-file.ts';
 import { OsDisk, writtenBytes } from '../log/os-disk.ts';
 import type { MqttBridge } from '../mqtt/bridge.ts';
-import { assignEnsembleId, ChangeNumbering } from '../mqtt/peer-bridge.ts';
+import { assignEnsembleId, ChangeNumbering, treeSource } from '../mqtt/peer-bridge.ts';
 import type { ServiceManager } from '../net/local/service-manager.ts';
 import { connectionsWithin, openFilesMax } from '../net/open-files.ts';
 import { systemClock } from '../net/system-clock.ts';
@@ -41,7 +42,6 @@ import { watchPauses } from '../runtime/pause-monitor.ts';
 import { PeerRuntime } from '../runtime/peer-runtime.ts';
 import { HostAgentSocket } from './host-agent-socket.ts';
 import { filesForHttp, HttpPorts } from './http-ports.ts';
-import { newBridge, newMetricsPort } from './optional-parts.ts';
 import { peerStatus } from './peer-status.ts';
 import {
   exitOnUncaughtError,
@@ -212,7 +212,7 @@ async function servePeer(
   const openPorts = async (): Promise<void> => {
     if (metrics !== null) await startPort(ExitCode.adminPort, metrics.start());
     if (!shutdown.isRequested) await host.start();
-    // Before the first vote: a server must not join with a critical reading.
+    // Poll before the first vote: a server must not join with a critical reading.
     if (!shutdown.isRequested) await board.poll();
     for (const part of [runtime, http]) if (!shutdown.isRequested) await part.start();
   };
@@ -222,7 +222,7 @@ async function servePeer(
   } catch (error) {
     // One port may be open while another failed; it must not keep the process alive.
     await http.close();
-    await stopWithin(STOP_TIMEOUT_MS, exitCodeOf(error), runtime, bridge, metrics);
+    await stopWithin(exitCodeOf(error), runtime, bridge, metrics);
     throw error;
   }
   if (!shutdown.isRequested) {
@@ -251,9 +251,9 @@ async function servePeer(
   stopPauseMonitor();
   stopFlashMonitor();
   // After a fault nothing may be written, and closing the socket would delete its file.
-  if (exitCode === ExitCode.ok) host.close();
   if (exitCode !== ExitCode.ok) return await exitAfterFault(exitCode, bridge, metrics);
-  await stopWithin(STOP_TIMEOUT_MS, exitCode, runtime, bridge, metrics);
+  host.close();
+  await stopWithin(exitCode, runtime, bridge, metrics);
   log.info('stopped', { exitCode });
   return exitCode;
 }
@@ -270,14 +270,12 @@ function refuseFailedCard(fault: Fault | null): void {
 
 /** Closes everything, and exits the process if that takes too long. */
 async function stopWithin(
-  timeoutMs: number,
   exitCode: number,
   runtime: PeerRuntime,
   bridge: MqttBridge | null,
   metrics: PrometheusPort | null,
 ): Promise<void> {
-  const timer = setTimeout(() => process.exit(exitCode), timeoutMs);
-  timer.unref();
+  const timer = setTimeout(() => process.exit(exitCode), STOP_TIMEOUT_MS).unref();
   await Promise.all([runtime.stop(), metrics?.close()]);
   await stopBridge(bridge);
   clearTimeout(timer);
@@ -293,8 +291,43 @@ async function exitAfterFault(
   bridge: MqttBridge | null,
   metrics: PrometheusPort | null,
 ): Promise<never> {
-  const timer = setTimeout(() => process.exit(exitCode), STOP_TIMEOUT_MS);
-  timer.unref();
+  setTimeout(() => process.exit(exitCode), STOP_TIMEOUT_MS).unref();
   await Promise.all([stopBridge(bridge, `halted with exit code ${exitCode}`), metrics?.close()]);
   process.exit(exitCode);
+}
+
+async function newBridge(
+  config: PeerConfig,
+  log: Log,
+  tree: Parameters<typeof treeSource>[0],
+): Promise<MqttBridge | null> {
+  const { mqtt } = config;
+  if (mqtt === undefined) return null;
+  // A server without a bridge does not load the MQTT client.
+  const { MqttBridge } = await import('../mqtt/bridge.ts');
+  const password =
+    mqtt.passwordFile === undefined ? undefined : readSecret(mqtt.passwordFile, MQTT_PASSWORD);
+  return new MqttBridge({
+    url: mqtt.url,
+    base: mqtt.topic,
+    username: mqtt.username,
+    password: password?.text,
+    verbatimPassword: password?.verbatim,
+    publishesAll: mqtt.publishesAll ?? config.skipAcl,
+    sid: config.sid,
+    log,
+    source: treeSource(tree),
+  });
+}
+
+async function newMetricsPort(
+  { metrics }: PeerConfig,
+  log: Log,
+  view: () => ServerView,
+  onFailed: (error: Error) => void,
+): Promise<PrometheusPort | null> {
+  if (metrics === undefined) return null;
+  // A server without a metrics port does not load the Prometheus client.
+  const { PrometheusPort } = await import('../admin/prometheus.ts');
+  return new PrometheusPort({ ...metrics, view, log, onFailed });
 }

@@ -14,7 +14,6 @@ const LEFTOVER_TIMEOUT_MS = 300;
 /** Collects the exit code. The first reason wins. */
 export class Shutdown {
   readonly done: Promise<number>;
-  /** Whether the process is exiting because of a fault. */
   isFault = false;
   isRequested = false;
   private resolve: (exitCode: number) => void = () => {};

@@ -11,9 +11,10 @@ import type { Limits } from '../core/limits.ts';
 import type { Log } from '../core/log-sink.ts';
 import type { Zxid } from '../core/zxid.ts';
 import type { Replica } from '../replica/replica.ts';
+import type { AuthenticationOptions } from './authentication.ts';
 import { outstandingShare } from './limits/admission.ts';
 
-export interface ClientServiceOptions {
+export interface ClientServiceOptions extends AuthenticationOptions {
   readonly sid: number;
   readonly minSessionTimeoutMs: number;
   readonly maxSessionTimeoutMs: number;
@@ -31,8 +32,7 @@ export interface ClientServiceOptions {
   /** jute.maxbuffer. */
   readonly frameBytesMax: number;
   readonly skipAcl: boolean;
-  readonly digestAlgorithm: string | null;
-  readonly superDigest: string | undefined;
+
   readonly replica: Replica;
   /** The last logged transaction, committed or not. */
   readonly lastLogged: () => Zxid;

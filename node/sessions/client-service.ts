@@ -121,8 +121,8 @@ export class ClientService implements SessionHost, HandshakeHost, Downstream {
   }
 
   /** The table for a new local session on this connection, or null if the session is global. */
-  localSessionsFor({ isInProcess: isInner }: ClientConnection): LocalSessions | null {
-    const areLocal = isInner || this.isReadOnly || this.options.localSessions !== 'off';
+  localSessionsFor({ isInProcess }: ClientConnection): LocalSessions | null {
+    const areLocal = isInProcess || this.isReadOnly || this.options.localSessions !== 'off';
     return areLocal ? this.localSessions : null;
   }
 
@@ -221,7 +221,7 @@ export class ClientService implements SessionHost, HandshakeHost, Downstream {
     this.localSessions?.begin((id) => this.replica.tree.sessions.has(id));
     const clients = [...this.clients.values()];
     const known = clients.filter(({ held }) => held === null);
-    // Held clients first: one that has reconnected closes its old connection.
+    // Start with the held clients, because a client that has reconnected closes its old connection.
     for (const client of clients) this.beginHeld(client);
     let resent = 0;
     for (const client of known) {

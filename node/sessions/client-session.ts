@@ -75,7 +75,6 @@ export class ClientSession implements HostedSession {
     return this.sessionId;
   }
 
-  /** The client's authenticated identities. */
   get ids(): Ids {
     return this.authIds;
   }
@@ -93,7 +92,6 @@ export class ClientSession implements HostedSession {
     return !this.connection.isUsable;
   }
 
-  /** Writes sent upstream that have no reply yet, oldest first. */
   pendingWrites(): IterableIterator<WriteInFlight> {
     return this.pending.writes();
   }
@@ -117,7 +115,6 @@ export class ClientSession implements HostedSession {
     return this.pendingWrites().next().done !== true;
   }
 
-  /** True if the write `cxid` is at the head of this session's queue. */
   awaits(cxid: number): boolean {
     return this.pending.awaits(cxid);
   }

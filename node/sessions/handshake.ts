@@ -52,9 +52,7 @@ export interface HandshakeHost {
   readonly upstream: Upstream | null;
   readonly isReadOnly: boolean;
   readonly localSessions: LocalSessions | null;
-  /** The table for a new local session on this connection, or null if the session is global. */
   localSessionsFor(connection: ClientConnection): LocalSessions | null;
-  /** The last epoch in which this server served clients. */
   readonly epoch: number;
   readonly throttle: ConnectionThrottle;
   nowMs(): number;
@@ -125,14 +123,13 @@ export class Handshake {
    * Resends a session request to the new leader, if the previous leader did not respond and the new
    * leader's history does not resolve it.
    */
-  resendRequest({ connect, requestedSession: wanted, timeoutMs }: Client): void {
+  resendRequest({ connect, requestedSession, timeoutMs }: Client): void {
     const { upstream } = this.host;
     if (upstream === null || connect === null) return;
-    if (connect.session.isNone) requestSession(upstream, wanted, timeoutMs);
-    else upstream.revalidate(wanted, timeoutMs);
+    if (connect.session.isNone) requestSession(upstream, requestedSession, timeoutMs);
+    else upstream.revalidate(requestedSession, timeoutMs);
   }
 
-  /** `lastZxid` is the leader's last proposed transaction, if the leader reports it. */
   accept(client: Client, id: SessionId, lastZxid: Zxid = 0): void {
     const { connection } = client.session;
     const request = client.connect;
@@ -184,11 +181,10 @@ export class Handshake {
   }
 
   private throttled(connection: ClientConnection): void {
-    const hidden = this.bursts.open('throttled');
-    if (hidden !== null) {
-      const why = 'too many clients are connecting; raise connection_throttle_tokens to allow more';
-      this.host.log.warn(`closed the connection from ${connection.remote}: ${why}`, { hidden });
-    }
+    const reason =
+      'too many clients are connecting; raise connection_throttle_tokens to allow more';
+    const text = `closed the connection from ${connection.remote}: ${reason}`;
+    this.bursts.warn(this.host.log, 'throttled', text);
     connection.close('the connection throttle has no tokens left', 'throttled');
   }
 
@@ -231,11 +227,11 @@ export class Handshake {
   }
 
   /** As in ZooKeeper, a new session counts as a reply, and a resumed session does not. */
-  private recordCreated({ session: { connection }, requestedAtMs: askedAtMs }: Client): void {
+  private recordCreated({ session: { connection }, requestedAtMs }: Client): void {
     const { host } = this;
     const { lastZxid } = host.replica.tree;
     const nowMs = host.nowMs();
-    const latencyMs = Math.max(0, Math.floor(nowMs - askedAtMs));
+    const latencyMs = Math.max(0, Math.floor(nowMs - requestedAtMs));
     const wallMs = host.wallMsAt(nowMs);
     connection.stats.recordReply(OpCode.createSession, 0, lastZxid, latencyMs, wallMs);
     host.recordLatency(latencyMs, host.localSessionsFor(connection) === null);
@@ -244,7 +240,6 @@ export class Handshake {
 
 interface ServingState {
   readonly tree: DataTree;
-  /** The last epoch in which this server served clients. */
   readonly epoch: number;
   readonly isReadOnly: boolean;
 }

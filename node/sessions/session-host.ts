@@ -1,9 +1,11 @@
 /** The interfaces between `ClientService` and a `ClientSession`. */
+
 import type { Log } from '../core/log-sink.ts';
 import type { Ids } from '../core/request/requests.ts';
 import type { TxnResult } from '../core/tree/txn-result.ts';
 import type { Watcher } from '../core/tree/watches/watches.ts';
 import type { Replica } from '../replica/replica.ts';
+import type { AuthenticationOptions } from './authentication.ts';
 import type { Admission, AdmittedSession } from './limits/admission.ts';
 import type { ReadLimits } from './limits/read-limits.ts';
 import type { LocalSessions } from './local-sessions.ts';
@@ -16,23 +18,19 @@ export interface HostedSession extends AdmittedSession, Watcher {
   syncDone(): void;
 }
 
-export interface SessionHost {
+export interface SessionHost extends AuthenticationOptions {
   readonly replica: Replica;
   readonly skipAcl: boolean;
-  readonly digestAlgorithm: string | null;
-  readonly superDigest: string | undefined;
+
   readonly log: Log;
   /** jute.maxbuffer. */
   readonly frameBytesMax: number;
-  /** Maximum reply size. */
   readonly replyBytesMax: number;
-  /** The scheduler for time-sliced work. */
   readonly slices: SlicedWork;
   /** Encoded child lists shared between clients. */
   readonly names: SharedNames;
   /** Tracks queued and in-flight requests, and applies backpressure. */
   readonly admission: Admission;
-  /** Logs reads that exceed a limit. */
   readonly readLimits: ReadLimits;
   /** Null while this server is not serving. */
   readonly upstream: Upstream | null;
@@ -40,7 +38,7 @@ export interface SessionHost {
   readonly isReadOnly: boolean;
   /** The sessions that exist only on this server; null if it creates none. */
   readonly localSessions: LocalSessions | null;
-  /** Monotonic. */
+  /** The current monotonic time. */
   nowMs(): number;
   /** Converts a monotonic time to milliseconds since 1970. */
   wallMsAt(nowMs: number): number;
@@ -49,7 +47,6 @@ export interface SessionHost {
   admitWrite(session: HostedSession, opCode: number, body: Buffer): TxnResult | null;
   /** Registers a pending sync. Syncs complete in the order of these calls. */
   awaitSync(session: HostedSession): void;
-  /** Records the latency and size of a reply. */
   recordReply(latencyMs: number, bytes: number, isUpdate: boolean): void;
   recordAuthFailure(remote: string, scheme: string): void;
 }

@@ -44,7 +44,6 @@ export class SessionQueue {
     return this.pending.items();
   }
 
-  /** True if the write `cxid` is at the head of the queue. */
   awaits(cxid: number): boolean {
     const { head } = this.pending;
     return head?.kind === 'write' && head.xid === cxid;
@@ -83,7 +82,6 @@ export class SessionQueue {
     return item;
   }
 
-  /** Records that the write at the head was committed. */
   committed(): void {
     const { summaries, queues } = this.metrics;
     summaries.pending_session_queue_size.record(queues.sessions);

@@ -13,7 +13,6 @@ import type { SessionHost } from './session-host.ts';
 export type ReplyContent = ((writer: JuteWriter) => void) | readonly Uint8Array[] | null;
 
 export class SessionReplies {
-  /** When the last reply was sent. */
   lastAtMs = 0;
   private readonly connection: ClientConnection;
   private readonly host: SessionHost;

@@ -19,7 +19,6 @@ export interface LocalSessionRules {
   readonly sessions: LocalSessions;
   /** localSessionsUpgradingEnabled */
   readonly canUpgrade: boolean;
-  /** The session belongs to an in-process client. */
   readonly isInProcess?: boolean;
 }
 

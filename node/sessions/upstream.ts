@@ -17,7 +17,6 @@ export interface Upstream {
   sync(session: SessionId, cxid: number, body: Uint8Array, ids: Ids): void;
   /** Checks whether the session can resume on this server. Completed by `revalidated`. */
   revalidate(session: SessionId, timeoutMs: number): void;
-  /** Renews a session. */
   touch(session: SessionId, timeoutMs: number): void;
 }
 

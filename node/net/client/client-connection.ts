@@ -78,7 +78,7 @@ export class ClientConnection {
   private isDirty = false;
   private isPaused = false;
   private isHeld = false;
-  /** The largest frame sent since reading last resumed. */
+  /** The size of the largest frame sent since reading last resumed. */
   private largestBytes = 0;
   /** The connection is queued to process its next frame in a later event-loop iteration. */
   private isDeferred = false;
@@ -196,7 +196,6 @@ export class ClientConnection {
     this.end();
   }
 
-  /** Writes the buffered frames to the socket. */
   flush(): void {
     this.isDirty = false;
     if (this.writer.length === 0 || this.socket.destroyed) return;

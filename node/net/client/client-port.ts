@@ -19,13 +19,10 @@ import { FlushScheduler } from './flush-scheduler.ts';
 import { OutboundLedger } from './outbound-ledger.ts';
 import { ReadScheduler } from './read-scheduler.ts';
 
-export interface ClientHandlers {
+export interface ClientHandlers
+  extends Omit<ClientConnectionHandlers, 'onMisbehavior' | 'onDirty'> {
   /** Called when a connection is accepted, before anything is read from it. */
   onOpen?(connection: ClientConnection): void;
-  onFrame(connection: ClientConnection, frame: Buffer): void;
-  /** `argument` holds the bytes after the word, which only stmk uses. */
-  onFourLetterWord(connection: ClientConnection, word: string, argument: Buffer): void;
-  onClose(connection: ClientConnection, reason: string): void;
 }
 
 export interface ClientPortOptions {
@@ -46,7 +43,6 @@ export interface ClientPortOptions {
   readonly outboundBytesMax: number;
   /** Maximum outbound backlog of all clients combined. */
   readonly outboundTotalBytesMax: number;
-  /** Maximum reply size. */
   readonly replyBytesMax: number;
   /** How long a connection may go without a session (10 s in ZooKeeper). */
   readonly handshakeTimeoutMs: number;
@@ -61,7 +57,6 @@ export interface ClientPortOptions {
 }
 
 export class ClientPort {
-  /** Counts all connections since the start or the last reset. */
   readonly stats = new PortStats();
   readonly listener: Listener;
   private readonly options: ClientPortOptions;
@@ -107,7 +102,6 @@ export class ClientPort {
     };
   }
 
-  /** The listening port number. */
   get port(): number {
     return this.listener.port;
   }
@@ -121,7 +115,6 @@ export class ClientPort {
     return this.open.size;
   }
 
-  /** See `Listener.start`. */
   start(): Promise<void> {
     return this.listener.start();
   }
@@ -197,17 +190,15 @@ export class ClientPort {
     return null;
   }
 
-  private forget({ id, closeCause: ending }: ClientConnection, address: string): void {
+  private forget({ id, closeCause }: ClientConnection, address: string): void {
     this.open.delete(id);
-    this.stats.endings[ending] += 1;
+    this.stats.endings[closeCause] += 1;
     const left = (this.perAddress.get(address) ?? 1) - 1;
     if (left > 0) this.perAddress.set(address, left);
     else this.perAddress.delete(address);
   }
 
   private warn(kind: string, remote: string, reason: string): void {
-    const hidden = this.bursts.open(kind);
-    if (hidden === null) return;
-    this.options.log.warn(`closed the connection from ${remote}: ${reason}`, { hidden });
+    this.bursts.warn(this.options.log, kind, `closed the connection from ${remote}: ${reason}`);
   }
 }

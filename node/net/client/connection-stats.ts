@@ -33,7 +33,7 @@ export class PortStats {
     throttled: 0,
   };
 
-  /** `srst`. */
+  /** Resets the counters, for the `srst` command. */
   reset(): void {
     this.received = 0;
     this.sent = 0;

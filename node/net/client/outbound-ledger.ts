@@ -19,14 +19,12 @@ export class OutboundLedger<C> {
     return this.bytes > this.bytesMax;
   }
 
-  /** Records the current backlog of `connection`. */
   update(connection: C, bytes: number): void {
     this.bytes += bytes - (this.waiting.get(connection) ?? 0);
     if (bytes === 0) this.waiting.delete(connection);
     else this.waiting.set(connection, bytes);
   }
 
-  /** The connection with the largest backlog, if any. */
   largest(): C | undefined {
     let largest: C | undefined;
     let most = 0;

@@ -9,7 +9,7 @@ export interface PeerStateMessage {
   readonly type: 'peer';
   readonly pid: number;
   readonly sid: number;
-  /** The latest incarnation of each server, including this one. A dying gasp must carry it. */
+  /** The latest incarnation of each server, including this one; `runs` is the wire field name. */
   readonly runs: ReadonlyMap<number, string>;
   readonly leaderSid: number | null;
 }

@@ -35,7 +35,7 @@ export class LocalLink {
     this.socket = socket;
     this.onMessage = onMessage;
     socket.on('data', (chunk: Buffer) => this.read(chunk));
-    // `close` follows.
+    // Errors are ignored because a `close` event follows.
     socket.on('error', () => undefined);
   }
 

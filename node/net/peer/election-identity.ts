@@ -128,7 +128,6 @@ export class ElectionIdentity {
   }
 }
 
-/** The response to a probe. */
 export function probeResponse(boot: string): Buffer {
   return Buffer.from(`${boot}\n`, 'latin1');
 }

@@ -5,7 +5,9 @@
  * Peers whose votes advertise a heartbeat interval also exchange single-byte ping frames. ZooKeeper
  * servers and earlier Picket versions would reject them and are never sent any.
  */
+
 import type { Notification } from '../../core/zab/election/vote.ts';
+import { frameOf } from '../../formats/frames.ts';
 import { JuteError } from '../../jute/errors.ts';
 import { FrameParser } from '../../jute/frame-parser.ts';
 import { decodeNotification, NOTIFICATION_BYTES_MAX, PING_BYTES } from '../../jute/notification.ts';
@@ -146,11 +148,4 @@ export class ElectionLink {
     this.close();
     this.handlers.onDown(this, reason);
   }
-}
-
-export function frameOf(body: Buffer): Buffer {
-  const frame = Buffer.allocUnsafe(4 + body.length);
-  frame.writeInt32BE(body.length, 0);
-  body.copy(frame, 4);
-  return frame;
 }

@@ -14,10 +14,12 @@
  * A guest is a server that is not listed in the local zoo.cfg. Guests are accepted because they may
  * be observers.
  */
+
 import type { Cancel, Timers } from '../../core/clock.ts';
 import type { Log } from '../../core/log-sink.ts';
 import { MEMBER_SID_MAX } from '../../core/tree/sessions/session-id-generator.ts';
 import { NO_VOTE, type Notification } from '../../core/zab/election/vote.ts';
+import { frameOf } from '../../formats/frames.ts';
 import { encodeInitialMessage, type InitialMessage, isProbe } from '../../jute/initial-message.ts';
 import { encodeNotification } from '../../jute/notification.ts';
 import { plainAddress } from '../java-address.ts';
@@ -31,7 +33,7 @@ import { systemNetwork } from '../system-network.ts';
 import { type Claimant, ElectionClaims } from './election-claims.ts';
 import { ElectionGate } from './election-gate.ts';
 import { ElectionIdentity, type IdConflict, probeResponse } from './election-identity.ts';
-import { ElectionLink, type ElectionLinkHandlers, frameOf } from './election-link.ts';
+import { ElectionLink, type ElectionLinkHandlers } from './election-link.ts';
 
 export interface ElectionHandlers {
   /** `from` is the sender's sid, negative for an observer without one. */
@@ -77,7 +79,6 @@ const ANONYMOUS_MAX = 64;
 const GUESTS_MAX = 64;
 const NO_BYTES = Buffer.alloc(0);
 
-/** The connection state for one peer. */
 interface PeerSlot {
   readonly sid: number;
   /** The callback address of a guest. */
@@ -149,7 +150,6 @@ export class ElectionPort {
     });
   }
 
-  /** The listening port number. */
   get port(): number {
     return this.listener.port;
   }
@@ -159,12 +159,10 @@ export class ElectionPort {
     return this.identity.conflicts;
   }
 
-  /** See `Listener.start`. */
   start(): Promise<void> {
     return this.listener.start();
   }
 
-  /** True while there is a connection to the peer. */
   isUp(sid: number): boolean {
     return this.slots.get(sid)?.link != null;
   }
@@ -602,22 +600,17 @@ export class ElectionPort {
   private logFailedDial(slot: PeerSlot, address: NetAddress, error: Error): void {
     const { log } = this.options;
     const text = `cannot reach server ${slot.sid} at ${formatAddress(address.host, address.port)}`;
-    // A guest gets a new lane with each request, so `hasFailed` alone would not limit its lines.
+    // A guest gets a new slot with each request, so `hasFailed` alone would not limit the log.
     const isKnown =
       slot.hasFailed || (this.isGuest(slot.sid) && this.bursts.open('guest') === null);
     if (isKnown) log.debug(text, { error: error.message });
-    else
-      log.warn(`${text}; retrying until a leader is found`, {
-        error: error.message,
-      });
+    else log.warn(`${text}; retrying until a leader is found`, { error: error.message });
     slot.hasFailed = true;
   }
 
   private warnRefused(socket: Socket, reason: string): void {
-    const hidden = this.bursts.open(`${socket.remoteAddress} ${reason}`);
-    if (hidden === null) return;
-    const from = remoteOf(socket);
-    this.options.log.warn(`refused an election connection from ${from}: ${reason}`, { hidden });
+    const text = `refused an election connection from ${remoteOf(socket)}: ${reason}`;
+    this.bursts.warn(this.options.log, `${socket.remoteAddress} ${reason}`, text);
   }
 }
 

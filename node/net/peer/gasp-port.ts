@@ -86,10 +86,11 @@ export class GaspPort {
     });
   }
 
-  /** See `Listener.start`. */
   async start(): Promise<void> {
     await this.listener.start();
-    this.warmUp();
+    // Warm up the codec and HMAC, whose first use takes milliseconds.
+    const { sid, boot, key } = this.options;
+    decodeGasp(encodeGasp({ sid, boot, reason: '' }, 0, key), key);
   }
 
   /** Sends the gasp to all peers at cached addresses: a failing board has no time for DNS. */
@@ -108,12 +109,6 @@ export class GaspPort {
     void this.listener.close();
   }
 
-  /** Warms up the codec and HMAC, whose first use takes milliseconds. */
-  private warmUp(): void {
-    const { sid, boot, key } = this.options;
-    decodeGasp(encodeGasp({ sid, boot, reason: '' }, 0, key), key);
-  }
-
   private receive(bytes: Uint8Array, from: string): void {
     const { key, timers } = this.options;
     const atMs = timers.nowMs();
@@ -130,21 +125,15 @@ export class GaspPort {
   }
 
   /**
-   * A peer whose key file is saved differently also signs copies with a form of the key that this
-   * server lacks. They may arrive before or after the accepted copy.
+   * Warns about a rejected datagram unless it is a copy of an accepted gasp. A peer whose key file
+   * has a different encoding also sends copies that this server cannot verify, in any order.
    */
   private warnUnlessCopy(from: string, atMs: number): void {
     for (const accepted of this.accepted.values()) {
       if (accepted.from === from && accepted.atMs >= atMs - COPIES_SPREAD_MS) return;
     }
-    const hidden = this.bursts.open('refused');
-    if (hidden === null) return;
-    this.options.log.warn(
-      `ignored a datagram from ${from}: not a dying gasp signed with the cluster key`,
-      {
-        hidden,
-      },
-    );
+    const text = `ignored a datagram from ${from}: not a dying gasp signed with the cluster key`;
+    this.bursts.warn(this.options.log, 'refused', text);
   }
 }
 

@@ -139,7 +139,6 @@ export class QuorumLink {
     this.pump();
   }
 
-  /** Writes the buffered messages to the socket. */
   flush(): void {
     this.isDirty = false;
     if (!this.isUsable || this.snapshot !== null || this.writer.length === 0) return;

@@ -43,7 +43,6 @@ export interface QuorumPortOptions {
   readonly listenPolicy?: ListenPolicy;
   /** The quorum addresses of the ensemble. Names are resolved at every dial. */
   readonly peers: ReadonlyMap<number, NetAddress>;
-  /** Timeout for a dial. */
   readonly cnxTimeoutMs: number;
   /** Maximum packet size: jute.maxbuffer plus the overhead around a request. */
   readonly packetBytesMax: number;
@@ -105,12 +104,10 @@ export class QuorumPort {
     });
   }
 
-  /** The listening port number. */
   get port(): number {
     return this.listener.port;
   }
 
-  /** See `Listener.start`. */
   start(): Promise<void> {
     return this.listener.start();
   }
@@ -211,7 +208,8 @@ export class QuorumPort {
       return;
     }
     if (this.learners.size >= this.options.learnersMax && !this.evictOldest()) {
-      this.warnFull(socket);
+      const text = `refused a learner from ${remoteOf(socket)}`;
+      this.bursts.warn(this.options.log, 'full', `${text}: ${this.learners.size} are connected`);
       socket.destroy();
       return;
     }
@@ -281,10 +279,12 @@ export class QuorumPort {
   }
 
   private warnUnknown(link: number, reason: string): void {
-    const hidden = this.bursts.open(`unknown ${reason.replace(/\d+/g, '#')}`);
-    if (hidden === null) return;
     const text = `closed the link from ${this.remoteOf(link)}, which has not identified itself`;
-    this.options.log.warn(`${text}: ${reason}`, { hidden });
+    this.bursts.warn(
+      this.options.log,
+      `unknown ${reason.replace(/\d+/g, '#')}`,
+      `${text}: ${reason}`,
+    );
   }
 
   /** Logs why a link failed; the core only learns that it is down. */
@@ -292,15 +292,7 @@ export class QuorumPort {
     const remote = this.remotes.get(link);
     if (remote === undefined) return;
     // Learners are few, so each gets a line. Unidentified connections are grouped by reason.
-    const hidden = this.bursts.open(this.unidentified.has(link) ? reason : remote);
-    if (hidden === null) return;
-    this.options.log.warn(`closed the link to ${remote}: ${reason}`, { hidden });
-  }
-
-  private warnFull(socket: Socket): void {
-    const hidden = this.bursts.open('full');
-    if (hidden === null) return;
-    const text = `refused a learner from ${remoteOf(socket)}: ${this.learners.size} are connected`;
-    this.options.log.warn(text, { hidden });
+    const key = this.unidentified.has(link) ? reason : remote;
+    this.bursts.warn(this.options.log, key, `closed the link to ${remote}: ${reason}`);
   }
 }

@@ -45,7 +45,6 @@ export class WaitMonitor {
     this.options = options;
   }
 
-  /** Null while the server is serving. */
   get reason(): string | null {
     const { config, clock, peer, blockedBy } = this.options;
     if (this.sinceMs === null) return null;

@@ -1,4 +1,4 @@
-/** Explains in one line why a server in leader election is not serving, and which are missing. */
+/** Explains in one line why a server in leader election is not serving. */
 import type { PeerConfig } from '../../config/peer-config.ts';
 import { serversText } from '../../core/boards/domains.ts';
 import { AWAITING_ALL_SERVERS } from '../../core/zab/amnesia.ts';

@@ -38,7 +38,6 @@ export interface AdmissionOptions {
   readonly metrics: MetricsRegistry;
   readonly clock: Clock;
   readonly log: Log;
-  /** The number of pending syncs. */
   readonly syncs: () => number;
 }
 
@@ -47,7 +46,6 @@ export class Admission {
   private readonly bursts: LogBurst;
   private readonly inFlight: InFlight;
   private readonly gate: RequestGate<AdmittedSession>;
-  /** The sessions that are paused for backpressure. */
   private readonly paused = new Set<AdmittedSession>();
   private isPumpDue = false;
   private isPaused = false;
@@ -138,7 +136,6 @@ export class Admission {
     session.throttle(true);
   }
 
-  /** Called when requests have completed. */
   released(): void {
     this.schedulePump();
     this.resumeReading();
@@ -251,11 +248,12 @@ export class Admission {
     if (this.inFlight.largeBytes + waiting + frame.length <= bytesMax) return true;
     this.options.metrics.counters.large_requests_rejected += 1;
     const reason = `pending large requests exceed ${bytesMax} bytes`;
-    const hidden = this.bursts.open('large');
-    if (hidden !== null) {
-      const text = `closed the connection from ${connection.remote}: ${reason}`;
-      this.options.log.warn(`${text}; raise largeRequestMaxBytes to allow more`, { hidden });
-    }
+    const text = `closed the connection from ${connection.remote}: ${reason}`;
+    this.bursts.warn(
+      this.options.log,
+      'large',
+      `${text}; raise largeRequestMaxBytes to allow more`,
+    );
     connection.close(reason);
     return false;
   }

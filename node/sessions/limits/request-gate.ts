@@ -62,7 +62,6 @@ export class RequestGate<C extends Requester> {
     this.bytesMax = bytesMax;
   }
 
-  /** The number of queued requests. */
   get length(): number {
     return this.waiting.length;
   }

@@ -12,7 +12,6 @@ export interface ReadOnlyModeOptions {
   readonly tickTimeMs: number;
   readonly clock: Clock;
   readonly log: Log;
-  /** Whether the tree holds only committed transactions. */
   readonly isTreeCommitted: () => boolean;
   readonly begin: () => void;
   readonly end: () => void;
@@ -36,7 +35,6 @@ export class ReadOnlyMode {
     this.cancel = clock.after(Math.max(GRACE_MS_MIN, tickTimeMs), () => this.enter());
   }
 
-  /** Leaves read-only mode, or cancels the grace period. */
   leave(): void {
     const wasOn = this.state === 'on';
     this.state = 'off';

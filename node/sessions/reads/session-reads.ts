@@ -32,7 +32,6 @@ export class SessionReads {
     this.options = options;
   }
 
-  /** True while a time-sliced read is in progress. */
   get isBusy(): boolean {
     return this.job !== null;
   }

@@ -12,7 +12,6 @@ const INITIAL_BYTES = 64 * 1024;
 
 export class EncodedNames {
   readonly count: number;
-  /** The number of reads that use this list. */
   users = 0;
   private readonly walk: NameWalk;
   private readonly writer = new JuteWriter(INITIAL_BYTES);
@@ -26,7 +25,6 @@ export class EncodedNames {
     this.writer.int(this.count);
   }
 
-  /** Names that are not encoded yet. */
   get remaining(): number {
     return this.walk.remaining;
   }
@@ -58,7 +56,6 @@ export class SharedNames {
   private readonly bytesMax: number;
   private last: { readonly of: string; readonly names: EncodedNames } | null = null;
 
-  /** `bytesMax` is the maximum reply size. */
   constructor(bytesMax: number) {
     this.bytesMax = bytesMax;
   }

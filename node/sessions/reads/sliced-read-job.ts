@@ -15,7 +15,6 @@ export interface SlicedReadJobOptions {
   /** In work units. */
   readonly size: number;
   readonly names: SharedNames;
-  /** Maximum reply size. */
   readonly bytesMax: number;
   readonly isDisconnected: () => boolean;
   /**

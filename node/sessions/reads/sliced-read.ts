@@ -145,7 +145,7 @@ class EphemeralsRead implements SlicedRead, NameSink {
   readonly isBoundToState = false;
   private readonly walk: NameWalk;
   private readonly record: JuteWriter;
-  /** Null for all. */
+  /** The path prefix to match, or null to match all paths. */
   private readonly prefix: string | null;
   private count = 0;
 
