@@ -74,7 +74,7 @@ function chosenTests(): ReadonlySet<string> {
     if (found.length > 0) return found;
     throw new Error(`unknown test '${name}'; choose from ${TEST_NAMES.join(', ')}`);
   });
-  // The latency test runs at a fraction of the throughput that RATED measures.
+  // The latency test runs at a fraction of the throughput that `RATE_FIGURE` measures.
   return new Set(chosen.includes('latency') ? [...chosen, RATE_FIGURE] : chosen);
 }
 

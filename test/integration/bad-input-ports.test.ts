@@ -39,7 +39,9 @@ before(async () => {
   await Promise.all(writers.map((writer) => writer.start()));
   runs = Promise.all(writers.map((writer) => writer.run(() => !isDone, LIGHT_MS)));
   runs.catch(() => undefined);
-  await until('some load', WAIT_MS, () => writers.every((writer) => writer.acknowledged > 100));
+  await until('the writers to warm up', WAIT_MS, () =>
+    writers.every((writer) => writer.acknowledged > 100),
+  );
   for (const sid of SIDS) rssBefore.set(sid, rssKib(sid));
 });
 
@@ -73,7 +75,7 @@ async function assertStillServing(): Promise<void> {
   );
   for (const sid of SIDS) {
     const growth = rssKib(sid) - (rssBefore.get(sid) ?? 0);
-    assert.ok(growth < GROWTH_KIB_MAX, `peer ${sid} has grown by ${growth} KiB`);
+    assert.ok(growth < GROWTH_KIB_MAX, `server ${sid} has grown by ${growth} KiB`);
   }
 }
 
@@ -122,7 +124,7 @@ test('idle connections do not lock a peer out', async () => {
 });
 
 for (const [what, bytes] of BAD) {
-  test(`${what} on every port`, async () => {
+  test(`every port disconnects a client that sends ${what}`, async () => {
     const sockets = await Promise.all(
       ports().map(async ([name, port]) => {
         const raw = await RawSocket.connect(port);
@@ -172,7 +174,7 @@ test("the leader refuses a learner with an unknown sid or with the leader's sid"
     const raw = await RawSocket.connect(ensemble.server(leader).quorumPort);
     raw.write(encodeMessage(new JuteWriter(), learnerInfo(sid, 1000)).take());
     await within(WAIT_MS, 'the leader to disconnect', raw.closed());
-    assert.equal(raw.received.length, 0, 'it gets no response');
+    assert.equal(raw.received.length, 0, 'the leader sends no response');
   }
   assert.equal(await ensemble.leader(), leader);
   await assertStillServing();
@@ -192,7 +194,7 @@ test("a server refuses a voter with an unknown sid or with the server's own sid"
       const raw = await RawSocket.connect(electionPort);
       raw.write(encodeInitialMessage(sid, '127.0.0.1:3888'));
       raw.write(framed(encodeNotification(notification)));
-      await within(WAIT_MS, 'the peer to disconnect', raw.closed());
+      await within(WAIT_MS, 'the server to disconnect', raw.closed());
     }
     assert.match(ensemble.log(own, 200), /zoo\.cfg has no server\.9;/);
     assert.match(ensemble.log(own, 200), new RegExp(`claims this server's own id ${own}`));

@@ -135,7 +135,7 @@ test('malformed requests of every op code do no harm', async () => {
     }
     connection.drop();
   }
-  assert.ok(refused > opCodes.length, 'many were refused');
+  assert.ok(refused > opCodes.length, 'many requests are refused');
   await assertUnharmed();
 });
 
@@ -207,7 +207,7 @@ test('a client that watches a busy subtree and reads nothing is closed', async (
   const refusal = /closed the connection from [^"]*: slow client/;
   const set = { type: OpCode.setData, path, data: null, version: -1 } as const;
   for (let round = 0; !refusal.test(ensemble.log(sid, 1000)); round += 1) {
-    assert.ok(round < 60, 'it is closed within 60 000 events');
+    assert.ok(round < 60, 'the connection closes within 60,000 events');
     const multis = Array.from({ length: 10 }, () =>
       client.multi(Array.from({ length: 100 }, () => set)),
     );
@@ -222,7 +222,7 @@ test('a client that watches a busy subtree and reads nothing is closed', async (
 
 function assertGrowth(sid: number, beforeKib: number): void {
   const growth = peakKib(sid) - beforeKib;
-  assert.ok(growth < GROWTH_KIB_MAX, `peer ${sid} has grown by ${growth} KiB`);
+  assert.ok(growth < GROWTH_KIB_MAX, `server ${sid} has grown by ${growth} KiB`);
 }
 
 async function assertUnharmed(): Promise<void> {

@@ -57,7 +57,7 @@ async function stalledClient(port: ClientPort): Promise<[RawSocket, ClientConnec
   const before = port.connectionCount;
   const raw = await connect(port);
   raw.socket.pause();
-  await eventually('it is accepted', () => port.connectionCount > before);
+  await eventually('the connection to be accepted', () => port.connectionCount > before);
   const connection = [...port.connections].at(-1);
   assert.ok(connection);
   return [raw, connection];
@@ -66,19 +66,19 @@ async function stalledClient(port: ClientPort): Promise<[RawSocket, ClientConnec
 test('a reply larger than the backlog limit is delivered to a client that reads', async () => {
   const port = await started({ outboundBytesMax: MIB });
   const raw = await connect(port);
-  await eventually('it is accepted', () => port.connectionCount === 1);
+  await eventually('the connection to be accepted', () => port.connectionCount === 1);
   const [connection] = port.connections;
   const reply = framed(Buffer.alloc(8 * MIB, 7));
   assert.equal(
     connection?.write((writer) => writer.raw(reply)),
     8 * MIB,
   );
-  await eventually('all of it', () => raw.received.length === reply.length);
+  await eventually('the whole reply', () => raw.received.length === reply.length);
   assert.ok(raw.received.equals(reply));
   assert.equal(connection?.isUsable, true);
   // The next reply is unaffected.
   connection?.send(framed(Buffer.from('next')));
-  await eventually('the next', () => raw.received.length === reply.length + 8);
+  await eventually('the next reply', () => raw.received.length === reply.length + 8);
 });
 
 test('a client whose backlog exceeds the limit is closed', async () => {
@@ -98,7 +98,7 @@ test('a client whose backlog exceeds the limit is closed', async () => {
 test('an oversized reply is rolled back, and earlier replies are still sent', async () => {
   const port = await started({ replyBytesMax: 64 * 1024 });
   const raw = await connect(port);
-  await eventually('it is accepted', () => port.connectionCount === 1);
+  await eventually('the connection to be accepted', () => port.connectionCount === 1);
   const [connection] = port.connections;
   const endless = connection?.write((writer) => {
     for (;;) writer.int(1);
@@ -111,7 +111,7 @@ test('an oversized reply is rolled back, and earlier replies are still sent', as
   assert.equal(tooLarge, null);
   connection?.send(framed(Buffer.from('b')));
   const expected = Buffer.concat([framed(Buffer.from('a')), framed(Buffer.from('b'))]);
-  await eventually('both', () => raw.received.length === expected.length);
+  await eventually('both replies', () => raw.received.length === expected.length);
   assert.deepEqual(raw.received, expected);
   assert.equal(connection?.stats.sent, 2);
 });
@@ -133,7 +133,7 @@ test('the client with the largest backlog is closed when the total exceeds the l
     stalled.map(([, connection]) => connection.isUsable),
     [true, false, true],
   );
-  await eventually('it is closed', () => port.stats.endings.slowReader === 1);
+  await eventually('the connection to close', () => port.stats.endings.slowReader === 1);
   assert.equal(log.count(/total backlog is too large/), 1);
   // The total is below the limit again.
   stalled[0]?.[1].send(framed(Buffer.from('more')));
@@ -144,15 +144,15 @@ test('connections are refused before they use the reserved open files', async ()
   const port = await started({ openFilesForClients: 2 });
   const first = await connect(port);
   await connect(port);
-  await eventually('two are connected', () => port.connectionCount === 2);
+  await eventually('two connections', () => port.connectionCount === 2);
   const third = await connect(port);
   await third.closed();
   assert.equal(port.connectionCount, 2);
   assert.equal(port.stats.refused, 1);
   assert.equal(log.count(/open file limit \(ulimit -n\) allows only 2 clients/), 1);
   first.socket.destroy();
-  await eventually('one has closed', () => port.connectionCount === 1);
+  await eventually('one connection to close', () => port.connectionCount === 1);
   const fourth = await connect(port);
-  await eventually('a slot is free again', () => port.connectionCount === 2);
+  await eventually('a slot to become free', () => port.connectionCount === 2);
   assert.equal(fourth.isClosed, false);
 });

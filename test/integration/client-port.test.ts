@@ -62,7 +62,7 @@ class Server {
 
   get connection(): ClientConnection {
     const [connection] = this.port.connections;
-    assert.ok(connection, 'there is a connection');
+    assert.ok(connection, 'the port has a connection');
     return connection;
   }
 
@@ -70,7 +70,7 @@ class Server {
     const before = this.port.connectionCount;
     const raw = await RawSocket.connect(this.port.port, allowHalfOpen);
     cleanups.push(() => raw.socket.destroy());
-    await eventually('it is accepted', () => this.port.connectionCount > before);
+    await eventually('the connection to be accepted', () => this.port.connectionCount > before);
     return raw;
   }
 }
@@ -125,11 +125,11 @@ for (const [what, send] of [
     const server = await started();
     const raw = await server.connect(true);
     send(raw);
-    await eventually('the response is complete', () => raw.isEnded);
+    await eventually('the complete response', () => raw.isEnded);
     assert.equal(raw.received.toString(), 'you said stat');
     raw.socket.end();
     await raw.closed();
-    await eventually('it is closed', () => server.closed.length === 1);
+    await eventually('the connection to close', () => server.closed.length === 1);
     assert.deepEqual(server.frames, []);
     assert.equal(server.timers.pendingCount, 0);
     assert.equal(server.argument, what === 'with a newline' ? '\n' : '');
@@ -148,7 +148,7 @@ test('a delayed response reaches a client that has half-closed', async () => {
   });
   const raw = await server.connect(true);
   raw.socket.end('stat');
-  await eventually('the response is complete', () => raw.isEnded);
+  await eventually('the complete response', () => raw.isEnded);
   assert.equal(raw.received.toString(), 'late');
 });
 
@@ -162,7 +162,7 @@ test('a paused connection can be closed', async () => {
   server.connection.send(frame('refused'));
   server.connection.end();
   await raw.closed();
-  await eventually('it is closed', () => server.closed.length === 1);
+  await eventually('the connection to close', () => server.closed.length === 1);
   assert.deepEqual(raw.received, frame('refused'));
   assert.deepEqual(server.frames, ['connect']);
 });
@@ -186,7 +186,7 @@ test('a client that stays connected after its response is disconnected', async (
   server.timers.advance(1999);
   assert.deepEqual(server.closed, []);
   server.timers.advance(1);
-  await eventually('it is closed', () => server.closed.length === 1);
+  await eventually('the connection to close', () => server.closed.length === 1);
   assert.deepEqual(server.closed, ['closed by this server']);
 });
 
@@ -223,13 +223,13 @@ test('a paused connection delivers nothing until resumed, even from the same chu
   };
   const raw = await server.connect();
   raw.write(Buffer.concat([frame('connect'), frame('one')]));
-  await eventually('the first', () => server.frames.length === 1);
+  await eventually('the first frame', () => server.frames.length === 1);
   raw.write(frame('two'));
   await turns();
   assert.deepEqual(server.frames, ['connect']);
   server.connection.resume();
-  assert.deepEqual(server.frames, ['connect'], 'not inside resume');
-  await eventually('the rest', () => server.frames.length === 3);
+  assert.deepEqual(server.frames, ['connect'], 'resume delivers no frame synchronously');
+  await eventually('the remaining frames', () => server.frames.length === 3);
   assert.deepEqual(server.frames, ['connect', 'one', 'two']);
 });
 
@@ -261,7 +261,7 @@ test('connections per address are limited, and a burst of refusals is logged onc
   assert.equal(server.port.stats.refused, 5);
   assert.deepEqual(server.closed, [], 'onClose is not called for a refused connection');
   first.socket.destroy();
-  await eventually('a slot is free again', () => server.port.connectionCount === 1);
+  await eventually('a slot to become free', () => server.port.connectionCount === 1);
   await server.connect();
 });
 
@@ -279,7 +279,7 @@ test('a client that does not read is closed when its backlog exceeds the limit',
   raw.socket.pause();
   const { connection } = server;
   const event = frame('x'.repeat(100_000));
-  await eventually('it is closed', () => {
+  await eventually('the connection to close', () => {
     for (let i = 0; i < 5; i += 1) connection.send(event);
     return server.closed.length === 1;
   });
@@ -296,7 +296,10 @@ test('a client that sends faster than it reads is slowed down, not closed', asyn
   raw.socket.pause();
   const requests = 500;
   raw.write(Buffer.concat(Array.from({ length: requests }, () => frame('get'))));
-  await eventually('it is held', () => server.connection.outboundBytes > 1024 * 1024);
+  await eventually(
+    'backpressure on the connection',
+    () => server.connection.outboundBytes > 1024 * 1024,
+  );
   assert.ok(server.frames.length < requests);
   raw.socket.resume();
   const total = requests * reply.length;
@@ -317,7 +320,7 @@ test('end flushes pending data, close does not', async () => {
   server.connection.end();
   await ending.closed();
   assert.deepEqual(ending.received, frame('bye'));
-  await eventually('it is closed', () => server.closed.length === 1);
+  await eventually('the connection to close', () => server.closed.length === 1);
   const closing = await server.connect();
   server.connection.send(frame('lost'));
   server.connection.close('session expired');
@@ -352,7 +355,7 @@ test('a reset counts as a close by the client', async () => {
   const server = await started();
   const raw = await server.connect();
   raw.socket.resetAndDestroy();
-  await eventually('it is closed', () => server.closed.length === 1);
+  await eventually('the connection to close', () => server.closed.length === 1);
   assert.match(server.closed.join(), /ECONNRESET/);
   assert.equal(server.port.stats.endings.client, 1);
 });
@@ -394,7 +397,7 @@ test('close closes every connection, including lingering ones', async () => {
   lingering.write('stat');
   await eventually('the response', () => lingering.isEnded);
   await server.port.close();
-  await eventually('both are closed', () => server.closed.length === 2);
+  await eventually('both connections to close', () => server.closed.length === 2);
   assert.equal(server.port.connectionCount, 0);
   assert.equal(server.timers.pendingCount, 0);
 });

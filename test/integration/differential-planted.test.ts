@@ -40,7 +40,7 @@ async function planted(tamper: () => Tamper): Promise<Failure | null> {
 }
 
 function assertFound(failure: Failure | null, stepsMax: number, lines: RegExp): void {
-  assert.notEqual(failure, null, 'the bug was found');
+  assert.notEqual(failure, null, 'the comparison finds the injected bug');
   assert.match(failure?.report ?? '', lines);
   assert.doesNotMatch(failure?.report ?? '', /does not fail on fresh servers/);
   const kept = failure?.kept.length ?? 0;

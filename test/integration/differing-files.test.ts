@@ -34,7 +34,7 @@ async function start(
 }
 
 function serving(...peers: readonly LocalPeer[]): Promise<void> {
-  return eventually('the peers to serve', () =>
+  return eventually('the servers to serve', () =>
     peers.every(({ runtime }) => runtime.waitsFor === null),
   );
 }
@@ -89,7 +89,10 @@ for (const canAsk of [true, false]) {
     const one = await old(1);
     await serving(one, await old(2));
     const newcomer = await start(t, 3, lines, undefined, ports[2]);
-    await eventually('both to answer', () => newcomer.runtime.peer.members.differing.size === 2);
+    await eventually(
+      'both servers to respond',
+      () => newcomer.runtime.peer.members.differing.size === 2,
+    );
     const status = await statusAt(newcomer);
     assert.match(status, /Server 3 is not serving: .* lists the voters 1, 2, without server 3/);
     assert.match(status, /server 1 has different voters in its zoo.cfg: 1, 2, not 1, 2, 3/);

@@ -119,7 +119,7 @@ test('simultaneous dials settle on one connection', async () => {
     one.port.send(2, vote(1));
     two.port.send(1, vote(2));
     await eventually('both votes', () => one.hasReceived(2, 2) && two.hasReceived(1, 1));
-    await eventually('both are up', () => one.port.isUp(2) && two.port.isUp(1));
+    await eventually('both ends to be connected', () => one.port.isUp(2) && two.port.isUp(1));
     await one.port.close();
     await two.port.close();
   }
@@ -128,10 +128,7 @@ test('simultaneous dials settle on one connection', async () => {
 test('the smaller sid sends its initial message and disconnects', async () => {
   const [peer, neighbor] = await lonePeer();
   peer.port.send(3, vote(1));
-  await eventually(
-    'the callback request is complete',
-    () => neighbor.accepted[0]?.isEnded === true,
-  );
+  await eventually('the complete callback request', () => neighbor.accepted[0]?.isEnded === true);
   assert.equal(neighbor.accepted[0]?.received.readBigInt64BE(8), 2n);
   assert.ok(!peer.port.isUp(3));
   const three = await RawSocket.connect(peer.port.port);
@@ -162,14 +159,14 @@ test('a smaller sid that dials is dialed back, even if it appeared connected', a
 test('a connection that the smaller sid has lost is dropped immediately', async () => {
   const [peer, neighbor] = await lonePeer();
   peer.port.send(1, vote(1));
-  await eventually('it is up', () => peer.port.isUp(1));
+  await eventually('the link to come up', () => peer.port.isUp(1));
   const offline = await RawServer.listen();
   peer.addPeer(1, offline.port);
   await offline.close();
   const request = await RawSocket.connect(peer.port.port);
   request.write(initial(1));
   await neighbor.accepted[0]?.closed('the old connection to be closed');
-  await eventually('the dial back fails', () => peer.log.count(/cannot reach server 1/) === 1);
+  await eventually('the callback to fail', () => peer.log.count(/cannot reach server 1/) === 1);
   assert.ok(!peer.port.isUp(1));
 });
 
@@ -177,12 +174,12 @@ test('a newer connection from the larger sid replaces the older one', async () =
   const [peer] = await lonePeer();
   const first = await RawSocket.connect(peer.port.port);
   first.write(initial(3));
-  await eventually('the first is up', () => peer.port.isUp(3));
+  await eventually('the first link to come up', () => peer.port.isUp(3));
   const second = await RawSocket.connect(peer.port.port);
   second.write(initial(3));
   await first.closed();
   second.write(framed(encodeNotification(vote(4))));
-  await eventually('a vote on the second', () => peer.hasReceived(3, 4));
+  await eventually('a vote on the second connection', () => peer.hasReceived(3, 4));
   assert.deepEqual(peer.events, ['up 3', 'up 3']);
 });
 
@@ -202,7 +199,7 @@ test("the server's own sid and invalid sids are refused with a reason", async ()
   const again = await RawSocket.connect(peer.port.port);
   again.write(initial(999));
   await again.closed();
-  assert.equal(peer.log.count(/its server id is not/), 1, 'a burst is one line');
+  assert.equal(peer.log.count(/its server id is not/), 1, 'a burst is logged once');
   assert.deepEqual(peer.events, []);
 });
 
@@ -215,14 +212,14 @@ test('unlisted servers have 64 slots, and lose them if they send no vote', async
     return raw;
   };
   for (let sid = 100; sid < 164; sid += 1) await connect(sid);
-  await eventually('all are connected', () => peer.events.length === 64);
+  await eventually('all guests to connect', () => peer.events.length === 64);
   await (await connect(200)).closed();
   await connect(3);
-  await eventually('a member is accepted', () => peer.port.isUp(3));
+  await eventually('a member to be accepted', () => peer.port.isUp(3));
   timers.advance(2000);
-  await eventually('a slot is free', () => !peer.port.isUp(100));
+  await eventually('a slot to become free', () => !peer.port.isUp(100));
   await connect(200);
-  await eventually('the next is accepted', () => peer.port.isUp(200) && peer.port.isUp(3));
+  await eventually('the next guest to be accepted', () => peer.port.isUp(200) && peer.port.isUp(3));
 });
 
 test('an observer without a sid exchanges votes under a negative sid', async () => {
@@ -234,7 +231,7 @@ test('an observer without a sid exchanges votes under a negative sid', async () 
   peer.port.send(-1, vote(6));
   await eventually('the response', () => observer.received.length > 4);
   observer.socket.destroy();
-  await eventually('it is forgotten', () => peer.events.includes('down -1'));
+  await eventually('the observer to be removed', () => peer.events.includes('down -1'));
   peer.port.send(-1, vote(7));
   assert.equal(peer.log.count(/server -1 is not listed in this server's zoo.cfg/), 1);
 });
@@ -243,7 +240,7 @@ test('garbage closes only its own connection', async () => {
   const [peer] = await lonePeer();
   const good = await RawSocket.connect(peer.port.port);
   good.write(initial(3));
-  await eventually('it is up', () => peer.port.isUp(3));
+  await eventually('the link to come up', () => peer.port.isUp(3));
   for (const garbage of ['GET / HTTP/1.1\r\n\r\n', Buffer.alloc(64, 0xff)]) {
     const bad = await RawSocket.connect(peer.port.port);
     bad.write(garbage);
@@ -274,7 +271,7 @@ test('a truncated notification is not delivered', async () => {
   const cut = await RawSocket.connect(peer.port.port);
   const bytes = Buffer.concat([initial(3), framed(encodeNotification(vote(3)))]);
   cut.socket.end(bytes.subarray(0, bytes.length - 1));
-  await eventually('it is down', () => peer.events.includes('down 3'));
+  await eventually('the link to go down', () => peer.events.includes('down 3'));
   assert.deepEqual(peer.received, []);
 });
 
@@ -283,7 +280,7 @@ test('a connection without an initial message is closed at the deadline', async 
   const [peer] = await lonePeer(timers);
   const slow = await RawSocket.connect(peer.port.port);
   slow.write(initial(3).subarray(0, 19));
-  await eventually('the deadline runs', () => timers.pendingCount === 1);
+  await eventually('the deadline timer to start', () => timers.pendingCount === 1);
   timers.advance(1999);
   assert.ok(!slow.isClosed);
   timers.advance(1);
@@ -309,13 +306,13 @@ test('dials to an offline peer back off, and each send causes at most one', asyn
   await offline.close();
   const dials = (): number => peer.log.count(/cannot reach server 1/);
   for (let i = 0; i < 10; i += 1) peer.port.send(1, vote(i));
-  await eventually('the first dial fails', () => dials() === 1);
+  await eventually('the first dial to fail', () => dials() === 1);
   for (let i = 0; i < 10; i += 1) peer.port.send(1, vote(i));
   timers.advance(99);
   await turns();
   assert.equal(dials(), 1);
   timers.advance(1);
-  await eventually('the second dial fails', () => dials() === 2);
+  await eventually('the second dial to fail', () => dials() === 2);
   // Without another send there is no other dial.
   timers.advance(60_000);
   assert.equal(timers.pendingCount, 0);
@@ -323,7 +320,7 @@ test('dials to an offline peer back off, and each send causes at most one', asyn
   // The address is looked up at every dial.
   peer.addPeer(1, neighbor.port);
   peer.port.send(1, vote(99));
-  await eventually('it is up', () => peer.port.isUp(1));
+  await eventually('the link to come up', () => peer.port.isUp(1));
 });
 
 test('only the newest notification is queued for a peer that does not read', async () => {
@@ -331,7 +328,7 @@ test('only the newest notification is queued for a peer that does not read', asy
   const slow = await RawSocket.connect(peer.port.port);
   slow.socket.pause();
   slow.write(initial(3));
-  await eventually('it is up', () => peer.port.isUp(3));
+  await eventually('the link to come up', () => peer.port.isUp(3));
   const config = 'x'.repeat(400_000);
   for (let round = 1; round <= 100; round += 1) {
     peer.port.send(3, { ...vote(round), config });
@@ -339,7 +336,7 @@ test('only the newest notification is queued for a peer that does not read', asy
   }
   slow.socket.resume();
   const rounds: number[] = [];
-  await eventually('the newest arrives', () => {
+  await eventually('the newest notification', () => {
     while (slow.received.length >= 4) {
       const length = 4 + slow.received.readInt32BE(0);
       if (slow.received.length < length) break;
@@ -370,12 +367,12 @@ test('after close nothing is delivered and the port is free', async () => {
   await one.port.close();
   const events = [...one.events];
   two.port.send(1, vote(3));
-  await eventually('two notices', () => two.events.includes('down 1'));
+  await eventually('server 2 to detect the disconnect', () => two.events.includes('down 1'));
   assert.deepEqual(one.events, events);
   const next = new Peer(1, systemTimers, port);
   await next.port.start();
   next.addPeer(2, two.port.port);
   next.port.send(2, vote(8));
   await eventually('a vote from the new port at 2', () => two.hasReceived(1, 8));
-  await eventually('the vote of two is sent again', () => next.hasReceived(2, 3));
+  await eventually('server 2 to resend its vote', () => next.hasReceived(2, 3));
 });

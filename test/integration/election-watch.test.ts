@@ -58,13 +58,13 @@ async function lonePort(t: TestContext, network = systemNetwork) {
     return raw;
   };
   port.watch(new Set([3]));
-  return { port, neighbour: neighbor, heard: received, pass, connect };
+  return { port, neighbor, received, pass, connect };
 }
 
 test('a server that advertises heartbeats is pinged, and redialed on timeout', async (t) => {
-  const { port, neighbour: neighbor, heard: received, pass, connect } = await lonePort(t);
+  const { port, neighbor, received, pass, connect } = await lonePort(t);
   const raw = await connect({ ...VOTE, heartbeatMs: 100 });
-  await eventually('its vote', () => received.length === 1);
+  await eventually('the first vote', () => received.length === 1);
   pass(600);
   await eventually('a ping', () => raw.received.subarray(0, PING.length).equals(PING));
   assert.ok(port.isUp(3));
@@ -73,20 +73,20 @@ test('a server that advertises heartbeats is pinged, and redialed on timeout', a
   await eventually('a new dial', () => neighbor.accepted.length === 1);
 });
 
-test('any other server gets no ping, and its idle connection stays open', async (t) => {
-  const { port, heard: received, pass, connect } = await lonePort(t);
+test('a server without ping support is not pinged, and its idle connection stays open', async (t) => {
+  const { port, received, pass, connect } = await lonePort(t);
   const raw = await connect(VOTE);
-  await eventually('its vote', () => received.length === 1);
+  await eventually('the first vote', () => received.length === 1);
   pass(600_000);
   port.send(3, VOTE);
   const own = framed(encodeNotification({ ...VOTE, boot: 'two', heartbeatMs: 100 }));
-  await eventually('nothing but the vote', () => raw.received.equals(own));
+  await eventually('the vote without any ping', () => raw.received.equals(own));
 });
 
-test('any other server must respond within syncLimit in a new election', async (t) => {
-  const { port, heard: received, pass, connect } = await lonePort(t);
+test('a server without ping support must respond within syncLimit in a new election', async (t) => {
+  const { port, received, pass, connect } = await lonePort(t);
   await connect(VOTE);
-  await eventually('its vote', () => received.length === 1);
+  await eventually('the first vote', () => received.length === 1);
   port.unwatch();
   pass(600_000);
   port.watch(new Set([3]));
@@ -118,7 +118,7 @@ for (const [answer, leader, conflicts] of [
   ['', -(2 ** 63), [false]],
 ] as const) {
   test(`a server behind NAT, when the probe of its address returns ${JSON.stringify(answer)}`, async (t) => {
-    const { port, neighbour: neighbor, heard: received, connect } = await lonePort(t);
+    const { port, neighbor, received, connect } = await lonePort(t);
     const raw = await connect({ ...VOTE, boot: 'three' }, 1);
     await eventually('the probe', () => (neighbor.accepted[0]?.received.length ?? 0) > 0);
     assert.equal(received.length, 0);

@@ -73,11 +73,11 @@ test('with two of three disks replaced, the ensemble waits for a bootstrap marke
   for (const sid of [2, 3]) await replaceCard(ensemble, sid);
   for (const sid of [2, 3]) await ensemble.restart(sid, false);
   for (const sid of [2, 3]) {
-    await until(`${sid} to log it`, WAIT_MS, () =>
+    await until(`server ${sid} to log its missing vote`, WAIT_MS, () =>
       /this server has no vote/.test(ensemble.log(sid)),
     );
   }
-  await until('1 to log it', WAIT_MS, () =>
+  await until('server 1 to log the missing votes', WAIT_MS, () =>
     [2, 3].every((sid) => ensemble.log(1).includes(`server ${sid} has no vote`)),
   );
   assert.equal(await ensemble.leader(), undefined, logsOf(ensemble));

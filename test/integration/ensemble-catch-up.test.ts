@@ -147,12 +147,12 @@ test('an uncommitted tail is kept by all if its owner takes part in the election
   const starts = (): number => ensemble.log(leader, 100_000).split('picket is up').length;
   const before = starts();
   await ensemble.restart(leader, false);
-  // The others are a majority, and would not wait for it.
-  await until('the owner to be up', WAIT_MS, () => starts() > before);
+  // Wait for the former leader: the others form a majority and would elect a leader without it.
+  await until('the former leader to start', WAIT_MS, () => starts() > before);
   for (const sid of otherThan(leader)) await ensemble.restart(sid, false);
   await ensemble.serving();
   const tree = await assertEqualTrees(ensemble);
-  assert.ok(tree.has('/tail'), 'the peer with the longest history leads');
+  assert.ok(tree.has('/tail'), 'the server with the longest history leads');
 });
 
 test('a rolling restart under load loses no write', async (context) => {
@@ -200,7 +200,7 @@ test('journal growth triggers snapshots, which are used for recovery and purge o
   // Overwrite one znode, so that the tree stays small while the journal grows.
   const endMs = Date.now() + WAIT_MS;
   while (written() < 3) {
-    assert.ok(Date.now() < endMs, 'three snapshots while the log grows');
+    assert.ok(Date.now() < endMs, 'three snapshots are taken while the journal grows');
     await client.setData('/s', block);
   }
   await until('the old segments to be purged', WAIT_MS, () => {
@@ -219,7 +219,7 @@ test('journal growth triggers snapshots, which are used for recovery and purge o
     .map((line) => recovered.exec(line)?.[1])
     .filter((zxid) => zxid !== undefined);
   assert.equal(zxids.length, 2);
-  assert.notEqual(zxids[1], '0', 'the peer started from a snapshot');
+  assert.notEqual(zxids[1], '0', 'the server started from a snapshot');
   const reader = await clientOf(ensemble, [1]);
   assert.equal(String((await reader.getData('/s')).data), 'the last');
   await reader.close();

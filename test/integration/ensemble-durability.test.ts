@@ -36,7 +36,7 @@ async function cutOff(writers: readonly Writer[], count: number, cut: () => Prom
       }),
   );
   const sum = (): number => writers.reduce((all, writer) => all + writer.acknowledged, 0);
-  await until(`${count} acknowledgements`, WAIT_MS, () => sum() >= count);
+  await until(`${count} acknowledgments`, WAIT_MS, () => sum() >= count);
   isCut = true;
   await cut();
   await Promise.all(writers.map((writer) => writer.client.close()));
@@ -143,7 +143,7 @@ test('a frozen leader that was replaced becomes a follower when it resumes', asy
       (error: unknown) => (hasCode(error, ErrorCode.connectionLoss) ? 'lost' : String(error)),
     ),
   );
-  await until('the others to resume writing', WAIT_MS, () =>
+  await until('the other servers to accept writes', WAIT_MS, () =>
     client.create(`${LOAD}/on`, '').then(
       () => true,
       (error: unknown) => hasCode(error, ErrorCode.nodeExists),
@@ -156,7 +156,11 @@ test('a frozen leader that was replaced becomes a follower when it resumes', asy
     outcomes.every((outcome) => outcome === 'lost' || outcome === 'acknowledged'),
     outcomes.join(),
   );
-  await until('it to follow', WAIT_MS, async () => (await ensemble.mode(leader)) === 'follower');
+  await until(
+    'the former leader to follow',
+    WAIT_MS,
+    async () => (await ensemble.mode(leader)) === 'follower',
+  );
   await stale.create(`${LOAD}/after`, '');
   await Promise.all([stale.close(), client.close()]);
   const tree = await assertEqualTrees(ensemble);

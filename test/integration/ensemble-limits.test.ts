@@ -95,7 +95,7 @@ test('a server keeps writing when clients reach the open file limit', async () =
   const crowd = await Promise.all(Array.from({ length: 200 }, () => WireClient.open(clientPort)));
   await until('some clients to be refused', WAIT_MS, () => crowd.some((client) => !client.isOpen));
   assert.match(peers.log(1), /open file limit \(ulimit -n\) allows only 30 clients/);
-  // Several segments' worth, and a snapshot or two.
+  // Write enough for several segments and at least one snapshot.
   const data = Buffer.alloc(30_000, 1);
   for (let xid = 1; xid <= 40; xid += 1) {
     const reply = await writer.call(xid, { type: OpCode.setData, path: '/', data, version: -1 });

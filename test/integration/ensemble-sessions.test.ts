@@ -69,7 +69,7 @@ async function succeeds(connection: WireClient, xid: number, request: Request): 
 async function gone(path: string): Promise<void> {
   for (const sid of SIDS) {
     const reader = await clientOf(ensemble, [sid]);
-    await until(`${path} to be gone`, WAIT_MS, async () => (await reader.exists(path)) === null);
+    await until(`${path} to be deleted`, WAIT_MS, async () => (await reader.exists(path)) === null);
     await reader.close();
   }
 }
@@ -88,7 +88,7 @@ test('the connect response has a clamped timeout, the session password and readO
     assert.equal(answer.hasReadOnly, true);
     assert.equal(answer.readOnly, false);
     assert.deepEqual(answer.password, Buffer.from(sessionPassword(answer.session)));
-    assert.equal(answer.session.hi >>> 24, 2, 'the sid of the peer is in the id');
+    assert.equal(answer.session.hi >>> 24, 2, 'the session id contains the sid of the server');
     assert.equal(await connection.call(1, { type: OpCode.closeSession }).then((it) => it?.err), 0);
     await connection.closed();
   }
@@ -206,7 +206,10 @@ test("a dead client's session expires, loses its ephemerals and cannot be resume
     await succeeds(connection, 1, createOf('/expiring'));
     connection.drop();
     await gone('/expiring');
-    assert.ok(performance.now() - startMs >= 3 * TICK_MS - TICK_MS, 'not before its timeout');
+    assert.ok(
+      performance.now() - startMs >= 3 * TICK_MS - TICK_MS,
+      'the session does not expire before its timeout',
+    );
     await refused(sid, credentials);
     await refused((sid % 4) + 1, credentials);
   }
@@ -226,7 +229,7 @@ test('a connected but idle client expires; one that pings does not', async () =>
 async function refused(sid: number, credentials: Credentials): Promise<void> {
   const connection = await WireClient.open(portOf(sid));
   const answer = await connection.hello(credentials);
-  assert.ok(answer !== null, 'it gets a response');
+  assert.ok(answer !== null, 'the server responds');
   assert.equal(answer.timeoutMs, 0);
   assert.ok(answer.session.isNone);
   assert.deepEqual(answer.password, Buffer.alloc(16));
@@ -279,7 +282,7 @@ test('a leader change loses no session, ephemeral or watch', async (context) => 
       (error: unknown) => error instanceof Error && error.name === 'NodeExists',
     ),
   );
-  await until('every watch', WAIT_MS, () => events.length >= 4);
+  await until('every watch to fire', WAIT_MS, () => events.length >= 4);
   assert.deepEqual(events.sort(), [
     '0 NodeCreated',
     '1 NodeCreated',

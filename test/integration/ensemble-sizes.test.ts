@@ -20,7 +20,8 @@ for (const [voters, observers] of [
   [7, 0],
   [3, 2],
 ] as const) {
-  const name = observers === 0 ? `${voters} peers` : `${voters} peers and ${observers} observers`;
+  const name =
+    observers === 0 ? `${voters} servers` : `${voters} servers and ${observers} observers`;
   test(`${name}: a write through any server can be read through all others`, async (context) => {
     const ensemble = await PicketEnsemble.start(voters + observers, { observers });
     context.after(() => ensemble.stop());

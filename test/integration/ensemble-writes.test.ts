@@ -28,7 +28,7 @@ function writesWanted(): number {
 
 const writes = writesWanted();
 
-test(`${writes} writes by ${CLIENTS} clients, the leader killed ${KILLS} times`, async (context) => {
+test(`${writes} writes by ${CLIENTS} clients survive ${KILLS} leader kills`, async (context) => {
   const ensemble = await PicketEnsemble.start(3);
   context.after(() => ensemble.stop());
   const first = await clientOf(ensemble, [1, 2, 3]);
@@ -65,6 +65,6 @@ test(`${writes} writes by ${CLIENTS} clients, the leader killed ${KILLS} times`,
     `${acknowledged()} acknowledged in ${seconds.toFixed(1)} s ` +
       `(${Math.round(acknowledged() / seconds)}/s), ${found} found committed after a lost reply, ` +
       `longest pause of a client ${Math.round(gapMs)} ms, ${tree.size} znodes, ` +
-      `digest ${digestOf(tree).toString(16)} on every peer`,
+      `digest ${digestOf(tree).toString(16)} on every server`,
   );
 });

@@ -60,7 +60,7 @@ function advised(ensemble: PicketEnsemble, sid: number, command: RegExp): Promis
   });
 }
 
-test('a card from another ensemble is refused, and joins once it is set aside', async (context) => {
+test('a disk from another ensemble is refused, and the server joins after set-aside', async (context) => {
   const [other, own] = await Promise.all([PicketEnsemble.start(3), PicketEnsemble.start(3)]);
   context.after(() => Promise.all([other.stop(), own.stop()]));
   for (let round = 0; round < 2; round += 1) {
@@ -84,7 +84,11 @@ test('a card from another ensemble is refused, and joins once it is set aside', 
     const { text } = await picketStatus(own.server(sid).clientPort);
     assert.match(text, new RegExp(`ensemble,?\\s${foreignId}[^]*picket\\sset-aside`));
   }
-  assert.equal((await picket(...command)).code, 22, 'not while the server runs');
+  assert.equal(
+    (await picket(...command)).code,
+    22,
+    'set-aside is refused while the server is running',
+  );
 
   await own.kill(3, 'SIGTERM');
   assert.equal((await picket(...command)).code, 0);

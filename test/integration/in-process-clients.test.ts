@@ -146,7 +146,11 @@ async function readsAndWrites(peers: LocalPeers): Promise<void> {
     // Close the session as the idle timeout would.
     await (reading as ZooKeeperClient).close();
     await turns();
-    assert.deepEqual({ written: written(peers), txns: txns(peers) }, before, `by peer ${sid}`);
+    assert.deepEqual(
+      { written: written(peers), txns: txns(peers) },
+      before,
+      `reads on server ${sid}`,
+    );
 
     const writing = inner.clientFor(BROWSER);
     const [first = 0] = before.txns;
@@ -157,10 +161,10 @@ async function readsAndWrites(peers: LocalPeers): Promise<void> {
       writing.getData(`/by-${sid}`).then(({ data }) => assert.equal(String(data), 'one')),
     ]);
     await awaitInSync(peers);
-    assert.equal(txns(peers)[0], first + 3, 'the session and two writes');
+    assert.equal(txns(peers)[0], first + 3, 'createSession and two writes were applied');
     await (writing as ZooKeeperClient).close();
     await awaitInSync(peers);
-    assert.equal(txns(peers)[0], first + 4, 'and its closeSession');
+    assert.equal(txns(peers)[0], first + 4, 'closeSession adds one transaction');
     assert.equal(await inner.clientFor(BROWSER).exists(`/by-${sid}`), null);
   }
 }
@@ -211,7 +215,10 @@ test(
       const { clientPort } = leader.runtime;
       // A dual-stack socket reports an IPv4 address with this prefix.
       for (const prefix of ['', '::ffff:']) clientPort.connectFor(`${prefix}10.0.0.9`);
-      await eventually('both to count', () => clientPort.refusalReason('10.0.0.9') !== null);
+      await eventually(
+        'both connections to be counted',
+        () => clientPort.refusalReason('10.0.0.9') !== null,
+      );
     }),
 );
 
@@ -238,7 +245,7 @@ check('an in-process client survives a failover, and writes exactly once', 3, as
   const versions: number[] = [];
   while (versions.length < 200) {
     versions.push((await client.setData('/counted', '')).version);
-    if (versions.length === 50) leader.runtime.failStop('its plug was pulled');
+    if (versions.length === 50) leader.runtime.failStop('power loss');
   }
   assert.deepEqual(
     versions,
@@ -267,7 +274,11 @@ test('in-process clients can read from a server in read-only mode', { timeout: 6
     assert.equal(String((await inner.clientFor(ANNA).getData('/a')).data), 'x');
     await assert.rejects(inner.clientFor(ANNA).setData('/a', ''), { name: 'NotReadOnly' });
     assert.equal(inner.clientFor(ANNA).state, 'CONNECTEDREADONLY');
-    assert.equal(String((await inner.clientFor(BROWSER).getData('/a')).data), 'x', 'the writer');
+    assert.equal(
+      String((await inner.clientFor(BROWSER).getData('/a')).data),
+      'x',
+      'a client that has written can still read',
+    );
     inner.separateClient(BROWSER);
     await eventually('a refusal', () => last.log.count(/refused .*does not allow read-only/) > 0);
     assert.equal(last.log.count(/^info: refused/), 0);
@@ -277,7 +288,7 @@ test('in-process clients can read from a server in read-only mode', { timeout: 6
 check("a leader with in-process clients rejects a closed session's write", 3, async (peers) => {
   const { leader, followers } = peers;
   for (const { inner } of followers) await inner.clientFor(BROWSER).getData('/');
-  leader.runtime.failStop('its plug was pulled');
+  leader.runtime.failStop('power loss');
   await eventually('another leader', () => {
     return followers.some(({ runtime }) => runtime.role === 'leading');
   });

@@ -64,10 +64,10 @@ async function whileWriting(leave: (leader: number) => Promise<void>): Promise<[
     await until(what, WAIT_MS, () => writers.every((w, i) => w.acknowledged >= (counts[i] ?? 0)));
   };
   try {
-    await haveWritten('writes before');
+    await haveWritten('writes before the failover');
     await leave(leader);
     const next = await awaitLeader(ensemble, leader);
-    await haveWritten('writes after');
+    await haveWritten('writes after the failover');
     isOver = true;
     await within(WAIT_MS, 'the writers to finish', runs);
     const reader = await clientOf(ensemble, survivors);
@@ -88,7 +88,10 @@ test('a leader transfers leadership before it shuts down', async () => {
   const log = ensemble.log(leader, 400);
   const handedOver = log.indexOf('leadership transfer: this server is stopping');
   assert.ok(handedOver !== -1, log);
-  assert.ok(log.indexOf(`"leader":${next}`, handedOver) !== -1, 'it follows before it stops');
+  assert.ok(
+    log.indexOf(`"leader":${next}`, handedOver) !== -1,
+    'the old leader follows before it stops',
+  );
   assert.match(log, /"exitCode":0/);
   await ensemble.restart(leader);
 });
@@ -96,7 +99,11 @@ test('a leader transfers leadership before it shuts down', async () => {
 test('a leader becomes a follower after a requested leadership transfer', async () => {
   const [leader, next] = await whileWriting((sid) => ensemble.kill(sid, 'SIGUSR2'));
   assert.notEqual(leader, next);
-  await until('it to follow', WAIT_MS, async () => (await ensemble.mode(leader)) === 'follower');
+  await until(
+    'the former leader to follow',
+    WAIT_MS,
+    async () => (await ensemble.mode(leader)) === 'follower',
+  );
   assert.equal(await ensemble.leader(), next);
   await awaitEqualZxids(ensemble);
 });
@@ -115,7 +122,11 @@ test('a hung leader is detected long before syncLimit', async () => {
   const [leader, next] = await whileWriting((sid) => ensemble.kill(sid, 'SIGSTOP'));
   assert.match(ensemble.log(next, 400), new RegExp(`leader ${leader} did not respond for \\d+ ms`));
   await ensemble.kill(leader, 'SIGCONT');
-  await until('it to follow', WAIT_MS, async () => (await ensemble.mode(leader)) === 'follower');
+  await until(
+    'the former leader to follow',
+    WAIT_MS,
+    async () => (await ensemble.mode(leader)) === 'follower',
+  );
   await awaitEqualZxids(ensemble);
 });
 

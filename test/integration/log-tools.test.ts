@@ -108,7 +108,7 @@ test('mntr and log wear report the write cost of transactions', async () => {
   await Promise.all(Array.from({ length: 50 }, (_, i) => client.create(`/n${i}`, 'data')));
   const metrics = parseMntr(await fourLetter(clientPort, 'mntr'));
   const value = (name: string): number => Number(metrics.get(`zk_${name}`));
-  // A session and fifty znodes, in few flushes.
+  // The server has written a session and fifty znodes, in few flushes.
   assert.ok(value('avg_journal_bytes_per_txn') > 50, 'bytes');
   const flushes = value('avg_journal_flushes_per_txn');
   assert.ok(flushes > 0 && flushes < 1, `${flushes} flushes`);

@@ -19,7 +19,7 @@ import { until } from '../helpers/system/processes.ts';
 
 const WAIT_MS = 60_000;
 const WATCHES = 200_000;
-/** 300 bytes of heap per watch, plus uncollected garbage. */
+/** About 800 bytes per watch: 300 bytes of heap, plus headroom for uncollected garbage. */
 const GROWTH_KIB_MAX = 160 * 1024;
 const PER_FRAME = 20_000;
 
@@ -69,7 +69,7 @@ test('200,000 watches fit in memory, fire, and are removed with their connection
   }
   assert.equal(await watchCount(), WATCHES);
   const growth = rssKib() - before;
-  assert.ok(growth < GROWTH_KIB_MAX, `the peer has grown by ${growth} KiB`);
+  assert.ok(growth < GROWTH_KIB_MAX, `the server has grown by ${growth} KiB`);
   const other = await session();
   const acl = [{ perms: 31, id: { scheme: 'world', id: 'anyone' } }];
   const path = '/watched-777';
@@ -77,7 +77,7 @@ test('200,000 watches fit in memory, fire, and are removed with their connection
   assert.equal((await other.call(1, { type: OpCode.create, ...node }))?.err, ErrorCode.ok);
   assert.equal((await client.reply())?.xid, Xid.notification);
   client.drop();
-  await until('the watches to be gone', WAIT_MS, async () => (await watchCount()) === 0);
+  await until('the watches to be removed', WAIT_MS, async () => (await watchCount()) === 0);
   // A quadratic cleanup would have blocked other clients for minutes.
   const read = { type: OpCode.exists, path, watch: false } as const;
   assert.equal((await other.call(2, read))?.err, ErrorCode.ok);
@@ -117,6 +117,6 @@ test('a client over the watch limit gets errors, and other clients are unaffecte
   greedy.send(Xid.setWatches, setWatches([longPath(9998)]));
   await greedy.closed();
   assert.match(peer.log(1), /closed the connection from \S+: watches use too much memory/);
-  await until('its watches to be gone', WAIT_MS, async () => (await watchCount()) === 1);
+  await until('the client watches to be removed', WAIT_MS, async () => (await watchCount()) === 1);
   other.drop();
 });

@@ -27,7 +27,9 @@ test('a former ensemble member refuses to serve alone until it forgets its voter
   const { dir, clientPort } = ensemble.server(1);
   const dataDir = path.join(dir, 'data');
   const file = path.join(dataDir, 'voters');
-  await until('server 1 to remember', 10_000, () => /^1:2:3$/m.test(fs.readFileSync(file, 'utf8')));
+  await until('server 1 to store its voters', 10_000, () =>
+    /^1:2:3$/m.test(fs.readFileSync(file, 'utf8')),
+  );
   for (const sid of [1, 2, 3]) await ensemble.kill(sid);
 
   home.configure(clientPort, ['server.1=127.0.0.1:2888:3888'], dataDir);

@@ -49,7 +49,7 @@ describe('the package', { timeout: 300_000 }, () => {
     const peer = shell(root, 'exec picket server zoo.cfg', bin);
     context.after(() => peer.stop());
     await peer.waitFor(/picket is up/);
-    const report = await until('it to serve', 10_000, () => serverReport(port));
+    const report = await until('the server to serve', 10_000, () => serverReport(port));
     assert.match(report.version, new RegExp(`-picket-${version.replaceAll('.', '\\.')}\\b`));
     const installed = path.join(prefix, 'lib/node_modules/picket-zk');
     const list = `${installed}/deploy/bin/zkCli.sh -server 127.0.0.1:${port} ls /`;
@@ -94,7 +94,7 @@ describe('the package', { timeout: 300_000 }, () => {
     const env = { PATH: '/nowhere' };
     const host = new Program(process.execPath, ['--input-type=module', '-e', program], { env });
     context.after(() => host.stop());
-    await until('what it writes', 10_000, () => received === 'here');
+    await until('the data from the serial port', 10_000, () => received === 'here');
     cable.send(Buffer.from('x'));
     await host.succeeded();
   });

@@ -91,7 +91,7 @@ async function connected(
   leader.port.accepting = true;
   learner.peers.set(1, { host: '127.0.0.1', port: leader.port.port });
   learner.port.dial(1);
-  await eventually('both are up', () => leader.link > 0 && learner.link > 0);
+  await eventually('both ends to be connected', () => leader.link > 0 && learner.link > 0);
   return [leader, learner];
 }
 
@@ -103,8 +103,14 @@ test('every message arrives, in order, both ways', async () => {
   const [leader, learner] = await connected();
   for (const message of FROM_LEADER) leader.port.send(leader.link, message);
   for (const message of FROM_LEARNER) learner.port.send(learner.link, message);
-  await eventually('the learner has all', () => learner.messages.length === FROM_LEADER.length);
-  await eventually('the leader has all', () => leader.messages.length === FROM_LEARNER.length);
+  await eventually(
+    'all messages at the learner',
+    () => learner.messages.length === FROM_LEADER.length,
+  );
+  await eventually(
+    'all messages at the leader',
+    () => leader.messages.length === FROM_LEARNER.length,
+  );
   assert.deepEqual(learner.messages, FROM_LEADER);
   assert.deepEqual(leader.messages, FROM_LEARNER);
   assert.deepEqual(leader.events, ['accept']);
@@ -117,12 +123,12 @@ test('an oversized transaction from an old journal reaches a learner', async () 
   const txn = Buffer.alloc(3_000_000, 7);
   leader.port.send(leader.link, { type: 'proposal', zxid: 1, txn });
   leader.port.send(leader.link, { type: 'commit', zxid: 1 });
-  await eventually('both arrive', () => learner.messages.length === 2);
+  await eventually('both messages', () => learner.messages.length === 2);
   assert.deepEqual(learner.messages[0], { type: 'proposal', zxid: 1, txn });
   // A learner's packets are still limited to the request size.
   const request = { session: NO_SESSION, cxid: 1, opCode: OpCode.setData, ids: [] };
   learner.port.send(learner.link, { ...request, type: 'request', body: Buffer.alloc(2000) });
-  await eventually('the link ends', () => leader.events.length === 2);
+  await eventually('the link to close', () => leader.events.length === 2);
   assert.match(leader.events[1] ?? '', /QuorumPacket of \d+ bytes or more, 1024 allowed/);
 });
 
@@ -131,13 +137,13 @@ test('messages of one event-loop iteration are sent in one write', async () => {
   await leader.port.start();
   leader.port.accepting = true;
   const raw = await RawSocket.connect(leader.port.port);
-  await eventually('it is accepted', () => leader.link > 0);
+  await eventually('the connection to be accepted', () => leader.link > 0);
   let chunks = 0;
   raw.socket.on('data', () => {
     chunks += 1;
   });
   for (let i = 0; i < 100; i += 1) leader.port.send(leader.link, { type: 'commit', zxid: i });
-  await eventually('all arrive', () => raw.received.length === 100 * 20);
+  await eventually('all messages', () => raw.received.length === 100 * 20);
   assert.equal(chunks, 1);
 });
 
@@ -158,7 +164,7 @@ test('a snapshot is streamed, and messages sent in the meantime follow it', asyn
   leader.port.send(leader.link, { type: 'commit', zxid: 1 });
   leader.port.sendSnapshot(leader.link, zxid, source);
   for (let i = 2; i < 50; i += 1) leader.port.send(leader.link, { type: 'commit', zxid: i });
-  await eventually('everything arrives', () => learner.messages.length === 50);
+  await eventually('the snapshot and all messages', () => learner.messages.length === 50);
   const [first, snap, ...rest] = learner.messages;
   assert.deepEqual(first, { type: 'commit', zxid: 1 });
   assert.ok(snap?.type === 'snap' && snap.image instanceof RecordingImage);
@@ -182,7 +188,7 @@ test('a snapshot is read only as fast as the learner consumes it', async () => {
   leader.port.accepting = true;
   const raw = await RawSocket.connect(leader.port.port);
   raw.socket.pause();
-  await eventually('it is accepted', () => leader.link > 0);
+  await eventually('the connection to be accepted', () => leader.link > 0);
   let asked = 0;
   const data = new Uint8Array(1000);
   const source = {
@@ -195,14 +201,14 @@ test('a snapshot is read only as fast as the learner consumes it', async () => {
   };
   leader.port.sendSnapshot(leader.link, 1, source);
   let before = -1;
-  await eventually('the sender waits', () => {
+  await eventually('the sender to pause', () => {
     const isStill = asked === before;
     before = asked;
     return isStill;
   });
   assert.ok(asked < 100_000, `${asked} znodes were read`);
   raw.socket.destroy();
-  await eventually('it is down', () => leader.events.length === 2);
+  await eventually('the link to go down', () => leader.events.length === 2);
   assert.equal(source.closed, 1);
 });
 
@@ -234,7 +240,7 @@ test('a port that stops accepting refuses new learners and keeps existing ones',
   const raw = await RawSocket.connect(leader.port.port);
   await raw.closed();
   learner.port.send(learner.link, { type: 'ack', zxid: 5 });
-  await eventually('the old link works', () => leader.messages.length === 1);
+  await eventually('a message on the existing link', () => leader.messages.length === 1);
   assert.deepEqual(leader.events, ['accept']);
 });
 
@@ -244,7 +250,7 @@ test('closed unidentified connections are logged by address, once per burst', as
   leader.port.accepting = true;
   for (let i = 1; i <= 3; i += 1) {
     const raw = await RawSocket.connect(leader.port.port);
-    await eventually('it is accepted', () => leader.events.length === i);
+    await eventually('the connection to be accepted', () => leader.events.length === i);
     leader.port.close(leader.link, 'it was silent for 12 ms');
     await raw.closed();
   }
@@ -262,7 +268,7 @@ test('the number of learners is limited', async () => {
   await RawSocket.connect(leader.port.port).then((again) =>
     cleanups.push(() => again.socket.destroy()),
   );
-  await eventually('a slot is free again', () => leader.events.length === 2);
+  await eventually('a slot to become free', () => leader.events.length === 2);
 });
 
 test('nothing is delivered after close, even from the same chunk', async () => {
@@ -283,7 +289,7 @@ test('link numbers are not reused', async () => {
   learner.port.close(first);
   const second = learner.port.dial(1);
   assert.notEqual(second, first);
-  await eventually('the second is up', () => learner.link === second);
+  await eventually('the second link to come up', () => learner.link === second);
   learner.port.send(first, { type: 'ack', zxid: 1 });
   learner.port.send(second, { type: 'ack', zxid: 2 });
   await eventually('one ack', () => leader.messages.length > 0);
@@ -302,7 +308,7 @@ for (const [what, bytes, reason] of [
     const raw = await RawSocket.connect(leader.port.port);
     raw.write(bytes);
     await raw.closed();
-    await eventually('it is down', () => leader.events.length === 2);
+    await eventually('the link to go down', () => leader.events.length === 2);
     assert.match(leader.events[1] ?? '', reason);
     assert.deepEqual(leader.messages, []);
   });
@@ -314,7 +320,7 @@ test('a stream that ends in the middle of a packet counts as a normal disconnect
   leader.port.accepting = true;
   const raw = await RawSocket.connect(leader.port.port);
   raw.socket.end(encode({ type: 'ack', zxid: 1 }).subarray(0, 19));
-  await eventually('it is down', () => leader.events.length === 2);
+  await eventually('the link to go down', () => leader.events.length === 2);
   assert.deepEqual(leader.events, ['accept', 'down: the peer closed the connection']);
   assert.deepEqual(leader.messages, []);
 });
@@ -331,9 +337,9 @@ test('a snapshot that the sink rejects closes the link', async () => {
   leader.port.accepting = true;
   learner.peers.set(1, { host: '127.0.0.1', port: leader.port.port });
   learner.port.dial(1);
-  await eventually('both are up', () => leader.link > 0 && learner.link > 0);
+  await eventually('both ends to be connected', () => leader.link > 0 && learner.link > 0);
   leader.port.sendSnapshot(leader.link, 1, sourceOf(TREE, 1));
-  await eventually('it is down', () => learner.events.length === 2);
+  await eventually('the link to go down', () => learner.events.length === 2);
   assert.equal(learner.events[1], 'down: malformed stream: bad tree image: no');
 });
 
@@ -343,9 +349,9 @@ test('a learner that does not read is disconnected', async () => {
   leader.port.accepting = true;
   const raw = await RawSocket.connect(leader.port.port);
   raw.socket.pause();
-  await eventually('it is accepted', () => leader.link > 0);
+  await eventually('the connection to be accepted', () => leader.link > 0);
   const txn = Buffer.alloc(256 * 1024);
-  await eventually('it is closed', () => {
+  await eventually('the connection to close', () => {
     for (let i = 0; i < 8; i += 1)
       leader.port.send(leader.link, { type: 'proposal', zxid: 1, txn });
     return leader.events.length === 2;
@@ -357,13 +363,13 @@ test('a learner that does not read is disconnected', async () => {
 test('a failed dial reports the reason', async () => {
   const learner = new Peer();
   learner.port.dial(7);
-  await eventually('no address', () => learner.events.length === 1);
+  await eventually('the dial without an address to fail', () => learner.events.length === 1);
   assert.equal(learner.events[0], 'down: there is no quorum address for server 7');
   const offline = await RawServer.listen();
   learner.peers.set(1, { host: '127.0.0.1', port: offline.port });
   await offline.close();
   learner.port.dial(1);
-  await eventually('nobody listens', () => learner.events.length === 2);
+  await eventually('the dial to a closed port to fail', () => learner.events.length === 2);
   assert.match(learner.events[1] ?? '', /ECONNREFUSED/);
 });
 
@@ -376,11 +382,11 @@ test('a dial times out at its deadline', async () => {
   learner.port.dial(1);
   // Same event-loop iteration, so the connect event cannot have arrived yet.
   timers.advance(2000);
-  await eventually('it is closed', () => learner.events.length === 1);
+  await eventually('the connection to close', () => learner.events.length === 1);
   assert.match(learner.events[0] ?? '', /down: no response from 127.0.0.1:\d+ within 2000 ms/);
   learner.port.dial(1);
-  await eventually('the next is up', () => learner.events.length === 2);
-  assert.equal(timers.pendingCount, 0, 'the deadline is for the dial alone');
+  await eventually('the next link to come up', () => learner.events.length === 2);
+  assert.equal(timers.pendingCount, 0, 'the deadline is canceled after the dial');
 });
 
 test('the error names a port that is in use', async () => {
@@ -394,7 +400,7 @@ test('closeAll closes every link without further events', async () => {
   const [leader, learner] = await connected();
   leader.port.send(leader.link, { type: 'commit', zxid: 1 });
   await leader.port.closeAll();
-  await eventually('the learner notices', () => learner.events.length === 2);
+  await eventually('the learner to detect the disconnect', () => learner.events.length === 2);
   assert.deepEqual(learner.messages, []);
   assert.deepEqual(leader.events, ['accept']);
 });

@@ -44,7 +44,7 @@ function word(sid: number, name: string): Promise<string> {
 }
 
 async function isReadOnly(sid: number): Promise<void> {
-  await until(`peer ${sid} to be read-only`, WAIT_MS, async () => {
+  await until(`server ${sid} to be read-only`, WAIT_MS, async () => {
     return (await word(sid, 'isro')) === 'ro';
   });
 }
@@ -87,7 +87,7 @@ test('one server of three serves reads, rejects writes, and recovers with the qu
   await ensemble.kill(3);
   await isReadOnly(1);
   const diskHash = diskHashOf(1);
-  assert.equal(owner.state, 'CONNECTING', 'a client that writes is not served');
+  assert.equal(owner.state, 'CONNECTING', 'a read-write client is not served');
 
   const client = await reader();
   assert.equal(client.state, 'CONNECTEDREADONLY');
@@ -124,7 +124,7 @@ test('one server of three serves reads, rejects writes, and recovers with the qu
   });
   assert.notEqual(client.sessionId, fake);
   await client.setData('/a', 'two');
-  await until('the watch, which has moved too', WAIT_MS, () => events.length > 0);
+  await until('the restored watch to fire', WAIT_MS, () => events.length > 0);
   assert.deepEqual(events, ['NodeDataChanged']);
   assert.equal((await owner.getData('/e')).data?.toString(), 'mine');
   assert.equal(owner.sessionId, real, 'the new leader restarted its timeout');
@@ -181,7 +181,7 @@ test('an uncommitted proposal is not readable, even after a restart', async () =
   assert.equal((await writer.call(1, { ...create, path: '/sure' }))?.err, ErrorCode.ok);
   for (const sid of others) await ensemble.kill(sid, 'SIGSTOP');
   writer.send(2, { ...create, path: '/unsure' });
-  assert.equal(await writer.reply(), null, 'the leader gives up before it is committed');
+  assert.equal(await writer.reply(), null, 'the leader disconnects without a commit');
   for (const when of ['before', 'after'] as const) {
     if (when === 'after') {
       await ensemble.kill(leader);

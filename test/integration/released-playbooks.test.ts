@@ -73,7 +73,7 @@ test('check: the host name resolves to loopback', async () => {
   assert.deepEqual(fields, { severity: 'warning', key: 'server.1', code, host: 'board1' });
 });
 
-test('server, check and export: the start line, a port in use, and the export report', async (t) => {
+test('the startup message, the port-in-use warning and the export report match the patterns', async (t) => {
   home.configure(port, ['picket.trial=true', 'admin.enableServer=false', 'snapCount=1']);
   const server = home.start();
   t.after(() => server.stop());

@@ -77,7 +77,7 @@ test('the three-server configuration starts without initLimit and syncLimit', as
   );
   assert.match(programs[1]?.output ?? '', /initLimit: is not set; 10 ticks are assumed/);
   assert.match(programs[2]?.output ?? '', /syncLimit: is not set; 5 ticks are assumed/);
-  const modes = await until('all to serve', WAIT_MS, async () => {
+  const modes = await until('all servers to serve', WAIT_MS, async () => {
     const reports = await Promise.all(clientPorts.map(serverReport));
     const all = reports.map((report) => report?.mode);
     return all.includes(undefined) ? undefined : all;

@@ -150,7 +150,7 @@ test('a damaged snapshot falls back to the previous one; with none left, startup
 });
 
 test('a server does not start on a full disk', { skip: noMount }, async () => {
-  // First no space at all, then space for the lock but not for the journal.
+  // Test with no space at all, then with space for the lock but not for the journal.
   for (const filledPages of [2, 1]) {
     mountTmpfs(home.dataDir, 'size=8k');
     try {

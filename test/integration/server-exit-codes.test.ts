@@ -94,7 +94,7 @@ test('a missing or invalid configuration is reported with file, line and remedy'
   assertExit(await home.end(home.configFile, env), ExitCode.invalidInvocation, /PICKET_LOG_LEVEL/);
 });
 
-test('invalid arguments', async () => {
+test('invalid arguments exit with code 2', async () => {
   for (const args of [
     ['server'],
     ['server', 'a', 'b'],
@@ -132,7 +132,7 @@ test('a wildcard client port that is in use is reported as on all addresses', as
   });
 });
 
-test('a client port that is in use, standalone and in an ensemble', async () => {
+test('a client port that is in use is reported, standalone and in an ensemble', async () => {
   await withPortInUse(clientPort, async () => {
     const expected = new RegExp(`the client port ${clientPort} on 127\\.0\\.0\\.1 is in use`);
     home.configure(clientPort);
@@ -143,7 +143,7 @@ test('a client port that is in use, standalone and in an ensemble', async () => 
   assert.ok(!fs.existsSync(path.join(home.dataDir, 'picket.lock')), 'the lock is released');
 });
 
-test('a quorum port or an election port that is in use', async () => {
+test('a quorum port or an election port that is in use is reported', async () => {
   const [taken = 0] = await claimPorts(1);
   await withPortInUse(taken, async () => {
     home.configure(clientPort, await members({ quorumPort: taken }));
@@ -155,7 +155,7 @@ test('a quorum port or an election port that is in use', async () => {
   });
 });
 
-test('a non-local address, when electionPortBindRetry sets a limit', async () => {
+test('a non-local address is an error if electionPortBindRetry sets a limit', async () => {
   // 192.0.2.0/24 is reserved for documentation, so no machine has it.
   const [, , , ...others] = await members();
   const own = 'server.1=192.0.2.1:2888:3888';
@@ -177,7 +177,7 @@ test('an unreachable broker does not block the exit', async () => {
   });
 });
 
-test('a dataDir that is under a file, is a file, or has files in place of its directories', async () => {
+test('a dataDir is refused if it, its parent or one of its subdirectories is a file', async () => {
   const file = path.join(home.dir, 'file');
   fs.writeFileSync(file, '');
   for (const dataDir of [path.join(file, 'below'), file]) {
@@ -259,7 +259,7 @@ test('an unreadable myid is not reported as missing', async () => {
   );
 });
 
-test('a dataDir on a read-only file system', { skip: mountMissing() }, async () => {
+test('a dataDir on a read-only file system is refused', { skip: mountMissing() }, async () => {
   mountTmpfs(home.dataDir, 'size=1m,ro');
   try {
     home.configure(clientPort);
@@ -269,7 +269,7 @@ test('a dataDir on a read-only file system', { skip: mountMissing() }, async () 
   }
 });
 
-test('a dataDir in use by another process, which keeps running', async () => {
+test('a dataDir in use by another process is refused, and that process keeps running', async () => {
   home.configure(clientPort);
   const first = await home.serve();
   assertExit(await home.end(), ExitCode.dataDirInUse, new RegExp(`process ${first.pid} is using`));
@@ -281,7 +281,7 @@ test('a dataDir in use by another process, which keeps running', async () => {
   assert.deepEqual(await again.stop('SIGTERM'), { code: 0, signal: null });
 });
 
-test('a dataDir in use by another container, and one that it has just abandoned', async (t) => {
+test('a dataDir in use by another container is refused until that container is killed', async (t) => {
   const namespace = ['-pf', '--mount-proc', '--kill-child'];
   if (spawnSync('unshare', [...namespace, 'true']).status !== 0) {
     return t.skip('this user may not make a pid namespace');
@@ -301,7 +301,7 @@ test('a dataDir in use by another container, and one that it has just abandoned'
   await (await home.serve()).stop('SIGTERM');
 });
 
-test('a dataDir of another server', async () => {
+test("another server's dataDir is refused", async () => {
   home.configure(clientPort, await members());
   const program = home.start();
   await program.waitFor(/picket is up/);
@@ -315,11 +315,15 @@ test('a dataDir of another server', async () => {
   );
 });
 
-test('a dataDir of Apache ZooKeeper', async () => {
+test('an Apache ZooKeeper dataDir is refused', async () => {
   home.configure(clientPort);
   const version2 = path.join(home.dataDir, 'version-2');
   fs.mkdirSync(version2, { recursive: true });
   fs.writeFileSync(path.join(version2, 'log.100000001'), 'ZKLG');
   assertExit(await home.end(), ExitCode.dataDir, /Apache ZooKeeper/, /contains only this myid/);
-  assert.deepEqual(fs.readdirSync(home.dataDir), ['version-2'], 'nothing is added to it');
+  assert.deepEqual(
+    fs.readdirSync(home.dataDir),
+    ['version-2'],
+    'nothing is added to the directory',
+  );
 });

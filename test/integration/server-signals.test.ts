@@ -1,6 +1,6 @@
 /**
- * Signals that must not terminate the server or the host agent, and delays that must not block
- * their exit.
+ * Signal handling in the server and the host agent: some signals must be ignored, and pending name
+ * lookups must not delay an exit.
  */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
@@ -64,7 +64,7 @@ test('a server from zkServer.sh survives Ctrl-C in the calling script', { skip }
   await until('the server to serve', 20_000, () => serverReport(port));
 });
 
-/** Closes the terminal of a command once it is up, and prints its exit code. */
+/** Runs a command on a terminal, closes the terminal after startup, and prints the exit code. */
 const HANG_UP = `import os, pty, sys
 pid, fd = pty.fork()
 if pid == 0: os.execv(sys.argv[1], sys.argv[1:])
@@ -80,7 +80,7 @@ test('a server in the foreground exits with code 0 when its terminal closes', {
   assert.equal((await endOf(new Program('python3', args))).output, '0\n');
 });
 
-/** Receives queries on loopback and never responds. Lookups time out after minutes. */
+/** A name server on loopback that never responds, so that lookups take minutes to time out. */
 const SILENT_NAME_SERVER = `require('node:dgram').createSocket('udp4')
   .on('message', () => console.log('query')).bind(53, '127.0.0.1').unref();`;
 const IN_NAMESPACES = 'ip link set lo up && mount --bind "$0" /etc/resolv.conf && exec "$@"';

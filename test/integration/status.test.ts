@@ -197,13 +197,13 @@ describe('three real servers', () => {
     assert.deepEqual([healthy.code, healthy.leaderSid, healthy.mayFail], [0, leader, 1]);
 
     await peers.kill(first);
-    await until('the others to notice', WAIT_MS, async () => {
+    await until('the status to show one server offline', WAIT_MS, async () => {
       const { code, mayFail, boards } = await queryLast();
       return code === 30 && mayFail === 0 && boards[first - 1]?.role === 'offline';
     });
 
     await peers.kill(leader, 'SIGPWR');
-    await until('the last one to notice', WAIT_MS, async () => {
+    await until('the status to show the lost quorum', WAIT_MS, async () => {
       const { code, boards } = await queryLast();
       const roles = [first, leader, last].map((sid) => boards[sid - 1]?.role);
       return code === 31 && roles.join(' ') === 'offline offline looking';

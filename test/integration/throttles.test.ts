@@ -86,7 +86,7 @@ test('the connection throttle refuses handshakes when it runs out of tokens', as
   assert.equal(await late.hello({ session, password }), null);
   assert.equal(await at.metric('connection_rejected'), 2);
   const lines = at.log.match(/[^\n]*raise connection_throttle_tokens[^\n]*/g);
-  assert.equal(lines?.length, 1, 'the first of a burst is in the log');
+  assert.equal(lines?.length, 1, 'a burst is logged once');
   assert.equal(await at.metric('connection_request_count'), 2);
   assert.equal(await at.metric('max_connection_token_deficit'), 5);
   assert.equal((await back.call(1, create('/still')))?.err, ErrorCode.ok);
@@ -130,7 +130,7 @@ test('a connection without a session is closed after nio.sessionlessCnxnTimeout'
   const at = await started('nio.sessionlessCnxnTimeout=100');
   const silent = await WireClient.open(at.port);
   await silent.closed();
-  await until('it to be counted', WAIT_MS, async () => {
+  await until('the timeout to be counted', WAIT_MS, async () => {
     return (await at.metric('sessionless_connections_expired')) > 0;
   });
   assert.equal((await (await at.session()).call(1, create('/a')))?.err, ErrorCode.ok);
@@ -234,7 +234,7 @@ for (const dropsStale of [true, false]) {
     }
     // The count includes the /zookeeper subtree.
     let xid = 1;
-    await until('all of them', WAIT_MS, async () => {
+    await until('all znodes to be created', WAIT_MS, async () => {
       xid += 1;
       return (await numberOf(xid)) > count;
     });
@@ -292,7 +292,7 @@ test('child lists with long names queued behind a write all get replies', async 
   for (let child = 0; child < 1000; child += 1) {
     assert.equal((await client.reply())?.err, ErrorCode.ok);
   }
-  // 15 MB behind one write.
+  // Queue 15 MB of replies behind one write.
   client.send(0, { type: OpCode.setData, path, data: null, version: -1 });
   for (let xid = 1; xid <= 60; xid += 1) {
     client.send(xid, { type: OpCode.getChildren, path, watch: false });

@@ -132,7 +132,7 @@ test('too many or too large ids close the connection', async () => {
     if (outcome === 0) accepted += 1;
     else assert.equal(outcome, ErrorCode.authFailed);
   }
-  assert.equal(accepted, 127, 'and the address');
+  assert.equal(accepted, 127, 'the ip id counts toward the limit of 128');
   assert.equal(await many.reply(), null);
 
   const sum = await connected(follower);

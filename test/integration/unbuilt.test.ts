@@ -30,7 +30,7 @@ async function complaint(home: string, cwd = home): Promise<string> {
   return program.output;
 }
 
-test('a clone without build tools, installed by npm ci --omit=dev', async () => {
+test('a clone installed with npm ci --omit=dev suggests installing the build tools', async () => {
   const clone = folderOf(OF_A_CLONE);
   await run('npm', ['ci', '--omit=dev', '--offline', '--no-audit'], { cwd: clone });
   const steps = 'npm ci --include=dev --ignore-scripts && npm run build\n';
@@ -38,14 +38,14 @@ test('a clone without build tools, installed by npm ci --omit=dev', async () => 
   assert.equal(await complaint(clone, root), `Picket is not built yet: cd picket && ${steps}`);
 });
 
-test('a clone with its build tools', async () => {
+test('a clone with build tools suggests npm run build', async () => {
   const clone = folderOf(OF_A_CLONE);
   fs.mkdirSync(path.join(clone, 'node_modules/.bin'), { recursive: true });
   fs.writeFileSync(path.join(clone, 'node_modules/.bin/tsc'), '');
   assert.equal(await complaint(clone), 'Picket is not built yet: npm run build\n');
 });
 
-test('a git URL that npm installed without running scripts', async () => {
+test('an installation from a git URL without scripts suggests reinstalling', async () => {
   const home = folderOf(OF_AN_INSTALLATION, 'node_modules/picket-zk');
   assert.match(await complaint(home), /install it again with --ignore-scripts=false$/m);
   const packages = { 'node_modules/picket-zk': { resolved: 'git+https://example.org/it.git#1' } };
@@ -56,7 +56,7 @@ test('a git URL that npm installed without running scripts', async () => {
   assert.ok((await complaint(home)).endsWith(expected));
 });
 
-test('a Node.js that is too old, for the command and for the build', async () => {
+test('the command and the build reject a Node.js version that is too old', async () => {
   const home = folderOf(OF_A_CLONE);
   const manifest = path.join(home, 'package.json');
   const text = fs.readFileSync(manifest, 'utf8').replace('>=20.19', '>=99.1');

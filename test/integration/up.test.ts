@@ -56,7 +56,7 @@ async function refused(
 }
 
 describe('picket up', () => {
-  test('three servers: banner, events, leader kill, manual restart, Ctrl-C, persistent data', async (context) => {
+  test('three servers publish events, survive a leader kill, stop on Ctrl-C and keep their data', async (context) => {
     const plan = await freePlan(3);
     const first = up(plan);
     context.after(() => first.stop());
@@ -109,7 +109,7 @@ describe('picket up', () => {
     assert.ok(!fs.existsSync(path.join(plan.dir, 'up.json')));
   });
 
-  test('a standalone server', async (context) => {
+  test('starts a standalone server with a super user login', async (context) => {
     const plan = await freePlan(1);
     const running = up(plan);
     context.after(() => running.stop());

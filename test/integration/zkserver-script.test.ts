@@ -102,7 +102,11 @@ describe('zkServer.sh', { skip, timeout: 240_000 }, () => {
       out: 'Starting zookeeper ... STARTED\n',
       err: `Using config: ${dir}/bin/../conf/zoo.cfg\n`,
     });
-    await until('it to serve', 10_000, async () => (await fourLetter(port, 'isro')) === 'rw');
+    await until(
+      'the server to serve',
+      10_000,
+      async () => (await fourLetter(port, 'isro')) === 'rw',
+    );
     for (const option of ['–config', '–-config']) {
       const status = await zkServer(option, path.join(dir, 'conf'), 'status');
       assert.match(status.out, /^Mode: standalone$/m);
@@ -150,7 +154,11 @@ describe('zkServer.sh', { skip, timeout: 240_000 }, () => {
     const start = await zkServer('start', config);
     assert.deepEqual(start, { code: 0, out: 'Starting zookeeper ... STARTED\n', err: using });
     const first = recordedPid();
-    await until('it to serve', 10_000, async () => (await fourLetter(port, 'isro')) === 'rw');
+    await until(
+      'the server to serve',
+      10_000,
+      async () => (await fourLetter(port, 'isro')) === 'rw',
+    );
     assert.deepEqual(await zkServer('status', config), {
       code: 0,
       out: `${found}Mode: standalone\n`,
@@ -323,7 +331,7 @@ describe('the scripts', { skip, timeout: 60_000 }, () => {
   it('report the same version as the server', async () => {
     const peer = new Program(ZK_SERVER, ['start-foreground', config]);
     await peer.waitFor(/picket is up/);
-    const answer = await until('it to serve', 10_000, async () => {
+    const answer = await until('the server to serve', 10_000, async () => {
       const text = await fourLetter(port, 'srvr');
       return text.includes('Mode:') ? text : undefined;
     });

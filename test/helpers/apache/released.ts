@@ -30,7 +30,7 @@ export interface Released {
   readonly main: string;
 }
 
-/** Blocks while it compiles. */
+/** Builds the release synchronously, unless it is cached. */
 export function buildReleased({ commit }: Release): Released {
   const directory = path.join(REPO_DIR, 'node_modules/.cache/picket', `release-${commit}`);
   if (!fs.existsSync(directory)) buildInto(directory, commit);

@@ -8,7 +8,7 @@ import { encodeFrame, type Field, type Request } from '../../differential/fields
 import { fixedXid, Op, opName } from '../../differential/operations.ts';
 import { WireClient } from './wire-client.ts';
 
-/** Must exist. The child prevents requests from deleting `/t`. */
+/** These znodes must exist. The child prevents requests from deleting `/t`. */
 export const TREE = ['/t', '/t/c'] as const;
 
 type Kind = 'path' | 'text' | 'bytes' | 'int' | 'long' | 'bool' | 'acl' | 'texts' | 'raw';

@@ -123,7 +123,7 @@ export class Caller {
   readConnectResponse(): void {
     this.connection.flush();
     const frame = this.socket.parser.next();
-    assert.ok(frame !== null, 'a session was made');
+    assert.ok(frame !== null, 'a connect response was sent');
     const { session, password } = decodeConnectResponse(Buffer.from(frame));
     this.session = session;
     if (password !== null) this.password = password;
@@ -237,7 +237,7 @@ export class ClientBench {
 
   sessionMade(): void {
     const session = this.sessions.at(-1);
-    assert.ok(session !== undefined, 'a session was asked for');
+    assert.ok(session !== undefined, 'a session was requested');
     this.apply(session, 0, { type: OpCode.createSession, timeoutMs: TIMEOUT_MS });
   }
 

@@ -88,7 +88,7 @@ export async function assertEqualTrees(
 export function assertSameTrees(trees: readonly ClientTree[], sids: readonly number[]): ClientTree {
   const [first = new Map<string, ZnodeRecord>(), ...others] = trees;
   others.forEach((tree, i) => {
-    const peers = `peers ${sids[0]} and ${sids[i + 1]}`;
+    const peers = `servers ${sids[0]} and ${sids[i + 1]}`;
     for (const path of new Set([...first.keys(), ...tree.keys()])) {
       assert.deepEqual(describe(tree.get(path)), describe(first.get(path)), `${path} on ${peers}`);
     }

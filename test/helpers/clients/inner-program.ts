@@ -8,7 +8,7 @@ const GUEST = { address: '10.0.0.7', auth: [] };
 
 const peers = await LocalPeers.start(3);
 const [last, ...others] = peers.peers;
-if (last === undefined) throw new Error('there are three peers');
+if (last === undefined) throw new Error('expected three servers');
 const client = last.inner.clientFor(GUEST);
 await client.create('/a', '');
 await Promise.all(others.map((peer) => peer.stop()));

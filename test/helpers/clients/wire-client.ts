@@ -122,7 +122,7 @@ export class WireClient {
 
   /** Resolves when the other end has closed the connection. */
   async closed(): Promise<void> {
-    await this.until('the end of the connection', () => this.isClosed);
+    await this.until('the connection to close', () => this.isClosed);
   }
 
   /** Stops reading until `readAgain`, so that the kernel's buffers fill. */

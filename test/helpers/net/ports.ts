@@ -24,7 +24,7 @@ export async function turns(count = 50): Promise<void> {
   for (let turn = 0; turn < count; turn += 1) await new Promise((next) => setImmediate(next));
 }
 
-/** Time stands still until `advance`. */
+/** Timers that fire only when the test calls `advance`. */
 export class ManualTimers implements Timers {
   private now = 0;
   private readonly pending = new Set<{ atMs: number; action: () => void }>();

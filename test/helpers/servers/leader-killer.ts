@@ -75,7 +75,7 @@ export class LeaderKiller {
     }
   }
 
-  /** False when it was interrupted by `stop`. */
+  /** Waits for `forMs`. Resolves to false if `stop` interrupted the wait. */
   private pause(forMs: number): Promise<boolean> {
     const { signal } = this.stopping;
     if (signal.aborted) return Promise.resolve(false);

@@ -82,7 +82,7 @@ export class LocalPeer {
   }
 
   get inner(): InProcessClients {
-    if (this.opened === null) throw new Error(`peer ${this.sid} has not been started`);
+    if (this.opened === null) throw new Error(`server ${this.sid} has not been started`);
     return this.opened;
   }
 
@@ -91,7 +91,7 @@ export class LocalPeer {
     this.opened = await this.runtime.openInProcessClients();
   }
 
-  /** Idempotent. */
+  /** Stops the server. Calling it again has no effect. */
   stop(): Promise<void> {
     this.stopping ??= this.runtime.stop().then(() => this.lock.release());
     return this.stopping;
@@ -152,7 +152,7 @@ export class LocalPeers {
   }
 
   async serving(): Promise<void> {
-    await eventually('every peer to serve', () => {
+    await eventually('every server to serve', () => {
       return this.peers.every(({ runtime }) => runtime.role !== 'looking');
     });
   }

@@ -69,7 +69,7 @@ export class ServerHome {
     return await endOf(this.start(file, env));
   }
 
-  /** Kills a server that a host agent or a script has started in a process group of its own. */
+  /** Kills a server that a host agent or a script has started in a separate process group. */
   killServer(): void {
     const pid = lockOwner(this.dataDir);
     if (typeof pid === 'number') spawnSync('kill', ['-9', String(pid)]);

@@ -3,7 +3,7 @@ import path from 'node:path';
 import { MAIN } from '../servers/server-home.ts';
 import { Program } from './processes.ts';
 
-/** Root loads the modules and then becomes `uid`. Any other user stays as it is. */
+/** As root, the process loads the modules and then switches to `uid`. Other users do not switch. */
 export function serverAs(uid: number, configFile: string): Program {
   const command = path.join(path.dirname(MAIN), 'server-command.js');
   const code = `

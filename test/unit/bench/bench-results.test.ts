@@ -98,7 +98,7 @@ describe('the benchmark chart', () => {
   it("has proportional bars and the table's labels", () => {
     const svg = asSvg(RESULTS);
     const widths = [...svg.matchAll(/<rect [^>]*width="(\d+)"/g)].map(([, width]) => Number(width));
-    // reads, watch notifications, start.
+    // The groups are read throughput, watch notifications and startup time.
     assert.deepEqual(widths, [540, 122, 27, 540, 540, 270]);
     assert.match(svg, />read throughput, 64 × 16</);
     assert.match(svg, />1,000 ms</);

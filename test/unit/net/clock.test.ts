@@ -1,3 +1,5 @@
+/** The real, virtual and simulated clocks all pass the same contract tests. */
+
 import { systemClock } from '../../../node/net/system-clock.ts';
 import { type ClockUnderTest, clockContract } from '../../contract/clock-contract.ts';
 import { eventually } from '../../helpers/net/ports.ts';
@@ -7,11 +9,11 @@ import { SimMachine } from '../../sim/world/sim-machine.ts';
 
 clockContract('real clock', () => ({ clock: systemClock, until: eventually }));
 
-/** Runs events until the condition holds. */
+/** Returns an `until` function that runs virtual-time events until the condition holds. */
 function until(time: VirtualTime): ClockUnderTest['until'] {
   return async (what, condition) => {
     while (!condition()) {
-      if (!time.runNext(Number.POSITIVE_INFINITY)) throw new Error(`never: ${what}`);
+      if (!time.runNext(Number.POSITIVE_INFINITY)) throw new Error(`timed out waiting for ${what}`);
     }
   };
 }

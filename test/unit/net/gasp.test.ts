@@ -10,7 +10,7 @@ import { SimMachine } from '../../sim/world/sim-machine.ts';
 import { SimNetwork } from '../../sim/world/sim-network.ts';
 
 const KEY = Buffer.from('a key that all peers of this test share');
-const GASP: Gasp = { sid: 3, boot: '00ff', reason: 'the power is going' };
+const GASP: Gasp = { sid: 3, boot: '00ff', reason: 'the power is failing' };
 
 describe('a gasp', () => {
   test('round-trips, whichever copy arrives', () => {
@@ -88,7 +88,7 @@ describe('the gasp port', () => {
     const dying = await lan.port(3);
     dying.announce('hot');
     lan.time.runFor(100);
-    assert.ok(lan.received.length >= 2, 'of three copies to each of two');
+    assert.ok(lan.received.length >= 2, 'each of the two peers receives a copy');
     for (const gasp of lan.received) {
       assert.deepEqual(gasp, { sid: 3, boot: 'boot 3', reason: 'hot' });
     }

@@ -20,7 +20,7 @@ import { claimPorts } from '../../helpers/system/processes.ts';
 const HOST = 'pi.localhost';
 const noIpv6 = (await systemNames.isOwn('::1')) ? false : 'needs ::1';
 
-/** Addresses that end in 9 belong to another machine. */
+/** Returns a fake resolver. Addresses that end in 9 belong to another machine. */
 function namesOf(table: Record<string, string[]>): Names {
   return {
     lookUp: async (host) =>
@@ -59,7 +59,7 @@ test('waits for a name and then for its address, with one warning', async (t) =>
   assert.deepEqual([address(), listener.pendingReason, log.count(/^warn/)], ['127.0.0.1', null, 1]);
 });
 
-test('a port follows its name, keeps its connections, and survives a failed lookup', async (t) => {
+test('a port rebinds when its name resolves elsewhere, keeps its connections, and survives DNS errors', async (t) => {
   const { table, listener, nextAttempt, address } = bench(t);
   table[HOST] = ['127.0.0.1'];
   await listener.start();
@@ -111,7 +111,7 @@ test('a port in use is retried only as often as configured', async (t) => {
   await eventually('the port to open', () => endless.listener.isOpen);
 });
 
-test('the listen address chosen for a name', async () => {
+test("the listen address depends on the name and on the other servers' hosts", async () => {
   const names = namesOf({
     debian: ['127.0.1.1'],
     localhost: ['127.0.0.1'],
@@ -131,11 +131,13 @@ test('the listen address chosen for a name', async () => {
     ['many', [], '10.0.0.2', '10.0.0.2'],
   ] as const) {
     const found = await findListenAddress(host, others, names, present);
-    assert.equal(found.isAvailable && found.address, expected, `${host} beside ${others}`);
+    assert.equal(found.isAvailable && found.address, expected, `${host} with the peers ${others}`);
   }
 });
 
-test('datagrams follow a name, even to the other address family', { skip: noIpv6 }, async (t) => {
+test("datagrams are sent to a name's new address, even in the other address family", {
+  skip: noIpv6,
+}, async (t) => {
   const [port = 0] = await claimPorts(1);
   const [table, timers, to] = [
     { pi: ['::1', '127.0.0.1'] },

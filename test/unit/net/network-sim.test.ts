@@ -19,7 +19,7 @@ function make(seed: number): NetworkUnderTest {
     network.add(host);
     return network.of(host);
   });
-  if (server === undefined || client === undefined) throw new Error('there are two hosts');
+  if (server === undefined || client === undefined) throw new Error('expected two hosts');
   return {
     server,
     client,
@@ -29,7 +29,7 @@ function make(seed: number): NetworkUnderTest {
       for (let event = 0; !condition(); event += 1) {
         const isOver = !time.runNext(Number.POSITIVE_INFINITY) || event > EVENTS_MAX;
         await null;
-        if (isOver && !condition()) throw new Error(`never: ${what}`);
+        if (isOver && !condition()) throw new Error(`timed out waiting for ${what}`);
       }
     },
     settle: async () => time.runFor(CALM_MS),

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { OutboundLedger } from '../../../node/net/client/outbound-ledger.ts';
 
-test('it sums the latest backlog of each connection and finds the largest', () => {
+test('the ledger sums the latest backlog of each connection and finds the largest', () => {
   const ledger = new OutboundLedger<string>(100);
   assert.equal(ledger.largest(), undefined);
   ledger.update('a', 40);

@@ -47,14 +47,26 @@ test('an unknown session can write only if local sessions are enabled', () => {
   bench.lead();
   assert.equal(bench.forwarded(3, STRANGER, WRITE), 'type 1');
   assert.equal(bench.forwarded(3, STRANGER, EPHEMERAL), 'error -112');
-  assert.equal(bench.revalidates(2, STRANGER, 5000), false, 'it cannot move to another server');
+  assert.equal(
+    bench.revalidates(2, STRANGER, 5000),
+    false,
+    'a local session cannot move to another server',
+  );
   const timeoutMs = 3000;
   assert.equal(bench.forwarded(3, STRANGER, { type: OpCode.createSession, timeoutMs }), 'type -10');
   assert.equal(bench.forwarded(3, STRANGER, EPHEMERAL), 'type 1');
-  assert.equal(bench.forwarded(2, STRANGER, EPHEMERAL), 'error -118', 'it has an owner now');
+  assert.equal(
+    bench.forwarded(2, STRANGER, EPHEMERAL),
+    'error -118',
+    'the upgraded session belongs to server 3',
+  );
   bench.clock.time.runFor(10_000);
   assert.deepEqual(bench.closed(), [`${STRANGER} at 4000`]);
-  assert.equal(bench.forwarded(3, STRANGER, WRITE), 'error -112', 'a late write');
+  assert.equal(
+    bench.forwarded(3, STRANGER, WRITE),
+    'error -112',
+    'a write after the close is rejected',
+  );
 });
 
 test('revalidating a closing session fails only once the close is committed', () => {

@@ -9,7 +9,7 @@ function windowOf(proposalBytesMax = 100, unproposedBytesMax = 1000): ProposalWi
 
 const nothing = (): void => undefined;
 
-test('it closes when the limit is in flight, and reopens on commit', () => {
+test('the window closes when its limit is in flight, and reopens on commit', () => {
   const window = windowOf();
   assert.equal(window.admit(1, 60, nothing), true);
   window.proposed(1, 60);
@@ -49,7 +49,7 @@ test('queued requests are released in order as space becomes available', () => {
   assert.deepEqual(order, ['a', 'b', 'c', 'd']);
 });
 
-test('when overfull, it finds the learner with the most queued bytes and drops its requests', () => {
+test('an overfull window finds the learner with the most queued bytes and drops its requests', () => {
   const window = windowOf();
   window.proposed(1, 100);
   const kept: number[] = [];

@@ -54,7 +54,11 @@ test('a full tree rejects writes that grow it, and accepts the rest', () => {
   const znodes = leader.fill();
   assert.ok(znodes > 3500 && znodes < 5000, `${znodes} znodes of 100 bytes in a megabyte`);
   assert.equal(leader.write(setData('/n1', 'x'.repeat(101))), ErrorCode.systemError);
-  assert.equal(leader.write(multi(create('/a'), create('/b'))), 0, 'a failed multi is a multi');
+  assert.equal(
+    leader.write(multi(create('/a'), create('/b'))),
+    0,
+    'a failed multi has no top-level error',
+  );
   assert.equal(leader.tree.get('/a'), undefined);
   assert.equal(leader.write(setData('/n1', 'x'.repeat(100))), 0);
   assert.equal(leader.write(remove('/n2')), 0);

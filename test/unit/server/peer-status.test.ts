@@ -5,7 +5,11 @@ import { peerStatus } from '../../../node/server/peer-status.ts';
 import { board, ensemble } from '../../helpers/boards/board-views.ts';
 
 /** The status of server 1, which is the first of `states`. */
-function status(leaderSid: number | null, states: Partial<BoardView>[], waits = {}): string {
+function status(
+  leaderSid: number | null,
+  states: Partial<BoardView>[],
+  waits: Partial<Parameters<typeof peerStatus>[1]> = {},
+): string {
   const boards = states.map((state, index) => board(index + 1, { host: 'pi', ...state }));
   return peerStatus(ensemble({ leaderSid, boards }), {
     waitsFor: null,
@@ -33,6 +37,6 @@ test('no server counts as missing under a leader that does not report on boards'
 test('a waiting server shows the reason, and a pending port takes precedence', () => {
   const states = [{ role: 'looking' }, { role: 'looking' }] as const;
   assert.equal(status(null, [...states], { waitsFor: 'why' }), 'Looking for a leader; why');
-  const waits = { waitsFor: 'why', portWaitsFor: 'no name' };
+  const waits: Parameters<typeof peerStatus>[1] = { waitsFor: 'why', portWaitsFor: 'no name' };
   assert.equal(status(null, [...states], waits), 'Waiting to open a port: no name');
 });

@@ -76,7 +76,11 @@ test('BLUE: the drop chance grows while the bucket stays empty', () => {
   throttle.admit('global', 203);
   assert.equal(throttle.dropChance, 1);
   random = 0.99;
-  assert.equal(throttle.admit('global', 2300), false, 'though there are tokens');
+  assert.equal(
+    throttle.admit('global', 2300),
+    false,
+    'BLUE rejects it although tokens are available',
+  );
 });
 
 test('BLUE: the drop chance shrinks while the bucket is mostly full', () => {

@@ -65,7 +65,11 @@ test('nothing expires while the server is not serving, and timeouts restart afte
   sessions.end();
   time.runFor(60_000);
   assert.deepEqual(expired, []);
-  assert.equal(sessions.touch(A, 2500), false, 'not while serving is suspended');
+  assert.equal(
+    sessions.touch(A, 2500),
+    false,
+    'a session cannot be renewed while serving is suspended',
+  );
   sessions.begin(nothingIsGlobal);
   time.runFor(2400);
   assert.equal(sessions.touch(A, 2500), true);
@@ -95,8 +99,8 @@ test('an upgrade interrupted by an election is resolved from the tree or a later
   }
   sessions.end();
   sessions.begin((id) => id.equals(A));
-  assert.equal(sessions.has(A), false, 'the tree has it');
-  assert.equal(sessions.has(B), true, 'the tree lacks it');
+  assert.equal(sessions.has(A), false, 'the upgrade was committed');
+  assert.equal(sessions.has(B), true, 'the upgrade was not committed');
   sessions.upgraded(B);
   assert.equal(sessions.has(B), false, 'its transaction was committed later');
 });
@@ -223,6 +227,10 @@ test("late writes of a closed global session are not mistaken for a local sessio
   gate.recordClosed(ELSEWHERE);
   assert.deepEqual(gate.check(ELSEWHERE, 2), EXPIRED);
   for (let lo = 0; lo < 20_000; lo += 1) gate.recordClosed(new SessionId(0x03000000, lo));
-  assert.deepEqual(gate.check(ELSEWHERE, 2), LOCAL, 'their number is limited');
+  assert.deepEqual(
+    gate.check(ELSEWHERE, 2),
+    LOCAL,
+    'only a limited number of closed sessions is kept',
+  );
   assert.deepEqual(gate.check(new SessionId(0x03000000, 19_999), 2), EXPIRED);
 });

@@ -30,15 +30,15 @@ function modeOf(tickTimeMs: number, isTreeCommitted = true) {
     begin: () => calls.push('begin'),
     end: () => calls.push('end'),
   });
-  return { mode, timers, heard: calls, log };
+  return { mode, timers, calls, log };
 }
 
-test('it starts after two seconds or a tick without a leader, and stops with the next', () => {
+test('read-only mode starts after two seconds or a tick without a leader, and ends with a leader', () => {
   for (const [tickTimeMs, graceMs] of [
     [500, 2000],
     [3000, 3000],
   ] as const) {
-    const { mode, timers, heard: calls } = modeOf(tickTimeMs);
+    const { mode, timers, calls } = modeOf(tickTimeMs);
     mode.stepped(true);
     timers.advance(graceMs - 1);
     mode.stepped(true);
@@ -54,7 +54,7 @@ test('it starts after two seconds or a tick without a leader, and stops with the
 });
 
 test('an election that completes in time cancels the grace period', () => {
-  const { mode, timers, heard: calls } = modeOf(2000);
+  const { mode, timers, calls } = modeOf(2000);
   mode.stepped(true);
   timers.advance(1999);
   mode.stepped(false);
@@ -70,7 +70,7 @@ test('an election that completes in time cancels the grace period', () => {
 });
 
 test('a tree that may hold uncommitted data is not served', () => {
-  const { mode, timers, heard: calls, log } = modeOf(2000, false);
+  const { mode, timers, calls, log } = modeOf(2000, false);
   mode.stepped(true);
   timers.advance(2000);
   mode.stepped(true);
@@ -131,7 +131,7 @@ function load(text: string) {
   return loadConfig(text, { file: 'zoo.cfg', readText: () => undefined, hostNames: ['b'] });
 }
 
-test("it is off unless enabled in an ensemble's configuration", () => {
+test("read-only mode is off unless an ensemble's configuration enables it", () => {
   assert.equal(load(ENSEMBLE).config.readOnlyMode, false);
   for (const key of ['readonlymode.enabled', 'zookeeper.readonlymode.enabled']) {
     const { config, warnings } = load(`${ENSEMBLE}${key}=true\n`);

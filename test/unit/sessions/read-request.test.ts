@@ -85,6 +85,6 @@ test('getAllChildrenNumber of the empty path includes the root', () => {
     decodeReplyHeader(reply);
     return reply.int();
   };
-  // /a, /zookeeper, its quota and config.
+  // The descendants are /a, /zookeeper, /zookeeper/quota and /zookeeper/config.
   assert.deepEqual([count('/'), count('')], [4, 5]);
 });

@@ -92,7 +92,7 @@ test('a request from a closed connection is dropped, regardless of load', () => 
   assert.deepEqual([last?.verdict, last?.isStale], ['begin', false]);
 });
 
-test('request_stale_connection_check=false and request_throttle_drop_stale=false', () => {
+test('the stale connection check and the dropping of stale requests can be disabled', () => {
   const gone = { ...client(), isDisconnected: true };
   const unchecked = gateOf({ ...THROTTLED, checksConnection: false });
   unchecked.admit(request(gone), BUSY);

@@ -148,7 +148,7 @@ test("a disconnected client's last write is forwarded, although its list is unfi
   caller.send(1, { type: OpCode.getChildren, path: '/list', watch: false });
   turn(bench);
   const session = bench.clients.sessionOf(caller.connection);
-  caller.connection.close('it has gone');
+  caller.connection.close('disconnected');
   session?.frame(deletion(2));
   assert.deepEqual(bench.forwarded, [`2:${OpCode.delete}`]);
   turn(bench);
