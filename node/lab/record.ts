@@ -11,7 +11,7 @@ export interface RunRecord extends RunHeading {
   readonly events: readonly RunEvent[];
   /** In order of completion. */
   readonly requests: readonly TimedRequest[];
-  /** The guarantees. Scenario files and this released format call them promises. */
+  /** The guarantees. `promises` and `exhibits` (figures) are field names of the `--json` format. */
   readonly promises: readonly GuaranteeResult[];
   readonly exhibits: readonly Exhibit[];
   /**
@@ -25,13 +25,11 @@ export interface RunRecord extends RunHeading {
 
 /** The part of the record that is known before the run starts. */
 export interface RunHeading {
-  /** The version of Picket that ran the lab. */
   readonly version: string;
   readonly scenario: {
     readonly name: string;
     readonly title: string;
     readonly lesson: string;
-    /** The contents of the scenario file. */
     readonly text: string;
   };
   /** `model`: the scenario has no boards. */
@@ -85,7 +83,7 @@ export type EventBody =
       readonly boards: readonly number[];
       readonly label: string;
       readonly text: string;
-      /** The time from the operator prompt to this event. */
+      /** The operator's delay: the time from the prompt to this event (`--json` field name). */
       readonly personMs?: number;
     }
   /** Repairs the fault with this id. Unless the run was aborted, every fault has a repair. */
@@ -125,7 +123,7 @@ export interface Finding {
   readonly verdict: Verdict;
   /** Sentences that describe the measurements, the violation, or why the check was skipped. */
   readonly evidence: readonly string[];
-  /** True if this finding is about data loss. */
+  /** True if this finding concerns data loss. The name is part of the `--json` format. */
   readonly isAboutLoss?: boolean;
   /** When the guarantee was violated, if known. */
   readonly atMs?: number;
@@ -138,7 +136,6 @@ export interface GuaranteeResult extends Finding {
   readonly expected: 'held' | 'broken';
 }
 
-/** A live view of a run. */
 export interface RunListener {
   /** `now` may be called at any time until `ended`, for example by a redraw timer. */
   began(heading: RunHeading, now: () => RunMoment): void;

@@ -25,7 +25,7 @@ export interface Workload {
   readonly writesRarely?: boolean;
   /** A model runs without boards. Its scenario has no `boards` key and only the model's steps. */
   readonly isModel?: boolean;
-  /** Enables `Stage.votes`. Off by default, because capturing votes slows the servers down. */
+  /** Enables `WorkloadContext.votes`. It is off by default, because it slows the servers down. */
   readonly capturesVotes?: boolean;
   /** The reason why it cannot run on real boards, such as `captures election messages`. */
   readonly localOnly?: string;
@@ -48,7 +48,7 @@ export interface RunningWorkload {
 }
 
 export interface WorkloadResult {
-  /** Indexed by the sentences in `Workload.promises`. */
+  /** The keys are the sentences in `Workload.guarantees`. */
   readonly findings: Readonly<Record<string, Finding>>;
   readonly exhibits?: readonly Exhibit[];
   /** Boards whose data the workload corrupted, so that their servers are expected to halt. */
@@ -57,7 +57,6 @@ export interface WorkloadResult {
   checkFinalState?(finalState: FinalState): Readonly<Record<string, Finding>>;
 }
 
-/** The final state of the boards. */
 export interface FinalState {
   /** The tree of each serving board. */
   readonly trees: ReadonlyMap<number, Znodes>;
@@ -66,7 +65,6 @@ export interface FinalState {
   readonly isPicketOnly: boolean;
 }
 
-/** The context that a run passes to its workload. */
 export interface WorkloadContext {
   readonly prng: Prng;
   readonly boardIds: readonly number[];
@@ -75,9 +73,7 @@ export interface WorkloadContext {
   readonly recorder: Pick<Recorder, 'connection' | 'request'>;
   /** The timeout for anything that must eventually happen. */
   readonly waitTimeoutMs: number;
-  /** The `clients` value from the scenario file. */
   readonly clientCount: number;
-  /** The events recorded so far. */
   readonly events: readonly RunEvent[];
   /** Aborted when the run finishes for any reason. Every workload loop must stop then. */
   readonly signal: AbortSignal;
@@ -92,10 +88,8 @@ export interface WorkloadContext {
   timed<T>(client: string, type: TimedRequest['type'], answer: Promise<T>): Promise<T>;
   /** Injects and records a fault. Resolves to its repair function, or null if unsupported. */
   inject(fault: Fault): Promise<(() => Promise<void>) | null>;
-  /** The active faults. */
   activeFaults(): readonly Fault[];
   dataDir(board: number): ValueOrReason<string>;
-  /** Adds a note to the timeline. */
   note(text: string): void;
   /** Resolves early if the run finishes. */
   pause(ms: number): Promise<void>;

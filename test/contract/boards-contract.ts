@@ -27,7 +27,7 @@ export function boardsContract(get: () => Boards, whileOff?: () => Promise<void>
     await leaderAmong(boards);
     const beforeMs = performance.now();
     const first = await boards.inject({ kind: 'power', sids });
-    assert.ok(beforeMs <= first.askedMs && first.askedMs <= first.atMs);
+    assert.ok(beforeMs <= first.requestedMs && first.requestedMs <= first.atMs);
     assert.ok(first.atMs <= performance.now());
     await during(boards, { kind: 'power', sids }, async () => {
       assert.equal(await first.undo(), await first.undo());
@@ -58,7 +58,7 @@ export function boardsContract(get: () => Boards, whileOff?: () => Promise<void>
       }
       await leaderAmong(boards);
       await during(boards, fault, async () => {
-        await until('board 3 to be out', WAIT_MS, async () => {
+        await until('board 3 to leave the ensemble', WAIT_MS, async () => {
           const view = await sendFourLetterWord(boards, await leaderAmong(boards, [1, 2]), 'brds');
           const isMissed = view !== '' && JSON.parse(view).boards[2].role !== 'following';
           return isMissed && answer.test(await sendFourLetterWord(boards, 3));

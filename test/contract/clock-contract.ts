@@ -28,7 +28,7 @@ export function clockContract(name: string, make: () => ClockUnderTest): void {
         doneMs = clock.nowMs();
       });
       const beganMs = clock.nowMs();
-      await until('the timer', () => doneMs >= 0);
+      await until('the timer to fire', () => doneMs >= 0);
       assert.ok(doneMs - beganMs >= delayMs - STEP_MS, `${doneMs - beganMs} of ${delayMs} ms`);
       times.push(clock.monotonicMs());
     }
@@ -51,7 +51,7 @@ export function clockContract(name: string, make: () => ClockUnderTest): void {
     on.clock.after(30, note('30'));
     on.clock.after(5, note('5'));
     on.clock.after(5, note('5 again'));
-    await on.until('all of them', () => order.length === 4);
+    await on.until('all callbacks to run', () => order.length === 4);
     assert.deepEqual(order, ['5', '5 again', '30', '60']);
   });
 
@@ -64,16 +64,16 @@ export function clockContract(name: string, make: () => ClockUnderTest): void {
     };
     clock.after(0, run('0'));
     clock.after(-5, run('past'));
-    clock.afterIteration(run('first turn'));
-    clock.afterIteration(run('second turn'));
+    clock.afterIteration(run('first iteration'));
+    clock.afterIteration(run('second iteration'));
     isCalling = false;
-    await until('all of them', () => ran.length === 4);
-    assert.ok(ran.indexOf('first turn') < ran.indexOf('second turn'));
+    await until('all callbacks to run', () => ran.length === 4);
+    assert.ok(ran.indexOf('first iteration') < ran.indexOf('second iteration'));
   });
 
   check('a canceled timer does not fire; canceling is idempotent', async ({ clock, until }) => {
     const ran: string[] = [];
-    const cancel = clock.after(5, () => ran.push('cancelled at once'));
+    const cancel = clock.after(5, () => ran.push('canceled immediately'));
     cancel();
     const cancelLater = clock.after(20, () => ran.push('cancelled by another'));
     clock.after(5, () => cancelLater());
@@ -82,7 +82,7 @@ export function clockContract(name: string, make: () => ClockUnderTest): void {
       cancelSame();
     });
     clock.after(40, () => ran.push('last'));
-    await until('the last', () => ran.includes('last'));
+    await until('the last timer to fire', () => ran.includes('last'));
     cancel();
     cancelSame();
     assert.deepEqual(ran, ['cancels itself', 'last']);
@@ -97,7 +97,7 @@ export function clockContract(name: string, make: () => ClockUnderTest): void {
     clock.after(30, () => {
       hasPassed = true;
     });
-    await until('the near one', () => hasPassed);
+    await until('the short timer to fire', () => hasPassed);
     assert.equal(isDue, false);
     cancel();
   });

@@ -65,7 +65,7 @@ function ensembleContract(kind: Kind): void {
 
   it('a hot server halts, is restarted as by systemd, and rejoins when cool', async () => {
     await during(boards, { kind: 'heat', sids: [3], celsius: 108 }, async () => {
-      await until('a start after the stop', WAIT_MS, () => {
+      await until('the server to restart after its halt', WAIT_MS, () => {
         return /108 °C[\s\S]*picket is up/.test(read(boards.log(3, 50)).join());
       });
     });
@@ -152,7 +152,7 @@ function boardContract(kind: Kind): void {
     await withClient(boardOf(boards, 1), async (client) => {
       await during(boards, { kind: 'readOnlyCard', sids }, async () => {
         await assert.rejects(client.create('/refused', ''));
-        await until('the server to exit', WAIT_MS, () => lastEnd()?.isAsked === false);
+        await until('the server to exit', WAIT_MS, () => lastEnd()?.isRequested === false);
         assert.equal(lastEnd()?.how, ExitCode.journalIo);
       });
     });
@@ -161,7 +161,7 @@ function boardContract(kind: Kind): void {
 
   it('stops a server gracefully, reads its journal, and removes all files', async () => {
     await boards.inject({ kind: 'stop', sids });
-    assert.deepEqual([lastEnd()?.how, lastEnd()?.isAsked], [ExitCode.ok, true]);
+    assert.deepEqual([lastEnd()?.how, lastEnd()?.isRequested], [ExitCode.ok, true]);
     const { entries } = read((await boards.journals()).get(1));
     assert.ok(entries.some(({ txn }) => Buffer.from(txn).includes('/repaired')));
     await boards.close();

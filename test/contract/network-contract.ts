@@ -52,7 +52,7 @@ function connecting(check: Check): void {
   check('both ends of a connection report the remote address', async (on) => {
     const port = await on.listen();
     const dialled = on.dial(port);
-    assert.deepEqual(dialled.events, [], 'nothing happens inside the call');
+    assert.deepEqual(dialled.events, [], 'no event is emitted synchronously');
     await on.until('the connection', () => dialled.has('connect') && on.accepted.length === 1);
     assert.equal(dialled.socket.remotePort, port);
     assert.equal(dialled.socket.remoteAddress, on.host);
@@ -64,7 +64,7 @@ function connecting(check: Check): void {
     const port = await on.listen();
     await on.stopListening();
     const dialled = on.dial(port);
-    await on.until('the refusal', () => dialled.has('close'));
+    await on.until('the connection to be refused', () => dialled.has('close'));
     assert.deepEqual(dialled.events, ['error ECONNREFUSED', 'close']);
     assert.equal(dialled.socket.destroyed, true);
   });
@@ -88,13 +88,13 @@ function connecting(check: Check): void {
     second.listen({ host: on.host, port }, () => {
       isReady = true;
     });
-    await on.until('the port', () => isReady);
+    await on.until('the server to listen', () => isReady);
     assert.equal(second.listening, true);
     let isClosed = false;
     second.close(() => {
       isClosed = true;
     });
-    await on.until('the end of the second', () => isClosed);
+    await on.until('the second server to close', () => isClosed);
   });
 
   check('a closing server refuses new connections and waits for open ones', async (on) => {
@@ -106,12 +106,12 @@ function connecting(check: Check): void {
     });
     assert.equal(on.listener.listening, false);
     dialled.socket.write(Buffer.from('still here'));
-    await on.until('the bytes', () => on.end(0).text === 'still here');
+    await on.until('the data to arrive', () => on.end(0).text === 'still here');
     const late = on.dial(port);
-    await on.until('the refusal', () => late.has('close'));
+    await on.until('the connection to be refused', () => late.has('close'));
     assert.equal(isClosed, false);
     dialled.socket.end();
-    await on.until('the end of the server', () => isClosed);
+    await on.until('the server to close', () => isClosed);
   });
 }
 
@@ -123,7 +123,10 @@ function transferring(check: Check): void {
     await on.until('the connection', () => on.accepted.length === 1);
     for (const bytes of sent.toReversed()) on.end(0).socket.write(bytes);
     const length = Buffer.concat(sent).length;
-    await on.until('all of it', () => on.end(0).length === length && dialled.length === length);
+    await on.until(
+      'all bytes to arrive',
+      () => on.end(0).length === length && dialled.length === length,
+    );
     assert.ok(on.end(0).bytes.equals(Buffer.concat(sent)));
     assert.ok(dialled.bytes.equals(Buffer.concat(sent.toReversed())));
   });
@@ -134,7 +137,7 @@ function transferring(check: Check): void {
     for (let at = 0; at < large.length; at += 1) large[at] = at % 251;
     dialled.socket.write(large);
     dialled.socket.write(Buffer.from('behind it'));
-    await on.until('all of it', () => on.end(0).length === large.length + 9);
+    await on.until('all bytes to arrive', () => on.end(0).length === large.length + 9);
     const arrived = on.end(0).bytes;
     assert.ok(arrived.subarray(0, large.length).equals(large));
     assert.equal(arrived.toString('latin1', large.length), 'behind it');
@@ -153,7 +156,7 @@ function transferring(check: Check): void {
     isWriting = true;
     dialled.socket.write(Buffer.from('ping'));
     isWriting = false;
-    await on.until('the answer', () => dialled.text === 'pong');
+    await on.until('the response', () => dialled.text === 'pong');
   });
 
   check('a write completes once, asynchronously', async (on) => {
@@ -190,7 +193,7 @@ function transferring(check: Check): void {
     await on.settle();
     assert.equal(drains, 0);
     reader.socket.resume();
-    await on.until('all of it', () => reader.length === written && drains === 1);
+    await on.until('all bytes to arrive', () => reader.length === written && drains === 1);
     assert.equal(dialled.socket.writableLength, 0);
     for (let at = 0; at + 3 < written; at += chunk.length) {
       assert.equal(reader.bytes[at], (at / chunk.length) % 256);
@@ -212,7 +215,7 @@ function transferring(check: Check): void {
     assert.equal(reader.has('end'), false);
     reader.onData = () => undefined;
     reader.socket.resume();
-    await on.until('the end', () => reader.has('end'));
+    await on.until('the end event', () => reader.has('end'));
     assert.equal(reader.text, 'one two three ');
   });
 }
@@ -222,7 +225,7 @@ function closing(check: Check): void {
     const dialled = await on.connect(await on.listen());
     dialled.socket.write(Buffer.alloc(200_000, 1));
     dialled.socket.end();
-    await on.until('both to close', () => dialled.has('close') && on.end(0).has('close'));
+    await on.until('both ends to close', () => dialled.has('close') && on.end(0).has('close'));
     assert.equal(on.end(0).length, 200_000);
     assert.deepEqual(on.end(0).events, ['end', 'close']);
     assert.deepEqual(dialled.events, ['connect', 'end', 'close']);
@@ -233,12 +236,12 @@ function closing(check: Check): void {
     const dialled = await on.connect(await on.listen(true));
     dialled.socket.write(Buffer.from('question'));
     dialled.socket.end();
-    await on.until('the end', () => on.end(0).has('end'));
+    await on.until('the end event', () => on.end(0).has('end'));
     await on.settle();
     assert.equal(on.end(0).has('close'), false);
     on.end(0).socket.write(Buffer.from('answer'));
     on.end(0).socket.end();
-    await on.until('both to close', () => dialled.has('close') && on.end(0).has('close'));
+    await on.until('both ends to close', () => dialled.has('close') && on.end(0).has('close'));
     assert.equal(dialled.text, 'answer');
     assert.equal(on.end(0).text, 'question');
   });
@@ -248,8 +251,8 @@ function closing(check: Check): void {
     on.end(0).socket.write(Buffer.from('too late'));
     dialled.socket.destroy();
     assert.equal(dialled.socket.destroyed, true);
-    assert.equal(dialled.has('close'), false, 'not inside the call');
-    await on.until('both to close', () => dialled.has('close') && on.end(0).has('close'));
+    assert.equal(dialled.has('close'), false, 'close is not emitted synchronously');
+    await on.until('both ends to close', () => dialled.has('close') && on.end(0).has('close'));
     await on.settle();
     assert.equal(dialled.text, '');
     assert.deepEqual(dialled.events, ['connect', 'close']);
@@ -259,9 +262,9 @@ function closing(check: Check): void {
   check('a socket that only reads closes when the other end is destroyed', async (on) => {
     const dialled = await on.connect(await on.listen());
     dialled.socket.write(Buffer.from('last words'));
-    await on.until('the words', () => on.end(0).text === 'last words');
+    await on.until('the data to arrive', () => on.end(0).text === 'last words');
     dialled.socket.destroy();
-    await on.until('the close', () => on.end(0).has('close'));
+    await on.until('the close event', () => on.end(0).has('close'));
     assert.match(on.end(0).events.join(), /^(end|error ECONNRESET),close$/);
     assert.equal(on.end(0).text, 'last words');
   });
@@ -269,14 +272,14 @@ function closing(check: Check): void {
   check('a socket destroyed with an error emits it before close', async (on) => {
     const dialled = await on.connect(await on.listen());
     dialled.socket.destroy(Object.assign(new Error('enough'), { code: 'ENOUGH' }));
-    await on.until('the close', () => dialled.has('close'));
+    await on.until('the close event', () => dialled.has('close'));
     assert.deepEqual(dialled.events, ['connect', 'error ENOUGH', 'close']);
   });
 
   check('a socket destroyed while connecting never connects', async (on) => {
     const dialled = on.dial(await on.listen());
     dialled.socket.destroy();
-    await on.until('the close', () => dialled.has('close'));
+    await on.until('the close event', () => dialled.has('close'));
     await on.settle();
     assert.deepEqual(dialled.events, ['close']);
     for (const { events, text } of on.accepted) {
@@ -378,7 +381,7 @@ class Lan {
       isReady = true;
     });
     assert.equal(isReady, false);
-    await this.until('the port', () => isReady);
+    await this.until('the server to listen', () => isReady);
     const address = server.address();
     if (address === null || typeof address === 'string') throw new Error('there is no port');
     assert.ok(address.port > 0);
@@ -390,7 +393,7 @@ class Lan {
     this.listener.close(() => {
       isClosed = true;
     });
-    await this.until('the end of the server', () => isClosed);
+    await this.until('the server to close', () => isClosed);
   }
 
   dial(port: number): End {

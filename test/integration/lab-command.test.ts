@@ -115,10 +115,10 @@ describe('picket lab', () => {
       'steps: [wait 200ms, unplug board 2]\n' +
         'must hold: [no acknowledged write is lost, every answer is right]',
     );
-    await until('the request', MINUTE_MS, () => /Unplug board 2/.test(lab.stderr));
+    await until('the unplug prompt', MINUTE_MS, () => /Unplug board 2/.test(lab.stderr));
     const pulled = await ensemble.inject({ kind: 'power', sids: [2] });
     lab.child.stdin.write('\n');
-    await until('the next request', MINUTE_MS, () => /Plug .*board 2/.test(lab.stderr));
+    await until('the reconnect prompt', MINUTE_MS, () => /Plug .*board 2/.test(lab.stderr));
     await pulled.undo();
     lab.child.stdin.write('\n');
     const { promises, events } = await lab.record(0);
@@ -197,7 +197,9 @@ describe('picket lab', () => {
       'run mine.yaml --json',
       'boards: 1\nsteps: kill board 1 for 1ms\nmust hold: another board takes the lead',
     );
-    await until('the note', MINUTE_MS, () => /lasts .* longer \(--patience\)/.test(lab.stderr));
+    await until('the note about the extended fault', MINUTE_MS, () =>
+      /lasts .* longer \(--patience\)/.test(lab.stderr),
+    );
     lab.child.kill('SIGINT');
     await lab.record(130);
   });

@@ -186,7 +186,7 @@ describe('real boards, by hand', () => {
       if (!request.startsWith('Unplug')) return;
       plugs.push(await ensemble.inject({ kind: 'power', sids: [1] }));
       const before = answered();
-      await until('the other two to serve', WAIT_MS, () => answered() > before + 200);
+      await until('the other two boards to serve', WAIT_MS, () => answered() > before + 200);
       plugs.push(await ensemble.inject({ kind: 'power', sids: [2] }));
     };
     const text = `steps: unplug boards 1 and 2 for 100ms\nmust break: ${Guarantee.writesContinue}`;

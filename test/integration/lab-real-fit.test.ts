@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import type { BoardPlan } from '../../node/lab/boards/boards.ts';
 import { openBoards } from '../../node/lab/boards/open-boards.ts';
-import type { RunRecord } from '../../node/lab/record.ts';
+import type { RunListener, RunRecord } from '../../node/lab/record.ts';
 import { addressOf, LAB_ZNODE } from '../../node/lab/run/lab-tree.ts';
 import { incompatibilityOf } from '../../node/lab/run/real-compatibility.ts';
 import { runScenario } from '../../node/lab/run/run-scenario.ts';
@@ -18,7 +18,7 @@ const RUN = {
   seed: 1,
   command: '',
   waitTimeoutMs: WAIT_MS,
-  listener: { began() {}, asks() {}, happened() {}, ended() {} },
+  listener: { began() {}, asks() {}, happened() {}, ended() {} } satisfies RunListener,
 };
 
 type Refuses = (text: string, why: RegExp) => Promise<RunRecord>;
@@ -28,7 +28,7 @@ async function startEnsemble(t: TestContext, boards: readonly BoardPlan[]): Prom
   t.after(() => ensemble.close());
   await ensemble.start();
   for (const { sid } of ensemble.all)
-    await until('a role', WAIT_MS, async () =>
+    await until('the server to report a role', WAIT_MS, async () =>
       /^Mode: /m.test(await sendFourLetterWord(ensemble, sid)),
     );
   const from = { addresses: ensemble.all.map(addressOf).join() };

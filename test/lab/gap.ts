@@ -17,7 +17,7 @@ export async function measureGaps(run: LabRun, rounds: number): Promise<string> 
   await run.begin();
   const gapsMs: number[] = [];
   for (let round = 0; round < rounds; round += 1) {
-    const leader = await until('a leader and all peers', WAIT_MS, async () => {
+    const leader = await until('all servers to serve under one leader', WAIT_MS, async () => {
       const reports = await Promise.all(run.boards.map((board) => board.report()));
       return reports.every((report) => report !== undefined) && (await leaderOf(run.boards));
     });

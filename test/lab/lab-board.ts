@@ -56,9 +56,9 @@ export class LabBoard {
       this.met = [...this.lasting];
       return;
     }
-    const { how, isAsked } = event;
+    const { how, isRequested } = event;
     this.ends.push(how);
-    if (isAsked && REQUESTED_EXITS.includes(how)) return;
+    if (isRequested && REQUESTED_EXITS.includes(how)) return;
     if (this.met.some(({ kind }) => EXPECTED_EXITS[kind]?.includes(how))) return;
     this.problems.push(`server ${this.sid} exited with ${how}`);
   }

@@ -1,6 +1,6 @@
 /**
- * Generates the plan of one run in advance. It uses the simulator's faults that can be injected on
- * a real machine, plus full and read-only disks.
+ * Generates the fault plan of one run from a seed. It uses the simulator's faults that can be
+ * injected on a real machine (test/sim/plan.ts describes them), plus full and read-only disks.
  */
 import { Prng } from '../../node/core/prng.ts';
 import type { Fault, Target } from '../sim/plan.ts';
@@ -49,8 +49,8 @@ export const KINDS: ReadonlyArray<LabFault['kind']> = [
 ];
 
 /**
- * Short enough that the journals still contain every transaction at the end. After 16 MiB of
- * journal, a server takes its first snapshot and discards the older segments.
+ * The run is short enough that the journals still contain every transaction at the end. After 16
+ * MiB of journal, a server takes its first snapshot and discards the older segments.
  */
 const DURATION_MS = 30_000;
 const EACH_EVERY_MS = 3500;

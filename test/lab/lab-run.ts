@@ -46,7 +46,7 @@ export async function runPlan(
   } catch (cause) {
     for (const { sid } of lab.all) {
       const log = lab.log(sid, LOG_LINES);
-      events.push(`--- server ${sid}:`, ...('value' in log ? log.value : [log.whyNot]));
+      events.push(`--- server ${sid}:`, ...('value' in log ? log.value : [log.reason]));
     }
     throw new Error([...events, String(cause)].join('\n'), { cause });
   } finally {
@@ -82,7 +82,7 @@ export class LabRun implements NemesisContext {
   async execute(): Promise<string> {
     await this.begin();
     const nemesis = new LabNemesis(this);
-    await until('the faults to be over', this.plan.durationMs + START_TIMEOUT_MS, () => {
+    await until('the fault phase to finish', this.plan.durationMs + START_TIMEOUT_MS, () => {
       return this.hasPassed(this.startedMs + this.plan.durationMs);
     });
     await nemesis.end();

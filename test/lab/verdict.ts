@@ -18,7 +18,7 @@ export async function verifyRun(
 ): Promise<number> {
   const journals = new Map<number, Journal>();
   for (const [sid, journal] of await context.lab.journals()) {
-    if ('whyNot' in journal) throw new Error(journal.whyNot);
+    if ('reason' in journal) throw new Error(journal.reason);
     journals.set(sid, journal.value);
   }
   for (const problem of context.boards.flatMap((board) => board.problems)) {

@@ -25,7 +25,7 @@ test('a bug whose text is missing must be updated', () => {
 for (const bug of BUGS.filter(({ isQuick }) => isQuick === true)) {
   test(`the simulator finds ${bug.name}: ${bug.what}`, async (t) => {
     const find = await hunt(bug);
-    assert.ok(find !== null, `not in ${bug.seedsMax} seeds`);
+    assert.ok(find !== null, `the bug was not found in ${bug.seedsMax} seeds`);
     t.diagnostic(`${find.seeds} seeds: ${find.text.split('\n')[0]}`);
   });
 }

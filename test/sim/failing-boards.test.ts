@@ -202,7 +202,7 @@ describe('failing boards', () => {
     assert.deepEqual(statusIn(cluster.view(hot), hot), ['waiting', 'failed', waits]);
     hot.heat(50);
     await cluster.after(20_000);
-    assert.equal(hot.isServing, false, 'it must be healthy for a while');
+    assert.equal(hot.isServing, false, 'the board must stay healthy before it rejoins');
     await cluster.after(50_000);
     assert.equal(hot.isServing, true);
     assert.equal(hot.halts.length, 1);
@@ -235,10 +235,10 @@ describe('failing boards', () => {
     away.cutPower();
     await cluster.after(12_000);
     assert.equal(cluster.serving, 2);
-    assert.equal(hot.halts.length, 1, 'it does not halt again for a past fault');
+    assert.equal(hot.halts.length, 1, 'the board does not halt again for a past fault');
     away.start();
     await cluster.after(100_000);
-    assert.equal(cluster.serving, 3, 'it does not flap');
+    assert.equal(cluster.serving, 3, 'the board stays in the ensemble');
   });
 
   it('a board waits for a fixed time after SIGPWR, since no sensor reports recovery', async () => {

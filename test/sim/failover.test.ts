@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { failovers, type SimEnd } from './failover.ts';
 
-const ENDS: readonly SimEnd[] = ['kill', 'failStop', 'stop', 'handOver'];
+const ENDS: readonly SimEnd[] = ['kill', 'failStop', 'stop', 'transfer'];
 const SHORTEST_TIMER_MS = 100;
 /** `npm run suite -- long` uses more seeds. */
 const { PICKET_FAILOVER_SEEDS: SEEDS = 2 } = process.env;

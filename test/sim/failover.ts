@@ -10,7 +10,7 @@ import { planOf } from './plan.ts';
 import type { SimBoard } from './world/sim-board.ts';
 import { SimClient } from './world/sim-client.ts';
 
-export type SimEnd = 'kill' | 'stop' | 'handOver' | 'failStop' | 'freeze';
+export type SimEnd = 'kill' | 'stop' | 'transfer' | 'failStop' | 'freeze';
 
 export interface SimGap {
   readonly end: SimEnd;
@@ -109,7 +109,8 @@ async function failover(ensemble: SimEnsemble, end: SimEnd, round: number): Prom
   };
   await haveWritten();
   for (const writer of writers) writer.reset();
-  leader[end]();
+  if (end === 'transfer') leader.handOver();
+  else leader[end]();
   await runUntil(ensemble, () => survivors.some((board) => board.peer?.role === 'leading'));
   await haveWritten();
   const trace = [...log.lines];

@@ -63,7 +63,7 @@ describe('an SD card from another ensemble', () => {
     });
   }
 
-  it('is not blamed while only two servers are up', async () => {
+  it('is not reported as foreign while only two servers are up', async () => {
     const { boards, one, three } = await stopped();
     three.changeCard(await foreignCard(3));
     for (const board of [one, three]) board.start();

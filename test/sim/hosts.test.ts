@@ -36,7 +36,10 @@ describe('false dying gasps', () => {
   it('cause elections but no other harm', async () => {
     for (const seed of [9, 6]) {
       const { faults } = await expectClean(dyingGaspPlanOf(seed, 10_000));
-      assert.ok((faults.get('forged dying gasp') ?? 0) > 0, `seed ${seed} has none`);
+      assert.ok(
+        (faults.get('forged dying gasp') ?? 0) > 0,
+        `seed ${seed} has no forged dying gasp`,
+      );
     }
   });
 });

@@ -126,9 +126,9 @@ export class LinkFaults {
 
   private outage(silences: 'all' | 'quorum', forMs: number): void {
     const { boards, network, log } = this.ensemble;
-    const all = (what: 'cut' | 'heal'): void => {
+    const all = (action: 'cut' | 'heal'): void => {
       for (const { host } of boards) {
-        for (const other of boards) if (other.host !== host) network[what](host, other.host);
+        for (const other of boards) if (other.host !== host) network[action](host, other.host);
       }
     };
     log.note(0, `the network is down, and silences ${silences} connections`);

@@ -7,7 +7,7 @@ import { linkPlanOf } from './link-plans.ts';
 import { run } from './run.ts';
 import type { SimBoard } from './world/sim-board.ts';
 
-/** checkers/recovery.ts has the time limits. */
+/** Runs a plan with this one fault. checkers/recovery.ts enforces the time limits. */
 async function survives(fault: LinkFault, forMs: number): Promise<void> {
   const faults = [{ ...fault, atMs: 1500, forMs }];
   const shape = { participants: 3, observers: 1, clients: 1, durationMs: forMs + 5000 };

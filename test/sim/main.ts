@@ -185,7 +185,7 @@ async function soak(): Promise<void> {
 /** Shrinks a failing plan, saves it and prints the failure. */
 async function explain(plan: Plan, verdict: Verdict): Promise<void> {
   const small = await shrink(plan, verdict, {
-    judge: (candidate) => verdictOf(candidate, 0),
+    evaluate: (candidate) => verdictOf(candidate, 0),
     budgetMs: Number(values.shrink) * 1000,
     nowMs: () => performance.now(),
   });

@@ -45,7 +45,11 @@ for (const afterMs of [5000, 7500]) {
     await boards.runFor(1500);
     assert.deepEqual([viewOf(viewer).mayFail, boardIn(viewOf(viewer), gone).role], [0, 'offline']);
     const missing = viewOf(viewer).boards.map(({ sid }) => sid === gone.sid);
-    assert.deepEqual(spareIn(viewOf(viewer)), missing, 'only the missing one may be unplugged');
+    assert.deepEqual(
+      spareIn(viewOf(viewer)),
+      missing,
+      'only the missing board is safe to take down',
+    );
   });
 }
 

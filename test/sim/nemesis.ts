@@ -1,7 +1,9 @@
 /** Injects the faults of a plan, and heals each one when its time is up. */
+
 import type { Input } from '../../node/core/zab/inputs.ts';
 import type { Output } from '../../node/core/zab/outputs.ts';
 import type { SimDisk } from '../helpers/storage/sim-disk.ts';
+import type { Checker } from './checkers/checker.ts';
 import type { SimEnsemble } from './ensemble.ts';
 import { nameOf, type Plan, type Target, type TimedFault } from './plan.ts';
 import { relapse } from './relapse.ts';
@@ -12,10 +14,10 @@ import { ROOM_CELSIUS } from './world/sim-sensors.ts';
 
 const SLOW = { delayMaxMs: 300, lateOneIn: 10, lateMaxMs: 3000 };
 
-export class Nemesis {
+export class Nemesis implements Checker {
   /** Number of injected faults, by kind. */
   readonly counts = new Map<string, number>();
-  /** By sid - 1; empty unless the plan needs them. */
+  /** The foreign SD cards, indexed by sid - 1. The list is empty unless the plan needs them. */
   foreignCards: readonly SimDisk[] = [];
   private idSteps = 0;
   private readonly ensemble: SimEnsemble;
@@ -264,9 +266,9 @@ export class Nemesis {
   private storm(rounds: number, forMs: number): () => void {
     const { time, network, boards, log } = this.ensemble;
     const gapMs = forMs / rounds;
-    const all = (what: 'cut' | 'heal'): void => {
+    const all = (action: 'cut' | 'heal'): void => {
       for (const { host } of boards) {
-        for (const other of boards) if (other.host !== host) network[what](host, other.host);
+        for (const other of boards) if (other.host !== host) network[action](host, other.host);
       }
     };
     for (let round = 0; round < rounds; round += 1) {

@@ -1,6 +1,7 @@
 /**
  * A plan fixes a run in advance: the ensemble, the environment and every fault with its time. It is
  * generated from a seed, and can be shrunk. A plan and a commit are enough to reproduce a run.
+ * Field names and fault kinds are part of the plan file format, so they must not change.
  */
 import { Prng } from '../../node/core/prng.ts';
 import type { LinkFault } from './link-faults.ts';
@@ -14,34 +15,36 @@ export type Target = number | 'leader';
 
 export type Fault =
   | LinkFault
-  /** SIGKILL, and a new process after `forMs`. */
+  /** Kills the server with SIGKILL, and restarts it after `forMs`. */
   | { readonly kind: 'kill'; readonly target: Target }
-  /** The leader is killed, loses power or is stopped, while all other boards are serving. */
+  /** Leader failure: it is killed, loses power or is stopped while all other boards are serving. */
   | { readonly kind: 'fell'; readonly how: 'kill' | 'powerCut' | 'stop' }
-  /** No power for `forMs`. */
+  /** Cuts the power of one board for `forMs`. */
   | { readonly kind: 'powerCut'; readonly target: Target }
+  /** Cuts the power of all boards for `forMs`. */
   | { readonly kind: 'powerCutAll' }
-  /** SIGSTOP for `forMs`. */
+  /** Suspends the server with SIGSTOP for `forMs`. */
   | { readonly kind: 'hang'; readonly target: Target }
-  /** SIGTERM, and a new process after `forMs`. */
+  /** Stops the server with SIGTERM, and restarts it after `forMs`. */
   | { readonly kind: 'stop'; readonly target: Target }
-  /** Announced with a dying gasp; a new process after `forMs`. */
+  /** The server sends a dying gasp and halts. It is restarted after `forMs`. */
   | { readonly kind: 'failStop'; readonly target: Target }
+  /** Requests a leadership transfer. */
   | { readonly kind: 'handOver'; readonly target: Target }
-  /** The link between two boards, both ways. */
+  /** Cuts the link between two boards in both directions. */
   | { readonly kind: 'cut'; readonly target: Target; readonly other: number }
   /** Packets from `target` do not reach `other`. */
   | { readonly kind: 'cutOneWay'; readonly target: Target; readonly other: number }
   /** Cuts all links of a board, including those to clients. */
   | { readonly kind: 'isolate'; readonly target: Target }
   /**
-   * Cuts a board off from the other boards but not from its clients, so that a leader keeps
+   * Partitions a board from the other boards but not from its clients, so that a leader keeps
    * proposing transactions that no other server receives.
    */
   | { readonly kind: 'secede'; readonly target: Target }
   /** The disk does not respond for `forMs`. */
   | { readonly kind: 'stall'; readonly target: Target }
-  /** A disk operation fails after `after` successful ones; a new process after `forMs`. */
+  /** A disk operation fails after `after` successful ones. The server restarts after `forMs`. */
   | {
       readonly kind: 'diskError';
       readonly target: Target;
@@ -73,6 +76,7 @@ export type Fault =
       readonly place: number;
       readonly cutsPower: boolean;
     }
+  /** Steps the wall clock by `byMs`. */
   | { readonly kind: 'clockJump'; readonly target: Target; readonly byMs: number }
   /** The clock runs `factor` times as fast as it should for `forMs`. */
   | { readonly kind: 'clockDrift'; readonly target: Target; readonly factor: number }
@@ -80,11 +84,11 @@ export type Fault =
   | { readonly kind: 'reconnectStorm'; readonly rounds: number }
   /** Observer `index` (modulo their number) is offline, and may return with an empty disk. */
   | { readonly kind: 'observerAway'; readonly index: number; readonly returnsEmpty: boolean }
-  /** A voter is without power for `forMs`, and restarts with an empty SD card. */
+  /** SD card replacement: a voter is off for `forMs`, and restarts with an empty card. */
   | { readonly kind: 'newCard'; readonly target: Target }
   /** For `forMs` the board runs with another ensemble's SD card: see foreign-data.ts. */
   | { readonly kind: 'foreignCard'; readonly target: Target }
-  /** A voter loses acknowledged writes, and then its leader fails: see relapse.ts. */
+  /** Worst-case data loss: a voter loses writes, then its leader fails (see relapse.ts). */
   | { readonly kind: 'relapse'; readonly how: 'empty card' | 'earlier card' }
   /** The CPU has this temperature for `forMs`. */
   | { readonly kind: 'heat'; readonly target: Target; readonly celsius: number }
@@ -92,9 +96,9 @@ export type Fault =
   | { readonly kind: 'heatAll'; readonly celsius: number }
   /** A UPS shared by all boards reports this for `forMs`. */
   | { readonly kind: 'upsAll'; readonly status: string; readonly percent: number }
-  /** Low voltage for `forMs`. */
+  /** Voltage sag: the board's supply voltage is low for `forMs`. */
   | { readonly kind: 'sag'; readonly target: Target }
-  /** False dying gasps for `forMs`, some about `target`: see world/false-gasps.ts. */
+  /** Injects false dying gasps for `forMs`, some about `target`: see world/false-gasps.ts. */
   | { readonly kind: 'lastWords'; readonly target: Target; readonly how: GaspFault }
   /** The server is running but unresponsive for `forMs`. */
   | { readonly kind: 'busy'; readonly target: Target }
@@ -102,10 +106,11 @@ export type Fault =
   | { readonly kind: 'host'; readonly target: Target; readonly how: HostAgentFault }
   /** A fault of one of the two cables between the supervisor and the host agents. */
   | { readonly kind: 'cable'; readonly index: number; readonly how: CableFault }
+  /** A fault of the supervisor: see world/sim-supervisor.ts. */
   | { readonly kind: 'supervisor'; readonly how: SupervisorFault }
-  /** A board becomes a voter or an observer, and all get a new zoo.cfg: see operator.ts. */
+  /** Membership change: a board becomes a voter or an observer (see operator.ts). */
   | { readonly kind: 'relist'; readonly sid: number }
-  /** For `forMs` a board has the zoo.cfg from `back` changes ago. */
+  /** Stale configuration: for `forMs` a board has the zoo.cfg from `back` changes ago. */
   | { readonly kind: 'oldFile'; readonly target: Target; readonly back: number }
   /** The network is slow for `forMs`. */
   | { readonly kind: 'slow' }

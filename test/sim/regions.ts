@@ -12,7 +12,7 @@ const TRANSIENTS = ['/k0', '/k1', '/t0', '/t1'];
 const GUARDED = ['/g0', '/g1'];
 const LIMITED = '/u';
 const QUOTA = `/zookeeper/quota${LIMITED}`;
-/** The znode itself and two below it. */
+/** The quota allows three znodes: the parent and two children. */
 const LIMITS = Buffer.from('count=-1,bytes=-1=;byteHardLimit=-1;countHardLimit=3');
 /** The top-level paths, for the final reads. */
 export const REGION_PATHS = [...TRANSIENTS, ...GUARDED, LIMITED];

@@ -7,7 +7,7 @@
 import type { SimEnsemble } from './ensemble.ts';
 import type { SimBoard } from './world/sim-board.ts';
 
-/** Long enough for some writes. */
+/** The isolation lasts long enough for some writes to commit. */
 const WRITES_MS = 400;
 /** Heal late, so that the leader's in-flight messages do not arrive after it is killed. */
 const HEAL_AFTER_MS = 50;

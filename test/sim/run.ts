@@ -6,7 +6,7 @@ import { InvariantError } from '../../node/core/invariant.ts';
 import { formatZxid } from '../../node/core/zxid.ts';
 import { checkAppliedOnce, checkNothingLost } from '../../node/lab/checkers/durability.ts';
 import { Violation } from '../../node/lab/checkers/violation.ts';
-import { Watches } from '../../node/lab/checkers/watches.ts';
+import { checkWatches } from '../../node/lab/checkers/watches.ts';
 import { ClientHistory } from '../../node/lab/clients/history.ts';
 import { AckedDurable } from './checkers/acked-durable.ts';
 import { Agreement } from './checkers/agreement.ts';
@@ -120,7 +120,7 @@ class Run {
       this.identity,
       new Sessions(scene),
       results,
-      new Watches(scene, results),
+      { finished: () => checkWatches(history, results) },
       published,
       new QuotaCounts(scene),
       new Transients(scene),

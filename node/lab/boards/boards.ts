@@ -24,7 +24,9 @@ export interface Boards {
   dataDir(sid: number): ValueOrReason<string>;
   /** Kills all servers that the lab started, simultaneously, and reads their journals. */
   journals(): Promise<ReadonlyMap<number, ValueOrReason<Journal>>>;
-  /** Restores power to all boards and removes the run's resources. Safe to call at any time. */
+  /**
+   * Restores power to all boards and removes the run's resources. It is safe to call at any time.
+   */
   close(): Promise<void>;
 }
 
@@ -76,9 +78,9 @@ export interface Injected extends Effect {
   undo(): Promise<Effect>;
 }
 
-/** `atMs - askedMs` is the delay of the relay or the operator. */
+/** `atMs - requestedMs` is the delay of the relay or the operator. */
 export interface Effect {
-  readonly askedMs: number;
+  readonly requestedMs: number;
   /** When the fault took effect on the first board, or the repair on the last board. */
   readonly atMs: number;
   /** The time per sid, if boards are switched one at a time. */
@@ -87,7 +89,7 @@ export interface Effect {
 
 export type SwitchTimes = ReadonlyMap<number, number>;
 
-export type ValueOrReason<T> = { readonly value: T } | { readonly whyNot: string };
+export type ValueOrReason<T> = { readonly value: T } | { readonly reason: string };
 
 export interface Journal {
   /** Transactions up to this zxid are only in a snapshot; 0 if the journal is complete. */
@@ -99,8 +101,10 @@ export interface Journal {
 /** Emitted only for boards that the lab started. */
 export type BoardEvent = { readonly atMs: number; readonly sid: number } & (
   | { readonly type: 'started'; readonly program: Program }
-  /** `how` is an exit code or a signal. `isAsked` is true if the lab stopped the server. */
-  | { readonly type: 'ended'; readonly how: number | string; readonly isAsked: boolean }
+  /**
+   * `how` is an exit code or a signal name. `isRequested` is true if the lab stopped the server.
+   */
+  | { readonly type: 'ended'; readonly how: number | string; readonly isRequested: boolean }
 );
 
 /** An election message as received by `to`. `atMs` orders messages across receivers. */

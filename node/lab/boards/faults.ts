@@ -42,7 +42,6 @@ export interface Change {
   readonly servers?: readonly number[];
 }
 
-/** The boards that a fault involves. */
 export function sidsOf(fault: Fault): readonly number[] {
   if (fault.kind === 'oneWay') return [...fault.from, ...fault.to];
   return fault.kind === 'partition' ? fault.groups.flat() : fault.sids;

@@ -1,7 +1,7 @@
 /** Waits for a child process to exit and collects its output. */
 import type { ChildProcess } from 'node:child_process';
 
-/** Must exceed a board's boot time, because `picket power on` waits for the boot. */
+/** The limit must exceed a board's boot time, because `picket power on` waits for the boot. */
 const RUN_MS_MAX = 300_000;
 const OUTPUT_CHARS_MAX = 65_536;
 

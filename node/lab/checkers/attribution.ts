@@ -9,10 +9,10 @@ import type { SessionId } from '../../core/session-id.ts';
 import type { Data, Txn } from '../../core/tree/txn.ts';
 import type { HistoryEntry } from '../../core/zab/history.ts';
 import type { Zxid } from '../../core/zxid.ts';
+import { type DecodedTxn, decodeTxn } from '../../jute/txns.ts';
 import type { Operation } from '../clients/history.ts';
 import { ANONYMOUS } from '../clients/identity.ts';
 import { storedAclFor, textOfAcl } from './access-model.ts';
-import { decodedOf } from './decoded.ts';
 
 interface Uses {
   readonly writes: Operation[];
@@ -93,21 +93,21 @@ export function attributionOf(
   return attribution;
 }
 
+const decodedTxns = new WeakMap<HistoryEntry, DecodedTxn>();
+
+/** Caches the result, because several checkers read each transaction at the end of a run. */
+export function decodedOf(entry: HistoryEntry): DecodedTxn {
+  const decoded = decodedTxns.get(entry) ?? decodeTxn(entry.txn);
+  decodedTxns.set(entry, decoded);
+  return decoded;
+}
+
+const CREATES = [OpCode.create, OpCode.create2, OpCode.createContainer, OpCode.createTtl];
+const UPDATES = [OpCode.delete, OpCode.setData, OpCode.setAcl, OpCode.multi, OpCode.closeSession];
+const WRITES: ReadonlySet<number> = new Set([...CREATES, ...UPDATES]);
+
 export function isWrite({ request }: Pick<Operation, 'request'>): boolean {
-  switch (request.type) {
-    case OpCode.create:
-    case OpCode.create2:
-    case OpCode.createContainer:
-    case OpCode.createTtl:
-    case OpCode.delete:
-    case OpCode.setData:
-    case OpCode.setAcl:
-    case OpCode.multi:
-    case OpCode.closeSession:
-      return true;
-    default:
-      return false;
-  }
+  return WRITES.has(request.type);
 }
 
 function keyOf({ hi, lo }: SessionId, cxid: number): string {
@@ -141,9 +141,9 @@ function fits({ request, session }: Operation, txn: Txn): boolean {
 function isOf(request: Request | MultiOp, txn: Txn | undefined): boolean {
   if (txn === undefined) return false;
   if ('path' in txn && 'path' in request && !txn.path.startsWith(request.path)) return false;
-  return !('data' in txn && 'data' in request) || isSame(txn.data, request.data);
+  return !('data' in txn && 'data' in request) || isSameData(txn.data, request.data);
 }
 
-function isSame(a: Data, b: Data): boolean {
+export function isSameData(a: Data, b: Data): boolean {
   return a === null || b === null ? a === b : Buffer.compare(a, b) === 0;
 }

@@ -2,8 +2,7 @@
 import type { HistoryEntry } from '../../core/zab/history.ts';
 import { formatZxid, type Zxid } from '../../core/zxid.ts';
 import type { Journal } from '../boards/boards.ts';
-import { hasFailed } from './attribution.ts';
-import { decodedOf } from './decoded.ts';
+import { decodedOf, hasFailed } from './attribution.ts';
 import { Violation } from './violation.ts';
 
 /**

@@ -15,8 +15,7 @@ import type { ReplyBody } from '../clients/decode-reply.ts';
 import type { ClientHistory, Operation } from '../clients/history.ts';
 import { ANONYMOUS } from '../clients/identity.ts';
 import { AclBit, isAllowed, textOfAcl, visibleAclFor } from './access-model.ts';
-import { attributionOf, isWrite } from './attribution.ts';
-import { decodedOf } from './decoded.ts';
+import { attributionOf, decodedOf, isSameData, isWrite } from './attribution.ts';
 import { nameOf } from './operation-text.ts';
 import { type Restored, restoredBy } from './restored.ts';
 import { Violation } from './violation.ts';
@@ -172,7 +171,7 @@ export class ResponseChecker {
     const { stat, data = null, children = [], acl = [] } = outcome.result;
     const difference = stat && differenceOf(stat, this.model.statOf(request.path));
     if (difference) this.fail(read, difference);
-    if (request.type === OpCode.getData && !isSame(data, node.data)) {
+    if (request.type === OpCode.getData && !isSameData(data, node.data)) {
       this.fail(read, `has data ${textOf(data)}, not ${textOf(node.data)}`);
     }
     if (
@@ -244,10 +243,6 @@ export function differenceOf(stat: Stat, expected: Stat | undefined): string | n
   }
   if (stat.ephemeralOwner.equals(expected.ephemeralOwner)) return null;
   return `belongs to ${stat.ephemeralOwner}, not ${expected.ephemeralOwner}`;
-}
-
-export function isSame(a: Data, b: Data): boolean {
-  return a === null || b === null ? a === b : Buffer.compare(a, b) === 0;
 }
 
 function textOf(data: Data): string {

@@ -1,9 +1,7 @@
 /** Thrown by a checker when a run violates its rule. */
 
 export class Violation extends Error {
-  /** The checker's name. */
   readonly rule: string;
-  /** A description of the violation. */
   readonly text: string;
   /** When a client observed the violation, if one did. */
   readonly atMs: number | undefined;

@@ -1,10 +1,8 @@
 /**
  * Checks watch delivery. A read registers a one-shot watch on its connection at the zxid of its
- * response. The committed changes (`ResponseChecker`) determine which events are due. The client
- * must receive exactly those events, in zxid order, each before any response that reflects the
- * change. Events may be lost only when the connection closes; the client may then restore its
- * watches on the next connection (`restored.ts`). A client without read permission receives no
- * event.
+ * response. The committed changes determine the expected events. The client must receive exactly
+ * those, in zxid order, each before any response that reflects the change, unless it lacks read
+ * permission. Events may be lost only when the connection closes (see `restored.ts`).
  */
 import { OpCode } from '../../core/request/op-code.ts';
 import type { AclList } from '../../core/tree/acl/acl.ts';
@@ -21,40 +19,28 @@ const RULE = 'watches';
 
 type Outcomes = Pick<ResponseChecker, 'changes' | 'restored'>;
 
-/** The responses and events on one connection. */
 interface ConnectionLog {
   readonly client: string;
   readonly replies: Operation[];
   readonly events: SeenEvent[];
 }
 
-export class Watches {
-  private readonly source: { readonly history: ClientHistory };
-  private readonly results: Outcomes;
-
-  constructor(source: { readonly history: ClientHistory }, results: Outcomes) {
-    this.source = source;
-    this.results = results;
+export function checkWatches(history: ClientHistory, results: Outcomes): void {
+  const logs = new Map<string, ConnectionLog>();
+  const logOf = (client: string, connection: number): ConnectionLog => {
+    const key = `${client} ${connection}`;
+    const log = logs.get(key) ?? { client, replies: [], events: [] };
+    logs.set(key, log);
+    return log;
+  };
+  for (const operation of history.operations) {
+    if (operation.order === undefined) continue;
+    logOf(operation.client, operation.connection).replies.push(operation);
   }
-
-  finished(): void {
-    const { history } = this.source;
-    const logs = new Map<string, ConnectionLog>();
-    const logOf = (client: string, connection: number): ConnectionLog => {
-      const key = `${client} ${connection}`;
-      const log = logs.get(key) ?? { client, replies: [], events: [] };
-      logs.set(key, log);
-      return log;
-    };
-    for (const operation of history.operations) {
-      if (operation.order === undefined) continue;
-      logOf(operation.client, operation.connection).replies.push(operation);
-    }
-    for (const event of history.events) {
-      logOf(event.session.client, event.connection).events.push(event);
-    }
-    for (const log of logs.values()) checkConnection(log, this.results);
+  for (const event of history.events) {
+    logOf(event.session.client, event.connection).events.push(event);
   }
+  for (const log of logs.values()) checkConnection(log, results);
 }
 
 function checkConnection({ client, replies, events: all }: ConnectionLog, results: Outcomes): void {
@@ -120,7 +106,6 @@ function dueOf(replies: readonly Operation[], { changes, restored }: Outcomes): 
   return due;
 }
 
-/** The index of the first change after `zxid`. */
 function firstAfter(changes: readonly Change[], zxid: Zxid): number {
   let low = 0;
   let high = changes.length;
@@ -145,7 +130,7 @@ function fire(
   identity: ClientIdentity,
   due: Due[],
 ): void {
-  const { type, path, zxid, acl, aclAbove } = change;
+  const { type, path, zxid, acl, parentAcl } = change;
   const expectEvent = (event: number, about: string, guard: AclList | undefined): void => {
     if (guard === undefined || isAllowed(guard, AclBit.read, identity)) {
       due.push({ type: event, path: about, zxid });
@@ -163,7 +148,7 @@ function fire(
     if (child.delete(path) || hadData) expectEvent(EventType.deleted, path, acl);
   }
   const above = parentOf(path);
-  if (child.delete(above)) expectEvent(EventType.children, above, aclAbove);
+  if (child.delete(above)) expectEvent(EventType.children, above, parentAcl);
 }
 
 /** The set in which this read registered a watch; null if it registered none. */

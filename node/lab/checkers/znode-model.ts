@@ -36,7 +36,7 @@ export interface Change {
   readonly zxid: Zxid;
   /** The ACLs of the znode and of its parent, which determine who receives the event. */
   readonly acl?: AclList;
-  readonly aclAbove?: AclList;
+  readonly parentAcl?: AclList;
 }
 
 /** The session, zxid and time with which a request executes. */
@@ -56,7 +56,6 @@ const OPEN: AclList = [{ perms: 31, id: { scheme: 'world', id: 'anyone' } }];
 export class ZnodeModel {
   readonly nodes = new Map<string, ModelZnode>();
   readonly children = new Map<string, Set<string>>();
-  /** Open sessions. */
   readonly sessions = new Set<string>();
   changes: Change[] = [];
   private undo: (() => void)[] = [];
@@ -207,7 +206,7 @@ export class ZnodeModel {
     const siblings = this.childrenOf(above);
     siblings.add(nameOf(path));
     this.undo.push(() => siblings.delete(nameOf(path)));
-    this.changes.push({ type: 'created', path, zxid, acl, aclAbove: parent.acl });
+    this.changes.push({ type: 'created', path, zxid, acl, parentAcl: parent.acl });
     return { ...this.done(path), path };
   }
 
@@ -227,7 +226,7 @@ export class ZnodeModel {
     siblings.delete(nameOf(path));
     this.undo.push(() => siblings.add(nameOf(path)));
     this.put(path, undefined);
-    this.changes.push({ type: 'deleted', path, zxid, acl, aclAbove: parent.acl });
+    this.changes.push({ type: 'deleted', path, zxid, acl, parentAcl: parent.acl });
   }
 
   private done(path: string): ModelResult {

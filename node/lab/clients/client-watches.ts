@@ -36,7 +36,7 @@ export class ClientWatches {
     for (const paths of [this.data, this.exist, this.child]) paths.clear();
   }
 
-  /** Null when there are none. */
+  /** Builds the setWatches request, or returns null if the client has no watches. */
   request(relativeZxid: Zxid): SetWatchesRequest | null {
     if (this.data.size + this.exist.size + this.child.size === 0) return null;
     return {

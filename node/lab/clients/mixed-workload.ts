@@ -83,10 +83,7 @@ class MixedClients implements RunningWorkload {
         clients.every(({ pending }) => pending === 0),
       );
     this.stop();
-    return {
-      findings: {},
-      checkFinalState: (finalState) => checkClientGuarantees(history, finalState),
-    };
+    return { findings: {}, checkFinalState: (state) => checkClientGuarantees(history, state) };
   }
 
   private stop(): void {

@@ -29,43 +29,30 @@ function unconditional(request: Request): Request {
 }
 
 export class RandomRequests {
-  private readonly thinkMaxMs: number;
-  private readonly window: number;
-  private readonly dataBytesMax: number;
+  private readonly options: RandomRequestsOptions;
   private readonly root: string;
   private readonly keys: readonly string[];
   private readonly queue: string;
-  private readonly keepsSessions: boolean;
   private isOver = false;
   private serial = 0;
   private sequential = 0;
 
-  constructor({
-    thinkMaxMs,
-    window,
-    dataBytesMax,
-    root = '',
-    keepsSessions = false,
-  }: RandomRequestsOptions) {
-    this.dataBytesMax = dataBytesMax;
-    this.thinkMaxMs = thinkMaxMs;
-    this.window = window;
-    this.keepsSessions = keepsSessions;
+  constructor(options: RandomRequestsOptions) {
+    const { root = '' } = options;
+    this.options = options;
     this.root = root || '/';
     this.keys = KEYS.map((key) => root + key);
     this.queue = root + SEQUENCE_PARENT;
   }
 
-  /** Stops generating requests. */
   end(): void {
     this.isOver = true;
   }
 
   begin(client: RecordingClient): void {
-    client.environment.later(client.prng.below(this.thinkMaxMs), () => this.act(client));
+    client.environment.later(client.prng.below(this.options.thinkMaxMs), () => this.act(client));
   }
 
-  /** Reads the final state of every znode. */
   readFinalState(client: RecordingClient): void {
     for (const path of this.paths()) {
       client.request({ type: OpCode.exists, path, watch: false });
@@ -82,14 +69,14 @@ export class RandomRequests {
     if (this.isOver) return;
     const { prng } = client;
     if (client.isConnected) {
-      const burst = 1 + prng.below(this.window);
-      for (let i = 0; i < burst && client.pending < this.window; i += 1) {
+      const burst = 1 + prng.below(this.options.window);
+      for (let i = 0; i < burst && client.pending < this.options.window; i += 1) {
         for (const request of this.requests(prng)) {
           client.request(client.restartsXids ? unconditional(request) : request);
         }
       }
     }
-    client.environment.later(1 + prng.below(this.thinkMaxMs), () => this.act(client));
+    client.environment.later(1 + prng.below(this.options.thinkMaxMs), () => this.act(client));
   }
 
   /** The returned requests are sent together, even if that exceeds the window. */
@@ -131,7 +118,7 @@ export class RandomRequests {
       case 14:
         return { type: OpCode.getChildren2, path: prng.oneIn(2) ? this.root : this.queue, watch };
       default:
-        if (!this.keepsSessions && prng.oneIn(20)) return { type: OpCode.closeSession };
+        if (!this.options.keepsSessions && prng.oneIn(20)) return { type: OpCode.closeSession };
         return { type: OpCode.sync, path };
     }
   }
@@ -163,7 +150,7 @@ export class RandomRequests {
     this.serial += 1;
     const text = `${this.serial} `;
     // Vary the size without consuming a random number.
-    const length = (this.serial * 7919) % this.dataBytesMax;
+    const length = (this.serial * 7919) % this.options.dataBytesMax;
     return Buffer.alloc(Math.max(text.length, length), text);
   }
 }

@@ -35,12 +35,14 @@ export interface ClientEnvironment {
   connect(server: string): Socket;
 }
 
+type OnOutcome = (outcome: Outcome) => void;
+
 export interface RecordingClientOptions {
   readonly name: string;
   readonly address: string;
   readonly environment: ClientEnvironment;
   readonly prng: Prng;
-  /** Addresses in the format of `Surroundings.connect`. */
+  /** Addresses in the format that `ClientEnvironment.connect` accepts. */
   readonly servers: readonly string[];
   readonly timeoutMs: number;
   readonly history: ClientHistory;
@@ -54,7 +56,7 @@ export interface RecordingClientOptions {
   readonly onIdle?: () => void;
   readonly onConnection?: (state: 'connected' | 'disconnected' | 'expired', server: string) => void;
   /** Called when a request is sent. The returned callback receives the outcome. */
-  readonly onRequest?: (operation: Operation) => (outcome: Outcome) => void;
+  readonly onRequest?: (operation: Operation) => OnOutcome;
   /** Try servers round-robin from this index. Default: random order. */
   readonly firstServer?: number;
   /** Covers both the connection and the handshake. */
@@ -80,10 +82,7 @@ export class RecordingClient {
   private nextXid = 1;
   private connection = 0;
   private server = '';
-  private readonly inFlight: {
-    operation: Operation;
-    onEnd: ((outcome: Outcome) => void) | undefined;
-  }[] = [];
+  private readonly inFlight: { operation: Operation; onEnd: OnOutcome | undefined }[] = [];
   private lastReceivedMs = 0;
   private establishedMs = 0;
   private isStopped = false;
@@ -109,7 +108,6 @@ export class RecordingClient {
     return this.environment.nowMs() - this.lastReceivedMs > (this.session.timeoutMs * 2) / 3;
   }
 
-  /** True after `stop`. */
   get hasLeft(): boolean {
     return this.isStopped;
   }
@@ -141,14 +139,10 @@ export class RecordingClient {
     this.disconnect();
   }
 
-  /** Disconnects and reconnects to another server. */
   move(): void {
-    if (this.socket === null) return;
-    this.disconnect();
-    this.reconnectSoon();
+    if (this.socket !== null) this.lost();
   }
 
-  /** Sends a request. Its outcome is recorded in the history. */
   request(request: Request): Operation | null {
     if (!this.isEstablished || this.socket === null || this.session === null) return null;
     if (this.isClosing) return null;

@@ -49,10 +49,8 @@ export class CourseClient {
   }
 
   async create(path: string, data = ''): Promise<void> {
-    await unless(
-      ErrorCode.nodeExists,
-      this.retry('write', (zk) => zk.create(path, data)),
-    );
+    const creation = this.retry('write', (zk) => zk.create(path, data));
+    await unless(ErrorCode.nodeExists, creation);
   }
 
   /** Reads the znode after a sync. Undefined if it does not exist. */

@@ -35,14 +35,14 @@ export const DIGESTS: Workload = {
     await client.close();
     const before = await valuesOf(context);
     const corrupted: number[] = [];
-    let whyNot = 'No board was given a wrong value: stop a board before that step.';
+    let reason = 'No board was given a wrong value: stop a board before that step.';
     return {
       async step(sentence) {
         if (sentence === AWAIT_VERDICT) return await awaitComparison(context, corrupted);
         for (const board of context.boardIds) {
           const dataDir = context.dataDir(board);
-          if ('whyNot' in dataDir) whyNot = dataDir.whyNot;
-          if ('whyNot' in dataDir || stateOf(context, board) !== 'stopped') continue;
+          if ('reason' in dataDir) reason = dataDir.reason;
+          if ('reason' in dataDir || stateOf(context, board) !== 'stopped') continue;
           await corruptSnapshot(dataDir.value, board, ZNODE, WRONG);
           corrupted.push(board);
           context.note(`On board ${board}, ${ZNODE} is changed from ${RIGHT} to ${WRONG}`);
@@ -50,7 +50,7 @@ export const DIGESTS: Workload = {
       },
       async finish() {
         if (corrupted.length === 0) {
-          return { findings: { [IS_CAUGHT]: notTried(whyNot), [NONE_LOST]: notTried(whyNot) } };
+          return { findings: { [IS_CAUGHT]: notTried(reason), [NONE_LOST]: notTried(reason) } };
         }
         await awaitComparison(context, corrupted);
         const after = await valuesOf(context);

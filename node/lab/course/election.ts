@@ -58,10 +58,8 @@ export const ELECTION: Workload = {
 /** The counter may be ahead, because the unacknowledged last write may have been committed. */
 export function checkCounter(acknowledged: number, found: number): Finding {
   const fact = `${ZNODE} was acknowledged up to ${acknowledged}, and its final value is ${found}.`;
-  return {
-    ...findingOf(acknowledged, found >= acknowledged ? [] : [fact], fact),
-    isAboutLoss: true,
-  };
+  const violations = found >= acknowledged ? [] : [fact];
+  return { ...findingOf(acknowledged, violations, fact), isAboutLoss: true };
 }
 
 class Script {
@@ -119,7 +117,7 @@ class Script {
     await heal();
     const leader = await this.settledLeader();
     const received = context.votes.filter(({ atMs }) => atMs >= beganMs);
-    return { boards, leader, heard: received.sort((a, b) => a.atMs - b.atMs) };
+    return { boards, leader, received: received.sort((a, b) => a.atMs - b.atMs) };
   }
 
   /** Writes the next number, and resolves to the zxid of that write. */

@@ -51,10 +51,8 @@ export async function append(client: CourseClient, event: ClockEvent): Promise<b
 export async function readOn(client: CourseClient, known: ClockEvent[]): Promise<boolean> {
   for (;;) {
     const path = `${EVENTS}/event-${String(known.length).padStart(10, '0')}`;
-    const answer = await unless(
-      ErrorCode.noNode,
-      client.attempt('read', (zk) => zk.getData(path)),
-    );
+    const read = client.attempt('read', (zk) => zk.getData(path));
+    const answer = await unless(ErrorCode.noNode, read);
     if (!answer) return answer === undefined;
     const [clock, tick, input = ''] = String(answer.data).split(' ');
     known.push({ clock: Number(clock), tick: Number(tick), input });

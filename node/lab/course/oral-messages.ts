@@ -27,7 +27,7 @@ export interface Battle extends Army {
   readonly messages: readonly OralMessage[];
   /** The decision of each loyal lieutenant. */
   readonly decisions: ReadonlyMap<number, Order>;
-  /** All loyal lieutenants decided alike, and followed the commander's order if he is loyal. */
+  /** True if all loyal lieutenants decided alike, and obeyed the commander if he is loyal. */
   readonly isAgreed: boolean;
 }
 

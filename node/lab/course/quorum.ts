@@ -115,7 +115,7 @@ async function meet(context: WorkloadContext): Promise<void> {
 
 function setAside(context: WorkloadContext, sid: number): void {
   const dataDir = context.dataDir(sid);
-  if ('whyNot' in dataDir) throw new BoardsError(dataDir.whyNot);
+  if ('reason' in dataDir) throw new BoardsError(dataDir.reason);
   const target = fs.mkdtempSync(path.join(dataDir.value, 'set-aside.'));
   for (const name of ['journal', 'snapshots', ENSEMBLE_NAME, VOTERS_NAME]) {
     const source = path.join(dataDir.value, name);

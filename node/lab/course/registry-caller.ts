@@ -9,7 +9,6 @@ const CES = `${SYSTEM}/CesVector`;
 const SERVICE = `${CES}/SerVector`;
 const TIMEOUT_MS = 1500;
 
-/** The response fields that the workload reads. */
 interface RegistryResponse {
   readonly ttl?: number;
   readonly instances?: readonly { readonly id: string }[];

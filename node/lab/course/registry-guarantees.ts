@@ -6,15 +6,14 @@ import { counted, formatElapsed, formatRunTime } from '../report/format.ts';
 
 export interface Service {
   readonly name: string;
-  /** The granted TTL. */
   ttlMs: number;
   /** When its last renewal completed; Infinity while it is still renewing. */
-  silentMs: number;
+  lastRenewalMs: number;
 }
 
 export interface Lookup {
   readonly board: number;
-  readonly askedMs: number;
+  readonly requestedMs: number;
   readonly answeredMs: number;
   readonly names: readonly string[];
 }
@@ -26,7 +25,7 @@ export function checkLiveServices(
 ): Finding {
   const violations = lookups.flatMap(({ board, answeredMs, names }) =>
     services
-      .filter(({ name, silentMs }) => answeredMs < silentMs && !names.includes(name))
+      .filter(({ name, lastRenewalMs }) => answeredMs < lastRenewalMs && !names.includes(name))
       .map(({ name }) => `At ${formatRunTime(answeredMs)}, board ${board} did not list ${name}.`),
   );
   const proof = `All ${counted(lookups.length, 'successful lookup')} listed every live service.`;
@@ -35,20 +34,20 @@ export function checkLiveServices(
 
 /** `electionsMs` holds the start time of each leader. A new leader restarts the TTL. */
 export function checkExpiry(
-  { name, ttlMs, silentMs }: Service,
+  { name, ttlMs, lastRenewalMs }: Service,
   lookups: readonly Lookup[],
   tickMs: number | null,
   electionsMs: readonly number[],
 ): Finding {
   if (tickMs === null)
     return notTried('The boards do not report their tickTime: add conf to 4lw.commands.whitelist.');
-  const later = lookups.filter(({ askedMs }) => askedMs > silentMs);
+  const later = lookups.filter(({ requestedMs }) => requestedMs > lastRenewalMs);
   const allowedMs = ttlMs + 2 * tickMs;
-  const violations = later.flatMap(({ board, askedMs, names }) => {
-    const sinceMs = Math.max(silentMs, ...electionsMs.filter((atMs) => atMs <= askedMs));
-    if (!names.includes(name) || askedMs <= sinceMs + allowedMs) return [];
+  const violations = later.flatMap(({ board, requestedMs, names }) => {
+    const sinceMs = Math.max(lastRenewalMs, ...electionsMs.filter((atMs) => atMs <= requestedMs));
+    if (!names.includes(name) || requestedMs <= sinceMs + allowedMs) return [];
     return (
-      `Board ${board} still listed ${name} ${formatElapsed(askedMs - silentMs)} after ` +
+      `Board ${board} still listed ${name} ${formatElapsed(requestedMs - lastRenewalMs)} after ` +
       'it stopped.'
     );
   });
@@ -57,7 +56,7 @@ export function checkExpiry(
     return notTried('No service stopped renewing for long enough.');
   }
   const proof =
-    `The entry of ${name} was removed ${formatElapsed((gone?.askedMs ?? 0) - silentMs)} ` +
+    `The entry of ${name} was removed ${formatElapsed((gone?.requestedMs ?? 0) - lastRenewalMs)} ` +
     `after its last renewal; the limit (TTL plus two ticks) is ${formatElapsed(allowedMs)}.`;
   return findingOf(later.length, violations, proof);
 }

@@ -73,10 +73,10 @@ class RegistryRun implements RunningWorkload {
     for (const board of context.boards) {
       const caller = new RegistryCaller(context, `lookup ${board.sid}`, [board]);
       this.lookupLoops.repeat(POLL_MS, async () => {
-        const askedMs = context.nowMs();
+        const requestedMs = context.nowMs();
         const names = await caller.lookUp();
         if (names === null) return;
-        this.lookups.push({ board: board.sid, askedMs, answeredMs: context.nowMs(), names });
+        this.lookups.push({ board: board.sid, requestedMs, answeredMs: context.nowMs(), names });
       });
     }
     return this;
@@ -89,7 +89,7 @@ class RegistryRun implements RunningWorkload {
     if (sentence === COUNT) return await this.countWrites();
     if (sentence === SILENCE) {
       await last.loops.stop();
-      last.silentMs = Math.min(last.silentMs, context.nowMs());
+      last.lastRenewalMs = Math.min(last.lastRenewalMs, context.nowMs());
       context.recorder.connection(last.name, 'closed');
       return context.note(`The service ${last.name} stops renewing its entry`);
     }
@@ -122,11 +122,11 @@ class RegistryRun implements RunningWorkload {
   private addService(name: string): void {
     const { context } = this;
     const caller = new RegistryCaller(context, name, context.boards);
-    const silentMs = Number.POSITIVE_INFINITY;
-    const service = { name, ttlMs: TTL_MS, silentMs, renewals: 0, loops: new Loops(context) };
+    const lastRenewalMs = Number.POSITIVE_INFINITY;
+    const service = { name, ttlMs: TTL_MS, lastRenewalMs, renewals: 0, loops: new Loops(context) };
     this.services.push(service);
     let pauseMs = 0;
-    // Pause first, so that a stopped loop ends with a renewal and `silentMs` is exact.
+    // Pause first, so that a stopped loop ends with a renewal and `lastRenewalMs` is exact.
     service.loops.repeat(0, async () => {
       await context.pause(pauseMs);
       const grantedMs = await caller.register(TTL_MS);
@@ -139,7 +139,7 @@ class RegistryRun implements RunningWorkload {
 
   private async countWrites(): Promise<void> {
     const { context, rounds } = this;
-    const living = this.services.filter(({ silentMs }) => silentMs > context.nowMs());
+    const living = this.services.filter(({ lastRenewalMs }) => lastRenewalMs > context.nowMs());
     const lastZxid = async (): Promise<number> =>
       Math.max(...(await Promise.all(context.boardIds.map((board) => zxidOf(context, board)))));
     while (living.length > 0 && rounds.length < ROUNDS_MAX && rounds.at(-1)?.transactions !== 0) {

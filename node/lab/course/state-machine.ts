@@ -1,6 +1,7 @@
 /**
- * The `state-machine` workload: clocks send inputs to a turnstile that has one replica per board.
- * The state depends on the order of the inputs, so replicas agree only if they see the same order.
+ * The `state-machine` workload: clocks send inputs to a turnstile state machine with one replica
+ * per board. The state depends on the input order, so replicas agree only if they see the same
+ * order.
  */
 
 import { findingOf, notTried } from '../guarantees/findings.ts';
@@ -76,7 +77,6 @@ export const STATE_MACHINE: Workload = {
 
 interface Sent {
   readonly acknowledged: ClockEvent[];
-  /** How many times a clock had to resend an event. */
   repetitions: number;
 }
 

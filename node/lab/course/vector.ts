@@ -26,7 +26,6 @@ const PAUSE_MS = 40;
 const THINK_MS = 10;
 const AMOUNT_MAX = 50;
 
-/** The results that the clients of one service observed. */
 interface Trial {
   readonly name: string;
   readonly readings: { readonly atMs: number; readonly cells: readonly Cell[] }[];

@@ -10,8 +10,7 @@ import { counted } from '../report/format.ts';
 export interface Ballot {
   readonly boards: readonly number[];
   /** In order of arrival. */
-  readonly heard: readonly CapturedVote[];
-  /** The board that won. */
+  readonly received: readonly CapturedVote[];
   readonly leader: number;
 }
 
@@ -112,7 +111,7 @@ function comparison(vote: Vote, current: Vote, board: number, text: Notation): s
 }
 
 /** The votes of the last round, without consecutive duplicates on a link. */
-function votesOf({ heard: received, boards }: Ballot): CapturedVote[] {
+function votesOf({ received, boards }: Ballot): CapturedVote[] {
   const cast = received.filter(({ notification: { state, leader } }) => {
     return state === PeerState.looking && boards.includes(leader);
   });

@@ -74,40 +74,33 @@ export async function checkBoardGuarantees(
   states.freeze();
 
   const journals = new Map<number, Journal>();
-  let whyNot =
+  let reason =
     leader === null
       ? 'there was no leader at the end, so the committed transactions are unknown'
       : 'no journal contains all transactions; the lab reads a journal only from its last ' +
         'snapshot, so try a shorter run';
   for (const [sid, journal] of await boards.journals()) {
-    if ('whyNot' in journal) whyNot = journal.whyNot;
+    if ('reason' in journal) reason = journal.reason;
     // A board that has not rejoined may legitimately hold uncommitted proposals.
     else if (trees.has(sid)) journals.set(sid, journal.value);
   }
   const leaderFirst = [...journals].sort(([a], [b]) => Number(b === leader) - Number(a === leader));
-  const value =
-    leader === null
-      ? null
-      : committedIn(
-          leaderFirst.map(([, journal]) => journal),
-          last,
-        );
+  const candidates = leaderFirst.map(([, journal]) => journal);
+  const value = leader === null ? null : committedIn(candidates, last);
   const finalState: FinalState = {
     trees,
-    committed: value === null ? { whyNot } : { value },
+    committed: value === null ? { reason } : { value },
     isPicketOnly:
       boards.kind !== 'real' && !scenario.layout.boards.some(({ program }) => program === 'apache'),
   };
   const own = { ...result.findings, ...result.checkFinalState?.(finalState) };
+  const loss = Object.values(own).find(({ isAboutLoss }) => isAboutLoss);
   return {
     ...checkFaultGuarantees(run),
     [Guarantee.sameData]:
       violationOf(() => checkJournalsAgree(journals, last)) ?? sameData(run, trees, journals.size),
     [Guarantee.noCrash]: noCrash(run, result.corrupted),
-    [Guarantee.powerCut]: powerCut(
-      run,
-      Object.values(own).find(({ isAboutLoss }) => isAboutLoss),
-    ),
+    [Guarantee.powerCut]: powerCut(run, loss),
     ...withCaveats(run, own),
   };
 }
@@ -124,11 +117,8 @@ async function treesOf({ boards, states, clock }: RunState): Promise<FinalState[
         read[index] ? [[sid, read[index]]] : [],
       ),
     );
-    if (
-      reading === READINGS_MAX ||
-      (trees.size === boards.all.length && differencesOf(trees).length === 0)
-    )
-      return trees;
+    const isConsistent = trees.size === boards.all.length && differencesOf(trees).length === 0;
+    if (isConsistent || reading === READINGS_MAX) return trees;
     await clock.pause(500);
   }
 }
@@ -178,8 +168,8 @@ export function noCrash(
     ({ sid, how, atMs }) =>
       !(how === ExitCode.diverged && corrupted.includes(sid)) &&
       !faults.some(
-        ({ fault, sids, askedMs }) =>
-          sids.includes(sid) && askedMs <= atMs && EXPECTED_EXITS[fault.kind]?.includes(how),
+        ({ fault, sids, requestedMs }) =>
+          sids.includes(sid) && requestedMs <= atMs && EXPECTED_EXITS[fault.kind]?.includes(how),
       ),
   );
   if (crash !== undefined)

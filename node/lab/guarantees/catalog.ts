@@ -48,7 +48,7 @@ export function expandGuarantees(
   );
 }
 
-/** The limit in "writes pause for at most ..."; undefined for other guarantees. */
+/** Parses the limit in "writes pause for at most ..."; returns undefined for other guarantees. */
 export function pauseLimitOf(promise: string): number | undefined {
   const [, time] = /^writes pause for at most (.+)$/.exec(promise) ?? [];
   return time === undefined ? undefined : parseTime(time);

@@ -9,7 +9,7 @@ import { checkClientOrder } from '../checkers/client-order.ts';
 import { checkAppliedOnce, checkNothingLost } from '../checkers/durability.ts';
 import { nameOf } from '../checkers/operation-text.ts';
 import { ResponseChecker } from '../checkers/responses.ts';
-import { Watches } from '../checkers/watches.ts';
+import { checkWatches } from '../checkers/watches.ts';
 import type { ClientHistory, Operation } from '../clients/history.ts';
 import type { Finding } from '../record.ts';
 import { counted, formatCount, formatRunTime } from '../report/format.ts';
@@ -36,7 +36,7 @@ export function checkClientGuarantees(
   const writes = history.operations.filter((it) => isWrite(it) && it.outcome.type === 'ok');
   const { committed, isPicketOnly } = finalState;
   const inexact = 'Apache ZooKeeper does not report the exact zxid at which it executed a read';
-  const whyNot = notTried('whyNot' in committed ? committed.whyNot : inexact);
+  const skipped = notTried('reason' in committed ? committed.reason : inexact);
   return {
     [ClientGuarantee.nothingLost]: {
       ...nothingLost(history, writes, finalState),
@@ -46,7 +46,7 @@ export function checkClientGuarantees(
     [ClientGuarantee.order]: order(history, writes),
     ...('value' in committed && isPicketOnly
       ? replay(history, committed.value)
-      : { [ClientGuarantee.answers]: whyNot, [ClientGuarantee.watches]: whyNot }),
+      : { [ClientGuarantee.answers]: skipped, [ClientGuarantee.watches]: skipped }),
   };
 }
 
@@ -162,7 +162,7 @@ function replay(
               'requests in journal order',
           ),
     [ClientGuarantee.watches]:
-      violationOf(() => new Watches({ history }, answers).finished()) ??
+      violationOf(() => checkWatches(history, answers)) ??
       (fired === 0
         ? notTried('no watch was triggered')
         : held(

@@ -7,23 +7,19 @@ import { notTried } from './findings.ts';
 
 export interface RunFindings extends Partial<WorkloadResult> {
   /** The reason why the scenario could not be executed as written. */
-  readonly obstacle?: string | undefined;
+  readonly abortReason?: string | undefined;
   readonly isAborted?: boolean;
 }
 
 export function conclude(
   scenario: Pick<Scenario, 'guarantees'>,
-  { findings = {}, obstacle, isAborted }: RunFindings,
+  { findings = {}, abortReason, isAborted }: RunFindings,
 ): Pick<RunRecord, 'promises' | 'outcome' | 'summary'> {
   const promises = scenario.guarantees.map((named): GuaranteeResult => {
     const found: Finding = findings[named.promise] ?? notTried('the run stopped before this check');
     // If steps were skipped, a violation still counts, but a guarantee that held is unproven.
-    const isUnproven = obstacle !== undefined && found.verdict === 'held';
-    return {
-      ...named,
-      ...found,
-      ...(isUnproven ? notTried('not all steps were executed') : {}),
-    };
+    const isUnproven = abortReason !== undefined && found.verdict === 'held';
+    return { ...named, ...found, ...(isUnproven ? notTried('not all steps were executed') : {}) };
   });
   const those = (
     expected: GuaranteeResult['expected'],
@@ -39,19 +35,17 @@ export function conclude(
       outcome: 'broken',
       summary: `${counted(failed.length, 'guarantee')} broke: ${failed.join(', ')}.`,
     };
-  if (obstacle !== undefined)
-    return { promises, outcome: isAborted ? 'aborted' : 'not tried', summary: obstacle };
+  if (abortReason !== undefined)
+    return { promises, outcome: isAborted ? 'aborted' : 'not tried', summary: abortReason };
   if (unshown.length > 0)
     return {
       promises,
       outcome: 'not tried',
       summary: `The scenario is meant to break ${unshown.join(', ')}, but this run did not.`,
     };
-  const [kept, shown, open] = [
-    those('held', 'held').length,
-    those('broken', 'broken').length,
-    those('held', 'not tried').length,
-  ];
+  const kept = those('held', 'held').length;
+  const shown = those('broken', 'broken').length;
+  const open = those('held', 'not tried').length;
   if (kept + shown === 0)
     return { promises, outcome: 'not tried', summary: 'No guarantee was tested.' };
   const parts = [`${counted(kept, 'guarantee')} held`];

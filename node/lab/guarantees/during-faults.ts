@@ -240,10 +240,10 @@ type BoardChange = Extract<RunEvent, { type: 'board' }>;
  * only until the last plug was pulled does not count as a successor.
  */
 function successorOf(run: Observed, injected: InjectedFault): BoardChange | undefined {
-  const { leader, askedMs, confirmedMs, toMs } = injected;
+  const { leader, requestedMs, confirmedMs, toMs } = injected;
   const changes = run.recorder.events.filter((event) => event.type === 'board');
   return leadersOf(run).find(({ board, atMs }) => {
-    if (board === leader || atMs < askedMs || atMs > toMs) return false;
+    if (board === leader || atMs < requestedMs || atMs > toMs) return false;
     return !changes.some((it) => it.board === board && it.atMs > atMs && it.atMs <= confirmedMs);
   });
 }

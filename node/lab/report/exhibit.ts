@@ -1,6 +1,6 @@
 /**
- * Exhibits are the tables, charts and sequence diagrams that a workload adds to its report. They
- * are plain data, so they are included in `--json` and workloads never generate HTML.
+ * Figures are the tables, charts and sequence diagrams that a workload adds to its report. They are
+ * plain data, so they are included in `--json` (as `exhibits`) and workloads never generate HTML.
  */
 export type Exhibit = TableExhibit | CurvesExhibit | MessagesExhibit;
 
@@ -39,9 +39,7 @@ export interface MessageStep {
   /** Indexes into `parties`. If `from` equals `to`, the step is a local decision. */
   readonly from: number;
   readonly to: number;
-  /** Short text on the arrow. */
   readonly label: string;
-  /** An explanation shown next to the step. */
   readonly remark: string;
   readonly isStressed: boolean;
 }

@@ -45,7 +45,6 @@ export function setupText({ kind, boards }: RunHeading): string {
   return `${counted(boards.length, 'board')}, emulated by processes`;
 }
 
-/** Formats a time since the start of the run. */
 export function formatRunTime(atMs: number): string {
   return `${(atMs / 1000).toFixed(1)} s`;
 }

@@ -10,7 +10,6 @@ export interface PanelState {
   readonly heading: RunHeading;
   readonly events: readonly RunEvent[];
   readonly now: RunMoment;
-  /** The current operator prompt. */
   readonly request: string | null;
 }
 

@@ -28,7 +28,6 @@ const CODES: Readonly<Record<Exclude<Style, 'plain'>, string>> = {
 const COLUMNS_MAX = 100;
 
 export class Terminal {
-  /** Whether lines can be redrawn in place. */
   readonly canRedraw: boolean;
   private readonly screen: Screen;
 

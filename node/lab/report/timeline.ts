@@ -48,24 +48,16 @@ const COLUMNS_MAX = 300;
 const COLUMN_MS_MIN = 100;
 
 export function timeline(record: RunRecord): Html {
+  const summaryLanes = [noteLanes, faultLanes, violationLanes, leaderLanes];
   const groups = [
-    [
-      ...noteLanes(record),
-      ...faultLanes(record),
-      ...violationLanes(record),
-      ...leaderLanes(record),
-    ],
+    summaryLanes.flatMap((buildLanes) => buildLanes(record)),
     record.boards.map((board) => boardLane(record, board)),
     clientNames(record).map((name) => clientLane(record, name)),
   ];
   const kinds = new Set(groups.flat().flatMap(({ bars }) => bars.map(({ kind }) => kind)));
   const legend = Object.entries(LEGEND).filter(([kind]) => kinds.has(kind));
-  const draw = ({ name, note, bars }: Lane): Html =>
-    laneHtml(
-      name,
-      note,
-      bars.map((bar) => barHtml(bar, record.durationMs)),
-    );
+  const drawBar = (bar: Bar): Html => barHtml(bar, record.durationMs);
+  const draw = ({ name, note, bars }: Lane): Html => laneHtml(name, note, bars.map(drawBar));
   return html`<div class="card timeline">
     <fieldset><legend>Zoom</legend>
       <label><input type="radio" name="zoom" checked> 1×</label>
@@ -107,12 +99,8 @@ function violationLanes({ promises }: RunRecord): Lane[] {
 
 function leaderLanes(record: RunRecord): Lane[] {
   const bars = leaderSpans(record).map((span) => {
-    return {
-      ...span,
-      kind: 'leading',
-      label: `board ${span.board}`,
-      explanation: describeEvent(span),
-    };
+    const label = `board ${span.board}`;
+    return { ...span, kind: 'leading', label, explanation: describeEvent(span) };
   });
   return stacked('Leader', bars);
 }

@@ -71,7 +71,7 @@ export function writeGaps(
 ): Span[] {
   const gaps: Span[] = [];
   let endMs: number | undefined;
-  let askedMs = Number.POSITIVE_INFINITY;
+  let requestedMs = Number.POSITIVE_INFINITY;
   const writers = new Set(requests.filter(({ type }) => type === 'write').map((it) => it.client));
   for (const request of requests.filter(({ client }) => writers.has(client)).reverse()) {
     // Slow reads count, because a writer that is stuck in a read cannot send its next write.
@@ -79,12 +79,12 @@ export function writeGaps(
     const endedMs = spanOf(request).endMs;
     if (request.type === 'write') endMs ??= endedMs;
     if (request.type === 'write' && isAnswered(request)) {
-      gaps.push({ atMs: Math.max(endedMs, askedMs), endMs: endMs ?? endedMs });
+      gaps.push({ atMs: Math.max(endedMs, requestedMs), endMs: endMs ?? endedMs });
       endMs = endedMs;
     }
-    askedMs = Math.min(askedMs, request.atMs);
+    requestedMs = Math.min(requestedMs, request.atMs);
   }
-  if (endMs !== undefined) gaps.push({ atMs: askedMs, endMs });
+  if (endMs !== undefined) gaps.push({ atMs: requestedMs, endMs });
   const isLong = (span: Span): boolean => lengthOf(span) >= WAIT_MS_MIN;
   const waiting = joined([...writers].flatMap((name) => waitingSpans(requests, history, name)));
   const parts = gaps
@@ -125,10 +125,10 @@ function joined(spans: readonly Span[]): Span[] {
 export interface Latencies {
   readonly answered: number;
   readonly unanswered: number;
-  /** Of the answered requests; undefined if there is none. */
+  /** The percentiles cover answered requests, and are undefined if there are none. */
   readonly medianMs: number | undefined;
   readonly p99Ms: number | undefined;
-  /** Of all requests. */
+  /** The maximum also covers unanswered requests. */
   readonly longestMs: number;
 }
 

@@ -23,7 +23,7 @@ interface Seen {
   readonly state: BoardState;
   readonly event: RunEvent & { epoch?: number };
   /** When the last successful poll was sent. */
-  askedMs: number;
+  requestedMs: number;
   zxid: Zxid | undefined;
 }
 
@@ -47,7 +47,7 @@ export class BoardStates {
   /** Whether the board was serving at its last poll, and that poll was not before `sinceMs`. */
   serves(sid: number, sinceMs = 0): boolean {
     const seen = this.seen.get(sid);
-    return seen?.zxid !== undefined && seen.askedMs >= sinceMs;
+    return seen?.zxid !== undefined && seen.requestedMs >= sinceMs;
   }
 
   /** The current leader. If a deposed leader still reports itself as leader, the newer one. */
@@ -69,14 +69,14 @@ export class BoardStates {
   async watch({ sid, client }: Board): Promise<void> {
     const { signal } = this.clock;
     while (!this.isOver && !signal.aborted) {
-      const [askedMs, before] = [this.clock.nowMs(), this.seen.get(sid)];
+      const [requestedMs, before] = [this.clock.nowMs(), this.seen.get(sid)];
       if (before?.state !== 'off' && before?.state !== 'stopped') {
         const answer = await sendFourLetterWord('srvr', {
           ...client,
           timeoutMs: ANSWER_TIMEOUT_MS,
           signal,
         });
-        if (this.seen.get(sid) === before) this.answered(sid, answer, askedMs);
+        if (this.seen.get(sid) === before) this.answered(sid, answer, requestedMs);
       }
       await this.clock.pause(POLL_MS);
     }
@@ -96,14 +96,14 @@ export class BoardStates {
     const atMs = this.clock.timeOf(event.atMs);
     if (event.type === 'started') this.change(event.sid, 'silent', atMs, 'starting');
     else if (this.stateOf(event.sid) !== 'off' && !this.unplugging.includes(event.sid)) {
-      this.change(event.sid, 'stopped', atMs, event.isAsked ? undefined : exitText(event.how));
+      this.change(event.sid, 'stopped', atMs, event.isRequested ? undefined : exitText(event.how));
     }
   }
 
-  private answered(sid: number, answer: string, askedMs: number): void {
+  private answered(sid: number, answer: string, requestedMs: number): void {
     const nowMs = this.clock.nowMs();
     if (answer === '') {
-      if (this.clock.stalledMs(askedMs, nowMs) === 0) this.change(sid, 'silent', askedMs);
+      if (this.clock.stalledMs(requestedMs, nowMs) === 0) this.change(sid, 'silent', requestedMs);
       return;
     }
     const role = ROLES.get(parseMode(answer) ?? '');
@@ -118,7 +118,7 @@ export class BoardStates {
     const hasCommitted =
       seen.zxid !== undefined && zxid > seen.zxid && epochOf(zxid) === epochOf(seen.zxid);
     if (role === 'leading' && hasCommitted) seen.event.epoch = epochOf(zxid);
-    seen.askedMs = askedMs;
+    seen.requestedMs = requestedMs;
     seen.zxid = zxid;
   }
 
@@ -129,7 +129,7 @@ export class BoardStates {
       { type: 'board', board, state, ...(detail === undefined ? {} : { detail }) },
       Math.max(atMs, before?.event.atMs ?? 0),
     );
-    this.seen.set(board, { state, event, askedMs: 0, zxid: undefined });
+    this.seen.set(board, { state, event, requestedMs: 0, zxid: undefined });
   }
 }
 

@@ -78,19 +78,10 @@ export class Recorder {
 
   moment(): RunMoment {
     const atMs = this.clock.nowMs();
-    const clients = [...this.clients].map(
-      ([
-        name,
-        {
-          board,
-          answered,
-          cutOffMs,
-          open: [oldest],
-        },
-      ]) => {
-        return { name, board, answered, waitingMs: atMs - (cutOffMs ?? oldest?.atMs ?? atMs) };
-      },
-    );
+    const clients = [...this.clients].map(([name, { board, answered, cutOffMs, open }]) => {
+      const [oldest] = open;
+      return { name, board, answered, waitingMs: atMs - (cutOffMs ?? oldest?.atMs ?? atMs) };
+    });
     return { atMs, clients };
   }
 

@@ -42,7 +42,6 @@ export interface RunOptions extends Pick<RunHeading, 'version' | 'seed' | 'comma
   readonly boards: Pick<BoardsOptions, 'kind' | 'other' | 'real'>;
   readonly waitTimeoutMs: number;
   readonly listener: RunListener;
-  /** Interrupts the run. */
   readonly signal: AbortSignal;
 }
 
@@ -73,14 +72,14 @@ class Run {
     const { scenario, listener } = this.options;
     let record: RunRecord;
     try {
-      const obstacle = await this.open();
+      const abortReason = await this.open();
       const heading = headingOf(this.options, this.boards?.all ?? []);
       listener.began(heading, () => this.recorder.moment());
-      if (obstacle !== undefined) this.recorder.add({ type: 'not tried', text: obstacle });
+      if (abortReason !== undefined) this.recorder.add({ type: 'not tried', text: abortReason });
       const runFindings =
-        obstacle === undefined
+        abortReason === undefined
           ? await Promise.race([this.runPhases().catch(abortedBy), this.interruption()])
-          : { obstacle };
+          : { abortReason };
       record = {
         ...heading,
         ...conclude(scenario, runFindings),
@@ -119,9 +118,9 @@ class Run {
 
   private onBoardEvent(event: BoardEvent): void {
     this.states.onBoardEvent(event);
-    if (event.type !== 'ended' || event.isAsked || this.boards === null) return;
+    if (event.type !== 'ended' || event.isRequested || this.boards === null) return;
     try {
-      checkDiskSpace(this.boards.all.length, 'toGoOn');
+      checkDiskSpace(this.boards.all.length, 'running');
     } catch (error) {
       // A server that exits because the local disk is full does not count as a crash.
       this.fullDisk = abortedBy(error);
@@ -147,7 +146,7 @@ class Run {
     const tooLong =
       `A run can record at most ${formatCount(REQUESTS_MAX)} requests; ` +
       'shorten it, or use fewer clients.';
-    return { obstacle: signal.aborted ? 'The run was interrupted.' : tooLong, isAborted: true };
+    return { abortReason: signal.aborted ? 'The run was interrupted.' : tooLong, isAborted: true };
   }
 
   private async runPhases(): Promise<RunFindings> {
@@ -165,25 +164,16 @@ class Run {
       return await model.finish();
     }
 
-    const run: RunState = {
-      scenario,
-      waitTimeoutMs,
-      clock,
-      recorder,
-      states,
-      boards,
-      exits,
-      faults,
-    };
+    const run: RunState = { ...shared, states, boards, exits };
     const executor = new StepExecutor(run, 'ask' in (this.options.boards.real?.switching ?? {}));
     const context = createWorkloadContext({ ...shared, inject: (fault) => executor.inject(fault) });
     const firstFaults = planOf(scenario.firstFaults, context.boardIds, seed);
     executor.checkSupported([...firstFaults, ...plan]);
-    if (executor.obstacle !== undefined) return { obstacle: executor.obstacle };
+    if (executor.abortReason !== undefined) return { abortReason: executor.abortReason };
     const incompatibility = boards.kind === 'real' ? incompatibilityOf(scenario, boards.all) : null;
     if (incompatibility !== null) {
       recorder.add({ type: 'not tried', text: incompatibility });
-      return { obstacle: incompatibility };
+      return { abortReason: incompatibility };
     }
 
     this.enter('starting');
@@ -230,7 +220,7 @@ class Run {
     if (boards.kind === 'real' && !(await resetLabTree(boards.all, 'absent', clock.signal))) {
       context.note(`${LAB_ZNODE} could not be removed; the next run will remove it.`);
     }
-    return { ...result, findings, obstacle: executor.obstacle };
+    return { ...result, findings, abortReason: executor.abortReason };
   }
 
   private async start(run: RunState): Promise<void> {
@@ -266,7 +256,7 @@ class Run {
     workload: RunningWorkload | null,
   ): Promise<void> {
     for (const step of plan) {
-      if (executor?.obstacle !== undefined) return;
+      if (executor?.abortReason !== undefined) return;
       if (step.action.type === 'wait') await this.clock.pause(step.ms ?? 0);
       else if (step.action.type === 'workload') await workload?.step?.(step.action.sentence);
       else await executor?.executeStep(step);
@@ -283,7 +273,7 @@ class Run {
 /** Converts a board, client or system error into an aborted run. Rethrows programming errors. */
 function abortedBy(error: unknown): RunFindings {
   if (!(error instanceof BoardsError || (error instanceof Error && 'code' in error))) throw error;
-  return { obstacle: toSentence(error.message), isAborted: true };
+  return { abortReason: toSentence(error.message), isAborted: true };
 }
 
 function headingOf(

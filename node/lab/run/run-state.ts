@@ -23,14 +23,13 @@ export interface RunState {
 
 export interface InjectedFault {
   readonly fault: Fault;
-  /** The boards that the fault targets. */
   readonly sids: readonly number[];
   readonly text: string;
   /** The leader just before the fault. */
   readonly leader: number | undefined;
   /** How the emulation on this kind of board differs from the real fault. */
   readonly caveat: string | undefined;
-  readonly askedMs: number;
+  readonly requestedMs: number;
   /** When the fault started to take effect. */
   readonly fromMs: number;
   /** When the fault was confirmed on all its boards. On real boards, this is seconds later. */

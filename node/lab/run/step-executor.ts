@@ -15,7 +15,7 @@ const QUIET_OVERTIME_MS = 2000;
 
 export class StepExecutor {
   /** The reason why a step failed. Later steps depend on it, so they are skipped. */
-  obstacle: string | undefined;
+  abortReason: string | undefined;
   private readonly run: RunState;
   private readonly isByHand: boolean;
   private readonly active = new Map<InjectedFault, Injected>();
@@ -35,12 +35,8 @@ export class StepExecutor {
       const absent = absentOf([...action.target, ...action.other], boards.all);
       if (absent !== undefined) this.giveUp(action.sentence, `there is no ${absent}`);
       const reasons = sids.flatMap((sid) => {
-        const support = boards.support(
-          action.faultOf(
-            [sid],
-            sids.filter((other) => other !== sid),
-          ),
-        );
+        const others = sids.filter((other) => other !== sid);
+        const support = boards.support(action.faultOf([sid], others));
         return support.can === 'not' ? [support.why] : [];
       });
       if (reasons.length === sids.length) this.giveUp(action.sentence, reasons[0] ?? '');
@@ -100,12 +96,8 @@ export class StepExecutor {
         `no board matched within ${formatElapsed(waitTimeoutMs)}`,
       );
     this.named = sides.sids;
-    await this.injectFault(
-      action.sentence,
-      action.faultOf(sides.sids, sides.others),
-      sides.sids,
-      ms,
-    );
+    const fault = action.faultOf(sides.sids, sides.others);
+    await this.injectFault(action.sentence, fault, sides.sids, ms);
   }
 
   private async correctLists(step: string): Promise<void> {
@@ -148,7 +140,7 @@ export class StepExecutor {
       text,
       leader,
       caveat,
-      askedMs: clock.timeOf(injected.askedMs),
+      requestedMs: clock.timeOf(injected.requestedMs),
       fromMs,
       confirmedMs: clock.nowMs(),
       toMs: Number.POSITIVE_INFINITY,
@@ -219,13 +211,13 @@ export class StepExecutor {
     return [...this.active.keys()].filter(({ sids }) => sids.includes(sid));
   }
 
-  private delayOf({ askedMs, atMs }: Effect): { personMs?: number } {
-    return this.isByHand ? { personMs: Math.round(atMs - askedMs) } : {};
+  private delayOf({ requestedMs, atMs }: Effect): { personMs?: number } {
+    return this.isByHand ? { personMs: Math.round(atMs - requestedMs) } : {};
   }
 
   private giveUp(step: string, why: string): void {
-    if (this.obstacle !== undefined) return;
-    this.obstacle = `The step "${step}" was not executed. ${toSentence(why)}`;
-    this.run.recorder.add({ type: 'not tried', text: this.obstacle });
+    if (this.abortReason !== undefined) return;
+    this.abortReason = `The step "${step}" was not executed. ${toSentence(why)}`;
+    this.run.recorder.add({ type: 'not tried', text: this.abortReason });
   }
 }

@@ -40,7 +40,7 @@ export function createWorkloadContext(options: WorkloadContextOptions): Workload
     events: recorder.events,
     signal: clock.signal,
     votes,
-    dataDir: (sid) => boards?.dataDir(sid) ?? { whyNot: 'a model has no boards' },
+    dataDir: (sid) => boards?.dataDir(sid) ?? { reason: 'a model has no boards' },
     nowMs: () => clock.nowMs(),
     pause: (ms) => clock.pause(ms),
     until: (timeoutMs, condition) => clock.until(timeoutMs, condition),
@@ -65,16 +65,15 @@ export function createWorkloadContext(options: WorkloadContextOptions): Workload
       const end = recorder.request(client, type);
       answer.then(
         () => end('ok'),
-        (error) =>
-          end(
-            error instanceof ZooKeeperError && !UNANSWERED.includes(error.code)
-              ? 'refused'
-              : 'unknown',
-          ),
+        (error) => end(isErrorResponse(error) ? 'refused' : 'unknown'),
       );
       return answer;
     },
   };
+}
+
+function isErrorResponse(error: unknown): boolean {
+  return error instanceof ZooKeeperError && !UNANSWERED.includes(error.code);
 }
 
 async function connect(
@@ -95,15 +94,12 @@ async function connect(
     },
   });
   clock.signal.addEventListener('abort', () => client.close());
-  if (
-    await clock.until(waitTimeoutMs, () =>
-      client.connect().then(
-        () => true,
-        () => false,
-      ),
-    )
-  )
-    return client;
+  const tryConnect = (): Promise<boolean> =>
+    client.connect().then(
+      () => true,
+      () => false,
+    );
+  if (await clock.until(waitTimeoutMs, tryConnect)) return client;
   await client.close();
   throw new BoardsError(`${name} got no session from ${boardsText(chosen.map(({ sid }) => sid))}`);
 }

@@ -148,12 +148,8 @@ function workloadOf(value: Value): Workload {
   const name = sentenceOf(value);
   const workload = WORKLOADS.find((known) => known.name === name);
   if (workload !== undefined) return workload;
-  throw new ScenarioValueError(
-    `${quote(name)} is not a workload; ${suggestion(
-      name,
-      WORKLOADS.map((known) => known.name),
-    )}`,
-  );
+  const names = WORKLOADS.map((known) => known.name);
+  throw new ScenarioValueError(`${quote(name)} is not a workload; ${suggestion(name, names)}`);
 }
 
 function readGuarantees(

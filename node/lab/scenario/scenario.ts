@@ -10,7 +10,7 @@ export interface Scenario {
   readonly title: string;
   readonly lesson: string;
   readonly text: string;
-  /** A model has no boards. */
+  /** The layout of a model has no boards. */
   readonly layout: Layout;
   readonly clients: number;
   readonly workload: Workload;

@@ -57,5 +57,5 @@ export async function withClient<T>(
 
 export function read<T>(readable: ValueOrReason<T> | undefined): T {
   assert.ok(readable !== undefined);
-  return 'value' in readable ? readable.value : assert.fail(readable.whyNot);
+  return 'value' in readable ? readable.value : assert.fail(readable.reason);
 }

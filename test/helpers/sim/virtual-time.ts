@@ -37,7 +37,7 @@ export class VirtualTime implements Timeline {
   runFor(ms: number): void {
     const endMs = this.nowMs + ms;
     while (this.runNext(endMs)) {
-      // Every event up to the end of the period.
+      // Run every event up to the end of the period.
     }
     this.nowMs = endMs;
   }

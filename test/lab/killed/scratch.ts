@@ -46,7 +46,7 @@ export class Scratch {
   }
 
   async becomesClean(): Promise<void> {
-    await until('nothing to be left', WAIT_MS, () => {
+    await until('the cleanup to finish', WAIT_MS, () => {
       return fs.readdirSync(this.runsDir).length === 0 && this.leftovers().length === 0;
     }).catch(() => assert.deepEqual(this.leftovers(), []));
   }

@@ -18,8 +18,8 @@ const SHORT_MS = 8000;
 export function busy({ seed }: Plan): Plan {
   const plan = withBoards(planOf(seed, SHORT_MS), 3, 0);
   const clients = { clients: 4, window: 4, thinkMaxMs: 40, dataBytesMax: 8 };
-  const calm = { tickTimeMs: 200, lateOneIn: 0, publishes: false, vanishes: false };
-  return { ...plan, ...clients, ...calm, workload: 'wide' };
+  const timing = { tickTimeMs: 200, lateOneIn: 0, publishes: false, vanishes: false };
+  return { ...plan, ...clients, ...timing, workload: 'wide' };
 }
 
 /** No faults. */

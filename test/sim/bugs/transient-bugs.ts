@@ -44,7 +44,7 @@ export const TRANSIENT_BUGS: readonly Bug[] = [
     to: 'if (this.zxid > 0 || node.isEphemeral) this.owned.add(row, record.ephemeralOwner);',
     narrow: (plan) => ({
       ...calm(plan),
-      // Twice: the first time there may be no snapshot yet.
+      // Cut the power twice, because there may be no snapshot yet the first time.
       faults: [4000, 7000].map((atMs) => ({ kind: 'powerCutAll', atMs, forMs: 300 })),
     }),
     seedsMax: 20,

@@ -8,7 +8,7 @@ import type { Verdict } from './verdict.ts';
 
 export interface ShrinkOptions {
   /** Runs a plan and returns its verdict. */
-  readonly judge: (plan: Plan) => Promise<Verdict>;
+  readonly evaluate: (plan: Plan) => Promise<Verdict>;
   readonly budgetMs: number;
   readonly nowMs: () => number;
 }
@@ -94,7 +94,7 @@ class Shrinker {
   /** Keeps the smaller plan if it violates the same rule. */
   private async accept(smaller: Plan): Promise<boolean> {
     if (this.isOver || !hasValidTargets(smaller)) return false;
-    const { violation } = await this.options.judge(smaller);
+    const { violation } = await this.options.evaluate(smaller);
     if (violation?.rule !== this.rule) return false;
     this.best = smaller;
     return true;

@@ -6,7 +6,7 @@
 import { crc32 } from 'node:zlib';
 import { DataTree } from '../../../node/core/tree/data-tree.ts';
 import { formatZxid, type Zxid } from '../../../node/core/zxid.ts';
-import { decodedOf } from '../../../node/lab/checkers/decoded.ts';
+import { decodedOf } from '../../../node/lab/checkers/attribution.ts';
 import { Violation } from '../../../node/lab/checkers/violation.ts';
 import type { Applied } from '../../../node/replica/replica.ts';
 import type { SimBoard } from '../world/sim-board.ts';

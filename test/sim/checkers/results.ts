@@ -2,15 +2,12 @@
  * The lab's checks of responses and client order against a model, plus two that need the
  * simulator's view: the tree that a leader checked a quota against, and each board's final tree.
  */
+
 import { statOf } from '../../../node/core/tree/table/znode.ts';
 import type { Input } from '../../../node/core/zab/inputs.ts';
+import { isSameData } from '../../../node/lab/checkers/attribution.ts';
 import { checkClientOrder } from '../../../node/lab/checkers/client-order.ts';
-import {
-  differenceOf,
-  isSame,
-  ResponseChecker,
-  RULE,
-} from '../../../node/lab/checkers/responses.ts';
+import { differenceOf, ResponseChecker, RULE } from '../../../node/lab/checkers/responses.ts';
 import { Violation } from '../../../node/lab/checkers/violation.ts';
 import { ZnodeModel } from '../../../node/lab/checkers/znode-model.ts';
 import type { SimBoard } from '../world/sim-board.ts';
@@ -49,7 +46,7 @@ export class Results extends ResponseChecker implements Checker {
       // The config znode is not written by transactions.
       if (node.path.startsWith('/zookeeper')) continue;
       const difference = differenceOf(statOf(node), this.model.statOf(node.path));
-      const isEqual = isSame(node.data, this.model.nodes.get(node.path)?.data ?? null);
+      const isEqual = isSameData(node.data, this.model.nodes.get(node.path)?.data ?? null);
       if (difference === null && isEqual) continue;
       throw new Violation(RULE, `board ${sid} has ${node.path}: ${difference ?? 'other data'}`);
     }

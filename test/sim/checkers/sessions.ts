@@ -38,7 +38,7 @@ function commitMs({ lateMaxMs, lateOneIn, delayMaxMs, diskLatencyMaxMs }: Plan):
 
 export class Sessions implements Checker {
   private readonly scene: Pick<Scene, 'plan' | 'ensemble' | 'history' | 'clients'>;
-  /** By session. */
+  /** The zxid that created each session, by session id. */
   private readonly created = new Map<string, Zxid>();
   private readonly closed = new Map<string, { readonly zxid: Zxid; readonly atMs: number }>();
   /** When the current leader took over, which resets all session timeouts. */
@@ -147,7 +147,7 @@ export class Sessions implements Checker {
 
 /** Whether a ping every third of the timeout reaches the leader in time, at the maximum delay. */
 function isSafe(plan: Plan, timeoutMs: number): boolean {
-  // To the server, to the leader's next ping and back.
+  // The ping travels to the server, and from there to the leader with the next heartbeat.
   return (timeoutMs * 2) / 3 > 2 * plan.tickTimeMs + 2 * commitMs(plan);
 }
 

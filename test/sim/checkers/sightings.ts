@@ -6,7 +6,7 @@ import type { Incarnation } from '../../../firmware-host/host/incarnation-tracke
 import { OpCode } from '../../../node/core/request/op-code.ts';
 import type { Output } from '../../../node/core/zab/outputs.ts';
 import { epochOf, type Zxid } from '../../../node/core/zxid.ts';
-import { decodedOf } from '../../../node/lab/checkers/decoded.ts';
+import { decodedOf } from '../../../node/lab/checkers/attribution.ts';
 import { parentOf } from '../../../node/lab/checkers/znode-model.ts';
 import type { Operation, SessionRecord } from '../../../node/lab/clients/history.ts';
 import type { Applied } from '../../../node/replica/replica.ts';

@@ -9,7 +9,7 @@ import type { SimLog } from './sim-log.ts';
 import type { SimNetwork } from './sim-network.ts';
 import { SimSupervisor, type SupervisorFault } from './sim-supervisor.ts';
 
-/** A datagram may get lost. */
+/** Each dying gasp is sent several times, because a datagram may be lost. */
 const COPIES = 3;
 /** Maximum delay from power-on until the host agent starts. */
 const START_MS_MAX = 800;
@@ -81,7 +81,7 @@ export class HostAgents {
     this.hosts[sid - 1]?.refresh();
   }
 
-  /** These return the function that heals the fault. */
+  /** This method and the next two return the function that heals the fault. */
   injectAgentFault({ sid }: SimBoard, fault: HostAgentFault): () => void {
     return this.hosts[sid - 1]?.begin(fault) ?? (() => undefined);
   }

@@ -184,7 +184,7 @@ export class SimBoard {
     });
   }
 
-  /** SIGKILL: the page cache and the kernel's side of the connections remain. */
+  /** Simulates SIGKILL: the page cache and the kernel's side of the connections remain. */
   kill(): void {
     if (this.peer === null) return;
     this.options.log.note(this.sid, 'is killed');
@@ -218,7 +218,7 @@ export class SimBoard {
     this.host.thaw();
   }
 
-  /** SIGTERM. */
+  /** Stops the server gracefully, as SIGTERM does. */
   stop(): void {
     const { peer } = this;
     if (peer === null || this.host.frozen) return;

@@ -20,7 +20,7 @@ const FALLEN = 2;
 const COPIES = 3;
 
 const STATUS_MS = 500;
-/** Two readings of each of six boards. */
+/** The supervisor detects a power loss after two readings of each of six boards. */
 const FALL_SEEN_MS_MAX = 2;
 /** Power must be stable for this long to count as restored. */
 const BACK_MS = 50;

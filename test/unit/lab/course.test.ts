@@ -59,20 +59,24 @@ test('the replica checker detects reordered, missing and repeated steps', () => 
 
 /** `2>3:1` is a vote for board 1, from board 2 to board 3. Board 1 has zxid 6, the others 5. */
 function ballotOf(votes: string, winner: number): Ballot {
-  const heard = votes.split(' ').map((vote, atMs): CapturedVote => {
+  const received = votes.split(' ').map((vote, atMs): CapturedVote => {
     const [from = 0, to = 0, leader = 0] = vote.split(/[>:]/).map(Number);
     const rest = { peerEpoch: 0, electionEpoch: 1, version: 2, config: '' };
     const notification = { ...rest, leader, zxid: leader === 1 ? 6 : 5, state: PeerState.looking };
     return { atMs, from, to, notification };
   });
-  return { boards: [1, 2, 3], heard, leader: winner };
+  return { boards: [1, 2, 3], received, leader: winner };
 }
 
 test('the election checker detects a vote for an older history and a minority winner', () => {
   const verdicts = (votes: string, winner: number): string[] =>
     [checkWinner, checkVoteChanges].map((judge) => judge(ballotOf(votes, winner)).verdict);
   assert.deepEqual(verdicts('2>1:2 1>2:1 2>1:1', 1), ['held', 'held']);
-  assert.deepEqual(verdicts('3>2:3 2>3:3 1>2:1', 3), ['held', 'held'], 'board 1 came too late');
+  assert.deepEqual(
+    verdicts('3>2:3 2>3:3 1>2:1', 3),
+    ['held', 'held'],
+    'the vote of board 1 arrived too late',
+  );
   assert.deepEqual(verdicts('1>3:1 3>1:3 1>3:3', 3), ['broken', 'broken']);
   assert.deepEqual(verdicts('1>2:1 2>1:2', 1), ['broken', 'held']);
 });
@@ -96,9 +100,9 @@ test('the election diagram explains each vote once', () => {
 });
 
 test('the registry checker detects missing entries, stale entries and renewals that write', () => {
-  const service = { name: 'pi1', ttlMs: 6000, silentMs: 1000 };
+  const service = { name: 'pi1', ttlMs: 6000, lastRenewalMs: 1000 };
   const saw = (atMs: number, ...names: string[]): Lookup => {
-    return { board: 2, askedMs: atMs, answeredMs: atMs, names };
+    return { board: 2, requestedMs: atMs, answeredMs: atMs, names };
   };
   assert.equal(checkLiveServices([service], [saw(900, 'pi1'), saw(8000)]).verdict, 'held');
   assert.equal(checkLiveServices([service], [saw(900)]).verdict, 'broken');

@@ -34,7 +34,7 @@ const CUT: InjectedFault = {
   text: 'A cut',
   leader: 3,
   caveat: undefined,
-  askedMs: 1000,
+  requestedMs: 1000,
   fromMs: 1000,
   confirmedMs: 1000,
   toMs: 5000,
@@ -76,7 +76,7 @@ function finalStateOf(...ledgers: string[][]): FinalState {
     new Map(ledger.map((data, n) => [`${LEDGER}/n${n}`, { data: Buffer.from(data), stat }]));
   return {
     trees: new Map(ledgers.map((ledger, index) => [index + 1, treeOf(ledger)])),
-    committed: { whyNot: 'unread' },
+    committed: { reason: 'unread' },
     isPicketOnly: true,
   };
 }
@@ -227,10 +227,10 @@ test('the outcome depends on expectations, findings and skipped steps', () => {
     ['broken', 'broken', undefined, 'broken', 'as expected'],
     ['broken', 'held', undefined, 'held', 'not tried'],
   ] as const;
-  for (const [expected, found, obstacle, ...due] of cases) {
+  for (const [expected, found, abortReason, ...due] of cases) {
     const { promises, outcome } = conclude(
       { guarantees: [{ promise: 'p', expected }] },
-      { findings: { p: { verdict: found, evidence: [] } }, obstacle },
+      { findings: { p: { verdict: found, evidence: [] } }, abortReason },
     );
     assert.deepEqual([promises[0]?.verdict, outcome], due);
   }

@@ -65,7 +65,7 @@ test('recovery rejects bit rot, or loses nothing to it', async () => {
       if (at % 100 === 0) assert.deepEqual(recover(disk, board), intact, `${what}, healed`);
     }
   }
-  assert.ok(files.size >= 2, 'sealed and open segments');
-  // Everything except damage past the end of a sealed segment.
+  assert.ok(files.size >= 2, 'both a sealed and an open segment were corrupted');
+  // Recovery must reject all damage, except damage past the end of a sealed segment.
   assert.ok(refused.bit > 1500 && refused['zeroed sector'] > 1500, JSON.stringify(refused));
 });

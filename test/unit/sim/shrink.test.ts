@@ -39,17 +39,17 @@ const needsBoth = (plan: Plan): boolean =>
 
 function judgeBy(fails: (plan: Plan) => string | null) {
   const tries: Plan[] = [];
-  const judge = async (plan: Plan): Promise<Verdict> => {
+  const evaluate = async (plan: Plan): Promise<Verdict> => {
     tries.push(plan);
     return verdict(fails(plan));
   };
-  return { tries, judge };
+  return { tries, evaluate };
 }
 
 describe('shrinking', () => {
   it('keeps only the necessary faults, boards and clients', async () => {
-    const { judge } = judgeBy((plan) => (needsBoth(plan) ? 'agreement' : null));
-    const options = { judge, budgetMs: 1000, nowMs: () => 0 };
+    const { evaluate } = judgeBy((plan) => (needsBoth(plan) ? 'agreement' : null));
+    const options = { evaluate, budgetMs: 1000, nowMs: () => 0 };
     const small = await shrink(PLAN, verdict('agreement'), options);
     assert.deepEqual(
       small.faults.map(({ atMs }) => atMs),
@@ -69,16 +69,16 @@ describe('shrinking', () => {
   });
 
   it('does not accept a different failure', async () => {
-    const { judge } = judgeBy((plan) => (plan.faults.length < 20 ? 'progress' : 'agreement'));
-    const options = { judge, budgetMs: 1000, nowMs: () => 0 };
+    const { evaluate } = judgeBy((plan) => (plan.faults.length < 20 ? 'progress' : 'agreement'));
+    const options = { evaluate, budgetMs: 1000, nowMs: () => 0 };
     const small = await shrink(PLAN, verdict('agreement', 60_000), options);
     assert.equal(small.faults.length, 20);
   });
 
   it('stops when its budget is used up', async () => {
     let nowMs = 0;
-    const { tries, judge } = judgeBy(() => 'agreement');
-    const options = { judge, budgetMs: 3, nowMs: () => nowMs++ };
+    const { tries, evaluate } = judgeBy(() => 'agreement');
+    const options = { evaluate, budgetMs: 3, nowMs: () => nowMs++ };
     await shrink(PLAN, verdict('agreement'), options);
     assert.ok(tries.length <= 3, `${tries.length} tries`);
   });

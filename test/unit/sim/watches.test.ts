@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { OpCode } from '../../../node/core/request/op-code.ts';
-import { Watches } from '../../../node/lab/checkers/watches.ts';
+import { checkWatches } from '../../../node/lab/checkers/watches.ts';
 import type { Change } from '../../../node/lab/checkers/znode-model.ts';
 import type { SessionRecord } from '../../../node/lab/clients/history.ts';
 import { HistoryBuilder, zxidOf } from '../../helpers/sim/history-builder.ts';
@@ -39,7 +39,7 @@ class Bench {
   }
 
   check(): void {
-    new Watches(this.builder.scene, { changes: CHANGES, restored: new Map() }).finished();
+    checkWatches(this.builder.history, { changes: CHANGES, restored: new Map() });
   }
 }
 

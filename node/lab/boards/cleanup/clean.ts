@@ -11,10 +11,9 @@ import { killProcesses, markedProcesses } from './marked-processes.ts';
 import { isOver, isRunName } from './run-name.ts';
 import { holdsMount, runsDirectory, untrustedReason } from './trust.ts';
 
-/** Output lines for the user. */
 export interface Cleaned {
   readonly done: string[];
-  /** Items that were skipped or need manual action, each with the reason. */
+  /** Each line describes an item that was skipped or needs manual action, with the reason. */
   readonly left: string[];
 }
 

@@ -1,6 +1,6 @@
 /**
- * Finds and kills the processes of a run by a marker in their environment. The marker is present
- * from process start and is inherited, so there is no pid list that could be late or stale.
+ * Finds and kills the processes of a run by a marker in their environment. Every process inherits
+ * the marker at its start, so the lab needs no pid list, which could be stale.
  */
 import { spawnSync } from 'node:child_process';
 import fs from 'node:fs';
@@ -18,16 +18,16 @@ export interface Marked {
   readonly run: string;
 }
 
-/** Lists only the current user's processes. Windows terminates child processes automatically. */
+/** Lists the current user's lab processes. On Windows, children exit with their parent. */
 export function markedProcesses(): Marked[] {
   if (process.platform === 'win32') return [];
   return process.platform === 'linux' ? fs.readdirSync('/proc').flatMap(fromProc) : fromPs();
 }
 
-/** Resolves to the pids that did not exit. */
+/** Kills the processes of a run, and resolves to the pids that did not exit in time. */
 export async function killProcesses(run: string): Promise<number[]> {
   const untilMs = performance.now() + EXIT_MS_MAX;
-  // A process has no visible environment during exec, so one empty scan is not enough.
+  // A process's environment is unreadable during exec, so wait for two empty scans in a row.
   for (let emptyScans = 0; ; await delay(POLL_MS)) {
     const pids = markedProcesses().flatMap((each) => (each.run === run ? each.pid : []));
     emptyScans = pids.length === 0 ? emptyScans + 1 : 0;

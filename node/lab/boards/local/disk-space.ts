@@ -3,10 +3,9 @@ import { OsDisk } from '../../../log/os-disk.ts';
 import { BoardsError, DISK_REMEDY } from '../boards.ts';
 import { runsDirectory } from '../cleanup/trust.ts';
 
-/** Free megabytes required per board. */
-const NEEDED = { toBegin: 40, toGoOn: 4 };
+/** Free megabytes required per board, to start a run (`start`) and to continue it. */
+const NEEDED = { start: 40, running: 4 };
 
-/** Throws a BoardsError. */
 export function checkDiskSpace(boards: number, purpose: keyof typeof NEEDED): void {
   const directory = runsDirectory();
   const megabytes = boards * NEEDED[purpose];

@@ -11,7 +11,6 @@ const PARTLY_AS_PROCESS: Partial<Record<FaultKind, string>> = {
 const NEED_SIGNALS: readonly FaultKind[] = ['hang', 'stop', 'forgetfulCard'];
 const NEED_PRELOAD: readonly FaultKind[] = ['heat', 'clock', 'slowCard'];
 
-/** `programs` lists the programs on the affected boards. */
 export function faultSupportOf(
   fault: Fault,
   programs: readonly Program[],

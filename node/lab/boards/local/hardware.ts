@@ -14,7 +14,7 @@ export interface Hardware {
   /** Translates a path on the boards to a path that this process can open. */
   reach(file: string): string;
   connect(wiring: Wiring): Promise<void>;
-  /** Called with the board disconnected and its server suspended. Must call `killServer`. */
+  /** The board is disconnected and its server is suspended. This method must call `killServer`. */
   cutPower(sid: number, killServer: () => Promise<void>): Promise<void>;
   /** Undefined if the boards have no separate file systems. */
   readonly cards?: Cards;

@@ -26,12 +26,10 @@ import { zooCfg } from './zoo-cfg.ts';
 
 const MACHINE_AHEAD_MS = -performance.now() + machineMs();
 
-/** State shared by all boards of a run. */
 export interface LocalEnvironment {
   readonly options: BoardsOptions;
   readonly run: GuardedRun;
   readonly hardware: Hardware;
-  /** The main module of the program `other`. */
   readonly otherMain: string | undefined;
 }
 
@@ -70,8 +68,8 @@ export class LocalBoard implements Board {
     this.plan = plan;
     this.server = new ServerService({
       launch: () => this.launch(),
-      onEnded: (how, isAsked) => {
-        options.onEvent?.({ type: 'ended', atMs: performance.now(), sid, how, isAsked });
+      onEnded: (how, isRequested) => {
+        options.onEvent?.({ type: 'ended', atMs: performance.now(), sid, how, isRequested });
       },
     });
   }

@@ -59,12 +59,12 @@ export class LocalBoards implements Boards {
   async inject(fault: Fault): Promise<Injected> {
     const support = this.support(fault);
     if (support.can === 'not') throw new BoardsError(support.why);
-    const askedMs = performance.now();
+    const requestedMs = performance.now();
     const atMs = await this.queue.run(() => this.begin(fault));
     // A graceful stop takes time, and other faults may be injected in the meantime.
     if (fault.kind === 'stop') await this.each(fault, ({ server }) => server.stop('SIGTERM'));
     let undone: Promise<Effect> | undefined;
-    return { askedMs, atMs, undo: () => (undone ??= this.undo(fault)) };
+    return { requestedMs, atMs, undo: () => (undone ??= this.undo(fault)) };
   }
 
   log(sid: number, lines: number): ValueOrReason<readonly string[]> {
@@ -78,7 +78,7 @@ export class LocalBoards implements Boards {
   journals(): Promise<ReadonlyMap<number, ValueOrReason<Journal>>> {
     return this.queue.run(async () => {
       await this.killServers();
-      checkDiskSpace(this.all.length, 'toGoOn');
+      checkDiskSpace(this.all.length, 'running');
       return new Map(this.all.map((board) => [board.sid, journalOf(board)]));
     });
   }
@@ -132,14 +132,14 @@ export class LocalBoards implements Boards {
   }
 
   private async undo(fault: Fault): Promise<Effect> {
-    const askedMs = performance.now();
-    if (this.queue.isClosed) return { askedMs, atMs: askedMs };
+    const requestedMs = performance.now();
+    if (this.queue.isClosed) return { requestedMs, atMs: requestedMs };
     await this.queue.run(async () => {
       this.faults.splice(this.faults.indexOf(fault), 1);
       await this.settle(fault);
       await this.each(fault, (board) => this.repairBoard(fault, board));
     });
-    return { askedMs, atMs: performance.now() };
+    return { requestedMs, atMs: performance.now() };
   }
 
   private async repairBoard(fault: Fault, board: LocalBoard): Promise<void> {
@@ -160,7 +160,7 @@ export class LocalBoards implements Boards {
 
   /** Updates the boards and the network to match the active faults. */
   private async settle(changed: Fault): Promise<void> {
-    checkDiskSpace(this.all.length, 'toGoOn');
+    checkDiskSpace(this.all.length, 'running');
     for (const board of this.boardsOf(changed)) {
       this.settleBoard(board);
       if (changed.kind !== 'heat') continue;
@@ -224,14 +224,14 @@ async function replaceFolder(target: string, source: string, triesLeft = 3): Pro
 }
 
 function logOf({ files, name }: LocalBoard, lines: number): ValueOrReason<readonly string[]> {
-  if (!fs.existsSync(files.log)) return { whyNot: `the log of ${name} was removed with its run` };
+  if (!fs.existsSync(files.log)) return { reason: `the log of ${name} was removed with its run` };
   const all = fs.readFileSync(files.log, 'utf8').split('\n').filter(Boolean);
   return { value: all.slice(Math.max(0, all.length - lines)) };
 }
 
 /** The server must have exited. */
 function journalOf({ sid, name, dataDir, program }: LocalBoard): ValueOrReason<Journal> {
-  if (program === 'apache') return { whyNot: `${name} stores its data in ZooKeeper's format` };
+  if (program === 'apache') return { reason: `${name} stores its data in ZooKeeper's format` };
   try {
     const reading = readJournal({
       disk: new OsDisk(),
@@ -239,10 +239,10 @@ function journalOf({ sid, name, dataDir, program }: LocalBoard): ValueOrReason<J
       snapshotDirectory: path.join(dataDir, 'snapshots'),
       sid,
     });
-    if (reading === null) return { whyNot: `${name} has no journal` };
+    if (reading === null) return { reason: `${name} has no journal` };
     return { value: { base: reading.history.snapshotZxid, entries: reading.history.txns } };
   } catch (error) {
     if (!(error instanceof Error)) throw error;
-    return { whyNot: `the journal of ${name} cannot be read: ${error.message}` };
+    return { reason: `the journal of ${name} cannot be read: ${error.message}` };
   }
 }

@@ -48,5 +48,5 @@ function check(options: BoardsOptions): void {
     const missing = programMissing(program, options);
     if (missing !== undefined) throw new LayoutError(missing);
   }
-  checkDiskSpace(layout.boards.length, 'toBegin');
+  checkDiskSpace(layout.boards.length, 'start');
 }

@@ -8,7 +8,6 @@ import type { Command } from '../commands.ts';
 
 const MAIN = 'dist/node/cli/main.js';
 
-/** Reports a slow step to the user. */
 type Progress = (line: string) => void;
 
 export function usesOther({ boards }: Layout): boolean {

@@ -20,7 +20,7 @@ export const CAN_FREEZE = process.platform !== 'win32';
 
 export interface ServerHandlers {
   readonly launch: () => ChildProcess;
-  readonly onEnded: (how: number | string, isAsked: boolean) => void;
+  readonly onEnded: (how: number | string, isRequested: boolean) => void;
 }
 
 export class ServerService {
@@ -48,7 +48,6 @@ export class ServerService {
     }).then((how) => this.afterExit(how));
   }
 
-  /** Resolves when the process has exited. */
   async stop(signal: 'SIGTERM' | 'SIGKILL'): Promise<void> {
     clearTimeout(this.restart);
     this.isWanted = false;

@@ -25,7 +25,6 @@ const ADDRESS_KEYS = new Map([
 const RESERVED_KEYS =
   /^(zookeeper\.)?(data(Log)?Dir|clientPort(Address)?|server\..*|quorumListenOnAllIPs|.*File)$/;
 
-/** Throws a BoardsError. */
 export function checkLayout({ boards, config, portKeys = [] }: Layout): void {
   if (boards.length < 1 || boards.length > BOARDS_MAX) {
     throw new BoardsError(`a lab has 1 to ${BOARDS_MAX} boards, not ${boards.length}`);

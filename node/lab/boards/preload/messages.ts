@@ -13,7 +13,7 @@ export interface Setup {
   readonly election: ElectionPorts | null;
 }
 
-/** Sent again whenever it changes. */
+/** The lab resends the condition whenever it changes. */
 export interface Condition {
   readonly clockAheadMs: number;
   readonly flushDelayMs: number;

@@ -8,7 +8,7 @@ import { BoardsError } from '../boards.ts';
 
 export const LOOPBACK = '127.0.0.1';
 
-/** Below the ephemeral port range. */
+/** These ports are below the ephemeral port range. */
 const RESERVED = { first: 10_000, end: 12_000 };
 const TRIES_MAX = 100;
 

@@ -80,7 +80,6 @@ export class RelayedHardware implements Hardware {
     const quorumPort = this.relay(await listen(), ends, target.quorumPort);
     const { udp, ...listener } = await listenWithDatagrams();
     this.listeners.push(udp);
-    // Datagram loss is acceptable.
     udp.on('error', () => undefined);
     udp.on('message', (bytes) => {
       if (passes(this.wiring, ...ends)) udp.send(bytes, target.electionPort, LOOPBACK);

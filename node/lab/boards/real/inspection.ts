@@ -14,7 +14,7 @@ import { at, listAt, parsed, textAt } from './json.ts';
 import type { ListedBoard } from './listed-boards.ts';
 
 const ANSWER_MS = 5000;
-/** An election may be in progress. */
+/** Allows time for an election that is in progress. */
 const SERVING_MS_MAX = 10_000;
 const POLL_MS = 200;
 const NAMES_SHOWN = 5;
@@ -28,7 +28,6 @@ export interface InspectedBoard extends ListedBoard {
   readonly members: ReadonlyMap<number, string>;
 }
 
-/** Resolves to the boards sorted by sid. */
 export async function inspect(
   listed: readonly ListedBoard[],
   labZnode: string,

@@ -1,6 +1,5 @@
 /** Safe accessors for JSON of unknown shape, produced by other programs. */
 
-/** Returns undefined for invalid JSON. */
 export function parsed(text: string): unknown {
   try {
     return JSON.parse(text);

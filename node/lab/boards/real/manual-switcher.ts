@@ -33,7 +33,6 @@ const REQUESTS: Readonly<Record<Outage, { readonly away: Request; readonly back:
 export interface ManualSwitcherOptions {
   readonly all: readonly Board[];
   readonly ask: OperatorPrompt;
-  /** The run directory. */
   readonly dir: string;
   /** Aborted when the run is over. */
   readonly signal: AbortSignal;

@@ -30,15 +30,11 @@ export async function openReal({ real, layout }: BoardsOptions): Promise<Boards>
   const all = inspected.map((board, index) => boardOf(board, index, layout));
   const run = await GuardedRun.open();
   const abortController = new AbortController();
+  const { signal } = abortController;
   try {
     const switcher =
       'ask' in switching
-        ? new ManualSwitcher({
-            all,
-            ask: switching.ask,
-            dir: run.dir,
-            signal: abortController.signal,
-          })
+        ? new ManualSwitcher({ all, ask: switching.ask, dir: run.dir, signal })
         : await RelaySwitcher.open(switching.powerConfig, inspected, run);
     return new RealBoards(all, switcher, run, abortController);
   } catch (error) {

@@ -15,7 +15,6 @@ const BUSY_MS_MAX = POWER_TIMEOUTS.startMsMax + POWER_TIMEOUTS.seenMsMax;
 /** Released host agents do not set `isBusy`, so their refusal is recognized by its text. */
 const BUSY_TEXT = /Try again (after that|when that is done)/;
 
-/** Starts a command with pipes for its output. */
 export type Launch = (command: Command) => ChildProcess;
 
 export interface PowerAnswer {

@@ -20,13 +20,13 @@ export async function watchReachability(
 ): Promise<Reachability> {
   for (let current: Reachability | undefined; ; await delay(EVERY_MS)) {
     const isLast = isOver(current);
-    const askedMs = performance.now();
+    const requestedMs = performance.now();
     const isUp = await isReachable(board);
     // One failed probe is inconclusive: a server drops connections when its leader wait times out.
     const isSure = isUp || current?.isUp === false;
     if (current?.isUp !== isUp) {
       // It failed between two probes. Use the earlier time, so the fault precedes its effects.
-      const silentMs = current === undefined ? askedMs : askedMs - EVERY_MS;
+      const silentMs = current === undefined ? requestedMs : requestedMs - EVERY_MS;
       current = { board, isUp, sinceMs: isUp ? performance.now() : silentMs };
     }
     if (isLast && isSure) return current;

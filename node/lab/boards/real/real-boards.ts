@@ -18,7 +18,7 @@ type OutageFault = Extract<Fault, { kind: Outage }>;
 
 const UNSUPPORTED_FAULT =
   'this fault cannot be injected from outside a real board: use virtual boards';
-const NO_LOGIN = { whyNot: 'the lab does not log in to real boards' };
+const NO_LOGIN = { reason: 'the lab does not log in to real boards' };
 
 export class RealBoards implements Boards {
   readonly kind = 'real';
@@ -86,7 +86,7 @@ export class RealBoards implements Boards {
   }
 
   private async undo(fault: OutageFault): Promise<Effect> {
-    if (this.queue.isClosed) return { askedMs: performance.now(), atMs: performance.now() };
+    if (this.queue.isClosed) return { requestedMs: performance.now(), atMs: performance.now() };
     return await this.queue.run(() => {
       this.faults.splice(this.faults.indexOf(fault), 1);
       return this.switch('restore', fault);
@@ -96,13 +96,13 @@ export class RealBoards implements Boards {
   /** Skips boards that have another active fault of the same kind. */
   private async switch(how: 'takeDown' | 'restore', { kind, sids }: OutageFault): Promise<Effect> {
     this.abortController.signal.throwIfAborted();
-    const askedMs = performance.now();
+    const requestedMs = performance.now();
     const held = this.faults.flatMap((other) => (other.kind === kind ? other.sids : []));
     const boards = this.all.filter(({ sid }) => sids.includes(sid) && !held.includes(sid));
-    if (boards.length === 0) return { askedMs, atMs: askedMs };
+    if (boards.length === 0) return { requestedMs, atMs: requestedMs };
     const eachAtMs = await this.switcher[how](kind, boards, this.down);
     const atMs = (how === 'takeDown' ? Math.min : Math.max)(...eachAtMs.values());
-    return { askedMs, atMs, eachAtMs };
+    return { requestedMs, atMs, eachAtMs };
   }
 }
 
