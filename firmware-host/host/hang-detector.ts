@@ -26,7 +26,6 @@ export class HangDetector {
   /** The server last reported that it has a leader or is the leader. */
   private hasJoined = false;
 
-  /** Records that a ping was sent. */
   pingSent(nowMs: number): void {
     if (this.hasJoined) this.unansweredMs ??= nowMs;
   }

@@ -68,11 +68,11 @@ export class HostAgent {
       command === null
         ? null
         : new PeerStarter({ directory, command, finalCodes, timers: clock, log, onPeer });
-    const context = { config, clock, log, clusterKey, peer: this.peer };
+    const context: HostContext = { config, clock, log, clusterKey, peer: this.peer };
     this.parts = options.parts?.(context, this.announcer) ?? [];
   }
 
-  /** Rejects with a PlaceTakenError if another host agent manages this server. */
+  /** Rejects with a HostLockedError if another host agent manages this server. */
   async start(): Promise<void> {
     const { config, log } = this.options;
     this.releaseLock = await acquireHostLock(config.dataDir);
@@ -95,7 +95,7 @@ export class HostAgent {
     this.releaseLock();
   }
 
-  /** This board is about to lose power. */
+  /** Notifies the server that this board is about to lose power. */
   powerFails(reason: string): void {
     this.peer.powerFails(reason);
   }

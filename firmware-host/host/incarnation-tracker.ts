@@ -7,16 +7,14 @@
  * that is too recent could belong to a server that has restarted since.
  */
 
-/** One incarnation of one server. */
 export interface Incarnation {
   readonly sid: number;
   readonly boot: string;
 }
 
-/** The incarnations that a server reports. */
 export interface IncarnationReport {
   readonly sid: number;
-  /** The id of each server's latest incarnation. */
+  /** The id of each server's latest incarnation (`runs` on the wire). */
   readonly runs: ReadonlyMap<number, string>;
 }
 

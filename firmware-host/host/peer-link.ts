@@ -22,7 +22,6 @@ export interface PeerLinkOptions {
   readonly timers: Timers;
   readonly log: Log;
   readonly onMessage: (message: FromPeer) => void;
-  /** Called when the link closes. */
   readonly onClose: () => void;
 }
 

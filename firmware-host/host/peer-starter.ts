@@ -73,7 +73,7 @@ export class PeerStarter {
     return this.childPid !== undefined || this.lockHolder?.isOurs === true;
   }
 
-  /** Starts the server unless the directory is in use. Blocks briefly. */
+  /** Starts the server unless the directory is in use. The lock check blocks briefly. */
   start(): void {
     const { directory, log, onPeer } = this.options;
     if (this.isStopped || this.childPid !== undefined) return;

@@ -20,11 +20,8 @@ export class SupervisorComponent implements HostComponent {
       const server = sids.get(board);
       if (server !== undefined) announcer.boardDied(server, 'its board lost power');
     };
-    const onState = (): void => undefined;
     this.link =
-      path === undefined
-        ? null
-        : new SupervisorLink({ path, sid, timers, log, onPowerLoss: onPowerLoss, onState });
+      path === undefined ? null : new SupervisorLink({ path, sid, timers, log, onPowerLoss });
   }
 
   async start(): Promise<void> {

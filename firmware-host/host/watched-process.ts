@@ -39,8 +39,7 @@ export class WatchedProcess {
   state(): string | null {
     const state = this.hasExited ? '' : (this.fields()[STATE_FIELD] ?? '');
     if (!DEAD_STATES.has(state)) return state;
-    if (!this.hasExited) fs.closeSync(this.fd);
-    this.hasExited = true;
+    this.release();
     return null;
   }
 
@@ -58,7 +57,6 @@ export class WatchedProcess {
     }
   }
 
-  /** Stops watching the process. */
   release(): void {
     if (!this.hasExited) fs.closeSync(this.fd);
     this.hasExited = true;

@@ -17,7 +17,7 @@ const CHECK_STATE = 'check whether it switched, and ';
 export interface RelayHttpRequest {
   /** Includes the query. It may contain a password, so it must not appear in any message. */
   readonly path: string;
-  /** Sent by POST. */
+  /** The request uses POST if it has a body. */
   readonly body?: string;
   /** The request switches the relay, so without a response the relay's state is unknown. */
   readonly isSwitch: boolean;

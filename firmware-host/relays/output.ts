@@ -1,6 +1,6 @@
 /**
  * A device switches an output on or off. Whether the board then has power depends on the contact
- * that it is wired to. Each driver implements Output, and `relayOf` adapts it to a Relay.
+ * that it is wired to. Each driver implements RelayOutput, which `relayOf` adapts to a Relay.
  */
 import type { Contact } from '../../node/config/keys/power-line.ts';
 import { type Relay, RelayError } from './relay.ts';

@@ -37,16 +37,12 @@ export class FrameReader {
   private readonly frame = new Uint8Array(FRAME_BYTES_MAX);
   /** May exceed the buffer size; such a frame is dropped at its closing delimiter. */
   private length = 0;
-  private drops = 0;
+  /** The number of invalid frames. */
+  dropped = 0;
 
   /** `onMessage` returns false for an invalid message. */
   constructor(onMessage: (message: Uint8Array) => boolean) {
     this.onMessage = onMessage;
-  }
-
-  /** The number of invalid frames. */
-  get dropped(): number {
-    return this.drops;
   }
 
   /** Calls `onMessage` for each message whose last byte is in `bytes`. */
@@ -63,7 +59,7 @@ export class FrameReader {
     this.length = 0;
     if (length === 0) return;
     const message = length > FRAME_BYTES_MAX ? null : decodeFrame(this.frame.subarray(0, length));
-    if (message === null || !this.onMessage(message)) this.drops += 1;
+    if (message === null || !this.onMessage(message)) this.dropped += 1;
   }
 }
 

@@ -24,8 +24,8 @@ export type RailState = (typeof POWER_STATES)[number];
 export interface BoardPower {
   readonly state: RailState;
   readonly millivolts: number;
-  /** Seconds until the power returns; 0 for a board that is not switched off. */
-  readonly backS: number;
+  /** Seconds until the power is restored; 0 for a board that is not switched off. */
+  readonly restoreInSeconds: number;
 }
 
 export interface SupervisorStatus {
@@ -120,10 +120,11 @@ function readStatus(items: readonly number[]): SupervisorStatus | null {
   const [to = 0, seq = 0, boot = 0, now = 0, errors = 0, ...rest] = items;
   const boards: BoardPower[] = [];
   for (let at = 0; at < 3 * BOARDS_MAX; at += 3) {
-    const [number = -1, millivolts, backS] = rest.slice(at, at + 3);
+    const [number = -1, millivolts, restoreInSeconds] = rest.slice(at, at + 3);
     const state = POWER_STATES[number];
-    if (state === undefined || millivolts === undefined || backS === undefined) return null;
-    boards.push({ state, millivolts, backS });
+    if (state === undefined || millivolts === undefined || restoreInSeconds === undefined)
+      return null;
+    boards.push({ state, millivolts, restoreInSeconds });
   }
   return { kind: 'status', to, seq, boot, now, errors, boards };
 }

@@ -36,7 +36,6 @@ export class SerialLine {
   private readonly options: SerialLineOptions;
   private readonly ports: PortSource;
   private port: Port | null = null;
-  /** Cancels the pending retry. */
   private cancel: Cancel = () => undefined;
   private pauseMs = PAUSE_MS_MIN;
   private openedMs = 0;

@@ -1,7 +1,7 @@
 /**
- * Estimates the supervisor's clock, to measure how late a message is: it may have waited in a
- * buffer while this process was stalled. The fastest messages serve as the reference, but only for
- * a while, because the supervisor's oscillator drifts.
+ * Estimates the supervisor's clock in order to measure message delay: a message may have waited in
+ * a buffer while this process was stalled. The message with the lowest delay is the reference. The
+ * reference ages, because the supervisor's oscillator drifts.
  */
 
 const UINT32 = 2 ** 32;
@@ -21,17 +21,17 @@ export class SupervisorClock {
     this.atMs = atMs;
   }
 
-  /** Never ahead of the supervisor's clock, except for the drift since the last message. */
+  /** Estimates the supervisor's time. The estimate can be ahead only by the drift. */
   nowAt(atMs: number): number {
     return later(this.now, Math.floor(atMs - this.atMs));
   }
 
-  /** Returns a message's delay in milliseconds, relative to the fastest message. */
+  /** Returns a message's delay in milliseconds, relative to the reference message. */
   latenessOf(now: number, atMs: number): number {
     return sinceThen(now, this.nowAt(atMs));
   }
 
-  /** Makes a message the new reference if it arrived about as fast as the current one. */
+  /** Makes a message the new reference if its delay is within the possible drift. */
   observe(now: number, atMs: number): void {
     if (this.latenessOf(now, atMs) > (atMs - this.atMs) * DRIFT) return;
     this.now = now;
@@ -39,12 +39,12 @@ export class SupervisorClock {
   }
 }
 
-/** Adds to a supervisor timestamp, which wraps around at 2³². */
+/** Adds `ms` to a supervisor timestamp, modulo 2³². */
 export function later(now: number, ms: number): number {
   return (((now + ms) % UINT32) + UINT32) % UINT32;
 }
 
-/** Milliseconds from `then` to `now`; negative if `now` is earlier. */
+/** Returns the difference between two supervisor timestamps; negative if the second is earlier. */
 export function sinceThen(then: number, now: number): number {
   return (now - then) | 0;
 }

@@ -51,7 +51,6 @@ const REFUSALS = new Map([
   [5, 'the off time is too short for a board to restart; use at least one second'],
 ]);
 
-/** The supervisor's latest status. */
 export interface SupervisorState {
   /** The id of its current incarnation. */
   readonly boot: number;
@@ -72,7 +71,7 @@ export interface SupervisorLinkOptions {
   /** Called in the same event-loop iteration that read the first proof of a power loss. */
   onPowerLoss(board: number): void;
   /** Called for each status, and once with null when the supervisor times out. */
-  onState(state: SupervisorState | null): void;
+  onState?(state: SupervisorState | null): void;
 }
 
 interface Waiting {
@@ -92,7 +91,8 @@ export class SupervisorLink {
     return items !== null;
   });
   private readonly detector = new PowerLossDetector();
-  private known: SupervisorState | null = null;
+  /** The supervisor's latest status; null while it does not respond. */
+  state: SupervisorState | null = null;
   private receivedAtMs = 0;
   private answeredMs = Number.NEGATIVE_INFINITY;
   /** Starts at a random value, so that responses to an earlier process do not match. */
@@ -117,11 +117,6 @@ export class SupervisorLink {
       onOpen: () => this.sendHello(),
       onData: (bytes) => this.reader.push(bytes),
     });
-  }
-
-  /** Null while the supervisor does not respond. */
-  get state(): SupervisorState | null {
-    return this.known;
   }
 
   /** Only responses, not unsolicited reports, prove that commands reach the supervisor. */
@@ -163,7 +158,7 @@ export class SupervisorLink {
   private async transmit(board: number, offMs: number | null): Promise<void> {
     const { path, sid, timers } = this.options;
     const { clock } = this.detector;
-    if (this.known === null || clock === null || this.isStopped) {
+    if (this.state === null || clock === null || this.isStopped) {
       throw new RelayError(
         `the supervisor at ${path} does not respond; check its power supply and cable`,
       );
@@ -257,8 +252,8 @@ export class SupervisorLink {
       options.onPowerLoss(board);
     // The status may be stale; the response to the next hello decides.
     if (this.detector.clock?.boot !== boot) return;
-    this.known = { boot, errors, boards };
-    this.options.onState(this.known);
+    this.state = { boot, errors, boards };
+    this.options.onState?.(this.state);
   }
 
   private restartTimeout(): void {
@@ -275,9 +270,9 @@ export class SupervisorLink {
   private handleTimeout(): void {
     const { path, log, onState } = this.options;
     this.detector.forget();
-    if (this.known === null) return;
-    this.known = null;
+    if (this.state === null) return;
+    this.state = null;
     log.warn('the supervisor does not respond; check its power supply and cable', { path });
-    onState(null);
+    onState?.(null);
   }
 }

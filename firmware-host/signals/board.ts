@@ -37,9 +37,7 @@ export interface BoardSensorsOptions {
   readonly device: number | null;
   /** Milliseconds since 1970. */
   readonly wallMs?: () => number;
-  /** The server's longest event-loop pause. */
   readonly longestPauseMs?: LongestMs;
-  /** The journal's longest flush. */
   readonly longestFlushMs?: LongestMs;
   /** Only for processes that may start subprocesses, which a server may not. */
   readonly run?: RunProgram;
@@ -66,9 +64,9 @@ export class BoardSensors {
   private readonly timers: Timers;
   private readonly sensors: Sensor[] = [];
   private readonly host: HostReadings | undefined;
-  /** From this board's own sensors. */
+  /** The readings of this board's own sensors. */
   private readonly readings = new Map<SignalName, Reading>();
-  /** The host agent's readings that the policy has already counted. */
+  /** The host agent's readings that the policy has already evaluated. */
   private readonly counted = new WeakSet<Reading>();
   private polledAtMs = Number.NEGATIVE_INFINITY;
 
@@ -179,7 +177,6 @@ export class BoardSensors {
 class Sensor {
   readonly signal: SignalName;
   readonly source: SignalSource;
-  /** A read is outstanding. */
   isPending = false;
   private readonly timers: Timers;
   private readAtMs = Number.NEGATIVE_INFINITY;

@@ -111,7 +111,6 @@ class RuleState {
     this.row = row;
   }
 
-  /** Returns the current finding. */
   found(current: Readings): Finding | null {
     const { finding, row, last } = this;
     if (finding === null) return null;
@@ -129,7 +128,7 @@ class RuleState {
     return side === 'bad' ? row.reasonOf(text) : row.recoveredOf(text);
   }
 
-  /** `reading` is new. The signal that the row depends on may come from an earlier poll. */
+  /** Applies a new reading. The `onlyWith` signal may come from an earlier poll. */
   take(nowMs: number, reading: Reading | undefined, current: Readings): void {
     if (reading === undefined) return;
     const { badMs, withinMs, goodMs } = this.row;

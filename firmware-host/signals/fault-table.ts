@@ -252,7 +252,6 @@ export function faultTable({ model, rules, criticalCelsius }: PolicyOptions): Fa
   return rows;
 }
 
-/** Returns the most severe action that a signal can trigger. */
 export function maxActionOf(signal: SignalName): FaultAction {
   const actions = RULES.filter((rule) => rule.signal === signal).map(({ action }) => action);
   return ACTIONS.findLast((action) => actions.includes(action)) ?? 'observe';

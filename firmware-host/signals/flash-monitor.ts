@@ -22,7 +22,6 @@ export interface FlashMonitorOptions {
   readonly config: FlashConfig;
   readonly timers: Timers;
   readonly log: Log;
-  /** Reads the statistics of the journal's disk. */
   readonly readDevice: () => FlashDevice | null;
   readonly upSeconds: () => number;
   /** Bytes written by this process. */
@@ -84,14 +83,11 @@ export class FlashMonitor {
       );
     }
     this.startDay(device);
-    let cancel: Cancel = () => undefined;
-    const schedule = (): void => {
-      cancel = timers.after(POLL_MS, () => {
-        this.check();
-        schedule();
-      });
+    const poll = (): void => {
+      this.check();
+      cancel = timers.after(POLL_MS, poll);
     };
-    schedule();
+    let cancel = timers.after(POLL_MS, poll);
     return () => cancel();
   }
 

@@ -3,23 +3,10 @@ import type { BoardFacts } from '../../node/core/boards/board-facts.ts';
 import type { FaultRow } from './fault-table.ts';
 import type { BoardState, Finding, SignalName } from './signal.ts';
 
-export interface PolicyRowText {
-  readonly signal: string;
-  /** The limit, such as `80 °C`. */
-  readonly from: string;
-  /** The required duration, such as `10 s in 20 s`. */
-  readonly lasting: string;
-  readonly follows: string;
-}
-
-export function formatPolicyRow(row: FaultRow): PolicyRowText {
-  const { signal, limitText: from, badMs, withinMs } = row;
-  return {
-    signal,
-    from,
-    lasting: `${time(badMs)} in ${time(withinMs)}`,
-    follows: formatAction(row),
-  };
+/** Returns the table cells of a rule: its signal, limit, required duration and action. */
+export function formatPolicyRow(row: FaultRow): string[] {
+  const { signal, limitText, badMs, withinMs } = row;
+  return [signal, limitText, `${time(badMs)} in ${time(withinMs)}`, formatAction(row)];
 }
 
 /** Describes the action as a verb phrase whose subject is the server: `transfers leadership`. */

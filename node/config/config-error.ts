@@ -38,7 +38,7 @@ export class ConfigError extends Error {
   }
 }
 
-/** `zoo.cfg:3: clientPort=99999: must be a port from 1 to 65535` */
+/** Formats a problem, for example `zoo.cfg:3: clientPort=99999: must be a port from 1 to 65535`. */
 export function formatProblem({ file, line, key, value, message }: ConfigProblem): string {
   const where = line === undefined ? file : `${file}:${line}`;
   const what = value === undefined ? key : `${key}=${value}`;

@@ -13,7 +13,8 @@ import type { Membership, PeerConfig, ServerSpec } from './peer-config.ts';
  */
 export function configText(config: Membership & Pick<PeerConfig, 'mode'>): string {
   if (config.mode === 'standalone') return '';
-  const lines = bySid(config.servers).map((server) => `server.${server.sid}=${serverText(server)}`);
+  const servers = config.servers.toSorted((a, b) => a.sid - b.sid);
+  const lines = servers.map((server) => `server.${server.sid}=${serverText(server)}`);
   for (const [group, members] of byNumber(config.groups)) {
     lines.push(`group.${group}=${[...members].sort((a, b) => a - b).join(':')}`);
   }
@@ -44,10 +45,6 @@ function serverText(server: ServerSpec): string {
 
 function bracketed(host: string): string {
   return host.includes(':') ? `[${host}]` : host;
-}
-
-function bySid(servers: readonly ServerSpec[]): ServerSpec[] {
-  return [...servers].sort((a, b) => a.sid - b.sid);
 }
 
 function byNumber<Value>(map: ReadonlyMap<number, Value>): Array<[number, Value]> {

@@ -55,7 +55,6 @@ import {
 } from './text-file.ts';
 
 export interface LoadOptions extends Partial<Machine> {
-  /** Name of the file, for messages. */
   readonly file: string;
 }
 

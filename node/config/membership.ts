@@ -15,7 +15,6 @@ export interface ReadMembership extends Membership {
   readonly source: Settings;
 }
 
-/** Matches `server.N`, `group.N` and `weight.N`. */
 const MEMBER_KEY = /^(server|group|weight)\.(.*)$/;
 
 export function isMembershipKey(key: string): boolean {

@@ -19,7 +19,6 @@ export type ServerRole = 'participant' | 'observer';
 
 /** One `server.N` line. */
 export interface ServerSpec {
-  /** The N of the key. */
   readonly sid: number;
   /** Host name or address; an IPv6 address without its brackets. */
   readonly host: string;
@@ -55,7 +54,6 @@ export interface MqttConfig {
   readonly publishesAll?: true;
 }
 
-/** The Prometheus endpoint. */
 export interface MetricsConfig {
   readonly host: string;
   readonly port: number;
@@ -117,13 +115,11 @@ export interface HostConfig {
 }
 
 export interface PeerConfig extends Membership {
-  /** The path of the zoo.cfg. */
   readonly file: string;
   readonly mode: 'standalone' | 'replicated';
   /** This server's id. As in ZooKeeper, it is 1 for a standalone server without a myid file. */
   readonly sid: number;
   readonly isObserver: boolean;
-  /** The configured failure domains of the servers. */
   readonly domains: Domains;
 
   readonly tickTimeMs: number;
@@ -210,10 +206,8 @@ export interface PeerConfig extends Membership {
   readonly metrics: MetricsConfig | undefined;
   readonly http: HttpConfig;
   readonly flash: FlashConfig;
-  /** The actions that board signals can trigger. */
   readonly faults: FaultRules;
   readonly supplies: SupplyConfig;
-  /** The serial port of the power supervisor, if any. */
   readonly supervisorPort: string | undefined;
   /** Each server's power switch, by sid. */
   readonly power: ReadonlyMap<number, PowerLine>;

@@ -12,7 +12,6 @@ export interface Property {
   readonly rawValue: string;
   /** The entry's first line, counted from 1. */
   readonly line: number;
-  /** The continuation lines. */
   readonly continuations: readonly string[];
 }
 
@@ -87,9 +86,7 @@ function isContinued(text: string): boolean {
 }
 
 function trimStart(text: string): string {
-  let start = 0;
-  while (start < text.length && BLANKS.includes(text.charAt(start))) start++;
-  return text.slice(start);
+  return text.replace(/^[ \t\f]+/, '');
 }
 
 /** The offset of the first unescaped separator. */

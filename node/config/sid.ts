@@ -4,7 +4,7 @@ import { plainPunctuation } from './text-file.ts';
 
 export const SID_RANGE = `from 0 to ${SID_MAX}`;
 
-/** Java reads `+1` and `01` as 1, too. */
+/** Accepts `+1` and `01`, as Java does. */
 export function parseSid(text: string, max = SID_MAX): number | undefined {
   const plain = plainPunctuation(text).trim();
   return /^\+?\d+$/.test(plain) && Number(plain) <= max ? Number(plain) : undefined;

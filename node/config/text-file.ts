@@ -13,7 +13,6 @@ export interface DecodedText {
   /** Line endings are normalized to \n, preserving line numbers. Byte-order marks are removed. */
   readonly text: string;
   readonly encoding: 'UTF-8' | 'UTF-16' | 'Latin-1';
-  readonly hasByteOrderMark: boolean;
 }
 
 export class TextFileError extends Error {
@@ -83,7 +82,7 @@ export function decodeText(bytes: Uint8Array): DecodedText {
   const [decoded, encoding] = decode(Buffer.from(bytes));
   // Files that were joined with `cat` also have byte-order marks at the start of later lines.
   const text = decoded.replace(/\r\n?/g, '\n').replace(/^\ufeff+/gm, '');
-  return { text, encoding, hasByteOrderMark: decoded.startsWith('\ufeff') };
+  return { text, encoding };
 }
 
 function decode(bytes: Buffer): [string, DecodedText['encoding']] {

@@ -32,7 +32,7 @@ const BATTERY = 'sys/class/power_supply/battery';
 const PRESSURE_FILE = 'proc/pressure/memory';
 /** Longer than the limit for a flush or a pause. */
 const STALL_MS = 1200;
-/** Two are enough, except on a busy machine. */
+/** Two pauses are enough, except on a busy machine. */
 const PAUSES_MAX = 10;
 const NO_PRESSURE = !fs.existsSync(`/${PRESSURE_FILE}`) && 'this kernel does not measure pressure';
 
@@ -292,11 +292,15 @@ describe('board signals on real servers', { skip: missing() }, () => {
     const reason = /^mains power is lost, and the UPS has 7 % left$/;
     tree.put(`${BATTERY}/capacity`, '7');
     tree.put(`${BATTERY}/status`, 'Discharging');
-    await until('it to stop', WAIT_MS, () => ensemble.exitCode(sid) === 26);
+    await until('the server to halt', WAIT_MS, () => ensemble.exitCode(sid) === 26);
     await awaitLeader(ensemble, sid);
     await awaitHealth(sid, 'failed', reason);
     await ensemble.restart(sid, false);
-    await until('it to wait', WAIT_MS, async () => (await viewOf(sid))?.role === 'waiting');
+    await until(
+      'the server to wait for its board',
+      WAIT_MS,
+      async () => (await viewOf(sid))?.role === 'waiting',
+    );
     tree.put(`${BATTERY}/status`, 'Charging');
     await ensemble.serving([sid]);
     assert.match(logOf(sid), /this server is rejoining the ensemble: the board has recovered/);

@@ -90,7 +90,7 @@ describe('the socket for the host agent', () => {
     invalidClient.resume().write('GET / HTTP/1.0\r\n\r\n');
     await until('the invalid connection to be closed', WAIT_MS, () => invalidClient.destroyed);
     agent.link.send(encodeHostMessage({ type: 'ping', count: 7 }));
-    await until('an answer', WAIT_MS, () =>
+    await until('the pong', WAIT_MS, () =>
       agent.messages.some((word) => word.type === 'pong' && word.count === 7),
     );
     agent.link.close();

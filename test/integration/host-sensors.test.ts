@@ -53,7 +53,7 @@ after(async () => {
   tree.remove();
 });
 
-/** Runs the host agent's sensors for server `sid` during `happens`. */
+/** Runs the host agent's sensors for server `sid` while the callback runs. */
 async function withSensors(
   sid: number,
   keys: readonly string[],
@@ -88,7 +88,7 @@ test('a leader with a sagging power supply transfers leadership', { skip }, asyn
 test('a server reports the hardware of the other boards', { skip }, async () => {
   const [reporting = 0, asked = 0] = SIDS;
   await withSensors(reporting, [], async () => {
-    await until('the facts to arrive', WAIT_MS, async () => {
+    await until('the hardware description to arrive', WAIT_MS, async () => {
       const { boards: all } = await statusJson(ensemble.server(asked).clientPort);
       return all.find(({ sid }) => sid === reporting)?.facts.model === PI5;
     });

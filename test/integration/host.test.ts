@@ -71,7 +71,7 @@ describe('a host agent that starts its server', () => {
     // Its output stays open, because the server also writes to it.
     const dead = host.pid;
     process.kill(dead, 'SIGKILL');
-    await until('its exit', WAIT_MS, () => !isRunning(dead));
+    await until('the process to exit', WAIT_MS, () => !isRunning(dead));
     host = startHost(home.configFile);
     await host.waitFor(new RegExp(`"pid":${pid},"msg":"the local server is running already"`));
     await host.waitFor(/the host agent is up/);
@@ -170,7 +170,7 @@ describe('the host agents of an ensemble', () => {
     const leader = await awaitLeader(ensemble);
     await ensemble.kill(leader, 'SIGSTOP');
     await hostOf(leader).waitFor(/killed the server: its process is stopped/);
-    await until('its exit', WAIT_MS, () => ensemble.exitCode(leader) !== undefined);
+    await until('the process to exit', WAIT_MS, () => ensemble.exitCode(leader) !== undefined);
     for (const { sid } of ensemble.servers) {
       if (sid === leader) continue;
       await until(`server ${sid} to receive the dying gasp`, WAIT_MS, () => {

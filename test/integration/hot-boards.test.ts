@@ -76,7 +76,11 @@ test('a hot leader transfers leadership and becomes a follower', { skip }, async
   await whileWriting(hot, async () => {
     boardOf(hot).heat(84);
     await until('a new leader', WAIT_MS, async () => (await awaitLeader(ensemble)) !== hot);
-    await until('it to follow', WAIT_MS, async () => (await ensemble.mode(hot)) === 'follower');
+    await until(
+      'the former leader to follow',
+      WAIT_MS,
+      async () => (await ensemble.mode(hot)) === 'follower',
+    );
   });
   assert.match(ensemble.log(hot, 400), /the processor was at 84 °C, over its limit of 80 °C/);
   boardOf(hot).heat(50);
@@ -88,11 +92,13 @@ test('a critically hot leader halts immediately, and waits after a restart', {
   const hot = await awaitLeader(ensemble);
   await whileWriting(hot, async () => {
     boardOf(hot).heat(107);
-    await until('it to stop', WAIT_MS, () => ensemble.exitCode(hot) === 26);
+    await until('the server to halt', WAIT_MS, () => ensemble.exitCode(hot) === 26);
     await awaitLeader(ensemble, hot);
     await ensemble.restart(hot, false);
     const waits = 'waiting for the board to recover';
-    await until('it to wait', WAIT_MS, () => ensemble.log(hot, 400).includes(waits));
+    await until('the server to wait for its board', WAIT_MS, () =>
+      ensemble.log(hot, 400).includes(waits),
+    );
   });
   assert.notEqual(await ensemble.mode(hot), 'follower');
   const { env } = boardOf(1);
@@ -100,7 +106,7 @@ test('a critically hot leader halts immediately, and waits after a restart', {
   await board.waitFor(/a server on this board halted \d+ s ago: the processor was at 107 °C/);
   boardOf(hot).heat(50);
   const other = ensemble.server(hot === 1 ? 2 : 1).clientPort;
-  await until('the status to show the present reading', WAIT_MS, async () => {
+  await until('the status to show the current reading', WAIT_MS, async () => {
     const { text } = await picketStatus(other);
     return /waiting +failed +50 °C.*has recovered.*rejoins in \d/s.test(text);
   });

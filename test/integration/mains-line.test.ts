@@ -35,14 +35,14 @@ class Watched {
   }
 
   async awaitText(text: string): Promise<void> {
-    await eventually(`mains power is ${text}`, () => this.text === text);
+    await eventually(`the mains reading to be ${text}`, () => this.text === text);
   }
 
   /** Waits until gpiomon is ready; an earlier edge could be missed. */
   async awaitMonitor(count = 1): Promise<void> {
-    await eventually('gpiomon runs', () => this.programs.monitors.length === count);
+    await eventually('gpiomon to start', () => this.programs.monitors.length === count);
     const pid = this.programs.monitors.at(-1) ?? 0;
-    await eventually('it waits for an edge', () => nameOf(pid) === 'tail');
+    await eventually('gpiomon to wait for an edge', () => nameOf(pid) === 'tail');
   }
 }
 
@@ -79,7 +79,7 @@ describe('the mains line of a UPS HAT', () => {
       watched.programs.edge('falling');
       await watched.awaitText('present');
       assert.equal(watched.changes, 3);
-      assert.equal(watched.programs.monitors.length, 1, 'started once');
+      assert.equal(watched.programs.monitors.length, 1, 'gpiomon is started once');
     });
   }
 
@@ -117,10 +117,10 @@ describe('the mains line of a UPS HAT', () => {
       const { runProgram: run } = await import('${new URL('run-program.js', SOURCE)}');
       const timers = { after: () => () => {} };
       const line = { offset: 6, isLostWhenHigh: true };
-      const onChange = () => process.stdout.write('it watches');
+      const onChange = () => process.stdout.write('monitoring started');
       await new MainsLine({ line, timers, log: console, run, onChange }).start();`;
     const host = new Program(process.execPath, ['--input-type=module', '-e', script]);
-    await host.waitFor(/it watches/);
+    await host.waitFor(/monitoring started/);
     const pid = await until('gpiomon to run', 10_000, () => programs.monitors[0]);
     process.kill(host.pid, 'SIGKILL');
     await until('gpiomon to exit', 10_000, () => ['', 'Z'].includes(nameOf(pid)));

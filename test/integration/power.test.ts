@@ -11,7 +11,7 @@ import { runPower } from '../../node/cli/power/power-command.ts';
 import { querySpare } from '../../node/cli/spare/spare-answer.ts';
 import { systemTimers } from '../../node/net/system-clock.ts';
 import { PlugRelay, type PlugRelayOptions } from '../helpers/boards/plug-relay.ts';
-import { KEY, PowerBoards, QUICK_CLOCK } from '../helpers/boards/power-boards.ts';
+import { type HostPlan, KEY, PowerBoards, QUICK_CLOCK } from '../helpers/boards/power-boards.ts';
 import { NO_SOCAT } from '../helpers/boards/serial-cable.ts';
 import { UsbDevice } from '../helpers/relays/usb-devices.ts';
 import { awaitLeader } from '../helpers/servers/ensemble.ts';
@@ -33,14 +33,12 @@ describe('picket power', () => {
     await boards.stopHosts();
     for (const sid of [1, 2, 3]) await boards.plugOf(sid).plugIn();
     await boards.peers.serving();
-    await until('all to be in sync', WAIT_MS, async () => {
+    await until('all servers to be in sync', WAIT_MS, async () => {
       return (await Promise.all([1, 2, 3].map((sid) => isSpare(sid, 1, 2)))).every(Boolean);
     });
   });
 
-  /**
-   * Whether server `asked` reports `sid` as safe to take down, with at least `left` others online.
-   */
+  /** Whether the queried server reports `sid` as safe to take down, with enough others online. */
   async function isSpare(sid: number, asked: number, left = 0): Promise<boolean> {
     const { clientPort: port } = boards.peers.server(asked);
     const outcome = await querySpare(String(sid), [{ host: '127.0.0.1', port }]);
@@ -51,7 +49,11 @@ describe('picket power', () => {
   /** Kills a server and waits until `sid` is no longer safe to take down. */
   async function lose(lost: number, sid: number, asked: number): Promise<void> {
     await boards.peers.kill(lost);
-    await until('the others to be needed', WAIT_MS, async () => !(await isSpare(sid, asked)));
+    await until(
+      'the board to become unsafe to take down',
+      WAIT_MS,
+      async () => !(await isSpare(sid, asked)),
+    );
   }
 
   function relayOf(sid: number, options: PlugRelayOptions = {}): PlugRelay {
@@ -105,19 +107,22 @@ describe('picket power', () => {
     await boards.startHost(asked, await lcusAt(`${device.cable.path}.absent`));
     const nowhere = await boards.power(asked, 'off', other);
     assert.match(nowhere.text, /cannot open .*absent/);
-    assert.ok(fs.existsSync(boards.kernelOf(other)), 'the board was shut down');
+    assert.ok(fs.existsSync(boards.kernelOf(other)), 'the board must not be shut down');
 
     await boards.startHost(switching, await lcusAt(device.cable.path));
     const { code, text } = await boards.power(asked, 'off', other);
     assert.equal(code, 0, text);
-    await until('the cut', WAIT_MS, () => !device.isOn);
+    await until('the power to be cut', WAIT_MS, () => !device.isOn);
   });
 
-  it('cancels from another board that reaches the relay too, and forwards progress', async () => {
+  it('cancels a command from a second board that can reach the relay, and forwards progress', async () => {
     const [, asked, other] = await roles();
     const [third = 0] = [1, 2, 3].filter((sid) => sid !== asked && sid !== other);
     const relay = relayOf(other);
-    const plan = { relays: new Map([[other, relay]]), timeouts: { pollMs: 10, downMsMax: 60_000 } };
+    const plan: HostPlan = {
+      relays: new Map([[other, relay]]),
+      timeouts: { pollMs: 10, downMsMax: 60_000 },
+    };
     await boards.startHost(other, { keepsRunning: true });
     await boards.startHost(asked, plan);
     await boards.startHost(third, plan);
@@ -127,7 +132,9 @@ describe('picket power', () => {
     };
     const options = { config: boards.configOf(other), now: false, json: false };
     const off = runPower('off', `${other}`, options, { print, printError: print });
-    await until('progress', WAIT_MS, () => /^After \d+ s: waiting .* To cancel/m.test(output));
+    await until('a progress report', WAIT_MS, () =>
+      /^After \d+ s: waiting .* To cancel/m.test(output),
+    );
     // The board forwards its own command to the first other board.
     const on = await boards.power(Math.max(asked, third), 'on', other);
     assert.equal(on.code, 0, on.text);
@@ -252,7 +259,7 @@ describe('picket power', () => {
     assert.ok(boards.peers.pid(other) !== undefined);
   });
 
-  it('rejects another key, and switches no other board without a key', async () => {
+  it('rejects a wrong key, and does not switch other boards without a key', async () => {
     const [, asked, other] = await roles();
     const [third = 0] = [1, 2, 3].filter((sid) => sid !== asked && sid !== other);
     const [relay, far] = [relayOf(other), relayOf(third)];

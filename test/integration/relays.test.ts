@@ -31,7 +31,7 @@ const context: RelayContext = {
   supervisor: null,
 };
 
-/** For responses that never arrive. */
+/** Shortens the timeouts for responses that never arrive. */
 const quickly: Timers['after'] = (ms, action) => systemTimers.after(ms / 100, action);
 
 /** Drops commands that change nothing. A board starts with power. */
@@ -79,7 +79,7 @@ describe('USB relays', { skip: NO_SOCAT }, () => {
       const device = await UsbDevice.start(kind);
       test.after(() => device.stop());
       await (await openRelay(lines[kind](device.cable.path, 'no'), context)).off(1000);
-      await until('the command', 10_000, () => !device.isOn);
+      await until('the command to arrive', 10_000, () => !device.isOn);
       assert.deepEqual(device.states, [true, false, true, true]);
     }
   });
@@ -284,14 +284,14 @@ async function supervisorOn(cable: SerialCable) {
   const link = new SupervisorLink({ ...options, ...events });
   link.start();
   const awaitLink = async (): Promise<void> => {
-    await until('the supervisor', 20_000, () => link.state !== null);
+    await until('the supervisor to respond', 20_000, () => link.state !== null);
   };
   await awaitLink();
   return {
     relay: await openRelay({ driver: 'supervisor', board: 2 }, { ...context, supervisor: link }),
     leave: () => cable.pull(),
     comeBack: async () => {
-      await until('the timeout', 20_000, () => link.state === null);
+      await until('the link to time out', 20_000, () => link.state === null);
       await cable.plug();
       await awaitLink();
     },
@@ -322,7 +322,10 @@ describe('the supervisor', { skip: NO_SOCAT }, () => {
     const reports = setInterval(() => supervisor.status(), 100);
     test.after(() => clearInterval(reports));
     const problem = () => relay.isOn().then(() => undefined, String);
-    assert.match(await until('the refusal', 20_000, problem), /does not receive|does not respond/);
+    assert.match(
+      await until('the relay query to fail', 20_000, problem),
+      /does not receive|does not respond/,
+    );
   });
 
   it('clears HUPCL on its port, so that a restart does not reset the Arduino', async (test) => {

@@ -21,7 +21,7 @@ describe('two host agents on one supervisor', { skip: missing('board'), timeout:
     links = board.ports.map((path, index) => {
       const onPowerLoss = (fell: number) => fallen[index]?.push(fell);
       const options = { path, sid: index + 1, timers: systemTimers, log: quietLog };
-      return new SupervisorLink({ ...options, onPowerLoss: onPowerLoss, onState: () => undefined });
+      return new SupervisorLink({ ...options, onPowerLoss });
     });
     for (const link of links) link.start();
     await until('power on every board', WAIT_MS, () =>

@@ -26,8 +26,8 @@ describe('the link to the supervisor', { skip: NO_SOCAT, timeout: 120_000 }, () 
   let fallen: number[];
   let states: (SupervisorState | null)[];
 
-  const awaitLink = () => until('the supervisor', WAIT_MS, () => link.state !== null);
-  const isSilent = () => until('the timeout', WAIT_MS, () => link.state === null);
+  const awaitLink = () => until('the supervisor to respond', WAIT_MS, () => link.state !== null);
+  const isSilent = () => until('the link to time out', WAIT_MS, () => link.state === null);
   /** Once a command is answered, everything sent earlier has been read. */
   const roundTrip = () => link.on(6);
 
@@ -142,7 +142,7 @@ describe('the link to the supervisor', { skip: NO_SOCAT, timeout: 120_000 }, () 
     supervisor.commandsToIgnore = 1;
     const command = link.off(1, 60_000);
     command.catch(() => undefined);
-    await until('the command', WAIT_MS, () => supervisor.commands.length === 1);
+    await until('the command to arrive', WAIT_MS, () => supervisor.commands.length === 1);
     await cable.pull();
     await assert.rejects(command, RELAY_ERROR);
     await isSilent();
@@ -155,7 +155,7 @@ describe('the link to the supervisor', { skip: NO_SOCAT, timeout: 120_000 }, () 
   it('reports a restart of the supervisor instead of switching', async () => {
     supervisor.restart();
     await assert.rejects(link.off(1, 1000), /has just restarted, with all boards on; try again/);
-    await until('its new incarnation id', WAIT_MS, () => link.state?.boot === supervisor.boot);
+    await until('the new incarnation id', WAIT_MS, () => link.state?.boot === supervisor.boot);
     assert.deepEqual(supervisor.switched, []);
     await link.off(1, 1000);
     assert.deepEqual(supervisor.switched, [[1, 1]]);

@@ -35,12 +35,14 @@ test('servers stay down while their UPS is nearly empty, and report why', { skip
   await ensemble.serving();
 
   service.variables = { ...service.variables, 'ups.status': 'OB LB' };
-  await until('all to stop', WAIT_MS, () => SIDS.every((sid) => ensemble.exitCode(sid) === 26));
+  await until('all servers to halt', WAIT_MS, () =>
+    SIDS.every((sid) => ensemble.exitCode(sid) === 26),
+  );
   // One of them starts without its fault record, as after a reboot.
   const [record = ''] = fs.readdirSync(run);
   fs.rmSync(path.join(run, record));
   for (const sid of SIDS) await ensemble.restart(sid, false);
-  await until('all to wait for the UPS', WAIT_MS, async () => {
+  await until('all servers to wait for the UPS', WAIT_MS, async () => {
     assert.equal(await ensemble.leader(), undefined, 'no leader is elected');
     const status = await statusJson(ensemble.server(1).clientPort).catch(() => null);
     const waiting = status?.boards.filter(({ reason, forMs }) => {

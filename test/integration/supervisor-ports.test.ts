@@ -37,7 +37,7 @@ it('both ports receive the same messages, and each gets its response', {
     for (const host of hosts) {
       const answered = supervisor.messages.length;
       host.send(HELLO);
-      await until('the answer', 5000, () =>
+      await until('the response', 5000, () =>
         supervisor.messages.slice(answered).some(({ items }) => items[2] === 2 && items[3] === 7),
       );
     }

@@ -45,7 +45,7 @@ it('prints what the manual shows at each step of the bench test', {
       await shown.waitFor(new RegExp(`board ${board}: not connected`));
     }
     // A periodic status may arrive before or after the response to the hello.
-    await until('the answer', 30_000, () =>
+    await until('the response', 30_000, () =>
       shown.output.includes('the supervisor receives our messages'),
     );
     const known = shown.output.length;

@@ -54,7 +54,7 @@ describe('a UPS', () => {
     assert.equal(await status('OB DISCHRG'), 'mains known: lost');
     assert.equal(await status('OL CHRG LB'), 'mains known: present');
     assert.equal(await status('OFF'), 'mains unknown: the UPS does not report it');
-    assert.equal(service.connections, 1, 'one connection is enough');
+    assert.equal(service.connections, 1, 'the connection is reused');
   });
 
   it('may omit its charge', async () => {

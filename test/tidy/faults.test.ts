@@ -16,9 +16,7 @@ describe('docs/sensors.md', () => {
     const rows = faultTable({ model, rules: DEFAULT_FAULT_RULES, criticalCelsius: 110 });
     assert.deepEqual(
       rowsOf(text, 'signal').map(([signal, ...cells]) => [codesIn(signal)[0], ...cells]),
-      rows.map(formatPolicyRow).map(({ signal, from, lasting, follows }) => {
-        return [signal, from, lasting, follows];
-      }),
+      rows.map(formatPolicyRow),
     );
   });
 

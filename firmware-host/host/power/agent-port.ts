@@ -12,13 +12,13 @@ import { Listener, type ListenPolicy } from '../../../node/net/listener.ts';
 import { LogBurst } from '../../../node/net/log-burst.ts';
 import { COMMAND_BYTES_MAX, newChallenge, signResponse, verifyCommand } from './authentication.ts';
 import {
-  HEARTBEAT_MS,
   outcome,
   type PowerCommand,
   type PowerMessage,
   type PowerOutcome,
   progressMessage,
   type ReportProgress,
+  respondWithHeartbeats,
 } from './protocol.ts';
 
 export interface AgentPortOptions {
@@ -71,7 +71,6 @@ export class AgentPort {
     });
   }
 
-  /** See `Listener.start`. */
   start(): Promise<void> {
     return this.listener.start();
   }
@@ -125,15 +124,7 @@ export class AgentPort {
     const send = (message: PowerMessage): void => {
       if (!socket.destroyed) socket.write(signResponse(message, count++, mac, key));
     };
-    let cancel = (): void => undefined;
-    const heartbeat = (): void => {
-      send({ type: 'beat' });
-      cancel = timers.after(HEARTBEAT_MS, heartbeat);
-    };
-    heartbeat();
-    const result = await this.outcomeOf(order, socket, send);
-    cancel();
-    send({ type: 'outcome', outcome: result });
+    await respondWithHeartbeats(timers, send, () => this.outcomeOf(order, socket, send));
     // A sender that has lost power never closes its end, and must not keep its slot.
     socket.destroySoon();
   }

@@ -6,13 +6,13 @@ import { type Fields, LocalLink, localAddress } from '../../../node/net/local/lo
 import { closeServer } from '../../../node/net/sockets.ts';
 import {
   decodePowerCommand,
-  HEARTBEAT_MS,
   HEARTBEAT_TIMEOUT_MS,
   POWER_SOCKET,
   type PowerCommand,
   type PowerOutcome,
   progressMessage,
   type ReportProgress,
+  respondWithHeartbeats,
 } from './protocol.ts';
 
 export interface CommandPortOptions {
@@ -68,18 +68,14 @@ export class CommandPort {
     });
   }
 
-  private async serve(link: LocalLink, command: PowerCommand): Promise<void> {
+  private serve(link: LocalLink, command: PowerCommand): Promise<void> {
     const { execute, timers } = this.options;
-    let cancel = (): void => undefined;
-    const heartbeat = (): void => {
-      link.send({ type: 'beat' });
-      cancel = timers.after(HEARTBEAT_MS, heartbeat);
-    };
-    heartbeat();
-    const result = await execute(command, (text, isProgress) =>
-      link.send(progressMessage(text, isProgress)),
+    const report: ReportProgress = (text, isProgress) =>
+      link.send(progressMessage(text, isProgress));
+    return respondWithHeartbeats(
+      timers,
+      (message) => link.send(message),
+      () => execute(command, report),
     );
-    cancel();
-    link.send({ type: 'outcome', outcome: result });
   }
 }

@@ -15,10 +15,9 @@ import {
   type PowerCommand,
   type PowerOutcome,
   type PowerState,
-  plainCommand,
   type ReportProgress,
 } from './protocol.ts';
-import { AgentUnreachableError, QUERY_TIMEOUT_MS } from './remote-agents.ts';
+import { AgentUnreachableError } from './remote-agents.ts';
 import { shutDown } from './shut-down.ts';
 import { inWords, pause, type SwitchContext } from './switch-context.ts';
 import { restartText, switchOff, wiringFault } from './switch-off.ts';
@@ -39,7 +38,7 @@ export class PowerDispatcher {
     this.log = context.log;
   }
 
-  /** Never rejects. */
+  /** Never rejects: errors become a `failed` outcome. */
   async execute(
     order: PowerCommand,
     asker: PowerRequester,
@@ -167,7 +166,10 @@ export class PowerDispatcher {
     const longerMs = Math.min(forMs + CYCLE_RESERVE_MS, OFF_MS_MAX);
     const { timeouts: paces, times } = this.power;
     // A cycle does not last longer just because the other servers have not noticed the outage yet.
-    const quick = { ...paces, seenMsMax: Math.min(paces.seenMsMax, forMs) };
+    const quick: SwitchContext['timeouts'] = {
+      ...paces,
+      seenMsMax: Math.min(paces.seenMsMax, forMs),
+    };
     const off = await switchOff(
       { ...order, forMs: longerMs },
       { ...this.power, timeouts: quick },
@@ -187,7 +189,7 @@ export class PowerDispatcher {
     // Query in parallel: an unresponsive device delays every host agent.
     const reports = await Promise.all([
       ...relays.sids.map(async (sid) => [await this.stateOf(sid)]),
-      ...targets.map((sid) => this.statesAt(sid)),
+      ...targets.map(async (sid) => (await others.query(sid, 'status'))?.boards ?? []),
     ]);
     const best = new Map<number, PowerState>();
     for (const state of reports.flat()) {
@@ -211,17 +213,6 @@ export class PowerDispatcher {
     } catch (error) {
       const problem = errorMessage(error);
       return { sid, relay: '', isOn: null, ...since, problem };
-    }
-  }
-
-  private async statesAt(sid: number): Promise<readonly PowerState[]> {
-    try {
-      return (
-        await this.power.others.request(sid, plainCommand('status'), undefined, QUERY_TIMEOUT_MS)
-      ).boards;
-    } catch (error) {
-      if (error instanceof AgentUnreachableError) return [];
-      throw error;
     }
   }
 }

@@ -1,15 +1,15 @@
-/** A power command in progress: it reports what it waits for, and another command can cancel it. */
+/** A running power command. It reports its progress, and another command can cancel it. */
 import type { Cancel } from '../../../node/core/clock.ts';
 import type { PowerCommand, ReportProgress } from './protocol.ts';
 import { inWords, type SwitchContext } from './switch-context.ts';
 
-/** Polls between two progress lines: ten seconds. */
+/** The number of poll intervals between two progress reports (ten seconds by default). */
 const POLLS_PER_LINE = 20;
 
 export class PowerJob {
   readonly order: PowerCommand;
   readonly report: ReportProgress;
-  /** Cancellation is a request: a step honors it only if that leaves no board halted. */
+  /** Cancellation is cooperative: a step ignores it if stopping would leave the board halted. */
   isCanceled = false;
   /** The job was canceled after the shutdown request, while the board still responded. */
   isLeftRunning = false;
@@ -22,7 +22,7 @@ export class PowerJob {
     this.report = say;
   }
 
-  /** `on` cancels an `off` or `cycle` of the same board, and `--now` any command for it. */
+  /** Whether the given command preempts this one. `on` preempts `off` and `cycle`; `--now`, any. */
   yieldsTo({ sid, deed, isNow }: PowerCommand): boolean {
     return sid === this.order.sid && (isNow || (deed === 'on' && this.order.deed !== 'on'));
   }
@@ -32,7 +32,7 @@ export class PowerJob {
     this.wake();
   }
 
-  /** Ends early on cancellation. */
+  /** Sleeps for `ms`, or until the job is canceled. */
   async pause(ms: number): Promise<void> {
     if (this.isCanceled) return;
     await new Promise<void>((resolve) => {
@@ -44,7 +44,7 @@ export class PowerJob {
     });
   }
 
-  /** Reports `what` with the elapsed time while `work` runs, less often the longer it takes. */
+  /** Runs `work` and periodically reports its progress, at growing intervals. */
   async during<Result>(what: string, work: () => Promise<Result>): Promise<Result> {
     const { clock, timeouts: paces } = this.context;
     const sinceMs = clock.nowMs();

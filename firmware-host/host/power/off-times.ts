@@ -31,7 +31,7 @@ interface OffTime {
 
 interface Pending {
   readonly time: OffTime;
-  /** On the monotonic clock. */
+  /** When the power is restored, on the monotonic clock. */
   readonly returnsAtMs: number;
   cancel: Cancel;
 }
@@ -132,7 +132,7 @@ export class OffTimes {
     }
   }
 
-  /** Atomic, even if this board loses power. */
+  /** Replaces the file atomically, even if this board loses power. */
   private write(times: readonly OffTime[]): void {
     const file = path.join(this.options.directory, FILE);
     const fd = fs.openSync(`${file}.tmp`, 'w', 0o600);
@@ -154,10 +154,9 @@ export class OffTimes {
 
 function timeOf(item: unknown): OffTime[] {
   if (typeof item !== 'object' || item === null) return [];
-  const fields = new Map<string, unknown>(Object.entries(item));
-  const [sid, sinceMs, forMs] = ['sid', 'sinceMs', 'forMs'].map((name) => fields.get(name));
+  const { sid, sinceMs, forMs, hasTimer }: Partial<Record<keyof OffTime, unknown>> = item;
   if (typeof sid !== 'number' || typeof sinceMs !== 'number' || typeof forMs !== 'number')
     return [];
   if (!Number.isInteger(sid) || sid < 0 || sid > SID_MAX) return [];
-  return [{ sid, sinceMs, forMs, hasTimer: fields.get('hasTimer') === true }];
+  return [{ sid, sinceMs, forMs, hasTimer: hasTimer === true }];
 }

@@ -2,8 +2,7 @@
  * The host agent's power control. It accepts commands from the local `picket power` and from other
  * host agents, and switches the relays that this board can reach.
  *
- * It must never leave a board off for longer than requested, or execute a command that `whyNot`
- * rejects.
+ * It must never leave a board off for longer than requested, or execute an unauthorized command.
  */
 import type { PeerConfig } from '../../../node/config/peer-config.ts';
 import { isLoopback, type Names, systemNames } from '../../../node/net/names.ts';
@@ -12,18 +11,18 @@ import { AgentPort } from './agent-port.ts';
 import { CommandPort } from './command-port.ts';
 import { Confirmations } from './confirmations.ts';
 import { PowerDispatcher } from './dispatcher.ts';
-import type { EnsembleProbe } from './ensemble.ts';
-import { findMachine, type LivenessProbe } from './machine.ts';
+import { createLivenessProbe, type LivenessProbe } from './liveness-probe.ts';
 import { OffTimes } from './off-times.ts';
 import { RelayBank, type RelayOpeners } from './relay-bank.ts';
 import { RemoteAgents } from './remote-agents.ts';
+import type { EnsembleProbe } from './switch-context.ts';
 import { POWER_TIMEOUTS, type PowerTimeouts } from './switch-context.ts';
 
 export interface PowerControlOptions {
   readonly relays: RelayOpeners;
   readonly ensemble: EnsembleProbe;
-  /** Returns a liveness probe for the board of server `sid`. The default probes over TCP. */
-  readonly findMachine?: (sid: number) => Promise<LivenessProbe>;
+  /** Returns a liveness probe for the board of server `sid`. The default probe uses TCP. */
+  readonly createLivenessProbe?: (sid: number) => Promise<LivenessProbe>;
   readonly timeouts?: Partial<PowerTimeouts>;
 }
 
@@ -39,9 +38,8 @@ export class PowerControl implements HostComponent {
     const { sid, servers, dataDir: directory } = config;
     const { port } = config.host;
     const addresses = new Map(servers.map((server) => [server.sid, { host: server.host, port }]));
-    const machineOf = (other: number): Promise<LivenessProbe> => {
-      return findMachine(addresses.get(other) ?? { host: 'localhost', port });
-    };
+    const machineOf = (other: number): Promise<LivenessProbe> =>
+      createLivenessProbe(addresses.get(other) ?? { host: 'localhost', port });
     const others = new Map([...addresses].filter(([other]) => other !== sid));
     this.relays = new RelayBank(options.relays);
     this.times = new OffTimes({
@@ -58,7 +56,7 @@ export class PowerControl implements HostComponent {
       confirmations: new Confirmations(clock),
       ensemble: options.ensemble,
       others: new RemoteAgents({ sid, key, addresses: others, timers: clock }),
-      findMachine: options.findMachine ?? machineOf,
+      createLivenessProbe: options.createLivenessProbe ?? machineOf,
       brokerOn: (board) => brokerOnBoard(config, board),
       incarnationOf: (board) => context.peer.word?.runs.get(board) ?? null,
       timeouts: { ...POWER_TIMEOUTS, ...options.timeouts },

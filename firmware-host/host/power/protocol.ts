@@ -2,6 +2,7 @@
  * Power commands and the host agent's responses. The same messages are used on the local socket of
  * `picket power` and between host agents over the network.
  */
+import type { Cancel, Timers } from '../../../node/core/clock.ts';
 import { SID_MAX } from '../../../node/core/tree/sessions/session-id-generator.ts';
 import type { Fields } from '../../../node/net/local/local-link.ts';
 
@@ -21,14 +22,15 @@ export const OFF_MS_MAX = 24 * 3_600_000;
 export const OFF_MS_MIN = 5000;
 
 export interface PowerCommand {
+  /** The action (`deed` on the wire). */
   readonly deed: PowerAction;
   /** The id of the board's server. Ignored by `status` and `busy`. */
   readonly sid: number;
   /** How long the power stays off. */
   readonly forMs: number;
-  /** Cut the power without shutting down first. */
+  /** `--now`: cuts the power without a shutdown (`isNow` on the wire). */
   readonly isNow: boolean;
-  /** The confirmation number from an earlier refusal, to override it. */
+  /** `--anyway`: the confirmation number that overrides an earlier refusal. */
   readonly anyway: number | null;
   /**
    * Identifies a command between host agents. The sender can resume it on a new connection by
@@ -41,7 +43,6 @@ export interface PowerCommand {
 /** The power state of one board. Null means unknown. */
 export interface PowerState {
   readonly sid: number;
-  /** Display name of the device. */
   readonly relay: string;
   readonly isOn: boolean | null;
   /** How long it has been off. */
@@ -59,14 +60,15 @@ export const POWER_RESULTS = ['done', 'needed', 'failed', 'notHere'] as const;
 export type PowerResult = (typeof POWER_RESULTS)[number];
 
 export interface PowerOutcome {
+  /** The result (`end` on the wire and in the JSON output). */
   readonly end: PowerResult;
   /** User-facing sentences. */
   readonly text: string;
-  /** With `needed`: the confirmation number that overrides the refusal. */
+  /** For `needed`: the confirmation number that overrides the refusal. */
   readonly number: number | null;
-  /** With `status`. */
+  /** The result of a `status` command. */
   readonly boards: readonly PowerState[];
-  /** With `busy`: the board that is being switched. */
+  /** The result of a `busy` query: the board that is being switched. */
   readonly switching: number | null;
   /**
    * With `failed`: another command is in progress, so this one can be retried later. Released host
@@ -107,6 +109,23 @@ export function outcome(
 
 export function progressMessage(text: string, isProgress = false): PowerMessage {
   return { type: isProgress ? 'beat' : 'step', text };
+}
+
+/** Sends heartbeats while `execute` runs, and then sends its outcome. */
+export async function respondWithHeartbeats(
+  timers: Timers,
+  send: (message: PowerMessage) => void,
+  execute: () => Promise<PowerOutcome>,
+): Promise<void> {
+  let cancel: Cancel = () => undefined;
+  const heartbeat = (): void => {
+    send({ type: 'beat' });
+    cancel = timers.after(HEARTBEAT_MS, heartbeat);
+  };
+  heartbeat();
+  const result = await execute();
+  cancel();
+  send({ type: 'outcome', outcome: result });
 }
 
 /** Forwards the text of a step or progress report. */

@@ -16,6 +16,7 @@ import {
   HEARTBEAT_MS,
   HEARTBEAT_TIMEOUT_MS,
   type PowerCommand,
+  type PowerMessage,
   type PowerOutcome,
   plainCommand,
   type ReportProgress,
@@ -30,7 +31,7 @@ export interface RemoteAgentsOptions {
 }
 
 /** Timeout for read-only queries, so that a board that is off does not delay the others. */
-export const QUERY_TIMEOUT_MS = 2000;
+const QUERY_TIMEOUT_MS = 2000;
 
 /** Maximum number of reconnections for one command. */
 const REDIALS_MAX = 3;
@@ -60,15 +61,20 @@ export class RemoteAgents {
     this.options = options;
   }
 
-  /** Empty without a key. */
+  /** The ids of the other host agents; empty without a cluster key. */
   get sids(): readonly number[] {
     return this.options.key === undefined ? [] : [...this.options.addresses.keys()];
   }
 
   /** Returns the board that host agent `sid` is switching; null if none or unreachable. */
   async switchingAt(sid: number): Promise<number | null> {
+    return (await this.query(sid, 'busy'))?.switching ?? null;
+  }
+
+  /** Sends a read-only command. Resolves to null if the host agent is unreachable. */
+  async query(sid: number, action: 'busy' | 'status'): Promise<PowerOutcome | null> {
     try {
-      return (await this.request(sid, plainCommand('busy'), undefined, QUERY_TIMEOUT_MS)).switching;
+      return await this.request(sid, plainCommand(action), undefined, QUERY_TIMEOUT_MS);
     } catch (error) {
       if (error instanceof AgentUnreachableError) return null;
       throw error;
@@ -100,7 +106,7 @@ export class RemoteAgents {
   }
 
   /**
-   * Rejects with a AgentUnreachableError if the host agent does not respond within `timeoutMs`, or
+   * Rejects with an AgentUnreachableError if the host agent does not respond within `timeoutMs`, or
    * later stops sending its heartbeat.
    */
   request(
@@ -139,7 +145,7 @@ export class RemoteAgents {
           return giveUp();
         }
       });
-      // `close` follows.
+      // The `close` handler reports the error.
       socket.on('error', () => undefined);
       socket.on('close', () => {
         cancel();
@@ -172,16 +178,12 @@ class CommandExchange {
     this.key = key;
   }
 
-  /** The command was sent. */
   get isSent(): boolean {
     return this.mac !== null;
   }
 
   /** Returns null if the remote end is not the intended host agent or has a different key. */
-  read(
-    chunk: Buffer,
-    send: (frame: Buffer) => void,
-  ): NonNullable<ReturnType<typeof verifyResponse>>[] | null {
+  read(chunk: Buffer, send: (frame: Buffer) => void): PowerMessage[] | null {
     let rest = chunk;
     if (this.mac === null) {
       const lacking = CHALLENGE_BYTES - this.challenge.length;

@@ -1,8 +1,8 @@
 /** The dependencies and timeouts shared by the steps of a power command. */
 import type { Clock } from '../../../node/core/clock.ts';
 import type { Confirmations } from './confirmations.ts';
-import type { EnsembleProbe } from './ensemble.ts';
-import type { LivenessProbe } from './machine.ts';
+
+import type { LivenessProbe } from './liveness-probe.ts';
 import type { OffTimes } from './off-times.ts';
 import type { RelayBank } from './relay-bank.ts';
 import type { RemoteAgents } from './remote-agents.ts';
@@ -15,7 +15,7 @@ export interface SwitchContext {
   readonly confirmations: Confirmations;
   readonly ensemble: EnsembleProbe;
   readonly others: RemoteAgents;
-  readonly findMachine: (sid: number) => Promise<LivenessProbe>;
+  readonly createLivenessProbe: (sid: number) => Promise<LivenessProbe>;
   /** The URL of the MQTT broker that switches a board, if it runs on that board. */
   readonly brokerOn: (sid: number) => Promise<string | null>;
   /** The id of a server's latest incarnation, as known to the local server. */
@@ -23,8 +23,30 @@ export interface SwitchContext {
   readonly timeouts: PowerTimeouts;
 }
 
+/** The ensemble's view of its boards, supplied by the code that creates the host agent. */
+export interface EnsembleProbe {
+  /** The result of `picket spare`. */
+  checkSpare(sid: number): Promise<SpareVerdict>;
+  probe(sid: number): Promise<BoardProbeResult>;
+}
+
+export interface SpareVerdict {
+  readonly isSpare: boolean;
+  /** User-facing sentences: which servers would remain, or why the board is needed. */
+  readonly text: string;
+}
+
+/** The state of a board as observed over the network. */
+export interface BoardProbeResult {
+  /** Its server responds. */
+  readonly answers: boolean;
+  /** Whether the other servers report it as online; null while none of them has a leader. */
+  readonly isOnline: boolean | null;
+  /** All other servers that are offline. */
+  readonly offline: readonly number[];
+}
+
 export interface PowerTimeouts {
-  /** The polling interval. */
   readonly pollMs: number;
   /** How long a board must be unreachable to count as halted. Allows for its last disk writes. */
   readonly haltMs: number;
@@ -51,7 +73,7 @@ export function pause(clock: Clock, ms: number): Promise<void> {
   return new Promise((resolve) => void clock.after(ms, resolve));
 }
 
-/** `40 s`, `10 min`, `2 h 30 min`. */
+/** Formats a duration, for example `40 s`, `10 min` or `2 h 30 min`. */
 export function inWords(ms: number): string {
   const seconds = Math.round(ms / 1000);
   if (seconds < 120) return `${seconds} s`;

@@ -1,16 +1,16 @@
 /** Executes an `off` command, from the safety checks to verifying its effect. */
 import { errorMessage } from '../../../node/core/system-error.ts';
 import type { Relay } from '../../relays/relay.ts';
-import type { BoardProbeResult } from './ensemble.ts';
 import { howToCancel, type PowerJob } from './job.ts';
 import { outcome, type PowerCommand, type PowerOutcome, plainCommand } from './protocol.ts';
 import { AgentUnreachableError } from './remote-agents.ts';
+import type { BoardProbeResult } from './switch-context.ts';
 import { inWords, pause, type SwitchContext } from './switch-context.ts';
 
 const NOT_CUT = 'Its power was not cut; --now cuts it without a shutdown.';
-/** Upper bound for the next pause plus poll. */
+/** Upper bound for the duration of one more polling round. */
 const NEXT_POLL_MS = 2500;
-/** Polls between two attempts to cut the power: two seconds. */
+/** The number of poll intervals between attempts to cut the power (two seconds by default). */
 const RETRY_POLLS = 4;
 
 /** Each step except the last returns an outcome to stop, or null to continue. */
@@ -229,9 +229,9 @@ class SwitchOffSteps {
 
   /** Returns null once the board is down, or else a user-facing description of the problem. */
   private async shutDownProblem(): Promise<string | null> {
-    const { clock, findMachine, others, timeouts: paces } = this.context;
+    const { clock, createLivenessProbe, others, timeouts: paces } = this.context;
     const { sid } = this.order;
-    const machine = await findMachine(sid);
+    const machine = await createLivenessProbe(sid);
     try {
       const { end, text } = await others.request(
         sid,
@@ -247,7 +247,7 @@ class SwitchOffSteps {
     }
     const untilMs = clock.nowMs() + paces.downMsMax;
     for (let silentSinceMs: number | null = null; ; await pause(clock, paces.pollMs)) {
-      const isUp = await machine.answers();
+      const isUp = await machine.isReachable();
       const nowMs = clock.nowMs();
       if (isUp) silentSinceMs = null;
       else silentSinceMs ??= nowMs;

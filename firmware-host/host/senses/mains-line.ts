@@ -29,7 +29,8 @@ export interface MainsLineOptions {
 
 export class MainsLine {
   private readonly options: MainsLineOptions;
-  private current: Reading = unknown('gpiomon has not reported yet');
+  /** Whether mains power is present. */
+  reading: Reading = unknown('gpiomon has not reported yet');
   private child: ChildProcess | null = null;
   private isStopped = false;
   private cancel: Cancel | null = null;
@@ -37,11 +38,6 @@ export class MainsLine {
 
   constructor(options: MainsLineOptions) {
     this.options = options;
-  }
-
-  /** Whether mains power is present. */
-  get reading(): Reading {
-    return this.current;
   }
 
   async start(): Promise<void> {
@@ -101,7 +97,7 @@ export class MainsLine {
 
   private set(isHigh: boolean): void {
     const isLost = isHigh === this.options.line.isLostWhenHigh;
-    this.current = isLost ? known(0, 'lost') : known(1, 'present');
+    this.reading = isLost ? known(0, 'lost') : known(1, 'present');
     this.options.onChange();
   }
 
@@ -109,7 +105,7 @@ export class MainsLine {
   private fail(problem: string): void {
     if (this.isStopped) return;
     const { line, log, timers } = this.options;
-    this.current = unknown('gpiomon is not running');
+    this.reading = unknown('gpiomon is not running');
     if (problem !== this.problem)
       log.warn(`cannot watch gpio${line.offset} for mains power: ${problem}`);
     this.problem = problem;

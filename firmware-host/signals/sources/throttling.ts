@@ -4,13 +4,7 @@
  */
 import type { BoardModel } from '../board-model.ts';
 import { known, type SourceLookup, unsupported } from './source.ts';
-import {
-  NO_RESPONSE,
-  PROGRAM_EVERY_MS,
-  parseThrottled,
-  type RunProgram,
-  vcgencmdOf,
-} from './vcgencmd.ts';
+import { NO_RESPONSE, PROGRAM_EVERY_MS, type RunProgram, vcgencmdOf } from './vcgencmd.ts';
 
 /** An additional argument would clear the firmware's flags, which other programs read too. */
 const ARGS = ['get_throttled'];
@@ -26,9 +20,10 @@ export function findThrottling(model: BoardModel, run: RunProgram | undefined): 
     read: async () => {
       const output = await query(...ARGS);
       if (typeof output !== 'string') return output;
-      const flags = parseThrottled(output);
-      if (flags === null) return NO_RESPONSE;
-      return (flags & THROTTLED) === 0 ? known(0, 'full speed') : known(1, 'throttled');
+      // For example `throttled=0x50005`.
+      const [, flags] = /^throttled=(0x[\da-f]+)\s*$/i.exec(output) ?? [];
+      if (flags === undefined) return NO_RESPONSE;
+      return (Number(flags) & THROTTLED) === 0 ? known(0, 'full speed') : known(1, 'throttled');
     },
   };
 }

@@ -29,15 +29,3 @@ export function vcgencmdOf(run: RunProgram | undefined): Vcgencmd | Unsupported 
     }
   };
 }
-
-/** Parses `throttled=0x50005`; returns null for anything else. */
-export function parseThrottled(output: string): number | null {
-  const [, flags] = /^throttled=(0x[\da-f]+)\s*$/i.exec(output) ?? [];
-  return flags === undefined ? null : Number(flags);
-}
-
-/** Parses the volts from the line `EXT5V_V volt(24)=5.14300000V`; returns null if it is missing. */
-export function parseInputVoltage(output: string): number | null {
-  const [, volts] = /^\s*EXT5V_V volt\(\d+\)=(\d+(?:\.\d+)?)V\s*$/m.exec(output) ?? [];
-  return volts === undefined ? null : Number(volts);
-}

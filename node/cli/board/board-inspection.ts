@@ -36,7 +36,6 @@ export interface BoardInspection {
   readonly findings: readonly BoardFinding[];
   /** The faults for which this board's servers have halted since boot. */
   readonly lastFaults: readonly Fault[];
-  /** The fault policy, as lines of text. */
   readonly policy: readonly string[];
 }
 

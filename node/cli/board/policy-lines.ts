@@ -10,7 +10,6 @@ import { systemClock } from '../../net/system-clock.ts';
 import { tableLines } from './table-lines.ts';
 
 export interface PolicyLinesOptions extends Pick<BoardSensorsOptions, 'rules' | 'root' | 'device'> {
-  /** As in `zoo.cfg`, if there is one. */
   readonly supplies?: SupplyConfig;
 }
 
@@ -34,12 +33,7 @@ export async function policyLines(options: PolicyLinesOptions): Promise<string[]
   });
   return [
     `fault policy for this ${model.name}:`,
-    ...tableLines([
-      ['signal', 'limit', 'for', 'the server'],
-      ...rows.map(formatPolicyRow).map(({ signal, from, lasting, follows }) => {
-        return [signal, from, lasting, follows];
-      }),
-    ]),
+    ...tableLines([['signal', 'limit', 'for', 'the server'], ...rows.map(formatPolicyRow)]),
     hostLine(board, supplies),
   ];
 }

@@ -3,7 +3,7 @@
 const GAP = '  ';
 
 /** The last column is not padded. */
-export function tableLines(rows: ReadonlyArray<readonly string[]>): string[] {
+export function tableLines(rows: ReadonlyArray<readonly string[]>, indent = GAP): string[] {
   const widths: number[] = [];
   for (const row of rows) {
     for (const [column, { length }] of row.slice(0, -1).entries()) {
@@ -12,6 +12,6 @@ export function tableLines(rows: ReadonlyArray<readonly string[]>): string[] {
   }
   return rows.map((row) => {
     const cells = row.map((cell, column) => cell.padEnd(widths[column] ?? 0));
-    return `${GAP}${cells.join(GAP)}`.trimEnd();
+    return `${indent}${cells.join(GAP)}`.trimEnd();
   });
 }

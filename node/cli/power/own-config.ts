@@ -7,7 +7,6 @@ import type { PeerConfig } from '../../config/peer-config.ts';
 import { decodeText, readFileBytes } from '../../config/text-file.ts';
 import { errorCode } from '../../core/system-error.ts';
 
-/** Names the file and the remedy. */
 export class NotAllowedError extends Error {
   override readonly name = 'NotAllowedError';
 

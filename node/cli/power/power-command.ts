@@ -20,6 +20,7 @@ import { printableLines } from '../../core/printable.ts';
 import { errorMessage } from '../../core/system-error.ts';
 import { shellQuote } from '../../formats/shell-quote.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
+import { tableLines } from '../board/table-lines.ts';
 import { withOwnCommand } from '../invocation.ts';
 import { sendToLocalAgent } from './local-agent.ts';
 import { loadOwnConfig, NotAllowedError } from './own-config.ts';
@@ -35,7 +36,6 @@ export interface PowerCommandOptions {
   readonly json: boolean;
 }
 
-/** Standard output and standard error. */
 export interface Printer {
   readonly print: (text: string) => void;
   readonly printError: (text: string) => void;
@@ -136,28 +136,16 @@ function linesOf(
   return [text, how, `  ${repeatCommand(command, number, invocation)}`];
 }
 
-interface Server {
-  readonly sid: number;
-  readonly host: string;
-}
-
 const HEADER = ['server', 'host', 'power', 'off for', 'returns in', 'relay'];
 const NOTHING = '–';
 
 /** The table of `picket power status`, including servers without a relay. */
-function powerLines(servers: readonly Server[], states: readonly PowerState[]): string[] {
+function powerLines(servers: PeerConfig['servers'], states: readonly PowerState[]): string[] {
   const rows = servers.map(({ sid, host }) => {
     const state = states.find((each) => each.sid === sid);
     return [String(sid), host, ...cellsOf(state)];
   });
-  const all = [HEADER, ...rows];
-  const widths = HEADER.map((_, column) => Math.max(...all.map((row) => row[column]?.length ?? 0)));
-  return all.map((row) => {
-    return row
-      .map((cell, column) => cell.padEnd(widths[column] ?? 0))
-      .join('  ')
-      .trimEnd();
-  });
+  return tableLines([HEADER, ...rows], '');
 }
 
 function cellsOf(state: PowerState | undefined): readonly string[] {
@@ -171,7 +159,6 @@ function cellsOf(state: PowerState | undefined): readonly string[] {
 interface Invocation {
   /** Undefined for the default file. */
   readonly configFile: string | undefined;
-  /** The command was run with `sudo`. */
   readonly isSudo: boolean;
 }
 

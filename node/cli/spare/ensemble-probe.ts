@@ -3,7 +3,7 @@ import type {
   BoardProbeResult,
   EnsembleProbe,
   SpareVerdict,
-} from '../../../firmware-host/host/power/ensemble.ts';
+} from '../../../firmware-host/host/power/switch-context.ts';
 import type { HostPort } from '../../client/connect-string.ts';
 import type { PeerConfig } from '../../config/peer-config.ts';
 import { ensembleStatus, SERVING_ROLES } from '../status/ensemble-status.ts';

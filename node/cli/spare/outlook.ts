@@ -14,15 +14,15 @@ export interface FatalFailure {
 
 export interface Outlook {
   readonly isObserver: boolean;
-  /** The other voters that are online. */
+  /** The remaining voters that are online (`left` in the JSON output). */
   readonly left: readonly number[];
   /** The other voters that are not online. */
   readonly missing: readonly number[];
   /** The size of a majority; null with groups and weights. */
   readonly needed: number | null;
-  /** Whether `left` is a majority; null with groups and weights. */
+  /** Whether the remaining voters are a majority; null with groups and weights. */
   readonly isMajority: boolean | null;
-  /** How many arbitrary failures `left` tolerates; null with groups and weights. */
+  /** How many more failures the remaining voters tolerate; null with groups and weights. */
   readonly mayFail: number | null;
   /** A failure that would then cost the quorum; null if unknown. */
   readonly fatal: FatalFailure | null;

@@ -12,7 +12,7 @@ import { querySpare } from './spare-answer.ts';
 import { adviceText, spareText } from './spare-text.ts';
 
 export interface SpareOptions {
-  /** One server is enough. */
+  /** The connect string. One server is enough. */
   readonly server: string;
   readonly json: boolean;
 }

@@ -16,20 +16,18 @@ export function spareText(answer: SpareAnswer): string {
 
 function yes(answer: SpareAnswer, name: string): string {
   const { isObserver, left, role } = answer;
-  const who = serversText(left);
-  if (isObserver)
-    return `${capital(name)} is an observer: ${who} ${continueVerb(left)} without it.`;
+  const remaining = `${serversText(left)} ${left.length === 1 ? 'continues' : 'continue'}`;
+  if (isObserver) return `${capital(name)} is an observer: ${remaining} without it.`;
   const offlinePrefix = role === 'offline' ? `${capital(name)} is already offline: ` : '';
-  const others =
-    `${offlinePrefix}${who} ${continueVerb(left)} without ` +
-    `${offlinePrefix === '' ? name : 'it'}.`;
+  const others = `${offlinePrefix}${remaining} without ${offlinePrefix === '' ? name : 'it'}.`;
   return `${capital(others)} ${nextFailure(answer)}`;
 }
 
 /** Describes which further failure would cost the quorum. */
 function nextFailure({ mayFail, fatal }: SpareAnswer): string {
   if (mayFail === null || fatal === null) return 'Check again before you take down another server.';
-  if (mayFail === 0) return `A failure of ${anyOf(fatal.sids)} would then cost the quorum.`;
+  if (mayFail === 0)
+    return `A failure of server ${fatal.sids.join(' or ')} would then cost the quorum.`;
   const more =
     mayFail === 1 ? 'They tolerate 1 more failure' : `They tolerate ${mayFail} more failures`;
   const { sids, domain } = fatal;
@@ -40,8 +38,8 @@ function nextFailure({ mayFail, fatal }: SpareAnswer): string {
 
 function no(answer: SpareAnswer, name: string): string {
   const { leaderSid, left, missing, needed, isMajority } = answer;
-  const offline =
-    missing.length === 0 ? '' : ` ${capital(serversText(missing))} ${isAre(missing)} offline.`;
+  const verb = missing.length === 1 ? 'is' : 'are';
+  const offline = missing.length === 0 ? '' : ` ${capital(serversText(missing))} ${verb} offline.`;
   if (leaderSid === null) {
     return `The ensemble has no leader, so it needs every board.${offline}`;
   }
@@ -51,19 +49,6 @@ function no(answer: SpareAnswer, name: string): string {
   const rest = left.length === 0 ? 'no server' : `only ${serversText(left)}`;
   const count = needed === null ? 'that is not a quorum' : `${needed} are needed`;
   return `Without ${name}, ${rest} would be left, and ${count}.${offline}`;
-}
-
-/** `server 1`, `server 1 or 3`. */
-function anyOf(sids: readonly number[]): string {
-  return `server ${sids.join(' or ')}`;
-}
-
-function isAre(sids: readonly number[]): string {
-  return sids.length === 1 ? 'is' : 'are';
-}
-
-function continueVerb(sids: readonly number[]): string {
-  return sids.length === 1 ? 'continues' : 'continue';
 }
 
 function capital(text: string): string {

@@ -2,7 +2,7 @@
 import type { HostConfig, PeerConfig } from '../peer-config.ts';
 import type { Settings } from '../settings.ts';
 
-export const HOST_PORT_DEFAULT = 4888;
+const HOST_PORT_DEFAULT = 4888;
 const POWEROFF_DEFAULT = 'systemctl poweroff';
 const PORT_MAX = 65_535;
 

@@ -136,7 +136,6 @@ function readTopic(settings: Settings): string {
   return topic;
 }
 
-/** The `picket.flash.*` keys, for the wear of the journal's disk. */
 export function readFlash(settings: Settings): FlashConfig {
   const optional = (key: string, min: number): number | undefined => {
     if (settings.text(key) === undefined) return undefined;

@@ -30,7 +30,6 @@ export interface PowerContext {
   readonly mqtt: MqttConfig | undefined;
 }
 
-/** The supervisor's serial port, if configured. */
 export function readSupervisorPort(settings: Settings): string | undefined {
   const port = settings.text(PORT_KEY);
   if (port === undefined || port.startsWith('/')) return port;
@@ -38,7 +37,6 @@ export function readSupervisorPort(settings: Settings): string | undefined {
   return undefined;
 }
 
-/** Each server's power switch, by sid. */
 export function readPower(
   settings: Settings,
   context: PowerContext,
@@ -55,9 +53,12 @@ export function readPower(
     const sid = serverOfKey(settings, key, PREFIX, context.membership);
     if (sid === undefined) continue;
     const line = readLine(settings, value, context);
-    const other = typeof line === 'string' ? undefined : findSharedSwitch(power, line);
-    if (typeof line === 'string') settings.problem(key, line);
-    else if (other !== undefined) {
+    if (typeof line === 'string') {
+      settings.problem(key, line);
+      continue;
+    }
+    const [other] = [...power].find(([, each]) => switchOf(each) === switchOf(line)) ?? [];
+    if (other !== undefined) {
       settings.problem(key, `is the same switch as ${PREFIX}${other}; each board needs its own`);
     } else {
       warnAboutUnstablePort(settings, key, line);
@@ -154,7 +155,8 @@ function readAccess(options: PowerLineOptions, { mqtt }: PowerContext): NetworkA
   const username = options.text('username');
   const passwordFile = options.text('passwordFile');
   if (topic === undefined) {
-    if (options.has('broker')) options.fail('broker applies only to topic=…, not to url=…');
+    if (options.text('broker') !== undefined)
+      options.fail('broker applies only to topic=…, not to url=…');
     const url = readUrl(options, 'url', address ?? 'http://device', ['http:', 'https:']);
     return { url, topic, username, passwordFile };
   }
@@ -193,14 +195,6 @@ function checkTopic(options: PowerLineOptions, topic: string): void {
   if (topic === 'tasmotas') {
     options.fail('topic tasmotas switches all devices; use the topic of this device');
   }
-}
-
-/** The server that already uses the same switch, if any. */
-function findSharedSwitch(
-  power: ReadonlyMap<number, PowerLine>,
-  line: PowerLine,
-): number | undefined {
-  return [...power].find(([, other]) => switchOf(other) === switchOf(line))?.[0];
 }
 
 function switchOf(line: PowerLine): string {

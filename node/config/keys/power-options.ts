@@ -5,7 +5,8 @@
 
 export class PowerLineOptions {
   private readonly values = new Map<string, string>();
-  private first: string | undefined;
+  /** The first error, if any. */
+  problem: string | undefined;
 
   constructor(parts: readonly string[]) {
     for (const part of parts) {
@@ -17,20 +18,10 @@ export class PowerLineOptions {
     }
   }
 
-  /** The first error, if any. */
-  get problem(): string | undefined {
-    return this.first;
-  }
-
   fail(message: string): void {
-    this.first ??= message;
+    this.problem ??= message;
   }
 
-  has(name: string): boolean {
-    return this.values.has(name);
-  }
-
-  /** Names that are not among `known`. */
   unknown(known: readonly string[]): string[] {
     return [...this.values.keys()].filter((name) => !known.includes(name));
   }

@@ -5,7 +5,7 @@ export interface ThrottleRules {
   readonly maxRequests: number;
   /** request_throttle_stall_time: how often a stalled request is rechecked. */
   readonly stallTimeMs: number;
-  /** request_throttle_drop_stale. */
+  /** Set by `request_throttle_drop_stale`. */
   readonly dropsStale: boolean;
   /** request_stale_latency_check: a request older than its session's timeout is stale. */
   readonly checksLatency: boolean;

@@ -1,6 +1,6 @@
 /** Formatters shared by `picket status` and the web UI. */
 
-/** `40 s`, `12 min`, `3 h`, `2 days`. */
+/** Formats a duration, for example `40 s`, `12 min`, `3 h` or `2 days`. */
 export function durationText(ms: number): string {
   const seconds = Math.floor(ms / 1000);
   if (seconds < 60) return `${seconds} s`;

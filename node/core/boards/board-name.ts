@@ -15,7 +15,8 @@ export function boardNamed<T extends Named>(name: string, boards: readonly T[]):
   const found = whole.length > 0 ? whole : boards.filter(({ host }) => firstPart(host) === wanted);
   const [board, ...more] = found;
   if (board === undefined) {
-    const known = boards.length === 0 ? 'zoo.cfg has no server lines' : listOf(boards);
+    const list = boards.map(({ sid, host }) => `${sid} (${host})`).join(', ');
+    const known = boards.length === 0 ? 'zoo.cfg has no server lines' : `the boards are ${list}`;
     return `unknown board ${name}: ${known}`;
   }
   if (more.length === 0) return board;
@@ -26,8 +27,4 @@ export function boardNamed<T extends Named>(name: string, boards: readonly T[]):
 /** An IP address has no first label: `10` does not name a board. */
 function firstPart(host: string): string | undefined {
   return /^[\d.]+$|:/.test(host) ? undefined : host.toLowerCase().split('.')[0];
-}
-
-function listOf(boards: readonly Named[]): string {
-  return `the boards are ${boards.map(({ sid, host }) => `${sid} (${host})`).join(', ')}`;
 }

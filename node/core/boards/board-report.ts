@@ -20,7 +20,7 @@ export interface BoardHalt {
 /** A server's report on its own board. */
 export interface BoardReport {
   readonly sid: number;
-  /** The id of the server's current incarnation. */
+  /** The id of the server's current incarnation (`boot` on the wire). */
   readonly boot: string;
   readonly health: Health;
   /** A user-facing sentence; empty while the board is healthy. */
@@ -28,14 +28,14 @@ export interface BoardReport {
   /** The time spent in this state. It is a duration because the boards' clocks may differ. */
   readonly forMs: number;
   readonly celsius: number | null;
-  /** Describes the journal's disk, for example `mmcblk0, 3 % used`; empty if unknown. */
+  /** The journal's disk (`card` on the wire), such as `mmcblk0, 3 % used`; empty if unknown. */
   readonly card: string;
   readonly facts: BoardFacts;
   /** The last transaction in its tree. */
   readonly zxid: Zxid;
-  /** The board requests permission to halt. */
+  /** The board requests permission to halt (`asksToGo` on the wire). */
   readonly asksToGo: boolean;
-  /** Dying gasps that this server has received, which a new leader may have missed. */
+  /** Dying gasps received here, which a new leader may have missed (`ends` on the wire). */
   readonly ends: readonly BoardHalt[];
 }
 
@@ -65,7 +65,7 @@ export interface BoardSummary {
   readonly behind: number | null;
   /** The id of the server's latest incarnation, needed to send a dying gasp on its behalf. */
   readonly boot: string | null;
-  /** The other servers form a synchronized quorum without it. */
+  /** Safe to take down: the other servers form a synchronized quorum without it. */
   readonly isSpare: boolean;
 }
 

@@ -18,7 +18,7 @@ export interface CriticalDomain {
 }
 
 export interface DomainFindings {
-  /** The loss of any one of these leaves no quorum. */
+  /** Domains whose loss leaves no quorum (`lethal` in the JSON output). */
   readonly lethal: readonly CriticalDomain[];
   /** Domains that contain every voter, such as the only site. Reported, but not as an error. */
   readonly shared: readonly string[];
@@ -44,7 +44,7 @@ export function analyzeDomains(verifier: QuorumVerifier, domains: Domains): Doma
   return { lethal, shared };
 }
 
-/** `server 2`, `servers 2 and 3`, `servers 1, 2 and 3`. */
+/** Formats server ids, for example `server 2` or `servers 1, 2 and 3`. */
 export function serversText(sids: readonly number[]): string {
   const last = sids.at(-1);
   const others = sids.slice(0, -1);

@@ -36,7 +36,6 @@ const COMMON_FAULT_MS = 3000;
 const NEEDED = 'it is not safe to take down';
 const HOLD = 'the board is hot or its voltage is low';
 
-/** The source of this board's readings and findings. */
 export interface BoardSource {
   poll(): Promise<BoardState>;
   /** True if the server may start without waiting for `poll`: no reading can be critical. */
@@ -45,7 +44,6 @@ export interface BoardSource {
   resume(signal: SignalName, reason: string): void;
 }
 
-/** The server that the monitor acts on. */
 export interface MonitoredServer {
   readonly role: Role;
   readonly peer: Pick<ZabPeer, 'othersHaveLeader'>;
@@ -58,7 +56,7 @@ export interface BoardMonitorOptions {
   readonly config: Pick<PeerConfig, 'isObserver' | 'faults'>;
   /** Null for a board without signals. */
   readonly source: BoardSource | null;
-  /** Without it there is no rejoin backoff. */
+  /** Without a fault record store, the server skips the rejoin backoff. */
   readonly faults?: FaultMemory | undefined;
   readonly rejoinTimes: RejoinTimes;
   readonly server: MonitoredServer;
@@ -69,7 +67,6 @@ export interface BoardMonitorOptions {
 }
 
 export class BoardMonitor {
-  /** The result of the last poll. */
   state: BoardState | null = null;
   private readonly options: BoardMonitorOptions;
   private readonly actions = new Map<SignalName, FaultAction>();
@@ -115,7 +112,6 @@ export class BoardMonitor {
     boards.waitsFor = this.backoff.wait;
   }
 
-  /** Polls immediately, and then periodically. */
   async start(): Promise<void> {
     const { source, boards, clock } = this.options;
     const state = source === null ? null : await source.poll();
@@ -249,7 +245,7 @@ export class BoardMonitor {
   }
 }
 
-/** Undervoltage comes in bursts, so it also counts between them. A critical reading does not. */
+/** Undervoltage is intermittent, so it also counts between bursts. Critical readings do not. */
 function wantsToHalt({ action, asksFirst, endsInMs }: Finding): boolean {
   return action === 'halt' && (asksFirst || endsInMs === undefined);
 }

@@ -29,7 +29,6 @@ import { counterOf, epochOf, type Zxid } from '../../core/zxid.ts';
 import { HaltPermissions } from './halt-permissions.ts';
 import type { RejoinWait } from './rejoin-backoff.ts';
 
-/** The state of the local board. */
 export interface LocalBoardState {
   readonly health: Health;
   readonly reason: string;
@@ -46,20 +45,17 @@ export interface BoardReportsOptions {
   /** The id of this incarnation. */
   readonly boot: string;
   readonly clock: Clock;
-  /** The last zxid in this server's tree. */
   readonly lastZxid: () => Zxid;
   /** Describes the journal's disk. */
   readonly card: () => string;
-  /** The board's hardware description, as reported by the host agent. */
   readonly facts: () => BoardFacts;
   readonly toLeader: (message: ZabMessage) => void;
   readonly send: (link: number, message: ZabMessage) => void;
-  /** Called when the view changes. */
   readonly onChange: (view: EnsembleView) => void;
 }
 
 const POLL_MS = 1000;
-/** The reporting interval for figures such as the temperature. State changes are sent sooner. */
+/** Interval for metrics such as the temperature. State changes are reported sooner. */
 const REPORT_INTERVAL_MS = 5000;
 /** A server in the LOOKING state repeats its notification within this time. */
 const LOOKING_MS = 10_000;
@@ -87,7 +83,7 @@ interface ReceivedReport {
 interface HaltNotice {
   readonly reason: string;
   readonly atMs: number;
-  /** As leader: the board's link at that time. */
+  /** As leader: the board's link when the notice was recorded. */
   readonly link: number | undefined;
 }
 
@@ -154,10 +150,7 @@ export class BoardReports {
   isAnyBetter(): boolean {
     const { verifier } = this.options.zab;
     return this.learners().some(
-      ({ sid, isCounted }) =>
-        isCounted &&
-        verifier.weightOf(sid) > 0 &&
-        (this.received.get(sid)?.report.health ?? 'sound') === 'sound',
+      ({ sid, isCounted }) => isCounted && verifier.weightOf(sid) > 0 && this.isHealthy(sid),
     );
   }
 
@@ -167,14 +160,13 @@ export class BoardReports {
     const sids = servers.map((server) => server.sid);
     const ranks = new Map<number, number>();
     for (const { sid } of this.learners()) {
-      const isHealthy = (this.received.get(sid)?.report.health ?? 'sound') === 'sound';
       const shared = sharedDomainCount(domains, sids, ownSid, sid);
-      ranks.set(sid, shared + (isHealthy ? 0 : DEGRADED_RANK));
+      ranks.set(sid, shared + (this.isHealthy(sid) ? 0 : DEGRADED_RANK));
     }
     return ranks;
   }
 
-  /** As leader. */
+  /** As leader: handles a learner's health report. */
   fromLearner(link: number, sid: number, message: ZabMessage): void {
     if (message.type !== 'board') return;
     const { report } = message;
@@ -189,7 +181,7 @@ export class BoardReports {
     if (isChanged) this.refresh();
   }
 
-  /** As learner. */
+  /** As learner: handles the leader's view of all boards. */
   fromLeader(message: BoardsMessage): void {
     this.news = { message, atMs: this.nowMs };
     for (const board of message.news) {
@@ -245,7 +237,6 @@ export class BoardReports {
     return this.latestIncarnations;
   }
 
-  /** Returns this server's view of all boards. */
   view(): EnsembleView {
     const { config, zab } = this.options;
     const news = new Map(this.currentSummaries().map((board) => [board.sid, board]));
@@ -276,6 +267,10 @@ export class BoardReports {
     const isOffline = sid !== this.options.config.sid && this.linkOf(sid) === undefined;
     if (!isOffline || this.haltNotices.has(sid)) return;
     this.haltNotices.set(sid, { reason, atMs: this.nowMs - agoMs, link: undefined });
+  }
+
+  private isHealthy(sid: number): boolean {
+    return (this.received.get(sid)?.report.health ?? 'sound') === 'sound';
   }
 
   private linkOf(sid: number): number | undefined {
@@ -333,7 +328,7 @@ export class BoardReports {
     }
     const learners = new Map(this.learners().map((learner) => [learner.sid, learner]));
     for (const { sid, link } of learners.values()) {
-      // The server has reconnected since. One of another version may never send a health report.
+      // The server has reconnected since it halted. Other versions may never send a health report.
       if (this.haltNotices.get(sid)?.link !== link) this.haltNotices.delete(sid);
     }
     const present = this.present();
@@ -476,7 +471,7 @@ export class BoardReports {
     return mayFail(zab.verifier, this.present());
   }
 
-  /** Calls `onChange` on any change. Returns true if more than this board's figures changed. */
+  /** Calls `onChange` on any change. Returns true if more than this board's metrics changed. */
   private show(): boolean {
     const view = this.view();
     const { leaderSid, mayFail: more, boards } = view;
@@ -485,7 +480,7 @@ export class BoardReports {
     });
     // A quick restart may change nothing but the incarnation, which the host agent must learn.
     const shown = JSON.stringify([leaderSid, more, states, [...this.latestIncarnations]]);
-    // The MQTT broker retains this board's own figures, where they must not go stale.
+    // The MQTT broker retains this board's metrics, so they must be republished when they change.
     const celsius = Math.round(this.own.celsius ?? Number.NaN);
     const figures = `${celsius} ${this.options.card()} ${this.waitsFor?.rejoinsAtMs}`;
     const isChanged = shown !== this.shown;

@@ -21,9 +21,9 @@ export interface Fault {
   readonly isCritical?: boolean;
   /** When the server halted, in seconds since boot. */
   readonly atSeconds: number;
-  /** The number of consecutive halts, starting at 1. */
+  /** The number of consecutive halts, starting at 1. The name is part of the file format. */
   readonly times: number;
-  /** When the server rejoined; null if it has not. */
+  /** When the server rejoined, in seconds since boot; null if it has not. */
   readonly returnedAtSeconds: number | null;
 }
 
@@ -137,18 +137,14 @@ function isInMemory(directory: string): boolean {
 function parse(text: string): Fault | null {
   const item: unknown = JSON.parse(text);
   if (typeof item !== 'object' || item === null) return null;
-  const fields = new Map<string, unknown>(Object.entries(item));
-  const cause = fields.get('cause');
-  const reason = fields.get('reason');
-  const atSeconds = fields.get('atSeconds');
-  const times = fields.get('times');
-  const returned = fields.get('returnedAtSeconds');
+  const fields: Partial<Record<keyof Fault, unknown>> = item;
+  const { cause, reason, isCritical, atSeconds, times, returnedAtSeconds: returned } = fields;
   if (typeof cause !== 'string' || !isCause(cause) || typeof reason !== 'string') return null;
   if (typeof atSeconds !== 'number' || typeof times !== 'number') return null;
   return {
     cause,
     reason,
-    ...(fields.get('isCritical') === true ? { isCritical: true } : {}),
+    ...(isCritical === true ? { isCritical: true } : {}),
     atSeconds,
     times,
     returnedAtSeconds: typeof returned === 'number' ? returned : null,

@@ -117,7 +117,6 @@ export class RejoinBackoff {
     if (options.stop !== null) this.waitFor(`${WAITS}: ${pastText(options.stop.fault)}`, null);
   }
 
-  /** Handles a poll of the board, and rejoins if it is time. */
   handlePoll(state: BoardState | null): void {
     if (this.hasRejoined) return;
     const { stop, clock, times, othersLead } = this.options;
@@ -176,7 +175,8 @@ export class RejoinBackoff {
     const isStable = isMains ? !isLost : findings.length === 0;
     const nowMs = clock.nowMs();
     this.stableSinceMs = isStable ? (this.stableSinceMs ?? nowMs) : null;
-    const bad = isLost ? 'mains power is lost' : findings.find(isOngoing)?.reason;
+    const ongoing = findings.find((it) => it.endsInMs === undefined);
+    const bad = isLost ? 'mains power is lost' : ongoing?.reason;
     if (bad !== undefined) return { reason: `${WAITS}: ${bad}`, recoveredInMs: Infinity };
     const stableMs = Math.min(times.waitMaxMs, times.stableMs * 2 ** (fault.times - 1));
     const endsInMs = Math.max(0, ...findings.map((it) => it.endsInMs ?? 0));
@@ -227,10 +227,6 @@ export class RejoinBackoff {
 function signalOf(cause: FaultCause): SignalName | null {
   if (cause === 'card') return null;
   return cause === 'power' || cause === 'battery' ? 'mains' : cause;
-}
-
-function isOngoing({ endsInMs }: Finding): boolean {
-  return endsInMs === undefined;
 }
 
 /** Describes a cause that no sensor currently reports. */

@@ -1,5 +1,5 @@
 /**
- * An `LocalServer` for a real server: it sends messages over the server's socket and stops it with
+ * A `LocalServer` for a real server: it sends messages over the server's socket and stops it with
  * signals.
  */
 import net from 'node:net';

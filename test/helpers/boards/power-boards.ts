@@ -5,7 +5,7 @@
  */
 import fs from 'node:fs';
 import path from 'node:path';
-import type { LocalServer } from '../../../firmware-host/host/component.ts';
+import type { HostContext, LocalServer } from '../../../firmware-host/host/component.ts';
 import { PowerControl } from '../../../firmware-host/host/power/power-control.ts';
 import type { RelayOpeners } from '../../../firmware-host/host/power/relay-bank.ts';
 import type { PowerTimeouts } from '../../../firmware-host/host/power/switch-context.ts';
@@ -115,12 +115,12 @@ export class PowerBoards {
     };
     const clusterKey = 'key' in plan ? plan.key : KEY;
     const clock = plan.clock ?? systemClock;
-    const context = { config, clock, log: this.log, clusterKey, peer };
+    const context: HostContext = { config, clock, log: this.log, clusterKey, peer };
     const part = new PowerControl(context, {
       relays,
       ensemble: createEnsembleProbe(config),
-      findMachine: async (board) => ({
-        answers: async () => fs.existsSync(this.kernelOf(board)),
+      createLivenessProbe: async (board) => ({
+        isReachable: async () => fs.existsSync(this.kernelOf(board)),
       }),
       timeouts: { ...TEST_TIMEOUTS, ...plan.timeouts },
     });
@@ -134,7 +134,7 @@ export class PowerBoards {
     return await picketPower(this.configOf(sid), ...args);
   }
 
-  /** The same in-process, which saves the startup time. */
+  /** Like `runCli`, but in-process, which saves the startup time. */
   async power(
     sid: number,
     action: PowerCliAction,

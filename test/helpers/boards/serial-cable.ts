@@ -35,7 +35,7 @@ export class SerialCable {
     socat.stdin.on('error', () => undefined);
     socat.stdout.on('data', (bytes: Buffer) => this.onData(bytes));
     this.socat = socat;
-    await until('the port', 10_000, () => fs.existsSync(this.path));
+    await until('the serial port to exist', 10_000, () => fs.existsSync(this.path));
   }
 
   send(bytes: Uint8Array): void {

@@ -52,7 +52,7 @@ export class SupervisorBoard extends EventEmitter<Events> {
   private readonly chip: ChildProcessWithoutNullStreams;
   private readonly switchedOff = new Set<number>();
 
-  /** Call `start`. */
+  /** Use `start` instead. */
   private constructor(options: BoardOptions) {
     super();
     const { firmware = path.join(REPO_DIR, 'hw/firmware/supervisor.hex') } = options;

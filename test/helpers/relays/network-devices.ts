@@ -74,7 +74,7 @@ abstract class NetworkDevice implements RelayDevice {
   }
 
   protected abstract readonly filter: string;
-  /** Earlier responses that the broker retains, if the device is configured to retain them. */
+  /** Responses that the broker has retained from earlier commands. */
   protected readonly retained: readonly [string, string][] = [];
   /** Returns the responses to a message, with their topics. */
   protected abstract handleMessage(topic: string, payload: string): [string, string][];
@@ -101,7 +101,7 @@ export class Tasmota extends NetworkDevice {
     [`stat/${TOPIC}/RESULT`, '{"POWER":"ON"}'],
     [`stat/${TOPIC}/POWER1`, '{"POWER":"OFF"}'],
   ];
-  /** Behaves like a version before 13.4. */
+  /** Simulates a Tasmota version before 13.4. */
   isOld = false;
   readonly status = { PowerLock: '0', PowerOnState: 1 };
   password: string | undefined;
@@ -134,13 +134,13 @@ export class Tasmota extends NetworkDevice {
   }
 }
 
-/** Generation 2 and later. */
+/** A Shelly of generation 2 or later. */
 export class Shelly extends NetworkDevice {
   protected readonly filter = `${TOPIC}/rpc`;
   password: string | undefined;
   /** The valid nonces, each with the count of its last use, as firmware 2.0 keeps them. */
   readonly nonces = new Map<string, number>();
-  /** How many requests for a new nonce get status 429. */
+  /** The number of upcoming nonce requests that are rejected with status 429. */
   throttles = 0;
   private issued = 0;
 
@@ -188,7 +188,7 @@ export class Shelly extends NetworkDevice {
   }
 }
 
-/** Generation 1. */
+/** A Shelly of generation 1. */
 export class Shelly1 extends NetworkDevice {
   protected readonly filter = 'none';
 

@@ -36,7 +36,7 @@ describe('picket.fault', () => {
       'picket.trial=true',
     );
     assert.deepEqual(warnings, []);
-    assert.deepEqual(config.faults, {
+    const expected: typeof config.faults = {
       isTrial: true,
       most: new Map([
         ['heat', 'degrade'],
@@ -46,7 +46,8 @@ describe('picket.fault', () => {
         ['heat', 75],
         ['inputVoltage', 4.65],
       ]),
-    });
+    };
+    assert.deepEqual(config.faults, expected);
   });
 
   it("rejects an action above the signal's maximum", () => {

@@ -44,7 +44,7 @@ describe('ids', () => {
   });
 });
 
-describe('is accepted without a warning:', () => {
+describe('lines that are accepted without a warning', () => {
   for (const [line, meant] of [
     ['server.1=a:2888:3888;', 'server.1=a:2888:3888'],
     ['server.1=a:+2888:3888:', 'server.1=a:2888:3888'],
@@ -60,7 +60,7 @@ describe('is accepted without a warning:', () => {
   }
 });
 
-describe('causes one warning:', () => {
+describe('lines that cause one warning', () => {
   for (const [line, expected] of [
     ['dataDir=/var/lib/picket # SSD', /a trailing comment.*is \/var\/lib\/picket # SSD/],
     ['dataDir=C:\\zookeeper\\data', /is a Windows path/],
@@ -89,7 +89,7 @@ describe('causes one warning:', () => {
   }
 });
 
-describe('causes one error, on the right line:', () => {
+describe('lines that cause one error with the right line number', () => {
   for (const [line, expected] of [
     ['server.0=a:2888:3888 # first', /a trailing comment/],
     ['server.0=a:2888\ngroup.1=0:1:2\npicket.domain.0=rack=a', /election port is missing/],

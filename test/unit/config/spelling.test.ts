@@ -21,7 +21,7 @@ function inScenario(text: string): string | undefined {
   assert.fail(`accepted: ${text}`);
 }
 
-test('guarantees of a scenario', () => {
+test('suggests corrections for scenario guarantees', () => {
   check((typed) => inScenario(`steps: wait 1s\nmust hold: ${typed}`), {
     'no write is lost': 'no acknowledged write is lost',
     'no sesion expires': 'no session expires',
@@ -33,7 +33,7 @@ test('guarantees of a scenario', () => {
   });
 });
 
-test('steps and their boards', () => {
+test('suggests corrections for scenario steps and board names', () => {
   check((typed) => inScenario(`steps: ${typed}`), {
     'pull the plug of the leader': 'unplug the leader',
     'haet board 2 to 70 degrees': 'heat board 2 to 70 degrees',
@@ -50,7 +50,7 @@ test('steps and their boards', () => {
   });
 });
 
-test('keys of zoo.cfg', () => {
+test('suggests corrections for zoo.cfg keys', () => {
   check(nearestKnownKey, {
     maxClientCnxn: 'maxClientCnxns',
     max_sesion_timout: 'maxSessionTimeout',
@@ -67,7 +67,7 @@ test('keys of zoo.cfg', () => {
   });
 });
 
-test('commands and options', (t) => {
+test('suggests corrections for commands and options', (t) => {
   const write = t.mock.method(process.stderr, 'write', () => true);
   const suggest = (typed: string): string | undefined => {
     assert.throws(() => commandLine('picket', () => 0).parse(typed.split(' '), { from: 'user' }));

@@ -31,7 +31,8 @@ describe('an authenticated command', () => {
 
   it('is accepted by its intended receiver', () => {
     const opened = verifyCommand(content, 2, challenge, KEY);
-    assert.deepEqual(opened, { order: OFF, fromSid: 1, mac });
+    const expected: typeof opened = { order: OFF, fromSid: 1, mac };
+    assert.deepEqual(opened, expected);
   });
 
   it('is rejected with another receiver, key or challenge, or if modified', () => {

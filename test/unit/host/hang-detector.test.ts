@@ -79,12 +79,12 @@ describe('hang detection', () => {
     watch.run(5000, 'S', 'silent');
     assert.equal(watch.detector.poll(watch.nowMs + HANG_POLL_MS, 'T'), null);
     watch.nowMs += 3_600_000;
-    assert.equal(watch.detector.poll(watch.nowMs, 'T'), null, 'both were stopped');
+    assert.equal(watch.detector.poll(watch.nowMs, 'T'), null, 'the host agent was stopped too');
     assert.equal(watch.run(9500, 'S', 'silent'), null, 'responses may still be unread');
     assert.notEqual(watch.run(1000, 'S', 'silent'), null);
   });
 
-  it('ignores a stop that is over by the next poll', () => {
+  it('ignores a process that resumes before the next poll', () => {
     const watch = new Watch();
     for (let i = 0; i < 100; i += 1) {
       assert.equal(watch.run(HANG_POLL_MS, 'T', 'silent'), null);

@@ -16,7 +16,7 @@ function names(own: string, second: string): { sid: number; runs: Map<number, st
 describe('a dying gasp on behalf of a server', () => {
   it('names the incarnation of the exited process, once', () => {
     const tracker = new IncarnationTracker();
-    assert.equal(tracker.processExited('p1'), null, 'it never reported its incarnation');
+    assert.equal(tracker.processExited('p1'), null, 'the server never reported its incarnation');
     tracker.record(0, 'p1', names('a1', 'b1'));
     assert.equal(tracker.processExited('p0'), null);
     assert.deepEqual(tracker.processExited('p1'), { sid: 1, boot: 'a1' });
@@ -33,7 +33,7 @@ describe('a dying gasp on behalf of a server', () => {
 
   it('names the incarnation that started before its board lost power', () => {
     const tracker = new IncarnationTracker();
-    assert.equal(tracker.powerLost(0, 2), null, 'its incarnation is unknown');
+    assert.equal(tracker.powerLost(0, 2), null, 'the incarnation of server 2 is unknown');
     tracker.record(0, 'p1', names('a1', 'b1'));
     assert.deepEqual(tracker.powerLost(HOUR_MS, 2), { sid: 2, boot: 'b1' });
     assert.equal(tracker.powerLost(HOUR_MS + 5, 2), null);

@@ -61,7 +61,7 @@ describe('off timers', () => {
     assert.deepEqual(restored, [0]);
   });
 
-  it('never get longer when the clock has been reset', async () => {
+  it('are not extended when the clock is reset', async () => {
     timesAt(new VirtualClock(1e9)).record(2, 10 * MINUTE_MS, false);
     const clock = new VirtualClock(0);
     timesAt(clock).start();

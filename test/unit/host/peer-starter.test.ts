@@ -25,7 +25,7 @@ describe('the server starter', () => {
     fs.rmSync(directory, { recursive: true });
   });
 
-  /** Each run appends a letter to a file, and then executes `program`. */
+  /** Starts a fake server that appends a letter to a file and then executes `program`. */
   function start(program: string): void {
     const runs = path.join(directory, 'runs');
     starter = new PeerStarter({
@@ -47,11 +47,14 @@ describe('the server starter', () => {
   it('restarts the server with increasing delays', async () => {
     start('exit 21');
     for (const [i, pauseMs] of [1000, 2000, 4000].entries()) {
-      await eventually('its exit', () => log.count(/exited with code 21; restarting it/) === i + 1);
+      await eventually(
+        'the process to exit',
+        () => log.count(/exited with code 21; restarting it/) === i + 1,
+      );
       timers.advance(pauseMs - 1);
       assert.equal(runs(), i + 1);
       timers.advance(1);
-      await eventually('its start', () => runs() === i + 2);
+      await eventually('the server to start', () => runs() === i + 2);
     }
   });
 
@@ -62,14 +65,14 @@ describe('the server starter', () => {
   ] as const) {
     it(`does not restart a server that ${why}`, async () => {
       start(program);
-      await eventually('its exit', () => log.count(/will not be restarted/) === 1);
+      await eventually('the process to exit', () => log.count(/will not be restarted/) === 1);
       assert.equal(timers.pendingCount, 0);
     });
   }
 
   it('logs a foreign lock holder once, and starts the server when it exits', async () => {
     const lock = lockDirectory(directory);
-    // As for a process in another container, the name in the lock file is meaningless here.
+    // The lock file names an unknown process, as it would for a server in another container.
     fs.writeFileSync(path.join(directory, KERNEL_LOCK_NAME), 'somebody\n');
     start('exit 0');
     for (let second = 0; second < 5; second += 1) timers.advance(60_000);
@@ -77,7 +80,7 @@ describe('the server starter', () => {
     assert.equal(runs(), 0);
     lock.release();
     timers.advance(60_000);
-    await eventually('its start', () => runs() === 1);
+    await eventually('the server to start', () => runs() === 1);
   });
 
   it('logs why it cannot start the server', async () => {

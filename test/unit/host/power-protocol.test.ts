@@ -59,7 +59,7 @@ describe("a host agent's response", () => {
     assert.equal(decodePowerMessage(new Map()), null);
   });
 
-  it('is busy only if it has the mark, which released host agents omit', () => {
+  it('is busy only if it has the isBusy field, which released host agents omit', () => {
     for (const mark of [{ isBusy: true }, { isBusy: 'yes' }, {}]) {
       const sent = { type: 'outcome', outcome: { end: 'failed', text: 'No.', ...mark } };
       assert.deepEqual(decodePowerMessage(new Map(Object.entries(sent))), {

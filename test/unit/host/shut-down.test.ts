@@ -6,7 +6,7 @@ import path from 'node:path';
 import { describe, it } from 'node:test';
 import type { HostContext, LocalServer } from '../../../firmware-host/host/component.ts';
 import { HostAgent } from '../../../firmware-host/host/host.ts';
-import { findMachine } from '../../../firmware-host/host/power/machine.ts';
+import { createLivenessProbe } from '../../../firmware-host/host/power/liveness-probe.ts';
 import { shutDown } from '../../../firmware-host/host/power/shut-down.ts';
 import { loadConfig } from '../../../node/config/load-config.ts';
 import { systemClock } from '../../../node/net/system-clock.ts';
@@ -34,7 +34,7 @@ async function shutDownWith(
       stops += 1;
     },
   };
-  const context = {
+  const context: HostContext = {
     config,
     clock: systemClock,
     log: new RecordingLog(),
@@ -85,11 +85,11 @@ describe('shutting the board down', () => {
     };
     await host.start();
     try {
-      await eventually('the server', () => pids().length === 1);
+      await eventually('the server to start', () => pids().length === 1);
       const [context] = contexts;
       assert.ok(context !== undefined);
       assert.match((await shutDown(context)).text, /Its server is restarting\.$/);
-      await eventually('the next server', () => pids().length === 2);
+      await eventually('the server to restart', () => pids().length === 2);
     } finally {
       await host.stop();
       fs.rmSync(directory, { recursive: true });
@@ -106,22 +106,22 @@ describe('shutting the board down', () => {
 describe('the liveness probe', () => {
   it('succeeds with an open port and with a closed one', async () => {
     const open = await RawServer.listen();
-    const machine = await findMachine({ host: 'localhost', port: open.port });
-    assert.equal(await machine.answers(), true);
+    const machine = await createLivenessProbe({ host: 'localhost', port: open.port });
+    assert.equal(await machine.isReachable(), true);
     await open.close();
-    assert.equal(await machine.answers(), true);
+    assert.equal(await machine.isReachable(), true);
   });
 
   it('fails if the machine is unreachable', {
     skip: process.getuid?.() === 0 ? false : 'needs a network namespace',
   }, async () => {
     // In a new namespace even loopback is down.
-    const module = new URL('../../../firmware-host/host/power/machine.js', import.meta.url);
-    const script = `import { findMachine } from '${module}';
-      const machine = await findMachine({ host: '127.0.0.1', port: 4888 });
-      console.log('answers', await machine.answers());`;
+    const module = new URL('../../../firmware-host/host/power/liveness-probe.js', import.meta.url);
+    const script = `import { createLivenessProbe } from '${module}';
+      const machine = await createLivenessProbe({ host: '127.0.0.1', port: 4888 });
+      console.log('reachable', await machine.isReachable());`;
     const node = [process.execPath, '--input-type=module', '-e', script];
     const output = await new Program('unshare', ['--net', ...node]).succeeded(20_000);
-    assert.match(output, /^answers false$/m);
+    assert.match(output, /^reachable false$/m);
   });
 });

@@ -7,10 +7,9 @@ import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, it } from 'node:test';
-import type { LocalServer } from '../../../firmware-host/host/component.ts';
+import type { HostContext, LocalServer } from '../../../firmware-host/host/component.ts';
 import { Confirmations } from '../../../firmware-host/host/power/confirmations.ts';
 import { PowerDispatcher } from '../../../firmware-host/host/power/dispatcher.ts';
-import type { BoardProbeResult } from '../../../firmware-host/host/power/ensemble.ts';
 import { OffTimes } from '../../../firmware-host/host/power/off-times.ts';
 import {
   outcome,
@@ -21,6 +20,7 @@ import {
 } from '../../../firmware-host/host/power/protocol.ts';
 import { RelayBank } from '../../../firmware-host/host/power/relay-bank.ts';
 import { RemoteAgents } from '../../../firmware-host/host/power/remote-agents.ts';
+import type { BoardProbeResult } from '../../../firmware-host/host/power/switch-context.ts';
 import { POWER_TIMEOUTS, pause } from '../../../firmware-host/host/power/switch-context.ts';
 import type { Relay } from '../../../firmware-host/relays/relay.ts';
 import { loadConfig } from '../../../node/config/load-config.ts';
@@ -35,7 +35,7 @@ const STEP_MS = 50;
 const CYCLE_NOW = { forMs: 5000, isNow: true };
 const KEY = Buffer.from('the key of these boards');
 
-/** Board 2. */
+/** Simulates board 2 and its relay. */
 class SwitchedBoard {
   readonly clock = new VirtualClock();
   /** When the relay was switched, and how. */
@@ -69,7 +69,7 @@ class SwitchedBoard {
     close: async () => undefined,
   };
 
-  /** By the relay or by hand. */
+  /** Switches the power, as the relay or a user would. */
   power(hasPower: boolean): void {
     if (hasPower === this.hasPower) return;
     this.hasPower = hasPower;
@@ -121,7 +121,7 @@ describe('switching a board', () => {
       stop: async () => undefined,
       restart: () => false,
     };
-    const context = { config, clock, log, clusterKey: KEY, peer };
+    const context: HostContext = { config, clock, log, clusterKey: KEY, peer };
     const restore = (): Promise<void> => relay.on();
     const others = new RemoteAgents({ sid: 1, key: KEY, addresses: new Map(), timers: clock });
     others.request = async () => {
@@ -139,7 +139,7 @@ describe('switching a board', () => {
         probe: async () => board.probe(),
       },
       others,
-      findMachine: async () => ({ answers: async () => board.isUp }),
+      createLivenessProbe: async () => ({ isReachable: async () => board.isUp }),
       brokerOn: async () => board.broker,
       incarnationOf: () => `run ${board.run}`,
       timeouts: POWER_TIMEOUTS,

@@ -68,7 +68,7 @@ describe("the host agent's codec", () => {
       status.boards.map(({ state }) => state),
       ['powered', 'powered', 'fallen', 'off', 'unseen', 'unknown'],
     );
-    assert.deepEqual(status.boards[3], { state: 'off', millivolts: 0, backS: 59 });
+    assert.deepEqual(status.boards[3], { state: 'off', millivolts: 0, restoreInSeconds: 59 });
     const fell = { kind: 'fell', boot: 481820, count: 0, board: 3, now: 60000 };
     assert.deepEqual(readMessage(itemsOf('the 5 V of board 3 has fallen')), fell);
     const refusal = readMessage(itemsOf('the command is for another run'));

@@ -19,7 +19,7 @@ const START = 2 ** 32 - 700;
 
 function status(atMs: number, first: RailState, boot = BOOT): SupervisorStatus {
   const states: RailState[] = [first, 'powered', 'powered', 'powered', 'powered', 'unknown'];
-  const boards = states.map((state) => ({ state, millivolts: 0, backS: 0 }));
+  const boards = states.map((state) => ({ state, millivolts: 0, restoreInSeconds: 0 }));
   return { kind: 'status', to: 0, seq: 0, boot, now: later(START, atMs), errors: 0, boards };
 }
 

@@ -93,17 +93,17 @@ const BARE = {
 };
 
 describe('board readings', () => {
-  it('on a Raspberry Pi 3 and 4', async () => {
+  it('are correct on a Raspberry Pi 3 and 4', async () => {
     assert.deepEqual(await readingTexts('pi3'), { heat: '52 °C', ...BARE });
     assert.deepEqual(await readingTexts('pi4'), { heat: '48 °C', ...BARE });
   });
 
-  it('on a Raspberry Pi 5, whose input voltage needs a subprocess', async () => {
+  it('omit the input voltage of a Raspberry Pi 5, which needs a subprocess', async () => {
     const expected = { heat: '55 °C', ...BARE, inputVoltage: NO_PROGRAM };
     assert.deepEqual(await readingTexts('pi5'), expected);
   });
 
-  it('on a Zero 2 W, which has no undervoltage detector', async () => {
+  it('omit the voltage on a Zero 2 W, which has no undervoltage detector', async () => {
     const voltage = 'this model has no undervoltage detector';
     assert.deepEqual(await readingTexts('zero2w'), {
       heat: '44 °C',
@@ -113,12 +113,12 @@ describe('board readings', () => {
     });
   });
 
-  it('on a Compute Module, whose eMMC reports its wear', async () => {
+  it('include the eMMC wear on a Compute Module', async () => {
     const wear = 'mmcblk0, up to 30 % used';
     assert.deepEqual(await readingTexts('cm4'), { heat: '50 °C', ...BARE, wear, link: 'eth0 up' });
   });
 
-  it('on a PC, whose mouse battery is not a UPS', async () => {
+  it("do not treat a PC's mouse battery as a UPS", async () => {
     assert.deepEqual(await readingTexts('pc'), {
       ...BARE,
       heat: 'the kernel does not report a processor temperature',
@@ -132,7 +132,7 @@ describe('board readings', () => {
     });
   });
 
-  it('in a container, where the board model is not visible', async () => {
+  it('omit model-specific signals in a container', async () => {
     assert.deepEqual(await readingTexts('container'), {
       ...BARE,
       heat: '48 °C',
@@ -144,12 +144,12 @@ describe('board readings', () => {
     });
   });
 
-  it('with a UPS and a PoE+ HAT', async () => {
+  it('include a UPS and a PoE+ HAT', async () => {
     const { battery, mains, poe } = await readingTexts('pi4', { ...UPS, ...POE_HAT });
     assert.deepEqual([battery, mains, poe], ['84 %', 'present', 'powers the board']);
   });
 
-  it('in a process that may start subprocesses', async () => {
+  it('include vcgencmd output in a process that may start subprocesses', async () => {
     let throttled = 'throttled=0x50000\n';
     const run = async (program: string, args: readonly string[]): Promise<string> => {
       const question = [program, ...args].join(' ');
@@ -171,7 +171,7 @@ describe('board readings', () => {
     }
   });
 
-  it('without vcgencmd', async () => {
+  it('report a missing vcgencmd with the remedy', async () => {
     const run = async () => {
       throw Object.assign(new Error('spawn vcgencmd ENOENT'), { code: 'ENOENT' });
     };
@@ -409,7 +409,7 @@ describe('a poll', () => {
     const board = new Watched('pi4');
     assert.deepEqual((await board.poll()).findings, []);
     board.tree.heat(82);
-    // It is read every two seconds, and must stay bad for ten.
+    // The temperature is read every two seconds, and must stay high for ten.
     for (let second = 1; second < 12; second += 1) {
       assert.deepEqual((await board.poll()).findings, [], `after ${second} s`);
     }
@@ -446,14 +446,14 @@ describe('a poll', () => {
     await board.open({ run });
     isHanging = true;
     const polling = board.poll();
-    await eventually('the sensor is read', () => answers.length === 1);
+    await eventually('the sensor to be read', () => answers.length === 1);
     board.timers.advance(1000);
     const { readings } = await polling;
     assert.deepEqual(readings.get('throttling'), {
       state: 'unknown',
       why: 'the sensor timed out',
     });
-    assert.equal(readings.get('fileSystem')?.state, 'known', 'the others are read');
+    assert.equal(readings.get('fileSystem')?.state, 'known', 'the other sensors are read');
     assert.equal(await board.readingText('throttling'), 'unknown');
     assert.equal(answers.length, 1);
     isHanging = false;
@@ -475,7 +475,7 @@ describe('a poll', () => {
     isHanging = true;
     const polling = board.poll();
     for (const count of [1, 2]) {
-      await eventually('a sensor hangs', () => hung === count);
+      await eventually('a sensor to hang', () => hung === count);
       board.timers.advance(1000);
     }
     await polling;
@@ -484,6 +484,6 @@ describe('a poll', () => {
       state: 'unknown',
       why: 'not read: other sensors are hung',
     });
-    assert.equal(readings.get('flushes')?.state, 'known', 'this needs no thread');
+    assert.equal(readings.get('flushes')?.state, 'known', 'the flush signal needs no I/O thread');
   });
 });

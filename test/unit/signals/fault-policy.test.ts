@@ -20,7 +20,7 @@ import {
 
 const PI_4 = boardModelOf('Raspberry Pi 4 Model B Rev 1.4\0');
 const SAMPLE_MS = 1000;
-const UNKNOWN: Reading = { state: 'unknown', why: 'no answer' };
+const UNKNOWN: Reading = { state: 'unknown', why: 'no response' };
 const MAINS_LOST = { mains: 0 };
 
 type Values = Partial<Record<SignalName, number | null>>;
@@ -60,7 +60,7 @@ class PolicyDriver {
     return this.findings;
   }
 
-  /** Returns the seconds of `values`, counted from the first reading, until `isSo` holds. */
+  /** Feeds `values` until the predicate holds. Returns the seconds since the first reading. */
   secondsUntil(values: Values, isSo: (findings: readonly Finding[]) => boolean): number {
     const fromMs = this.nowMs + SAMPLE_MS;
     while (!isSo(this.feed(values))) {
@@ -71,7 +71,7 @@ class PolicyDriver {
 
   get summaries(): string[] {
     return this.findings.map(({ signal, action, asksFirst }) => {
-      return `${signal}: ${action}${asksFirst ? ', asks first' : ''}`;
+      return `${signal}: ${action}${asksFirst ? ', needs permission' : ''}`;
     });
   }
 }
@@ -196,7 +196,7 @@ describe('each policy rule', () => {
 });
 
 describe('a board', () => {
-  it('that gets hotter and hotter', () => {
+  it('is degraded and then halted as its temperature rises', () => {
     const driver = new PolicyDriver();
     driver.feed({ heat: 79.9 }, 600);
     assert.deepEqual(driver.summaries, []);
@@ -204,15 +204,19 @@ describe('a board', () => {
     assert.deepEqual(driver.summaries, ['heat: degrade']);
     assert.equal(driver.findings[0]?.reason, 'the processor was at 82, over its limit of 80 °C');
     driver.feed({ heat: 86 }, 61);
-    assert.deepEqual(driver.summaries, ['heat: halt, asks first']);
-    assert.equal(driver.findings[0]?.sinceMs, 601_000, 'since it became too hot');
+    assert.deepEqual(driver.summaries, ['heat: halt, needs permission']);
+    assert.equal(
+      driver.findings[0]?.sinceMs,
+      601_000,
+      'the finding dates from the first hot reading',
+    );
     driver.feed({ heat: 106 }, 3);
     assert.deepEqual(driver.summaries, ['heat: halt']);
     driver.feed({ heat: 74 }, 61);
     assert.deepEqual(driver.summaries, []);
   });
 
-  it('whose voltage drops repeatedly', () => {
+  it('is degraded and then halted by repeated undervoltage', () => {
     const driver = new PolicyDriver();
     const alarm = (): void => {
       driver.feed({ voltage: 1 }, 2);
@@ -225,15 +229,15 @@ describe('a board', () => {
       assert.deepEqual(driver.summaries, ['voltage: degrade']);
     }
     alarm();
-    assert.deepEqual(driver.summaries, ['voltage: halt, asks first']);
+    assert.deepEqual(driver.summaries, ['voltage: halt, needs permission']);
     driver.feed({ voltage: 0 }, 300);
     assert.deepEqual(driver.summaries, []);
   });
 
-  it('that runs on a UPS until it is nearly empty', () => {
+  it('is degraded on battery power, and halted when the UPS is nearly empty', () => {
     const driver = new PolicyDriver();
     driver.feed({ mains: 1, battery: 4 }, 600);
-    assert.deepEqual(driver.summaries, [], 'it is charging');
+    assert.deepEqual(driver.summaries, [], 'a charging battery is not a fault');
     driver.feed({ mains: 0, battery: 50 }, 10);
     assert.deepEqual(driver.summaries, ['mains: degrade']);
     driver.feed({ mains: 0, battery: 9 }, 10);
@@ -244,7 +248,7 @@ describe('a board', () => {
     assert.deepEqual(driver.summaries, []);
   });
 
-  it('whose mains and battery are never read in the same poll', () => {
+  it('is halted even if mains and battery are read in different polls', () => {
     const driver = new PolicyDriver();
     for (let time = 0; time < 4; time += 1) {
       driver.feed(MAINS_LOST);
@@ -258,7 +262,7 @@ describe('a board', () => {
     assert.deepEqual(stale.summaries, [], 'the reading of the mains has expired');
   });
 
-  it('whose findings outlast their cause', () => {
+  it('reports the current state when a finding outlasts its cause', () => {
     const driver = new PolicyDriver();
     const reasons = (values: Values, seconds = 1): string =>
       driver
@@ -271,7 +275,7 @@ describe('a board', () => {
     assert.doesNotMatch(reasons({ mains: 1, battery: null }), /is lost/);
   });
 
-  it('whose sensor is read infrequently', () => {
+  it('gets a finding even if its sensor is read infrequently', () => {
     const policy = policyOf();
     const readings = new Map<SignalName, Reading>([
       ['throttling', { state: 'known', value: 1, text: 'throttled' }],

@@ -53,10 +53,14 @@ describe('disk statistics', () => {
     };
     assert.deepEqual(flashDeviceOf('/', root, (179 << 8) + 2), expected);
     const whole = { ...expected, lifetimeBytes: null };
-    assert.deepEqual(flashDeviceOf('/', root, 179 << 8), whole, 'without ext4 on it');
+    assert.deepEqual(
+      flashDeviceOf('/', root, 179 << 8),
+      whole,
+      'a device without ext4 has no lifetime counter',
+    );
     put('sys/devices/mmc0/block/mmcblk0/device/life_time', '0x00 0x00\n');
     assert.equal(flashDeviceOf('/', root, 179 << 8)?.usedPercent, null);
-    assert.equal(flashDeviceOf('/', root, 40), null, 'no block device');
+    assert.equal(flashDeviceOf('/', root, 40), null, 'the file system has no block device');
   });
 
   it('count the writes of this process in whole blocks', () => {
@@ -130,7 +134,7 @@ describe('the monitor', () => {
     assert.match(log.lines.join(), /ratedTerabytes is not set.*300 full rewrites/);
     writtenBytes += 1e9;
     timers.advance(HOUR_MS);
-    assert.equal(warnings(log), 0, 'the budget itself may be used');
+    assert.equal(warnings(log), 0, 'writes up to the budget cause no warning');
     writtenBytes += 1;
     timers.advance(HOUR_MS);
     timers.advance(HOUR_MS);

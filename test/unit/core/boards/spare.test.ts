@@ -54,7 +54,7 @@ describe('the number of tolerated failures', () => {
         assert.equal(canHaltSafely(verifier, present, sid), isSpare, what);
       }
     }
-    assert.deepEqual([...seen].sort(), [-1, 0, 1, 2, 3], 'the cases that occurred');
+    assert.deepEqual([...seen].sort(), [-1, 0, 1, 2, 3], 'the random cases cover every result');
   });
 
   it('is 0 for 1 or 2 voters, 1 for 3 or 4, and 2 for 5', () => {

@@ -89,7 +89,7 @@ describe('the board monitor', () => {
     assert.equal(watched.halts.length, 1);
   });
 
-  it('halts for a current fault hidden behind a past one, but never for the past one', async () => {
+  it('halts for a current fault even if a more severe finding has outlasted its cause', async () => {
     const watched = new Watched();
     const over = { action: 'halt', isBadNow: false, endsInMs: 50_000 } as const;
     await watched.poll(over);
@@ -199,11 +199,11 @@ describe('the board monitor', () => {
     const watched = new Watched();
     const gauges = (): unknown => Object.fromEntries(watched.watch.gauges());
     await watched.poll(null);
-    assert.deepEqual(gauges(), {}, 'a board without sensors has none');
+    assert.deepEqual(gauges(), {}, 'a board without sensors has no metrics');
     watched.board.reads('heat', 80.5);
     await watched.poll({ holdsSnapshots: true });
     assert.deepEqual(gauges(), { board_temperature_celsius: 80.5, snapshots_held: 1 });
-    watched.board.readings.set('heat', { state: 'unknown', why: 'it does not answer' });
+    watched.board.readings.set('heat', { state: 'unknown', why: 'the sensor does not respond' });
     await watched.poll({ holdsSnapshots: true });
     assert.deepEqual(gauges(), { snapshots_held: 1 }, 'a stale temperature is omitted');
   });

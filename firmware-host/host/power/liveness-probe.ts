@@ -5,7 +5,7 @@ import { systemNames } from '../../../node/net/names.ts';
 import type { NetAddress } from '../../../node/net/sockets.ts';
 
 export interface LivenessProbe {
-  answers(): Promise<boolean>;
+  isReachable(): Promise<boolean>;
 }
 
 const TIMEOUT_MS = 1000;
@@ -13,13 +13,13 @@ const TIMEOUT_MS = 1000;
 const REPLIES: ReadonlySet<string> = new Set(['ECONNREFUSED', 'ECONNRESET']);
 
 /** Resolves the name now, because a board stops answering name queries early in its shutdown. */
-export async function findMachine({ host, port }: NetAddress): Promise<LivenessProbe> {
+export async function createLivenessProbe({ host, port }: NetAddress): Promise<LivenessProbe> {
   const addresses = await systemNames.lookUp(host).catch(() => [host]);
-  const answers = async (): Promise<boolean> => {
+  const isReachable = async (): Promise<boolean> => {
     const replies = addresses.map((address) => isAnswered({ host: address, port }));
     return (await Promise.all(replies)).includes(true);
   };
-  return { answers };
+  return { isReachable };
 }
 
 function isAnswered(address: NetAddress): Promise<boolean> {
