@@ -7,7 +7,7 @@ import os from 'node:os';
 import path from 'node:path';
 import process from 'node:process';
 import { runFiles } from './helpers/runner/runner.ts';
-import { grouped, TESTS_DIR, testFiles } from './helpers/runner/test-files.ts';
+import { groupFiles, TESTS_DIR, testFiles } from './helpers/runner/test-files.ts';
 
 /** Simulations, lab runs and fault injection into whole ensembles. CI runs them separately. */
 const SLOW = [
@@ -45,5 +45,5 @@ if (files.length === 0) {
   Reflect.deleteProperty(process.env, 'NODE_EXTRA_CA_CERTS');
   // Tests mostly wait for elections and processes, so more of them run than there are CPUs.
   const concurrency = 2 * os.availableParallelism() + 1;
-  await runFiles(grouped(files.sort((a, b) => rank(a) - rank(b))), concurrency);
+  await runFiles(groupFiles(files.sort((a, b) => rank(a) - rank(b))), concurrency);
 }

@@ -3,10 +3,10 @@
  * starting Node.js on every TAB would be slow on a small board.
  */
 import type { Command } from 'commander';
-import { allCommands, type NamedCommand } from './command-tree.ts';
+import { flattenCommands, type NamedCommand } from './command-tree.ts';
 
-export function bashCompletion(picket: Command): string {
-  const commands = allCommands(picket);
+export function generateBashCompletion(picket: Command): string {
+  const commands = flattenCommands(picket);
   return `# Completes the commands and options of picket. If none matches, bash offers file names.
 _picket() {
   local typed=picket word words options current=\${COMP_WORDS[COMP_CWORD]}
@@ -16,7 +16,7 @@ _picket() {
     esac
   done
   case $typed in
-${commands.map(caseBranch).join('\n')}
+${commands.map(formatCaseBranch).join('\n')}
   esac
   if [[ $current == -* ]]; then
     words=$options
@@ -30,11 +30,11 @@ complete -o default -F _picket picket
 `;
 }
 
-function caseBranch({ words, command }: NamedCommand): string {
-  const next =
+function formatCaseBranch({ words, command }: NamedCommand): string {
+  const candidates =
     command.registeredArguments[0]?.argChoices ?? command.commands.map((it) => it.name());
   // `picket cli` parses its own options, which appear only in its usage line.
-  const inUsage = command.usage().match(/(?<!\w)-\w+/g) ?? [];
-  const options = [...command.options.flatMap(({ long }) => long ?? []), ...inUsage, '--help'];
-  return `    '${words}') words='${next.join(' ')}' options='${options.join(' ')}' ;;`;
+  const usageOptions = command.usage().match(/(?<!\w)-\w+/g) ?? [];
+  const options = [...command.options.flatMap(({ long }) => long ?? []), ...usageOptions, '--help'];
+  return `    '${words}') words='${candidates.join(' ')}' options='${options.join(' ')}' ;;`;
 }

@@ -9,12 +9,12 @@ import { PackagingError } from './tools.ts';
 /** This module runs from dist/deploy/debian. */
 const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
 
-export function inCheckout(name: string): string {
+export function checkoutPath(name: string): string {
   return path.join(ROOT, name);
 }
 
-export function checkoutText(name: string): string {
-  return fs.readFileSync(inCheckout(name), 'utf8');
+export function readCheckoutFile(name: string): string {
+  return fs.readFileSync(checkoutPath(name), 'utf8');
 }
 
 /** The timestamp for all packaged files: the last commit's, so that builds are reproducible. */

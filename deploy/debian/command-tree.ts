@@ -7,7 +7,7 @@ export interface NamedCommand {
   readonly command: Command;
 }
 
-export function allCommands(command: Command, words = command.name()): NamedCommand[] {
-  const below = command.commands.flatMap((it) => allCommands(it, `${words} ${it.name()}`));
-  return [{ words, command }, ...below];
+export function flattenCommands(command: Command, words = command.name()): NamedCommand[] {
+  const subcommands = command.commands.flatMap((it) => flattenCommands(it, `${words} ${it.name()}`));
+  return [{ words, command }, ...subcommands];
 }

@@ -2,7 +2,7 @@
 import { createHash } from 'node:crypto';
 import fs from 'node:fs';
 import { NODE_VERSION } from './architectures.ts';
-import { inCheckout } from './checkout.ts';
+import { checkoutPath } from './checkout.ts';
 import { MAINTAINER, type PackageTarget } from './package-target.ts';
 import { EXECUTABLE, type Staging } from './staging.ts';
 
@@ -11,29 +11,29 @@ const DEPENDS = ['libc6 (>= 2.28)', 'libgcc-s1', 'libstdc++6 (>= 8)', 'systemd |
 const DEBIAN_NODE = 'nodejs (>= 20.19)';
 
 /** Call after staging all other files. Returns a sentence that states the installed size. */
-export function addControl(staging: Staging, edition: PackageTarget): string {
+export function addControl(staging: Staging, target: PackageTarget): string {
   const files = staging.files.toSorted();
   const bytes = files.reduce((sum, name) => sum + fs.statSync(staging.pathOf(name)).size, 0);
   const isConffile = (name: string): boolean => name.startsWith('etc/');
-  const sums = files
+  const checksums = files
     .filter((name) => !isConffile(name))
     .map((name) => `${md5Of(staging.pathOf(name))}  ${name}\n`);
   const conffiles = files.filter(isConffile).map((name) => `/${name}\n`);
-  staging.write('DEBIAN/md5sums', sums.join(''));
+  staging.write('DEBIAN/md5sums', checksums.join(''));
   staging.write('DEBIAN/conffiles', conffiles.join(''));
-  staging.write('DEBIAN/control', control(edition, bytes));
+  staging.write('DEBIAN/control', formatControlFile(target, bytes));
   for (const script of ['postinst', 'prerm', 'postrm']) {
-    staging.copy(`DEBIAN/${script}`, inCheckout(`deploy/debian/scripts/${script}`), EXECUTABLE);
+    staging.copy(`DEBIAN/${script}`, checkoutPath(`deploy/debian/scripts/${script}`), EXECUTABLE);
   }
-  return sizeSentence(edition, bytes);
+  return describeSize(target, bytes);
 }
 
-export function megabytes(bytes: number): string {
+export function formatMegabytes(bytes: number): string {
   return `${(bytes / 1e6).toFixed(1)} MB`;
 }
 
-function control(edition: PackageTarget, bytes: number): string {
-  const { version, arch, node } = edition;
+function formatControlFile(target: PackageTarget, bytes: number): string {
+  const { version, arch, node } = target;
   return `Package: picket
 Version: ${version}
 Architecture: ${arch}
@@ -48,14 +48,14 @@ Description: ZooKeeper-compatible coordination service for small boards
  Apache ZooKeeper on a cluster of Raspberry Pi-class boards. Installing it
  starts nothing, and upgrading it restarts nothing.
  .
- ${sizeSentence(edition, bytes)}
+ ${describeSize(target, bytes)}
 `;
 }
 
-function sizeSentence({ node }: PackageTarget, bytes: number): string {
-  const total = `The installed size is ${megabytes(bytes)}`;
+function describeSize({ node }: PackageTarget, bytes: number): string {
+  const total = `The installed size is ${formatMegabytes(bytes)}`;
   if (node === null) return `${total}. Picket runs on Debian's Node.js.`;
-  const nodeSize = megabytes(fs.statSync(node.binary).size);
+  const nodeSize = formatMegabytes(fs.statSync(node.binary).size);
   return `${total}, including ${nodeSize} for Node.js ${NODE_VERSION}.`;
 }
 

@@ -5,14 +5,14 @@ import { Command, Option } from 'commander';
 import { displayPath } from '../../node/cli/invocation.ts';
 import { packageVersion } from '../../node/cli/package-files.ts';
 import { ARCH_NAMES, type ArchName } from './architectures.ts';
-import { inCheckout } from './checkout.ts';
+import { checkoutPath } from './checkout.ts';
 import { makePackage } from './make-package.ts';
 import { PackagingError } from './tools.ts';
 
 const command = new Command('npm run package --')
   .description('build Debian packages of Picket')
   .addOption(new Option('--arch <name>', 'build only for this architecture').choices(ARCH_NAMES))
-  .option('--out <directory>', 'output directory', inCheckout('packages'))
+  .option('--out <directory>', 'output directory', checkoutPath('packages'))
   .option('--version <version>', 'version of the package and the program', packageVersion())
   .option('--quick', 'compress lightly: larger, but fast to pack and unpack', false)
   .parse();

@@ -3,9 +3,9 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { ARCHITECTURES, type ArchName } from './architectures.ts';
 import { sourceDate } from './checkout.ts';
-import { addControl, megabytes } from './control.ts';
+import { addControl, formatMegabytes } from './control.ts';
 import { addDocumentation } from './documentation.ts';
-import { nodeRuntime } from './node-runtime.ts';
+import { fetchNodeRuntime } from './node-runtime.ts';
 import { addProgram } from './program-files.ts';
 import { Staging } from './staging.ts';
 import { PackagingError, runTool } from './tools.ts';
@@ -38,28 +38,28 @@ export async function makePackage({
     );
   }
   const date = sourceDate();
-  const scratch = scratchIn(out);
+  const scratch = createScratchDirectory(out);
   try {
-    const edition = { version, arch, date, node: await nodeRuntime(ARCHITECTURES[arch]) };
+    const target = { version, arch, date, node: await fetchNodeRuntime(ARCHITECTURES[arch]) };
     const staging = new Staging(path.join(scratch, 'root'));
-    await addProgram(staging, edition);
-    addDocumentation(staging, edition);
-    const installed = addControl(staging, edition);
-    const packed = path.join(scratch, 'packed');
+    await addProgram(staging, target);
+    addDocumentation(staging, target);
+    const installedSize = addControl(staging, target);
+    const archive = path.join(scratch, 'packed');
     const compression = isQuick ? ['-Zzstd', '-z1'] : ['-Zxz'];
-    const args = ['--root-owner-group', ...compression, '--build', staging.root, packed];
+    const args = ['--root-owner-group', ...compression, '--build', staging.root, archive];
     const SOURCE_DATE_EPOCH = String(Math.floor(date.getTime() / 1000));
     await runTool('dpkg-deb', 'dpkg', args, { SOURCE_DATE_EPOCH });
     const file = path.resolve(out, `picket_${version}_${arch}.deb`);
-    fs.renameSync(packed, file);
-    return { file, sizes: `${megabytes(fs.statSync(file).size)}. ${installed}` };
+    fs.renameSync(archive, file);
+    return { file, sizes: `${formatMegabytes(fs.statSync(file).size)}. ${installedSize}` };
   } finally {
     fs.rmSync(scratch, { recursive: true, force: true });
   }
 }
 
 /** The scratch directory is inside `out`, so a rename publishes the package atomically. */
-function scratchIn(out: string): string {
+function createScratchDirectory(out: string): string {
   try {
     fs.mkdirSync(out, { recursive: true });
     return fs.mkdtempSync(path.resolve(out, '.picket-'));

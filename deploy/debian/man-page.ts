@@ -1,7 +1,7 @@
 /** Generates picket(1) from the command definitions and the table of exit codes. */
 import type { Command } from 'commander';
 import { exitCodeTable } from '../../node/runtime/exit-codes.ts';
-import { allCommands, type NamedCommand } from './command-tree.ts';
+import { flattenCommands, type NamedCommand } from './command-tree.ts';
 import type { PackageTarget } from './package-target.ts';
 
 const SERVICES = {
@@ -16,8 +16,8 @@ const FILES = {
   '/usr/share/doc/picket/docs': 'the manual; start with package.md',
 };
 
-export function manPage(picket: Command, { version, date }: PackageTarget): string {
-  const runnable = allCommands(picket).filter(({ command }) => command.commands.length === 0);
+export function generateManPage(picket: Command, { version, date }: PackageTarget): string {
+  const leafCommands = flattenCommands(picket).filter(({ command }) => command.commands.length === 0);
   return [
     `.TH PICKET 1 ${date.toISOString().slice(0, 10)} "Picket ${version}" "User Commands"`,
     // Disable hyphenation and justification: both garble paths and options.
@@ -25,34 +25,34 @@ export function manPage(picket: Command, { version, date }: PackageTarget): stri
     '.SH NAME\npicket \\- ZooKeeper-compatible coordination service',
     '.SH SYNOPSIS\n.B picket\n.I command\n[options] [arguments]',
     '.SH DESCRIPTION',
-    roff(`${picket.description()}. Every command takes --help.`),
-    roff('"picket --version" prints the version.'),
+    escapeRoff(`${picket.description()}. Every command takes --help.`),
+    escapeRoff('"picket --version" prints the version.'),
     '.SH COMMANDS',
-    ...runnable.flatMap(commandSection),
+    ...leafCommands.flatMap(formatCommandSection),
     '.SH SERVICES',
-    ...Object.entries(SERVICES).map(([name, text]) => item(name, text)),
+    ...Object.entries(SERVICES).map(([name, text]) => formatItem(name, text)),
     '.SH EXIT STATUS',
-    ...exitCodeTable.map(({ code, meaning }) => item(String(code), meaning)),
+    ...exitCodeTable.map(({ code, meaning }) => formatItem(String(code), meaning)),
     '.SH FILES',
-    ...Object.entries(FILES).map(([name, text]) => item(name, text)),
+    ...Object.entries(FILES).map(([name, text]) => formatItem(name, text)),
     '.SH SEE ALSO\n.BR systemctl (1),\n.BR journalctl (1)\n',
   ].join('\n');
 }
 
-function commandSection({ words, command }: NamedCommand): string[] {
+function formatCommandSection({ words, command }: NamedCommand): string[] {
   const help = command.createHelp();
   return [
-    `.SS ${roff(`${words} ${command.usage()}`)}`,
-    roff(command.description()),
-    ...help.visibleArguments(command).map((it) => item(it.name(), help.argumentDescription(it))),
-    ...command.options.map((it) => item(it.flags, help.optionDescription(it))),
+    `.SS ${escapeRoff(`${words} ${command.usage()}`)}`,
+    escapeRoff(command.description()),
+    ...help.visibleArguments(command).map((it) => formatItem(it.name(), help.argumentDescription(it))),
+    ...command.options.map((it) => formatItem(it.flags, help.optionDescription(it))),
   ];
 }
 
-function item(term: string, text: string): string {
-  return `.TP\n\\fB${roff(term)}\\fR\n${roff(text)}`;
+function formatItem(term: string, text: string): string {
+  return `.TP\n\\fB${escapeRoff(term)}\\fR\n${escapeRoff(text)}`;
 }
 
-function roff(text: string): string {
+function escapeRoff(text: string): string {
   return text.replaceAll('\\', '\\e').replaceAll('-', '\\-').replace(/^[.']/gm, '\\&$&');
 }

@@ -1,21 +1,21 @@
 /** The package's runtime files: program, Node.js, configuration and systemd units. */
 import fs from 'node:fs';
 import { ARCHITECTURES } from './architectures.ts';
-import { checkoutText, inCheckout } from './checkout.ts';
+import { readCheckoutFile, checkoutPath } from './checkout.ts';
 import type { PackageTarget } from './package-target.ts';
 import { EXECUTABLE, type Staging } from './staging.ts';
 import { strip } from './tools.ts';
 
-const HOME = 'usr/lib/picket';
+const INSTALL_DIR = 'usr/lib/picket';
 const MAIN = 'dist/node/cli/main.js';
 
 /** Path in the package, path under deploy/, and mode. */
-const COPIED: ReadonlyArray<readonly [string, string, number?]> = [
-  [`${HOME}/bin/picket`, 'debian/files/picket.sh', EXECUTABLE],
+const COPIED_FILES: ReadonlyArray<readonly [string, string, number?]> = [
+  [`${INSTALL_DIR}/bin/picket`, 'debian/files/picket.sh', EXECUTABLE],
   // Not on the PATH, where they would be mistaken for ZooKeeper's scripts.
-  [`${HOME}/bin/zkServer.sh`, 'bin/zkServer.sh', EXECUTABLE],
-  [`${HOME}/bin/zkCli.sh`, 'bin/zkCli.sh', EXECUTABLE],
-  [`${HOME}/bin/zkEnv.sh`, 'bin/zkEnv.sh'],
+  [`${INSTALL_DIR}/bin/zkServer.sh`, 'bin/zkServer.sh', EXECUTABLE],
+  [`${INSTALL_DIR}/bin/zkCli.sh`, 'bin/zkCli.sh', EXECUTABLE],
+  [`${INSTALL_DIR}/bin/zkEnv.sh`, 'bin/zkEnv.sh'],
   // Keep this file unchanged between versions, or dpkg prompts about it on every board.
   ['etc/picket/zoo.cfg', 'debian/files/zoo.cfg'],
   ['usr/lib/systemd/system/picket.service', 'systemd/picket.service'],
@@ -28,29 +28,29 @@ export async function addProgram(
   staging: Staging,
   { version, arch, node }: PackageTarget,
 ): Promise<void> {
-  for (const [name, from, mode] of COPIED) staging.copy(name, inCheckout(`deploy/${from}`), mode);
-  staging.link('usr/bin/picket', `${HOME}/bin/picket`);
-  if (node !== null) staging.copy(`${HOME}/bin/node`, node.binary, EXECUTABLE);
+  for (const [name, from, mode] of COPIED_FILES) staging.copy(name, checkoutPath(`deploy/${from}`), mode);
+  staging.link('usr/bin/picket', `${INSTALL_DIR}/bin/picket`);
+  if (node !== null) staging.copy(`${INSTALL_DIR}/bin/node`, node.binary, EXECUTABLE);
   // The program reads its version from this file, and Node.js reads the module format.
   const manifest = { name: 'picket-zk', version, type: 'module' };
-  staging.write(`${HOME}/package.json`, `${JSON.stringify(manifest, null, 2)}\n`);
+  staging.write(`${INSTALL_DIR}/package.json`, `${JSON.stringify(manifest, null, 2)}\n`);
 
   const serialPort = `dist/node/shared/serialport-linux-${ARCHITECTURES[arch].nodeArch}.node`;
   const bundle = [
-    ...filesIn('dist/node/cli', /-command\.js$/),
-    ...filesIn('dist/node/shared', /\.c?js$/),
-    ...filesIn('dist/node/lab/boards/programs', /\.js$/),
+    ...listMatchingFiles('dist/node/cli', /-command\.js$/),
+    ...listMatchingFiles('dist/node/shared', /\.c?js$/),
+    ...listMatchingFiles('dist/node/lab/boards/programs', /\.js$/),
     'dist/node/log/lock/heartbeat-worker.js',
-    ...filesIn('deploy/lab', /\.yaml$/),
+    ...listMatchingFiles('deploy/lab', /\.yaml$/),
     serialPort,
   ];
   // Remove the shebang: the launcher selects the Node.js binary.
-  staging.write(`${HOME}/${MAIN}`, checkoutText(MAIN).replace(/^#!.*/, ''));
-  for (const name of bundle) staging.copy(`${HOME}/${name}`, inCheckout(name));
-  await strip(staging.pathOf(`${HOME}/${serialPort}`), ARCHITECTURES[arch]);
+  staging.write(`${INSTALL_DIR}/${MAIN}`, readCheckoutFile(MAIN).replace(/^#!.*/, ''));
+  for (const name of bundle) staging.copy(`${INSTALL_DIR}/${name}`, checkoutPath(name));
+  await strip(staging.pathOf(`${INSTALL_DIR}/${serialPort}`), ARCHITECTURES[arch]);
 }
 
-function filesIn(folder: string, pattern: RegExp): string[] {
-  const names = fs.readdirSync(inCheckout(folder)).filter((name) => pattern.test(name));
+function listMatchingFiles(folder: string, pattern: RegExp): string[] {
+  const names = fs.readdirSync(checkoutPath(folder)).filter((name) => pattern.test(name));
   return names.map((name) => `${folder}/${name}`);
 }

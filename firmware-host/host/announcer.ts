@@ -5,7 +5,7 @@
  */
 
 import type { PeerConfig, ServerSpec } from '../../node/config/peer-config.ts';
-import { type ClusterKey, formsOf } from '../../node/core/boards/key-forms.ts';
+import { type ClusterKey, keyVariants } from '../../node/core/boards/key-forms.ts';
 import type { Timers } from '../../node/core/clock.ts';
 import type { Log } from '../../node/core/log-sink.ts';
 import type { DatagramPort, Network } from '../../node/net/network.ts';
@@ -46,9 +46,9 @@ export class Announcer {
       log.warn(`the host agent cannot send dying gasps: ${REMEDY}`);
       return;
     }
-    const peers = config.servers.map(addressOf);
+    const addresses = config.servers.map(addressOf);
     // The socket is only used for sending.
-    this.port = await network.bindDatagrams({ host: '', port: 0 }, peers, () => undefined);
+    this.port = await network.bindDatagrams({ host: '', port: 0 }, addresses, () => undefined);
   }
 
   /** Records the incarnations reported by the local server, whose process name is `process`. */
@@ -57,14 +57,14 @@ export class Announcer {
   }
 
   /** Call only after the local server's process has definitely exited. */
-  processDied(process: string, reason: string): void {
-    this.announce(this.incarnations.processExited(process), reason);
+  announceProcessExit(process: string, reason: string): void {
+    this.announce(this.incarnations.handleProcessExit(process), reason);
   }
 
   /** The board of server `sid` has just lost power. */
-  boardDied(sid: number, reason: string): void {
+  announcePowerLoss(sid: number, reason: string): void {
     const { config, timers, log } = this.options;
-    const incarnation = this.incarnations.powerLost(timers.nowMs(), sid);
+    const incarnation = this.incarnations.handlePowerLoss(timers.nowMs(), sid);
     this.announce(incarnation, reason);
     if (sid === config.sid) {
       log.warn(
@@ -89,8 +89,8 @@ export class Announcer {
     }
     const others = config.servers.filter(({ sid }) => sid !== incarnation.sid);
     for (let count = 0; count < COPIES; count += 1) {
-      for (const form of formsOf(clusterKey)) {
-        const bytes = encodeGasp({ ...incarnation, reason }, count, form);
+      for (const keyVariant of keyVariants(clusterKey)) {
+        const bytes = encodeGasp({ ...incarnation, reason }, count, keyVariant);
         for (const server of others) this.port.send(bytes, addressOf(server));
       }
     }

@@ -4,18 +4,18 @@ import type { Clock } from '../../node/core/clock.ts';
 import type { Log } from '../../node/core/log-sink.ts';
 import type {
   FactsMessage,
-  PeerStateMessage,
+  ServerStateMessage,
   ReadingsMessage,
 } from '../../node/net/local/host-messages.ts';
 
 /** The local server, however it was started. */
 export interface LocalServer {
   /** Its latest status message; null before the first one. */
-  readonly word: PeerStateMessage | null;
+  readonly message: ServerStateMessage | null;
   /** If the server is unreachable, the message is sent when the link is up again. */
-  send(word: ReadingsMessage | FactsMessage): void;
+  send(message: ReadingsMessage | FactsMessage): void;
   /** This board is about to lose power: the server sends its dying gasp and halts. */
-  powerFails(reason: string): void;
+  notifyPowerFailure(reason: string): void;
   /** Stops the server gracefully (a leader transfers leadership first), without a restart. */
   stop(): Promise<void>;
   /** Undoes `stop`. Returns false if the server must be restarted externally. */
@@ -28,7 +28,7 @@ export interface HostContext {
   readonly log: Log;
   /** Authenticates commands between host agents; undefined without `picket.cluster.keyFile`. */
   readonly clusterKey: Uint8Array | undefined;
-  readonly peer: LocalServer;
+  readonly server: LocalServer;
 }
 
 /** A component runs from `start` to `stop`. The host agent continues if one fails to start. */

@@ -22,23 +22,23 @@ export class HangDetector {
   private polledAtMs = Number.NEGATIVE_INFINITY;
   private wasStopped = false;
   /** When the oldest unanswered ping was sent. */
-  private unansweredMs: number | null = null;
+  private unansweredSinceMs: number | null = null;
   /** The server last reported that it has a leader or is the leader. */
   private hasJoined = false;
 
-  pingSent(nowMs: number): void {
-    if (this.hasJoined) this.unansweredMs ??= nowMs;
+  recordPing(nowMs: number): void {
+    if (this.hasJoined) this.unansweredSinceMs ??= nowMs;
   }
 
   /** Records a message from the server, and whether the server has a leader. */
-  messageReceived(hasLeader: boolean): void {
+  recordMessage(hasLeader: boolean): void {
     this.hasJoined = hasLeader;
-    this.unansweredMs = null;
+    this.unansweredSinceMs = null;
   }
 
   /** Suspends the timeout until the next message. Call on shutdown or when the link closes. */
   suspend(): void {
-    this.messageReceived(false);
+    this.recordMessage(false);
   }
 
   /**
@@ -48,13 +48,13 @@ export class HangDetector {
     const wasStalled = nowMs - this.polledAtMs > STALL_MS;
     this.polledAtMs = nowMs;
     // The same stall may have affected the server, and its responses may still be unread.
-    const isStoppedAgain = this.wasStopped && !wasStalled;
+    const wasStoppedAtLastPoll = this.wasStopped && !wasStalled;
     this.wasStopped = state === STOPPED;
-    if (this.wasStopped && isStoppedAgain) return 'its process is stopped';
-    if (this.unansweredMs === null) return null;
-    if (wasStalled || EXEMPT_STATES.has(state)) this.unansweredMs = nowMs;
-    const silentMs = nowMs - this.unansweredMs;
-    return silentMs < HANG_TIMEOUT_MS
+    if (this.wasStopped && wasStoppedAtLastPoll) return 'its process is stopped';
+    if (this.unansweredSinceMs === null) return null;
+    if (wasStalled || EXEMPT_STATES.has(state)) this.unansweredSinceMs = nowMs;
+    const unresponsiveMs = nowMs - this.unansweredSinceMs;
+    return unresponsiveMs < HANG_TIMEOUT_MS
       ? null
       : `it has not responded for ${HANG_TIMEOUT_MS / 1000} s`;
   }

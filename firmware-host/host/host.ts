@@ -19,7 +19,7 @@ import { Announcer } from './announcer.ts';
 import type { HostComponent, HostContext } from './component.ts';
 import { acquireHostLock } from './host-lock.ts';
 import { ManagedServer } from './local-server.ts';
-import { PeerStarter } from './peer-starter.ts';
+import { ServerLauncher } from './peer-starter.ts';
 import { WatchedProcess } from './watched-process.ts';
 
 export interface HostAgentOptions {
@@ -30,27 +30,27 @@ export interface HostAgentOptions {
   /** Command that runs the server in the foreground; null if the server is started externally. */
   readonly command: readonly string[] | null;
   /** Exit codes after which the server is not restarted. */
-  readonly finalCodes: ReadonlySet<number>;
+  readonly noRestartExitCodes: ReadonlySet<number>;
   readonly network?: Network;
   /** Creates the other components. They use `announcer` to report a board that has lost power. */
-  readonly parts?: (context: HostContext, announcer: Announcer) => readonly HostComponent[];
+  readonly components?: (context: HostContext, announcer: Announcer) => readonly HostComponent[];
 }
 
 export class HostAgent {
   private readonly options: HostAgentOptions;
   private readonly announcer: Announcer;
-  private readonly peer: ManagedServer;
-  private readonly starter: PeerStarter | null;
-  private readonly parts: readonly HostComponent[];
+  private readonly server: ManagedServer;
+  private readonly starter: ServerLauncher | null;
+  private readonly components: readonly HostComponent[];
   private releaseLock: () => void = () => undefined;
 
   constructor(options: HostAgentOptions) {
-    const { config, clusterKey, clock, log, command, finalCodes } = options;
+    const { config, clusterKey, clock, log, command, noRestartExitCodes } = options;
     const { dataDir: directory } = config;
     this.options = options;
     const network = options.network ?? systemNetwork;
     this.announcer = new Announcer({ config, clusterKey, network, timers: clock, log });
-    this.peer = new ManagedServer({
+    this.server = new ManagedServer({
       directory,
       clock,
       log,
@@ -63,49 +63,49 @@ export class HostAgent {
       onStop: () => this.starter?.stop(),
       onRestart: () => this.starter?.resume() ?? false,
     });
-    const onPeer = (process: WatchedProcess): void => this.peer.watch(process);
+    const onServerProcess = (process: WatchedProcess): void => this.server.watch(process);
     this.starter =
       command === null
         ? null
-        : new PeerStarter({ directory, command, finalCodes, timers: clock, log, onPeer });
-    const context: HostContext = { config, clock, log, clusterKey, peer: this.peer };
-    this.parts = options.parts?.(context, this.announcer) ?? [];
+        : new ServerLauncher({ directory, command, noRestartExitCodes, timers: clock, log, onServerProcess });
+    const context: HostContext = { config, clock, log, clusterKey, server: this.server };
+    this.components = options.components?.(context, this.announcer) ?? [];
   }
 
   /** Rejects with a HostLockedError if another host agent manages this server. */
   async start(): Promise<void> {
     const { config, log } = this.options;
     this.releaseLock = await acquireHostLock(config.dataDir);
-    await this.tryTo('send dying gasps', () => this.announcer.start());
-    this.peer.start();
+    await this.runStep('send dying gasps', () => this.announcer.start());
+    this.server.start();
     this.starter?.start();
-    for (const part of this.parts) await this.tryTo('start a component', () => part.start());
+    for (const component of this.components) await this.runStep('start a component', () => component.start());
     log.info('the host agent is up', { sid: config.sid, dataDir: config.dataDir });
   }
 
   /** Also stops the server gracefully if a host agent started it. */
   async stop(): Promise<void> {
-    for (const part of [...this.parts].reverse()) {
-      await this.tryTo('stop a component', () => part.stop());
+    for (const component of [...this.components].reverse()) {
+      await this.runStep('stop a component', () => component.stop());
     }
-    if (this.starter?.hasStarted === true) await this.peer.stop();
+    if (this.starter?.hasStarted === true) await this.server.stop();
     this.starter?.stop();
-    this.peer.close();
+    this.server.close();
     this.announcer.close();
     this.releaseLock();
   }
 
   /** Notifies the server that this board is about to lose power. */
-  powerFails(reason: string): void {
-    this.peer.powerFails(reason);
+  notifyPowerFailure(reason: string): void {
+    this.server.notifyPowerFailure(reason);
   }
 
   /** One failing component must not affect the others. */
-  private async tryTo(what: string, act: () => Promise<void>): Promise<void> {
+  private async runStep(description: string, step: () => Promise<void>): Promise<void> {
     try {
-      await act();
+      await step();
     } catch (error) {
-      this.options.log.error(`the host agent cannot ${what}: ${errorMessage(error)}`);
+      this.options.log.error(`the host agent cannot ${description}: ${errorMessage(error)}`);
     }
   }
 }

@@ -33,41 +33,41 @@ interface KnownIncarnation {
 export class IncarnationTracker {
   private readonly known = new Map<number, KnownIncarnation>();
   /** The local server's incarnation and the process that reported it. */
-  private own: { readonly process: string; readonly run: Incarnation } | null = null;
+  private local: { readonly process: string; readonly run: Incarnation } | null = null;
   /** For each server, the last incarnation for which a gasp was sent. */
   private readonly announced = new Map<number, string>();
 
   /** Records a report from the local server. `process` uniquely identifies its process. */
   record(nowMs: number, process: string, { sid, runs }: IncarnationReport): void {
-    for (const [peer, boot] of runs) {
-      if (this.known.get(peer)?.boot !== boot) this.known.set(peer, { boot, sinceMs: nowMs });
+    for (const [serverId, boot] of runs) {
+      if (this.known.get(serverId)?.boot !== boot) this.known.set(serverId, { boot, sinceMs: nowMs });
     }
     const boot = runs.get(sid);
-    if (boot !== undefined) this.own = { process, run: { sid, boot } };
+    if (boot !== undefined) this.local = { process, run: { sid, boot } };
   }
 
   /**
    * The local server's process has definitely exited. Returns the incarnation to announce, or null
    * if it is unknown or was already announced.
    */
-  processExited(process: string): Incarnation | null {
-    return this.own?.process === process ? this.once(this.own.run) : null;
+  handleProcessExit(process: string): Incarnation | null {
+    return this.local?.process === process ? this.claimAnnouncement(this.local.run) : null;
   }
 
   /**
    * The board of server `sid` was just reported to have lost power. Returns the incarnation to
    * announce, or null if no known incarnation must have died with it.
    */
-  powerLost(nowMs: number, sid: number): Incarnation | null {
+  handlePowerLoss(nowMs: number, sid: number): Incarnation | null {
     // This host agent runs on that board, so the report is wrong.
-    if (sid === this.own?.run.sid) return null;
+    if (sid === this.local?.run.sid) return null;
     const run = this.known.get(sid);
     if (run === undefined || nowMs - run.sinceMs <= POWER_LOSS_AGE_MS_MAX) return null;
-    return this.once({ sid, boot: run.boot });
+    return this.claimAnnouncement({ sid, boot: run.boot });
   }
 
   /** Announces each incarnation once, so that a server can rejoin after a false gasp. */
-  private once(run: Incarnation): Incarnation | null {
+  private claimAnnouncement(run: Incarnation): Incarnation | null {
     if (this.announced.get(run.sid) === run.boot) return null;
     this.announced.set(run.sid, run.boot);
     return run;

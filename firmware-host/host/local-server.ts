@@ -7,14 +7,14 @@ import type { Cancel, Clock } from '../../node/core/clock.ts';
 import type { Log } from '../../node/core/log-sink.ts';
 import type {
   FactsMessage,
-  FromPeer,
-  PeerStateMessage,
+  ServerMessage,
+  ServerStateMessage,
   ReadingsMessage,
 } from '../../node/net/local/host-messages.ts';
 import type { Announcer } from './announcer.ts';
 import type { LocalServer } from './component.ts';
 import { HANG_POLL_MS, HangDetector } from './hang-detector.ts';
-import { PeerLink } from './peer-link.ts';
+import { ServerLink } from './peer-link.ts';
 import type { WatchedProcess } from './watched-process.ts';
 
 export interface ManagedServerOptions {
@@ -22,7 +22,7 @@ export interface ManagedServerOptions {
   readonly directory: string;
   readonly clock: Clock;
   readonly log: Log;
-  readonly announcer: Pick<Announcer, 'recordIncarnations' | 'processDied'>;
+  readonly announcer: Pick<Announcer, 'recordIncarnations' | 'announceProcessExit'>;
   /** Returns the holder of the directory lock, or null if it is not visible. May block briefly. */
   readonly findOwner: () => WatchedProcess | null;
   readonly onExit: (process: WatchedProcess) => void;
@@ -40,30 +40,30 @@ const EXIT_WAIT_MS_MAX = 1000;
 const STOP_MS_MAX = 15_000;
 
 export class ManagedServer implements LocalServer {
-  word: PeerStateMessage | null = null;
+  message: ServerStateMessage | null = null;
   private readonly options: ManagedServerOptions;
-  private readonly link: PeerLink;
+  private readonly link: ServerLink;
   private process: WatchedProcess | null = null;
   private hangDetector = new HangDetector();
   /** Whether the watched process is at the other end of the link; null while there is no link. */
-  private isLinked: boolean | null = null;
+  private isProcessConnected: boolean | null = null;
   /** Until its first message, the process may be starting, or may not be a server at all. */
   private hasReported = false;
   private isStopping = false;
   private killed: { readonly reason: string; readonly atMs: number } | null = null;
   private nextPingMs = 0;
-  private cancel: Cancel = () => undefined;
+  private cancelPoll: Cancel = () => undefined;
   private readonly exitWaiters = new Set<() => void>();
 
   constructor(options: ManagedServerOptions) {
     this.options = options;
-    this.link = new PeerLink({
+    this.link = new ServerLink({
       directory: options.directory,
       timers: options.clock,
       log: options.log,
-      onMessage: (word) => this.handleMessage(word),
+      onMessage: (message) => this.handleMessage(message),
       onClose: () => {
-        this.isLinked = null;
+        this.isProcessConnected = null;
         this.hangDetector.suspend();
       },
     });
@@ -75,7 +75,7 @@ export class ManagedServer implements LocalServer {
   }
 
   close(): void {
-    this.cancel();
+    this.cancelPoll();
     this.link.close();
     this.process?.release();
   }
@@ -93,11 +93,11 @@ export class ManagedServer implements LocalServer {
     this.killed = null;
   }
 
-  send(word: ReadingsMessage | FactsMessage): void {
-    this.link.send(word);
+  send(message: ReadingsMessage | FactsMessage): void {
+    this.link.send(message);
   }
 
-  powerFails(reason: string): void {
+  notifyPowerFailure(reason: string): void {
     if (this.process === null) return;
     this.signal('SIGPWR');
     this.options.log.error(`notified the server of a power failure: ${reason}`);
@@ -110,30 +110,30 @@ export class ManagedServer implements LocalServer {
     this.hangDetector.suspend();
     const exited = new Promise<void>((resolve) => this.exitWaiters.add(resolve));
     this.signal('SIGTERM');
-    const cancel = this.options.clock.after(STOP_MS_MAX, () => {
+    const cancelPoll = this.options.clock.after(STOP_MS_MAX, () => {
       this.kill(`it did not stop within ${STOP_MS_MAX / 1000} s`);
     });
     await exited;
-    cancel();
+    cancelPoll();
   }
 
   restart(): boolean {
     return this.options.onRestart();
   }
 
-  private handleMessage(word: FromPeer): void {
-    this.isLinked ??= this.identify();
-    if (word.type === 'peer') this.word = word;
-    if (!this.isLinked || this.process === null || this.word === null) return;
-    if (word.type === 'peer') this.options.announcer.recordIncarnations(this.process.name, word);
-    if (!this.isStopping) this.hangDetector.messageReceived(this.word.leaderSid !== null);
+  private handleMessage(message: ServerMessage): void {
+    this.isProcessConnected ??= this.identifyProcess();
+    if (message.type === 'peer') this.message = message;
+    if (!this.isProcessConnected || this.process === null || this.message === null) return;
+    if (message.type === 'peer') this.options.announcer.recordIncarnations(this.process.name, message);
+    if (!this.isStopping) this.hangDetector.recordMessage(this.message.leaderSid !== null);
   }
 
   /**
    * Finds the process at the other end of the link. A self-reported pid would not work: if the
    * server runs in a container, that pid belongs to another process in this namespace.
    */
-  private identify(): boolean {
+  private identifyProcess(): boolean {
     const owner = this.options.findOwner();
     if (owner === null) {
       this.options.log.warn(
@@ -152,10 +152,10 @@ export class ManagedServer implements LocalServer {
     if (this.process !== null) this.checkProcess(this.process, nowMs);
     if (nowMs >= this.nextPingMs) {
       this.nextPingMs = nowMs + PING_INTERVAL_MS;
-      if (this.link.ping()) this.hangDetector.pingSent(nowMs);
+      if (this.link.ping()) this.hangDetector.recordPing(nowMs);
     }
     const isExiting = this.killed !== null && nowMs - this.killed.atMs < EXIT_WAIT_MS_MAX;
-    this.cancel = clock.after(isExiting ? EXIT_POLL_MS : HANG_POLL_MS, () => this.poll());
+    this.cancelPoll = clock.after(isExiting ? EXIT_POLL_MS : HANG_POLL_MS, () => this.poll());
   }
 
   private checkProcess(process: WatchedProcess, nowMs: number): void {
@@ -178,7 +178,7 @@ export class ManagedServer implements LocalServer {
     this.process = null;
     this.killed = null;
     if (killed !== null) {
-      announcer.processDied(process.name, killed.reason);
+      announcer.announceProcessExit(process.name, killed.reason);
       clock.afterIteration(() =>
         log.error(`killed the server: ${killed.reason}`, { pid: process.pid }),
       );

@@ -12,72 +12,72 @@ import type { Log } from '../../node/core/log-sink.ts';
 import { KERNEL_LOCK_NAME, lockOwner } from '../../node/log/lock/lock-file.ts';
 import { WatchedProcess } from './watched-process.ts';
 
-export interface PeerStarterOptions {
+export interface ServerLauncherOptions {
   /** The server's dataDir. */
   readonly directory: string;
   /** Command that runs the server in the foreground. */
   readonly command: readonly string[];
   /** Exit codes after which a restart is useless or unwanted. */
-  readonly finalCodes: ReadonlySet<number>;
+  readonly noRestartExitCodes: ReadonlySet<number>;
   readonly timers: Timers;
   readonly log: Log;
   /** Called with a process that is, or is about to become, the server. */
-  readonly onPeer: (process: WatchedProcess) => void;
+  readonly onServerProcess: (process: WatchedProcess) => void;
 }
 
 interface LockHolder {
   readonly name: string;
   /** An earlier incarnation of the host agent started it. */
-  readonly isOurs: boolean;
+  readonly isManaged: boolean;
   /** False for a tool that works on the data, such as `picket import`. */
-  readonly isPeer: boolean;
+  readonly isServer: boolean;
 }
 
 /** A server that was started externally. */
-const EXTERNAL: Omit<LockHolder, 'name'> = { isOurs: false, isPeer: true };
+const EXTERNAL: Omit<LockHolder, 'name'> = { isManaged: false, isServer: true };
 
 /** Marks the server's environment, so that a restarted host agent recognizes its own server. */
-const MARK = 'PICKET_STARTED_BY=host';
+const ENV_MARKER = 'PICKET_STARTED_BY=host';
 /** These belong to the host agent's systemd unit; the server must not send notifications for it. */
 const UNIT_VARIABLES = ['NOTIFY_SOCKET', 'WATCHDOG_USEC', 'WATCHDOG_PID'];
 /** These signals mean that the server was stopped on purpose. */
 const STOP_SIGNALS: ReadonlySet<string> = new Set(['SIGTERM', 'SIGINT', 'SIGHUP']);
-const PAUSE_MS_MIN = 1000;
-const PAUSE_MS_MAX = 60_000;
+const BACKOFF_MS_MIN = 1000;
+const BACKOFF_MS_MAX = 60_000;
 /** After this much uptime, a failure counts as unrelated to the last one and resets the backoff. */
 const STABLE_MS = 60_000;
 
-export class PeerStarter {
-  private readonly options: PeerStarterOptions;
-  private pauseMs = PAUSE_MS_MIN;
+export class ServerLauncher {
+  private readonly options: ServerLauncherOptions;
+  private backoffMs = BACKOFF_MS_MIN;
   private startedMs = 0;
   private childPid: number | undefined;
   /** Process name of the last server that this host agent started. */
   private childName = '';
   /** The process that held the directory lock when the server was about to be started. */
   private lockHolder: LockHolder | null = null;
-  private cancel: Cancel = () => undefined;
+  private cancelRestart: Cancel = () => undefined;
   /** The server has exited, and a restart is scheduled. */
-  private isDue = false;
+  private isRestartScheduled = false;
   private isStopped = false;
   /** This host agent was responsible for starting the server when `stop` was called. */
   private mayResume = false;
   private hasLoggedForeignHolder = false;
 
-  constructor(options: PeerStarterOptions) {
+  constructor(options: ServerLauncherOptions) {
     this.options = options;
   }
 
   /** Whether a host agent started the running server. */
   get hasStarted(): boolean {
-    return this.childPid !== undefined || this.lockHolder?.isOurs === true;
+    return this.childPid !== undefined || this.lockHolder?.isManaged === true;
   }
 
   /** Starts the server unless the directory is in use. The lock check blocks briefly. */
   start(): void {
-    const { directory, log, onPeer } = this.options;
+    const { directory, log, onServerProcess } = this.options;
     if (this.isStopped || this.childPid !== undefined) return;
-    this.isDue = false;
+    this.isRestartScheduled = false;
     const pid = lockOwner(directory);
     if (pid === undefined) return this.spawn();
     const owner = pid === null ? null : WatchedProcess.of(pid);
@@ -86,40 +86,40 @@ export class PeerStarter {
       if (!this.hasLoggedForeignHolder)
         log.warn(`${problem}; the server will start when that process exits`);
       this.hasLoggedForeignHolder = true;
-      return this.startLater();
+      return this.scheduleRestart();
     }
     this.lockHolder = {
       name: owner.name,
-      isOurs: owner.startedWith('environ').includes(MARK),
-      isPeer: owner.startedWith('cmdline').includes('server'),
+      isManaged: owner.readProcList('environ').includes(ENV_MARKER),
+      isServer: owner.readProcList('cmdline').includes('server'),
     };
-    const what = this.lockHolder.isPeer ? 'the local server is running' : `${directory} is in use`;
-    log.info(`${what} already`, { pid: owner.pid });
-    onPeer(owner);
+    const description = this.lockHolder.isServer ? 'the local server is running' : `${directory} is in use`;
+    log.info(`${description} already`, { pid: owner.pid });
+    onServerProcess(owner);
   }
 
   /** Handles the exit of a process that held, or was about to take, the directory lock. */
   handleExit({ name, pid }: WatchedProcess): void {
     if (name === this.childName) return;
-    const { isOurs, isPeer } = this.lockHolder?.name === name ? this.lockHolder : EXTERNAL;
+    const { isManaged, isServer } = this.lockHolder?.name === name ? this.lockHolder : EXTERNAL;
     this.lockHolder = null;
-    if (!isPeer || (isOurs && !this.hasExitedCleanly())) return this.startLater();
+    if (!isServer || (isManaged && !this.hasExitedCleanly())) return this.scheduleRestart();
     this.options.log.info('the server has exited; the host agent will not restart it', { pid });
   }
 
   /** Disables restarts until `resume` is called. */
   stop(): void {
-    this.mayResume = this.hasStarted || this.isDue;
+    this.mayResume = this.hasStarted || this.isRestartScheduled;
     this.isStopped = true;
-    this.cancel();
+    this.cancelRestart();
   }
 
   /** Undoes `stop`. Returns false if the server must be restarted externally. */
   resume(): boolean {
     if (!this.mayResume) return false;
-    this.isDue = true;
+    this.isRestartScheduled = true;
     // Delayed, because the exit of the previous process may not have been noticed yet.
-    this.cancel = this.options.timers.after(PAUSE_MS_MIN, () => {
+    this.cancelRestart = this.options.timers.after(BACKOFF_MS_MIN, () => {
       this.isStopped = false;
       this.start();
     });
@@ -127,11 +127,11 @@ export class PeerStarter {
   }
 
   private spawn(): void {
-    const { command, timers, log, onPeer } = this.options;
+    const { command, timers, log, onServerProcess } = this.options;
     const [program = '', ...args] = command;
     const env: NodeJS.ProcessEnv = { ...process.env };
     for (const name of UNIT_VARIABLES) delete env[name];
-    const [name = '', value] = MARK.split('=');
+    const [name = '', value] = ENV_MARKER.split('=');
     env[name] = value;
     this.startedMs = timers.nowMs();
     this.hasLoggedForeignHolder = false;
@@ -141,38 +141,38 @@ export class PeerStarter {
     this.childPid = child.pid;
     child.once('error', (error) => {
       log.error(`cannot start the server: ${error.message}`);
-      if (child.pid === undefined) this.startLater();
+      if (child.pid === undefined) this.scheduleRestart();
     });
     child.once('exit', (code, signal) => this.handleChildExit(code, signal));
-    const started = child.pid === undefined ? null : WatchedProcess.of(child.pid);
-    if (started === null) return;
-    this.childName = started.name;
-    log.info('started the server', { pid: started.pid });
-    onPeer(started);
+    const childProcess = child.pid === undefined ? null : WatchedProcess.of(child.pid);
+    if (childProcess === null) return;
+    this.childName = childProcess.name;
+    log.info('started the server', { pid: childProcess.pid });
+    onServerProcess(childProcess);
   }
 
   private handleChildExit(code: number | null, signal: string | null): void {
-    const { finalCodes, log } = this.options;
+    const { noRestartExitCodes, log } = this.options;
     this.childPid = undefined;
     if (this.isStopped) return;
-    const isFinal = code === null ? STOP_SIGNALS.has(signal ?? '') : finalCodes.has(code);
-    const how = code === null ? `on ${signal}` : `with code ${code}`;
-    if (isFinal) {
-      log.warn(`the server exited ${how} and will not be restarted: see docs/exit-codes.md`);
+    const isPermanent = code === null ? STOP_SIGNALS.has(signal ?? '') : noRestartExitCodes.has(code);
+    const exitCause = code === null ? `on ${signal}` : `with code ${code}`;
+    if (isPermanent) {
+      log.warn(`the server exited ${exitCause} and will not be restarted: see docs/exit-codes.md`);
       return;
     }
-    this.startLater();
-    log.warn(`the server exited ${how}; restarting it`);
+    this.scheduleRestart();
+    log.warn(`the server exited ${exitCause}; restarting it`);
   }
 
-  private startLater(): void {
+  private scheduleRestart(): void {
     const { timers } = this.options;
     if (this.isStopped) return;
-    if (timers.nowMs() - this.startedMs > STABLE_MS) this.pauseMs = PAUSE_MS_MIN;
-    this.cancel();
-    this.isDue = true;
-    this.cancel = timers.after(this.pauseMs, () => this.start());
-    this.pauseMs = Math.min(PAUSE_MS_MAX, 2 * this.pauseMs);
+    if (timers.nowMs() - this.startedMs > STABLE_MS) this.backoffMs = BACKOFF_MS_MIN;
+    this.cancelRestart();
+    this.isRestartScheduled = true;
+    this.cancelRestart = timers.after(this.backoffMs, () => this.start());
+    this.backoffMs = Math.min(BACKOFF_MS_MAX, 2 * this.backoffMs);
   }
 
   /** A server that was killed or had to halt leaves the lock file non-empty. */

@@ -9,16 +9,16 @@ export class SupervisorComponent implements HostComponent {
 
   constructor(
     { config, clock: timers, log }: Pick<HostContext, 'config' | 'clock' | 'log'>,
-    announcer: Pick<Announcer, 'boardDied'>,
+    announcer: Pick<Announcer, 'announcePowerLoss'>,
   ) {
     const { sid, supervisorPort: path, power } = config;
-    const sids = new Map<number, number>();
+    const sidsByBoard = new Map<number, number>();
     for (const [server, line] of power) {
-      if (line.driver === 'supervisor') sids.set(line.board, server);
+      if (line.driver === 'supervisor') sidsByBoard.set(line.board, server);
     }
     const onPowerLoss = (board: number): void => {
-      const server = sids.get(board);
-      if (server !== undefined) announcer.boardDied(server, 'its board lost power');
+      const server = sidsByBoard.get(board);
+      if (server !== undefined) announcer.announcePowerLoss(server, 'its board lost power');
     };
     this.link =
       path === undefined ? null : new SupervisorLink({ path, sid, timers, log, onPowerLoss });

@@ -25,19 +25,19 @@ export class WatchedProcess {
     } catch {
       return null;
     }
-    const watched = new WatchedProcess(pid, fd);
-    return watched.state() === null ? null : watched;
+    const watchedProcess = new WatchedProcess(pid, fd);
+    return watchedProcess.state() === null ? null : watchedProcess;
   }
 
   private constructor(pid: number, fd: number) {
     this.pid = pid;
     this.fd = fd;
-    this.name = `${pid} ${this.fields()[START_TIME_FIELD] ?? ''}`;
+    this.name = `${pid} ${this.readStatFields()[START_TIME_FIELD] ?? ''}`;
   }
 
   /** Returns the state letter, or null once the process has definitely exited. */
   state(): string | null {
-    const state = this.hasExited ? '' : (this.fields()[STATE_FIELD] ?? '');
+    const state = this.hasExited ? '' : (this.readStatFields()[STATE_FIELD] ?? '');
     if (!DEAD_STATES.has(state)) return state;
     this.release();
     return null;
@@ -49,9 +49,9 @@ export class WatchedProcess {
   }
 
   /** Returns its arguments, or its environment as `NAME=value`; empty if unreadable. */
-  startedWith(what: 'cmdline' | 'environ'): readonly string[] {
+  readProcList(file: 'cmdline' | 'environ'): readonly string[] {
     try {
-      return fs.readFileSync(`/proc/${this.pid}/${what}`, 'utf8').split('\0');
+      return fs.readFileSync(`/proc/${this.pid}/${file}`, 'utf8').split('\0');
     } catch {
       return [];
     }
@@ -62,7 +62,7 @@ export class WatchedProcess {
     this.hasExited = true;
   }
 
-  private fields(): readonly string[] {
+  private readStatFields(): readonly string[] {
     try {
       const length = fs.readSync(this.fd, this.bytes, 0, STAT_BYTES_MAX, 0);
       const stat = this.bytes.toString('latin1', 0, length);

@@ -9,11 +9,11 @@ const ON = 0x64;
 const OFF = 0x6e;
 const GET_STATES = 0x5b;
 
-export function devantechOutput(port: string, relay: number, timers: Timers): RelayOutput {
+export function createDevantechOutput(port: string, relay: number, timers: Timers): RelayOutput {
   const name = `relay ${relay} of the Devantech at ${port}`;
   const device = { port, baudRate: 19_200, timers };
-  const read = async (to: SerialExchange): Promise<boolean> => {
-    const states = await to.request(Uint8Array.of(GET_STATES), (answer) => answer.at(0));
+  const read = async (exchange: SerialExchange): Promise<boolean> => {
+    const states = await exchange.request(Uint8Array.of(GET_STATES), (response) => response.at(0));
     return (states & (1 << (relay - 1))) !== 0;
   };
   return {
@@ -21,9 +21,9 @@ export function devantechOutput(port: string, relay: number, timers: Timers): Re
     hasTimer: false,
     read: () => withSerialDevice(device, read),
     set: (isOn) =>
-      withSerialDevice(device, async (to) => {
-        await to.send(Uint8Array.of((isOn ? ON : OFF) + relay));
-        if ((await read(to)) !== isOn)
+      withSerialDevice(device, async (exchange) => {
+        await exchange.send(Uint8Array.of((isOn ? ON : OFF) + relay));
+        if ((await read(exchange)) !== isOn)
           throw new RelayError(`${name} did not switch; check that it exists`);
       }),
   };

@@ -8,7 +8,7 @@ export function fieldOf(value: unknown, name: string): unknown {
 }
 
 /** Returns undefined for invalid JSON. */
-export function parsed(text: string): unknown {
+export function tryParseJson(text: string): unknown {
   try {
     return JSON.parse(text);
   } catch {
@@ -19,10 +19,10 @@ export function parsed(text: string): unknown {
 const LENGTH_MAX = 120;
 
 /** Truncates the text and replaces control characters. */
-export function sanitized(text: string): string {
+export function sanitize(text: string): string {
   return text.slice(0, LENGTH_MAX).replace(/\p{C}/gu, '?');
 }
 
-export function reasonOf(error: unknown): string {
-  return sanitized(errorMessage(error).replace(/^Error:? /, ''));
+export function describeError(error: unknown): string {
+  return sanitize(errorMessage(error).replace(/^Error:? /, ''));
 }

@@ -5,20 +5,20 @@ import { createHash, randomBytes } from 'node:crypto';
  * Reuses a nonce until the device rejects it. Shelly firmware 2.0 keeps 32 nonces, and responds
  * with 429 when none is free.
  */
-export class DigestLogin {
+export class DigestAuth {
   private fields: ReadonlyMap<string, string> | null = null;
-  private uses = 0;
+  private nonceCount = 0;
 
   /** Takes the `WWW-Authenticate` header. Returns false if it requests another scheme. */
   accept(challenge: string | undefined): boolean {
     const isDigest = challenge !== undefined && /^digest\s/i.test(challenge);
-    this.fields = isDigest ? fieldsOf(challenge) : null;
-    this.uses = 0;
+    this.fields = isDigest ? parseChallenge(challenge) : null;
+    this.nonceCount = 0;
     return isDigest;
   }
 
   /** Returns the `Authorization` header for one request; undefined without a challenge. */
-  header(method: string, path: string, username: string, password: string): string | undefined {
+  buildHeader(method: string, path: string, username: string, password: string): string | undefined {
     const { fields } = this;
     if (fields === null) return undefined;
     const algorithm = fields.get('algorithm') ?? 'MD5';
@@ -28,8 +28,8 @@ export class DigestLogin {
     };
     const realm = fields.get('realm') ?? '';
     const nonce = fields.get('nonce') ?? '';
-    this.uses += 1;
-    const count = this.uses.toString(16).padStart(8, '0');
+    this.nonceCount += 1;
+    const count = this.nonceCount.toString(16).padStart(8, '0');
     const cnonce = randomBytes(8).toString('hex');
     const secret = hash(username, realm, password);
     const response = hash(secret, nonce, count, cnonce, 'auth', hash(method, path));
@@ -39,7 +39,7 @@ export class DigestLogin {
   }
 }
 
-function fieldsOf(challenge: string): ReadonlyMap<string, string> {
+function parseChallenge(challenge: string): ReadonlyMap<string, string> {
   const fields = challenge.matchAll(/(\w+)=(?:"([^"]*)"|([^\s,]+))/g);
   return new Map(
     Array.from(fields, ([, name = '', quoted, plain = '']) => [

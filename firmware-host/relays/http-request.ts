@@ -1,18 +1,18 @@
 /** Sends one HTTP request to a device, on a new connection. */
 import http from 'node:http';
 import https from 'node:https';
-import { reasonOf } from './device-response.ts';
+import { describeError } from './device-response.ts';
 import type { NetworkDevice } from './network-device.ts';
 import { RelayError } from './relay.ts';
 
 const TIMEOUT_MS = 5000;
 const RESPONSE_BYTES_MAX = 65_536;
 /** Too Many Requests and Service Unavailable: the device did not execute the request. */
-const BUSY: ReadonlySet<number> = new Set([429, 503]);
-const BUSY_PAUSE_MS = 1000;
+const BUSY_STATUSES: ReadonlySet<number> = new Set([429, 503]);
+const BUSY_BACKOFF_MS = 1000;
 /** Shelly's firmware 2.0 throttles for two seconds at a time. */
 const BUSY_RETRIES = 5;
-const CHECK_STATE = 'check whether it switched, and ';
+const CHECK_STATE_HINT = 'check whether it switched, and ';
 
 export interface RelayHttpRequest {
   /** Includes the query. It may contain a password, so it must not appear in any message. */
@@ -33,19 +33,19 @@ interface RelayHttpResponse {
 /** Resolves to the device's JSON response. Rejects with a RelayError. */
 export async function requestOverHttp(
   device: NetworkDevice,
-  question: RelayHttpRequest,
+  request: RelayHttpRequest,
 ): Promise<unknown> {
   const { password, timers, url } = device;
-  let answer = await sendWithLogin(device, question);
-  for (let retry = 0; BUSY.has(answer.status) && retry < BUSY_RETRIES; retry += 1) {
-    await new Promise<void>((resolve) => timers.after(BUSY_PAUSE_MS, resolve));
-    answer = await sendWithLogin(device, question);
+  let response = await sendWithAuth(device, request);
+  for (let retry = 0; BUSY_STATUSES.has(response.status) && retry < BUSY_RETRIES; retry += 1) {
+    await new Promise<void>((resolve) => timers.after(BUSY_BACKOFF_MS, resolve));
+    response = await sendWithAuth(device, request);
   }
-  if (BUSY.has(answer.status)) {
+  if (BUSY_STATUSES.has(response.status)) {
     const remedy = 'check its password, and whether another program floods it with requests';
-    throw new RelayError(`${url} stays busy (status ${answer.status}); ${remedy}`);
+    throw new RelayError(`${url} stays busy (status ${response.status}); ${remedy}`);
   }
-  if (answer.status === 401) {
+  if (response.status === 401) {
     throw new RelayError(
       password === undefined
         ? `${url} requires a password; set passwordFile=…`
@@ -53,55 +53,55 @@ export async function requestOverHttp(
     );
   }
   try {
-    return JSON.parse(answer.text);
+    return JSON.parse(response.text);
   } catch {
     const remedy = 'check that this is the device configured in zoo.cfg';
-    throw new RelayError(`${url} responded with status ${answer.status} and no JSON; ${remedy}`);
+    throw new RelayError(`${url} responded with status ${response.status} and no JSON; ${remedy}`);
   }
 }
 
 /** Answers a challenge once. A rejected request was not executed, so it is safe to repeat. */
-async function sendWithLogin(
+async function sendWithAuth(
   device: NetworkDevice,
-  question: RelayHttpRequest,
+  request: RelayHttpRequest,
 ): Promise<RelayHttpResponse> {
   const { username = 'admin', password, digest } = device;
-  if (password === undefined) return await send(device, question, undefined);
-  const method = question.body === undefined ? 'GET' : 'POST';
-  const header = (): string | undefined => digest.header(method, question.path, username, password);
-  const answer = await send(device, question, header());
-  if (answer.status !== 401) return answer;
+  if (password === undefined) return await send(device, request, undefined);
+  const method = request.body === undefined ? 'GET' : 'POST';
+  const header = (): string | undefined => digest.buildHeader(method, request.path, username, password);
+  const response = await send(device, request, header());
+  if (response.status !== 401) return response;
   const basic = `Basic ${Buffer.from(`${username}:${password}`).toString('base64')}`;
-  const second = await send(device, question, digest.accept(answer.challenge) ? header() : basic);
+  const retryResponse = await send(device, request, digest.accept(response.challenge) ? header() : basic);
   // Devices lock out clients after repeated failed logins, so do not resend this one unasked.
-  if (second.status === 401) digest.accept(undefined);
-  return second;
+  if (retryResponse.status === 401) digest.accept(undefined);
+  return retryResponse;
 }
 
 async function send(
   device: NetworkDevice,
-  question: RelayHttpRequest,
-  login: string | undefined,
+  request: RelayHttpRequest,
+  authorization: string | undefined,
 ): Promise<RelayHttpResponse> {
   try {
-    return await exchange(device, question, login);
+    return await exchange(device, request, authorization);
   } catch (error) {
-    const remedy = `${question.isSwitch ? CHECK_STATE : ''}check its address and Wi-Fi`;
-    throw new RelayError(`${device.url} does not respond (${reasonOf(error)}); ${remedy}`);
+    const remedy = `${request.isSwitch ? CHECK_STATE_HINT : ''}check its address and Wi-Fi`;
+    throw new RelayError(`${device.url} does not respond (${describeError(error)}); ${remedy}`);
   }
 }
 
 function exchange(
   { url, timers }: NetworkDevice,
   { path, body }: RelayHttpRequest,
-  login: string | undefined,
+  authorization: string | undefined,
 ): Promise<RelayHttpResponse> {
   return new Promise((resolve, reject) => {
     const options = {
       method: body === undefined ? 'GET' : 'POST',
       headers: {
         ...(body === undefined ? {} : { 'content-type': 'application/json' }),
-        ...(login === undefined ? {} : { authorization: login }),
+        ...(authorization === undefined ? {} : { authorization }),
       },
       agent: false,
     };
@@ -109,8 +109,8 @@ function exchange(
     const outgoing = request(`${url}${path}`, options, (response) => {
       let text = '';
       response.setEncoding('utf8');
-      response.on('data', (piece: string) => {
-        text += piece;
+      response.on('data', (chunk: string) => {
+        text += chunk;
         if (text.length > RESPONSE_BYTES_MAX) response.destroy(new Error('response too long'));
       });
       response.on('error', reject);

@@ -10,7 +10,7 @@ const START = 0xa0;
 /** The bytes take 4 ms, then the contacts move. An immediate next command could be lost. */
 const SETTLE_MS = 100;
 
-export function lcusOutput(port: string, relay: number, timers: Timers): RelayOutput {
+export function createLcusOutput(port: string, relay: number, timers: Timers): RelayOutput {
   const device = { port, baudRate: 9600, timers };
   return {
     name: `relay ${relay} of the LCUS at ${port}`,
@@ -19,10 +19,10 @@ export function lcusOutput(port: string, relay: number, timers: Timers): RelayOu
     read: () => withSerialDevice(device, async () => null),
     set: async (isOn) => {
       const operation = isOn ? 1 : 0;
-      const sum = (START + relay + operation) & 0xff;
-      const command = Uint8Array.of(START, relay, operation, sum);
-      await withSerialDevice(device, async (to) => {
-        await to.send(command);
+      const checksum = (START + relay + operation) & 0xff;
+      const command = Uint8Array.of(START, relay, operation, checksum);
+      await withSerialDevice(device, async (exchange) => {
+        await exchange.send(command);
         await new Promise<void>((resolve) => timers.after(SETTLE_MS, resolve));
       });
     },

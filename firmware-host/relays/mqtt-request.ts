@@ -6,13 +6,13 @@
 import { randomBytes } from 'node:crypto';
 import type { MqttClient } from 'mqtt';
 import { withIpv6Brackets } from '../../node/core/broker-url.ts';
-import { reasonOf } from './device-response.ts';
+import { describeError } from './device-response.ts';
 import { deviceAddress, type NetworkDevice } from './network-device.ts';
 import { RelayError } from './relay.ts';
 
 const CONNECT_MS = 5000;
 const TIMEOUT_MS = 5000;
-const CHECK_STATE = 'check whether it switched, and ';
+const CHECK_STATE_HINT = 'check whether it switched, and ';
 
 export interface RelayMqttRequest<Answer> {
   readonly topic: string;
@@ -30,29 +30,29 @@ export async function requestOverMqtt<Answer>(
   device: NetworkDevice,
   request: RelayMqttRequest<Answer>,
 ): Promise<Answer> {
-  const client = await connected(device);
+  const client = await connectToBroker(device);
   try {
     let isSent = false;
-    const answer = awaitResponse(client, device, {
+    const response = awaitResponse(client, device, {
       ...request,
       read: (payload) => (isSent ? request.read(payload) : undefined),
     });
     // The response timeout also covers a broker that never confirms the subscription.
-    await Promise.race([client.subscribeAsync(request.responseFilter, { qos: 0 }), answer]);
+    await Promise.race([client.subscribeAsync(request.responseFilter, { qos: 0 }), response]);
     isSent = true;
     await client.publishAsync(request.topic, request.payload, { qos: 0, retain: false });
-    return await answer;
+    return await response;
   } catch (error) {
     if (error instanceof RelayError) throw error;
     throw new RelayError(
-      `the broker ${device.url} rejected the request (${reasonOf(error)}); see its log`,
+      `the broker ${device.url} rejected the request (${describeError(error)}); see its log`,
     );
   } finally {
     client.end(true);
   }
 }
 
-async function connected({ url, username, password }: NetworkDevice): Promise<MqttClient> {
+async function connectToBroker({ url, username, password }: NetworkDevice): Promise<MqttClient> {
   const { default: mqtt } = await import('mqtt');
   const client = mqtt.connect(url, {
     protocolVersion: 4,
@@ -77,7 +77,7 @@ async function connected({ url, username, password }: NetworkDevice): Promise<Mq
   } catch (error) {
     client.end(true);
     const remedy = 'check that it is running, and check the credentials';
-    throw new RelayError(`cannot reach the broker ${url} (${reasonOf(error)}); ${remedy}`);
+    throw new RelayError(`cannot reach the broker ${url} (${describeError(error)}); ${remedy}`);
   }
 }
 
@@ -86,9 +86,9 @@ function awaitResponse<Answer>(
   device: NetworkDevice,
   { isSwitch, read }: RelayMqttRequest<Answer>,
 ): Promise<Answer> {
-  const answer = new Promise<Answer>((resolve, reject) => {
+  const response = new Promise<Answer>((resolve, reject) => {
     const fail = (reason: string): void => {
-      const remedy = `${isSwitch ? CHECK_STATE : ''}check its topic and Wi-Fi`;
+      const remedy = `${isSwitch ? CHECK_STATE_HINT : ''}check its topic and Wi-Fi`;
       reject(new RelayError(`${deviceAddress(device)} does not respond (${reason}); ${remedy}`));
     };
     const cancel = device.timers.after(TIMEOUT_MS, () =>
@@ -100,11 +100,11 @@ function awaitResponse<Answer>(
     });
     client.on('message', (_topic, payload, packet) => {
       // A retained message predates the request.
-      const found = packet.retain ? undefined : read(payload.toString('utf8'));
-      if (found !== undefined) resolve(found);
+      const parsed = packet.retain ? undefined : read(payload.toString('utf8'));
+      if (parsed !== undefined) resolve(parsed);
     });
   });
   // The promise may reject while the request is still being sent.
-  answer.catch(() => undefined);
-  return answer;
+  response.catch(() => undefined);
+  return response;
 }

@@ -2,8 +2,8 @@
 import type { NetworkAccess } from '../../node/config/keys/power-line.ts';
 import { readSecret } from '../../node/config/secret-file.ts';
 import type { Timers } from '../../node/core/clock.ts';
-import { reasonOf } from './device-response.ts';
-import { DigestLogin } from './digest-login.ts';
+import { describeError } from './device-response.ts';
+import { DigestAuth } from './digest-login.ts';
 import { RelayError } from './relay.ts';
 
 export interface NetworkDevice {
@@ -12,14 +12,14 @@ export interface NetworkDevice {
   readonly topic: string | undefined;
   readonly username: string | undefined;
   readonly password: string | undefined;
-  readonly digest: DigestLogin;
+  readonly digest: DigestAuth;
   readonly timers: Timers;
 }
 
-export function networkDevice(access: NetworkAccess, timers: Timers): NetworkDevice {
+export function createNetworkDevice(access: NetworkAccess, timers: Timers): NetworkDevice {
   const { url, topic, username, passwordFile } = access;
   const password = readPassword(passwordFile);
-  return { url, topic, username, password, digest: new DigestLogin(), timers };
+  return { url, topic, username, password, digest: new DigestAuth(), timers };
 }
 
 /** The device's address for messages. */
@@ -30,8 +30,8 @@ export function deviceAddress({ url, topic }: NetworkDevice): string {
 function readPassword(file: string | undefined): string | undefined {
   if (file === undefined) return undefined;
   try {
-    return readSecret(file, { key: 'passwordFile', what: 'password', bytesMin: 1 }).text;
+    return readSecret(file, { key: 'passwordFile', description: 'password', bytesMin: 1 }).text;
   } catch (error) {
-    throw new RelayError(reasonOf(error));
+    throw new RelayError(describeError(error));
   }
 }

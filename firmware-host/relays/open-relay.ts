@@ -2,16 +2,16 @@
 import type { PowerLine } from '../../node/config/keys/power-line.ts';
 import type { Timers } from '../../node/core/clock.ts';
 import type { SupervisorLink } from '../serial/supervisor-link.ts';
-import { devantechOutput } from './devantech.ts';
-import { lcusOutput } from './lcus.ts';
-import { networkDevice } from './network-device.ts';
-import { numatoOutput } from './numato.ts';
-import { relayOf } from './output.ts';
+import { createDevantechOutput } from './devantech.ts';
+import { createLcusOutput } from './lcus.ts';
+import { createNetworkDevice } from './network-device.ts';
+import { createNumatoOutput } from './numato.ts';
+import { createRelay } from './output.ts';
 import { type Relay, RelayError } from './relay.ts';
-import { shellyOutput } from './shelly.ts';
-import { shelly1Output } from './shelly-1.ts';
-import { supervisorRelay } from './supervisor.ts';
-import { tasmotaOutput } from './tasmota.ts';
+import { createShellyOutput } from './shelly.ts';
+import { createShelly1Output } from './shelly-1.ts';
+import { createSupervisorRelay } from './supervisor.ts';
+import { createTasmotaOutput } from './tasmota.ts';
 
 export interface RelayContext {
   readonly timers: Timers;
@@ -24,22 +24,22 @@ export async function openRelay(line: PowerLine, context: RelayContext): Promise
   const { timers, supervisor } = context;
   switch (line.driver) {
     case 'supervisor':
-      if (supervisor !== null) return supervisorRelay(supervisor, line.board);
+      if (supervisor !== null) return createSupervisorRelay(supervisor, line.board);
       throw new RelayError('only the host agent can connect to the supervisor; start picket host');
     case 'lcus':
-      return relayOf(lcusOutput(line.port, line.relay, timers), line.contact);
+      return createRelay(createLcusOutput(line.port, line.relay, timers), line.contact);
     case 'numato':
-      return relayOf(numatoOutput(line.port, line.relay, timers), line.contact);
+      return createRelay(createNumatoOutput(line.port, line.relay, timers), line.contact);
     case 'devantech':
-      return relayOf(devantechOutput(line.port, line.relay, timers), line.contact);
+      return createRelay(createDevantechOutput(line.port, line.relay, timers), line.contact);
     case 'tasmota': {
-      const device = networkDevice(line.access, timers);
-      return relayOf(tasmotaOutput(device, line.relay), line.contact);
+      const device = createNetworkDevice(line.access, timers);
+      return createRelay(createTasmotaOutput(device, line.relay), line.contact);
     }
     case 'shelly': {
-      const device = networkDevice(line.access, timers);
-      const output = line.generation === 1 ? shelly1Output : shellyOutput;
-      return relayOf(output(device, line.relay), line.contact);
+      const device = createNetworkDevice(line.access, timers);
+      const output = line.generation === 1 ? createShelly1Output : createShellyOutput;
+      return createRelay(output(device, line.relay), line.contact);
     }
   }
 }

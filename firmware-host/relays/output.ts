@@ -1,6 +1,6 @@
 /**
  * A device switches an output on or off. Whether the board then has power depends on the contact
- * that it is wired to. Each driver implements RelayOutput, which `relayOf` adapts to a Relay.
+ * that it is wired to. Each driver implements RelayOutput, which `createRelay` adapts to a Relay.
  */
 import type { Contact } from '../../node/config/keys/power-line.ts';
 import { type Relay, RelayError } from './relay.ts';
@@ -16,21 +16,21 @@ export interface RelayOutput {
   set(isOn: boolean, forMs: number | null): Promise<void>;
 }
 
-export function relayOf(output: RelayOutput, contact: Contact): Relay {
+export function createRelay(output: RelayOutput, contact: Contact): Relay {
   /** The output state in which the board has power. */
-  const powered = contact === 'no';
+  const poweredState = contact === 'no';
   return {
     name: output.name,
     hasTimer: output.hasTimer,
     isOn: async () => {
       const isOn = await output.read();
-      return isOn === null ? null : isOn === powered;
+      return isOn === null ? null : isOn === poweredState;
     },
     checkOff: async () => await output.checkOff?.(),
-    on: () => output.set(powered, null),
+    on: () => output.set(poweredState, null),
     off: async (forMs) => {
       if (!(forMs > 0)) throw new RelayError(`${output.name}: the off time must be positive`);
-      await output.set(!powered, output.hasTimer ? forMs : null);
+      await output.set(!poweredState, output.hasTimer ? forMs : null);
     },
     // No connection stays open between commands.
     close: async () => undefined,

@@ -5,7 +5,7 @@
 import type { Timers } from '../../node/core/clock.ts';
 import { withDeviceLock } from '../serial/device-queue.ts';
 import { type OpenPort, openPort } from '../serial/open-port.ts';
-import { reasonOf } from './device-response.ts';
+import { describeError } from './device-response.ts';
 import { RelayError } from './relay.ts';
 
 const TIMEOUT_MS = 2000;
@@ -20,25 +20,25 @@ export interface SerialExchange {
   /** Resolves when the bytes have been transmitted. */
   send(bytes: Uint8Array): Promise<void>;
   /** Sends a request. `read` parses the bytes so far, and returns undefined if it needs more. */
-  request<Answer>(bytes: Uint8Array, read: (answer: Buffer) => Answer | undefined): Promise<Answer>;
+  request<Answer>(bytes: Uint8Array, read: (response: Buffer) => Answer | undefined): Promise<Answer>;
 }
 
 /** Rejects with a RelayError. */
 export function withSerialDevice<Result>(
   device: SerialDevice,
-  run: (to: SerialExchange) => Promise<Result>,
+  run: (exchange: SerialExchange) => Promise<Result>,
 ): Promise<Result> {
   return withDeviceLock(device.port, device.timers, async () => {
     const reader = new ResponseReader(device);
-    const port = await opened(device, reader);
+    const port = await openDevice(device, reader);
     let isDone = false;
     try {
       const result = await run({
-        send: (bytes) => reader.within(transmit(port, bytes)),
+        send: (bytes) => reader.withTimeout(transmit(port, bytes)),
         request: async (bytes, read) => {
-          const answer = reader.expect(read);
-          await reader.within(transmit(port, bytes));
-          return await reader.within(answer);
+          const response = reader.expect(read);
+          await reader.withTimeout(transmit(port, bytes));
+          return await reader.withTimeout(response);
         },
       });
       isDone = true;
@@ -49,19 +49,19 @@ export function withSerialDevice<Result>(
   });
 }
 
-async function opened({ port, baudRate }: SerialDevice, reader: ResponseReader): Promise<OpenPort> {
+async function openDevice({ port, baudRate }: SerialDevice, reader: ResponseReader): Promise<OpenPort> {
   try {
     return await openPort(port, baudRate, reader);
   } catch (error) {
     const remedy =
       'check that it is plugged in, not in use, and accessible to this user (group dialout)';
-    throw new RelayError(`cannot open ${port} (${reasonOf(error)}); ${remedy}`);
+    throw new RelayError(`cannot open ${port} (${describeError(error)}); ${remedy}`);
   }
 }
 
 async function transmit(port: OpenPort, bytes: Uint8Array): Promise<void> {
   if (!port.send(bytes)) throw new Error('the port is closed');
-  await port.sent();
+  await port.drain();
 }
 
 /** Buffers the device's response, and detects disconnects and timeouts. */
@@ -89,27 +89,27 @@ class ResponseReader {
     this.rejectClosed(new Error(reason));
   }
 
-  expect<Answer>(read: (answer: Buffer) => Answer | undefined): Promise<Answer> {
+  expect<Answer>(read: (response: Buffer) => Answer | undefined): Promise<Answer> {
     this.received = Buffer.alloc(0);
     return new Promise((resolve) => {
       this.tryParse = () => {
-        const answer = read(this.received);
-        if (answer !== undefined) resolve(answer);
+        const response = read(this.received);
+        if (response !== undefined) resolve(response);
       };
     });
   }
 
-  async within<Result>(step: Promise<Result>): Promise<Result> {
+  async withTimeout<Result>(step: Promise<Result>): Promise<Result> {
     const { port, timers } = this.device;
     let cancel = (): void => undefined;
-    const limit = new Promise<never>((_, reject) => {
+    const timeout = new Promise<never>((_, reject) => {
       cancel = timers.after(TIMEOUT_MS, () => reject(new Error('timed out')));
     });
     try {
-      return await Promise.race([step, limit, this.closed]);
+      return await Promise.race([step, timeout, this.closed]);
     } catch (error) {
       const remedy = 'check whether it switched, and that it is the device configured in zoo.cfg';
-      throw new RelayError(`${port} does not respond (${reasonOf(error)}); ${remedy}`);
+      throw new RelayError(`${port} does not respond (${describeError(error)}); ${remedy}`);
     } finally {
       cancel();
     }

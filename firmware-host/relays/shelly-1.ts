@@ -6,9 +6,9 @@ import type { NetworkDevice } from './network-device.ts';
 import type { RelayOutput } from './output.ts';
 import { RelayError } from './relay.ts';
 
-export function shelly1Output(device: NetworkDevice, relay: number): RelayOutput {
+export function createShelly1Output(device: NetworkDevice, relay: number): RelayOutput {
   const name = `relay ${relay} of the Shelly ${device.url}`;
-  const ask = async (query: string): Promise<boolean> => {
+  const sendRequest = async (query: string): Promise<boolean> => {
     const request = { path: `/relay/${relay}${query}`, isSwitch: query !== '' };
     const isOn = fieldOf(await requestOverHttp(device, request), 'ison');
     if (typeof isOn === 'boolean') return isOn;
@@ -18,13 +18,13 @@ export function shelly1Output(device: NetworkDevice, relay: number): RelayOutput
   };
   const set = async (isOn: boolean, forMs: number | null): Promise<void> => {
     const timer = forMs === null ? '' : `&timer=${Math.ceil(forMs / 1000)}`;
-    const isOnNow = await ask(`?turn=${isOn ? 'on' : 'off'}${timer}`);
+    const isOnNow = await sendRequest(`?turn=${isOn ? 'on' : 'off'}${timer}`);
     if (isOnNow !== isOn) throw new RelayError(`${name} did not switch; check its settings`);
   };
   return {
     name,
     hasTimer: true,
-    read: () => withDeviceLock(device.url, device.timers, () => ask('')),
+    read: () => withDeviceLock(device.url, device.timers, () => sendRequest('')),
     set: (isOn, forMs) => withDeviceLock(device.url, device.timers, () => set(isOn, forMs)),
   };
 }

@@ -3,18 +3,18 @@ import type { SupervisorLink } from '../serial/supervisor-link.ts';
 import { type Relay, RelayError } from './relay.ts';
 
 /** Closing the relay does not close the link, which belongs to the caller. */
-export function supervisorRelay(link: SupervisorLink, board: number): Relay {
+export function createSupervisorRelay(link: SupervisorLink, board: number): Relay {
   return {
     name: `the supervisor at ${link.path}, board ${board}`,
     hasTimer: true,
     isOn: async () => {
       const power = link.state?.boards[board - 1];
       if (power !== undefined && link.isReceiving) return power.state !== 'off';
-      const what =
+      const problem =
         power === undefined
           ? 'does not respond; check its power supply and cable'
           : 'does not receive from this board; check the wire from TXD and the optocoupler';
-      throw new RelayError(`the supervisor at ${link.path} ${what}`);
+      throw new RelayError(`the supervisor at ${link.path} ${problem}`);
     },
     on: () => link.on(board),
     off: (forMs) => link.off(board, forMs),

@@ -3,7 +3,7 @@
  * switches immediately and reverts on a timer in the device.
  */
 import { withDeviceLock } from '../serial/device-queue.ts';
-import { fieldOf, parsed, sanitized } from './device-response.ts';
+import { fieldOf, tryParseJson, sanitize } from './device-response.ts';
 import { requestOverHttp } from './http-request.ts';
 import { requestOverMqtt } from './mqtt-request.ts';
 import { deviceAddress, type NetworkDevice } from './network-device.ts';
@@ -13,9 +13,9 @@ import { RelayError } from './relay.ts';
 /** The `PowerOnState` in which the device ignores all switch commands. */
 const ALWAYS_ON = 4;
 
-export function tasmotaOutput(device: NetworkDevice, relay: number): RelayOutput {
+export function createTasmotaOutput(device: NetworkDevice, relay: number): RelayOutput {
   const name = `relay ${relay} of the Tasmota ${deviceAddress(device)}`;
-  const tooOld = (command: string): RelayError => {
+  const unsupportedError = (command: string): RelayError => {
     return new RelayError(
       `${name} does not support ${command}; update it to Tasmota 13.4 or later`,
     );
@@ -23,21 +23,21 @@ export function tasmotaOutput(device: NetworkDevice, relay: number): RelayOutput
   const sendCommand = async (
     command: string,
     argument: string,
-    wanted?: boolean,
+    expected?: boolean,
   ): Promise<boolean> => {
-    const answer = await ask(device, `${command}${relay}`, argument, (json) => {
-      const state = stateIn(json, relay);
+    const response = await sendRequest(device, `${command}${relay}`, argument, (json) => {
+      const state = parseRelayState(json, relay);
       // Over MQTT, responses to other clients arrive too: accept only one with the requested state.
-      return device.topic === undefined || state === (wanted ?? state) ? state : undefined;
+      return device.topic === undefined || state === (expected ?? state) ? state : undefined;
     });
-    if (answer === null) throw tooOld(command);
-    return answer;
+    if (response === null) throw unsupportedError(command);
+    return response;
   };
   const checkOff = async (): Promise<void> => {
     // Without an index and an argument, TimedPower only lists the running timers.
-    const timers = await ask(device, 'TimedPower', '', (json) => fieldOf(json, 'TimedPower'));
-    if (timers === null) throw tooOld('TimedPower');
-    const status = await ask(device, 'Status', '', (json) => fieldOf(json, 'Status'));
+    const timers = await sendRequest(device, 'TimedPower', '', (json) => fieldOf(json, 'TimedPower'));
+    if (timers === null) throw unsupportedError('TimedPower');
+    const status = await sendRequest(device, 'Status', '', (json) => fieldOf(json, 'Status'));
     if (fieldOf(status, 'PowerOnState') === ALWAYS_ON) {
       throw new RelayError(`${name} is locked on; set PowerOnState 1`);
     }
@@ -66,13 +66,13 @@ export function tasmotaOutput(device: NetworkDevice, relay: number): RelayOutput
 }
 
 /** `read` returns undefined for unrelated messages. Resolves to null for an unknown command. */
-async function ask<Answer>(
+async function sendRequest<Answer>(
   device: NetworkDevice,
   command: string,
   argument: string,
   read: (json: unknown) => Answer | undefined,
 ): Promise<Answer | null> {
-  const answerIn = (json: unknown): Answer | null | undefined => {
+  const parseResponse = (json: unknown): Answer | null | undefined => {
     return fieldOf(json, 'Command') === 'Unknown' ? null : read(json);
   };
   const { topic, username = 'admin', password } = device;
@@ -83,7 +83,7 @@ async function ask<Answer>(
       payload: argument,
       isSwitch,
       responseFilter: `stat/${topic}/+`,
-      read: (payload) => answerIn(parsed(payload)),
+      read: (payload) => parseResponse(tryParseJson(payload)),
     });
   }
   const query = new URLSearchParams({
@@ -93,16 +93,16 @@ async function ask<Answer>(
   // Tasmota does not decode + as a space.
   const path = `/cm?${query.toString().replaceAll('+', '%20')}`;
   const json = await requestOverHttp(device, { path, isSwitch });
-  const answer = answerIn(json);
-  if (answer !== undefined) return answer;
-  const excerpt = sanitized(JSON.stringify(json));
+  const response = parseResponse(json);
+  if (response !== undefined) return response;
+  const excerpt = sanitize(JSON.stringify(json));
   throw new RelayError(
     `${device.url} responded ${excerpt}; check the password and the relay number`,
   );
 }
 
 /** Returns undefined if the message is not about this relay. */
-function stateIn(json: unknown, relay: number): boolean | undefined {
+function parseRelayState(json: unknown, relay: number): boolean | undefined {
   const state = fieldOf(json, `POWER${relay}`) ?? (relay === 1 ? fieldOf(json, 'POWER') : null);
   if (state === 'ON') return true;
   return state === 'OFF' ? false : undefined;

@@ -8,7 +8,7 @@ import { RelayError } from './relay-error.ts';
 const WAIT_MS_MAX = 10_000;
 
 /** Keyed by device name. Process-wide, like the port or address itself. */
-const last = new Map<string, Promise<unknown>>();
+const queueTails = new Map<string, Promise<unknown>>();
 
 /** Runs `job` after all earlier jobs for this device have finished. */
 export async function withDeviceLock<Result>(
@@ -16,17 +16,17 @@ export async function withDeviceLock<Result>(
   timers: Timers,
   job: () => Promise<Result>,
 ): Promise<Result> {
-  const calledMs = timers.nowMs();
+  const enqueuedMs = timers.nowMs();
   const run = async (): Promise<Result> => {
-    if (timers.nowMs() - calledMs <= WAIT_MS_MAX) return await job();
+    if (timers.nowMs() - enqueuedMs <= WAIT_MS_MAX) return await job();
     throw new RelayError(`${device} was busy for too long, so nothing was switched; try again`);
   };
-  const before = last.get(device) ?? Promise.resolve();
-  const mine = before.then(run, run);
-  last.set(device, mine);
+  const previous = queueTails.get(device) ?? Promise.resolve();
+  const result = previous.then(run, run);
+  queueTails.set(device, result);
   try {
-    return await mine;
+    return await result;
   } finally {
-    if (last.get(device) === mine) last.delete(device);
+    if (queueTails.get(device) === result) queueTails.delete(device);
   }
 }

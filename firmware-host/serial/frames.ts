@@ -17,17 +17,17 @@ export function encodeFrame(message: Uint8Array): Uint8Array {
   const crc = crc16(message);
   const content = [...message, crc >> 8, crc & 0xff];
   const frame = new Uint8Array(content.length + 3);
-  let codeAt = 1;
+  let codeIndex = 1;
   for (const [index, byte] of content.entries()) {
-    const at = index + 2;
+    const position = index + 2;
     if (byte !== 0) {
-      frame[at] = byte;
+      frame[position] = byte;
       continue;
     }
-    frame[codeAt] = at - codeAt;
-    codeAt = at;
+    frame[codeIndex] = position - codeIndex;
+    codeIndex = position;
   }
-  frame[codeAt] = frame.length - 1 - codeAt;
+  frame[codeIndex] = frame.length - 1 - codeIndex;
   return frame;
 }
 
@@ -48,13 +48,13 @@ export class FrameReader {
   /** Calls `onMessage` for each message whose last byte is in `bytes`. */
   push(bytes: Uint8Array): void {
     for (const byte of bytes) {
-      if (byte === 0) this.end();
+      if (byte === 0) this.finishFrame();
       else if (this.length < FRAME_BYTES_MAX) this.frame[this.length++] = byte;
       else this.length = FRAME_BYTES_MAX + 1;
     }
   }
 
-  private end(): void {
+  private finishFrame(): void {
     const { length } = this;
     this.length = 0;
     if (length === 0) return;
@@ -66,13 +66,13 @@ export class FrameReader {
 /** Decodes the bytes between two delimiters. Returns null if the checksum is wrong. */
 function decodeFrame(frame: Uint8Array): Uint8Array | null {
   const content = new Uint8Array(frame.length - 1);
-  let codeAt = 0;
-  for (let at = 1; at < frame.length; at++) {
-    if (at === codeAt + (frame[codeAt] ?? 0)) codeAt = at;
-    else content[at - 1] = frame[at] ?? 0;
+  let codeIndex = 0;
+  for (let position = 1; position < frame.length; position++) {
+    if (position === codeIndex + (frame[codeIndex] ?? 0)) codeIndex = position;
+    else content[position - 1] = frame[position] ?? 0;
   }
-  const isWhole = codeAt + (frame[codeAt] ?? 0) === frame.length;
-  if (!isWhole || content.length <= CRC_BYTES) return null;
+  const isComplete = codeIndex + (frame[codeIndex] ?? 0) === frame.length;
+  if (!isComplete || content.length <= CRC_BYTES) return null;
   const message = content.subarray(0, -CRC_BYTES);
   const [high = 0, low = 0] = content.subarray(-CRC_BYTES);
   return crc16(message) === high * 256 + low ? message : null;

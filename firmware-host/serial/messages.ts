@@ -76,9 +76,9 @@ export function encodeHello(from: number, seq: number): Uint8Array {
 }
 
 export function encodeCommand(command: SupervisorCommand): Uint8Array {
-  const { from, seq, boot, until, board, isOff, back } = command;
-  const what = [from, seq, boot, until, board, isOff ? 1 : 0, back];
-  return encodeItems([VERSION, KINDS.command, ...what]);
+  const { from, seq, boot, until, board, isOff, back: restoreAt } = command;
+  const fields = [from, seq, boot, until, board, isOff ? 1 : 0, restoreAt];
+  return encodeItems([VERSION, KINDS.command, ...fields]);
 }
 
 /** Returns null for an unknown kind, or a message from another host agent. */
@@ -94,13 +94,13 @@ export function encodeItems(items: readonly number[]): Uint8Array {
 
 /** Returns null unless this is a message of this version: one array of integers below 2³². */
 export function decodeItems(bytes: Uint8Array): number[] | null {
-  const items = decoded(bytes);
+  const items = tryDecodeCbor(bytes);
   if (!Array.isArray(items) || !items.every(isUint32) || items[0] !== VERSION) return null;
   // The shortest encoding is unique, so re-encoding detects any non-canonical message.
   return Buffer.compare(encodeItems(items), bytes) === 0 ? items : null;
 }
 
-function decoded(bytes: Uint8Array): unknown {
+function tryDecodeCbor(bytes: Uint8Array): unknown {
   try {
     return decodeCbor(bytes);
   } catch {

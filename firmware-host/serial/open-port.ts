@@ -8,7 +8,7 @@ import process from 'node:process';
 import type { SerialPort } from 'serialport';
 
 /** Limit on bytes that the kernel has not accepted yet. More means that the device is stalled. */
-const WAITING_BYTES_MAX = 256;
+const PENDING_BYTES_MAX = 256;
 const READ_BYTES = 4096;
 const STTY_MS_MAX = 5000;
 
@@ -17,7 +17,7 @@ export interface PortEvents {
   /** Called once when the device disappears or the port closes, after `openPort` has resolved. */
   onClose(reason: string): void;
   /** The port works, but closing it will hang up the line. */
-  onHangUpKept?(reason: string): void;
+  onHupclError?(reason: string): void;
 }
 
 export class OpenPort {
@@ -31,14 +31,14 @@ export class OpenPort {
   /** Returns false if the bytes cannot be sent now. They are then dropped, not queued. */
   send(bytes: Uint8Array): boolean {
     const { port } = this;
-    if (!port.isOpen || port.writableLength > WAITING_BYTES_MAX) return false;
+    if (!port.isOpen || port.writableLength > PENDING_BYTES_MAX) return false;
     // An error closes the port, which `onClose` reports.
     port.write(Buffer.from(bytes), () => undefined);
     return true;
   }
 
   /** Resolves when all bytes have been transmitted. */
-  sent(): Promise<void> {
+  drain(): Promise<void> {
     return new Promise((resolve, reject) => {
       if (this.port.isOpen) this.port.drain((error) => (error ? reject(error) : resolve()));
       else reject(new Error('the port is closed'));
@@ -72,8 +72,8 @@ export async function openPort(
   await new Promise<void>((resolve, reject) => {
     port.open((error) => (error ? reject(error) : resolve()));
   });
-  const problem = await clearHangUp(path);
-  if (problem !== undefined) events.onHangUpKept?.(problem);
+  const problem = await clearHupcl(path);
+  if (problem !== undefined) events.onHupclError?.(problem);
   port.once('close', (error: Error | null) => events.onClose(error?.message ?? 'closed'));
   port.on('data', (bytes: Buffer) => events.onData(bytes));
   return new OpenPort(port);
@@ -83,7 +83,7 @@ export async function openPort(
  * On Linux, serialport sets HUPCL but never clears it, and the kernel starts every port with it.
  * Resolves to the reason if it could not be cleared.
  */
-async function clearHangUp(path: string): Promise<string | undefined> {
+async function clearHupcl(path: string): Promise<string | undefined> {
   if (process.platform !== 'linux') return undefined;
   const options = { timeout: STTY_MS_MAX, killSignal: 'SIGKILL' } as const;
   return await new Promise((resolve) => {

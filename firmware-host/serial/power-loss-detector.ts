@@ -5,24 +5,24 @@
  * decides.
  */
 import type { PowerLossMessage, SupervisorStatus } from './messages.ts';
-import { SupervisorClock, sinceThen } from './supervisor-clock.ts';
+import { SupervisorClock, diffMs } from './supervisor-clock.ts';
 
 /** A board that lost power cannot restart its server within this time. */
-const LATE_MS = 1000;
+const DELAY_MS_MAX = 1000;
 /** Minimum time between two power losses of one board. */
-const BETWEEN_LOSSES_MS = 50;
+const LOSS_INTERVAL_MS_MIN = 50;
 
 export class PowerLossDetector {
-  private run: SupervisorClock | null = null;
+  private supervisorClock: SupervisorClock | null = null;
   /** Boards that had power in the last status. */
   private readonly powered = new Set<number>();
   /** The time of each board's last power loss, on the supervisor's clock. */
-  private readonly fellAt = new Map<number, number>();
+  private readonly lastLossAt = new Map<number, number>();
   private readonly unconfirmed = new Set<number>();
 
   /** The clock of the supervisor's current incarnation; null before its first status. */
   get clock(): SupervisorClock | null {
-    return this.run;
+    return this.supervisorClock;
   }
 
   /** Whether a status is needed to confirm a power loss. */
@@ -31,14 +31,14 @@ export class PowerLossDetector {
   }
 
   /** Returns whether this message is the first proof that its board lost power. */
-  fell({ boot, board, now }: PowerLossMessage, atMs: number): boolean {
-    const isTimely = this.run?.boot === boot && this.run.latenessOf(now, atMs) < LATE_MS;
+  handlePowerLoss({ boot, board, now }: PowerLossMessage, atMs: number): boolean {
+    const isTimely = this.supervisorClock?.boot === boot && this.supervisorClock.delayOf(now, atMs) < DELAY_MS_MAX;
     if (!isTimely) {
       this.unconfirmed.add(board);
       return false;
     }
-    const last = this.fellAt.get(board);
-    if (last !== undefined && sinceThen(last, now) < BETWEEN_LOSSES_MS) return false;
+    const last = this.lastLossAt.get(board);
+    if (last !== undefined && diffMs(last, now) < LOSS_INTERVAL_MS_MIN) return false;
     this.recordLoss(board, now);
     return true;
   }
@@ -48,40 +48,40 @@ export class PowerLossDetector {
    * answers a request that was just sent. Any other status may be stale, which only the clock of a
    * known incarnation can reveal.
    */
-  status({ boot, now, boards }: SupervisorStatus, atMs: number, isFresh = true): number[] {
-    if (this.run?.boot !== boot) {
+  handleStatus({ boot, now, boards }: SupervisorStatus, atMs: number, isFresh = true): number[] {
+    if (this.supervisorClock?.boot !== boot) {
       if (!isFresh) return [];
-      this.forget();
-      this.run = new SupervisorClock(boot, now, atMs);
+      this.reset();
+      this.supervisorClock = new SupervisorClock(boot, now, atMs);
     }
-    this.run.observe(now, atMs);
-    const isTimely = this.run.latenessOf(now, atMs) < LATE_MS;
-    const fallen: number[] = [];
+    this.supervisorClock.observe(now, atMs);
+    const isTimely = this.supervisorClock.delayOf(now, atMs) < DELAY_MS_MAX;
+    const lostBoards: number[] = [];
     for (const [index, { state }] of boards.entries()) {
       const board = index + 1;
       const isWithoutPower = state === 'fallen' || state === 'off';
-      const isNews = state === 'fallen' && this.powered.has(board);
+      const isNewLoss = state === 'fallen' && this.powered.has(board);
       if (state === 'powered') this.powered.add(board);
-      else if (!isNews) this.powered.delete(board);
+      else if (!isNewLoss) this.powered.delete(board);
       if (!isTimely) continue;
-      if (isNews || (isWithoutPower && this.unconfirmed.has(board))) {
+      if (isNewLoss || (isWithoutPower && this.unconfirmed.has(board))) {
         this.recordLoss(board, now);
-        fallen.push(board);
+        lostBoards.push(board);
       }
     }
     if (isTimely) this.unconfirmed.clear();
-    return fallen;
+    return lostBoards;
   }
 
   /** Discards all state after the supervisor has timed out. */
-  forget(): void {
-    this.run = null;
+  reset(): void {
+    this.supervisorClock = null;
     this.powered.clear();
-    this.fellAt.clear();
+    this.lastLossAt.clear();
   }
 
   private recordLoss(board: number, now: number): void {
-    this.fellAt.set(board, now);
+    this.lastLossAt.set(board, now);
     this.powered.delete(board);
     this.unconfirmed.delete(board);
   }

@@ -6,8 +6,8 @@ import { errorMessage } from '../../node/core/system-error.ts';
 import { type OpenPort, openPort, type PortEvents } from './open-port.ts';
 
 /** The retry delay doubles up to the maximum. */
-const PAUSE_MS_MIN = 250;
-const PAUSE_MS_MAX = 10_000;
+const BACKOFF_MS_MIN = 250;
+const BACKOFF_MS_MAX = 10_000;
 /** A connection that lasts this long resets the retry delay. */
 const STABLE_MS = 5000;
 
@@ -20,7 +20,7 @@ export interface PortSource {
 
 export type Port = Pick<OpenPort, 'send' | 'close'>;
 
-const SYSTEM: PortSource = { open: openPort, random: Math.random };
+const SYSTEM_PORTS: PortSource = { open: openPort, random: Math.random };
 
 export interface SerialLineOptions {
   readonly path: string;
@@ -36,20 +36,20 @@ export class SerialLine {
   private readonly options: SerialLineOptions;
   private readonly ports: PortSource;
   private port: Port | null = null;
-  private cancel: Cancel = () => undefined;
-  private pauseMs = PAUSE_MS_MIN;
+  private cancelRetry: Cancel = () => undefined;
+  private backoffMs = BACKOFF_MS_MIN;
   private openedMs = 0;
   private isStopped = false;
   private isOutageLogged = false;
-  private attempt: Promise<void> = Promise.resolve();
+  private pendingOpen: Promise<void> = Promise.resolve();
 
   constructor(options: SerialLineOptions) {
     this.options = options;
-    this.ports = options.ports ?? SYSTEM;
+    this.ports = options.ports ?? SYSTEM_PORTS;
   }
 
   start(): void {
-    this.attempt = this.open();
+    this.pendingOpen = this.open();
   }
 
   /** Returns false if the bytes cannot be sent now. They are then dropped, not queued. */
@@ -59,8 +59,8 @@ export class SerialLine {
 
   async close(): Promise<void> {
     this.isStopped = true;
-    this.cancel();
-    await this.attempt;
+    this.cancelRetry();
+    await this.pendingOpen;
     await this.port?.close();
   }
 
@@ -69,14 +69,14 @@ export class SerialLine {
     try {
       this.port = await this.ports.open(path, baudRate, {
         onData,
-        onClose: (reason) => this.lost(reason),
-        onHangUpKept: (reason) => {
+        onClose: (reason) => this.handleClose(reason),
+        onHupclError: (reason) => {
           const effect = 'a supervisor on USB will reset when the host agent restarts';
           log.warn(`stty cannot clear HUPCL: ${effect}`, { path, reason });
         },
       });
     } catch (error) {
-      this.lost(errorMessage(error));
+      this.handleClose(errorMessage(error));
       return;
     }
     this.openedMs = timers.nowMs();
@@ -85,18 +85,18 @@ export class SerialLine {
     if (!this.isStopped) onOpen();
   }
 
-  private lost(reason: string): void {
+  private handleClose(reason: string): void {
     const { path, timers, log } = this.options;
     const wasStable = this.port !== null && timers.nowMs() - this.openedMs > STABLE_MS;
     this.port = null;
     if (this.isStopped) return;
-    if (wasStable) this.pauseMs = PAUSE_MS_MIN;
+    if (wasStable) this.backoffMs = BACKOFF_MS_MIN;
     if (!this.isOutageLogged) {
       this.isOutageLogged = true;
       log.warn('serial port closed; retrying until it opens', { path, reason });
     }
     // Jitter keeps two programs that compete for the port from colliding on every attempt.
-    this.cancel = timers.after(this.pauseMs * (0.5 + this.ports.random() / 2), () => this.start());
-    this.pauseMs = Math.min(this.pauseMs * 2, PAUSE_MS_MAX);
+    this.cancelRetry = timers.after(this.backoffMs * (0.5 + this.ports.random() / 2), () => this.start());
+    this.backoffMs = Math.min(this.backoffMs * 2, BACKOFF_MS_MAX);
   }
 }

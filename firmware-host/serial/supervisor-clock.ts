@@ -6,45 +6,45 @@
 
 const UINT32 = 2 ** 32;
 /** Maximum relative drift between the two clocks: twice the tolerance of a ceramic resonator. */
-const DRIFT = 0.01;
+const DRIFT_MAX = 0.01;
 
 export class SupervisorClock {
   /** The id of the supervisor incarnation that this clock belongs to. */
   readonly boot: number;
-  private atMs: number;
-  private now: number;
+  private referenceLocalMs: number;
+  private referenceTimestamp: number;
 
-  /** `now` is the timestamp of a message that was read at `atMs`. */
-  constructor(boot: number, now: number, atMs: number) {
+  /** `timestamp` is the timestamp of a message that was read at `localMs`. */
+  constructor(boot: number, timestamp: number, localMs: number) {
     this.boot = boot;
-    this.now = now;
-    this.atMs = atMs;
+    this.referenceTimestamp = timestamp;
+    this.referenceLocalMs = localMs;
   }
 
   /** Estimates the supervisor's time. The estimate can be ahead only by the drift. */
-  nowAt(atMs: number): number {
-    return later(this.now, Math.floor(atMs - this.atMs));
+  estimateAt(localMs: number): number {
+    return addMs(this.referenceTimestamp, Math.floor(localMs - this.referenceLocalMs));
   }
 
   /** Returns a message's delay in milliseconds, relative to the reference message. */
-  latenessOf(now: number, atMs: number): number {
-    return sinceThen(now, this.nowAt(atMs));
+  delayOf(timestamp: number, localMs: number): number {
+    return diffMs(timestamp, this.estimateAt(localMs));
   }
 
   /** Makes a message the new reference if its delay is within the possible drift. */
-  observe(now: number, atMs: number): void {
-    if (this.latenessOf(now, atMs) > (atMs - this.atMs) * DRIFT) return;
-    this.now = now;
-    this.atMs = atMs;
+  observe(timestamp: number, localMs: number): void {
+    if (this.delayOf(timestamp, localMs) > (localMs - this.referenceLocalMs) * DRIFT_MAX) return;
+    this.referenceTimestamp = timestamp;
+    this.referenceLocalMs = localMs;
   }
 }
 
 /** Adds `ms` to a supervisor timestamp, modulo 2³². */
-export function later(now: number, ms: number): number {
-  return (((now + ms) % UINT32) + UINT32) % UINT32;
+export function addMs(timestamp: number, ms: number): number {
+  return (((timestamp + ms) % UINT32) + UINT32) % UINT32;
 }
 
 /** Returns the difference between two supervisor timestamps; negative if the second is earlier. */
-export function sinceThen(then: number, now: number): number {
-  return (now - then) | 0;
+export function diffMs(start: number, timestamp: number): number {
+  return (timestamp - start) | 0;
 }

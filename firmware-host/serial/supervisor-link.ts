@@ -23,10 +23,10 @@ import {
 import { PowerLossDetector } from './power-loss-detector.ts';
 import { RelayError } from './relay-error.ts';
 import { type PortSource, SerialLine } from './serial-line.ts';
-import { later } from './supervisor-clock.ts';
+import { addMs } from './supervisor-clock.ts';
 
 const BAUD_RATE = 115_200;
-const HELLO_MS = 500;
+const HELLO_INTERVAL_MS = 500;
 const TIMEOUT_MS = 1500;
 /** Six hello intervals, because a hello may collide with the other host agent's. */
 const UNANSWERED_MS = 3000;
@@ -35,15 +35,15 @@ const STALL_MS = 100;
 const RESPONSE_TIMEOUT_MS = 100;
 /** A slower response is useless as a reference for the delay of other messages. */
 const FRESH_MS = 400;
-const REPEATS_MAX = 5;
+const RETRIES_MAX = 5;
 /** Range of the random backoff that keeps two host agents from colliding again. */
-const PAUSE_MS = [20, 120] as const;
+const BACKOFF_RANGE_MS = [20, 120] as const;
 /** Longer than all retries together. */
-const VALID_MS = 2000;
+const COMMAND_TTL_MS = 2000;
 /** The supervisor's limit of one day, minus a margin for the difference between the clocks. */
 const OFF_MS_MAX = 24 * 3600 * 1000 - 1000;
 
-const REFUSALS = new Map([
+const REFUSAL_REASONS = new Map([
   [1, 'it has just restarted, with all boards on; try again'],
   [2, 'the command arrived too late; try again'],
   [3, 'it has no such board; see picket.power in zoo.cfg'],
@@ -74,9 +74,9 @@ export interface SupervisorLinkOptions {
   onState?(state: SupervisorState | null): void;
 }
 
-interface Waiting {
+interface PendingCommand {
   readonly seq: number;
-  readonly settle: (answer: SupervisorStatus | SupervisorRefusal | null) => void;
+  readonly settle: (response: SupervisorStatus | SupervisorRefusal | null) => void;
 }
 
 export class SupervisorLink {
@@ -94,11 +94,11 @@ export class SupervisorLink {
   /** The supervisor's latest status; null while it does not respond. */
   state: SupervisorState | null = null;
   private receivedAtMs = 0;
-  private answeredMs = Number.NEGATIVE_INFINITY;
+  private lastResponseMs = Number.NEGATIVE_INFINITY;
   /** Starts at a random value, so that responses to an earlier process do not match. */
   private seq: number;
-  private hello = { seq: -1, atMs: 0 };
-  private waiting: Waiting | null = null;
+  private lastHello = { seq: -1, atMs: 0 };
+  private pending: PendingCommand | null = null;
   private isStopped = false;
   private cancelHello: Cancel = () => undefined;
   private cancelTimeout: Cancel = () => undefined;
@@ -121,7 +121,7 @@ export class SupervisorLink {
 
   /** Only responses, not unsolicited reports, prove that commands reach the supervisor. */
   get isReceiving(): boolean {
-    return this.receivedAtMs - this.answeredMs < UNANSWERED_MS;
+    return this.receivedAtMs - this.lastResponseMs < UNANSWERED_MS;
   }
 
   start(): void {
@@ -132,7 +132,7 @@ export class SupervisorLink {
     this.isStopped = true;
     this.cancelHello();
     this.cancelTimeout();
-    this.waiting?.settle(null);
+    this.pending?.settle(null);
     await this.line.close();
   }
 
@@ -163,26 +163,26 @@ export class SupervisorLink {
         `the supervisor at ${path} does not respond; check its power supply and cable`,
       );
     }
-    const now = clock.nowAt(timers.nowMs());
+    const now = clock.estimateAt(timers.nowMs());
     const seq = this.nextSeq();
     const frame = encodeFrame(
       encodeCommand({
         from: sid,
         seq,
         boot: clock.boot,
-        until: later(now, Math.min(VALID_MS, offMs ?? VALID_MS)),
+        until: addMs(now, Math.min(COMMAND_TTL_MS, offMs ?? COMMAND_TTL_MS)),
         board,
         isOff: offMs !== null,
-        back: offMs === null ? 0 : later(now, Math.ceil(offMs)),
+        back: offMs === null ? 0 : addMs(now, Math.ceil(offMs)),
       }),
     );
-    for (let repeat = 0; repeat <= REPEATS_MAX && !this.isStopped; repeat++) {
-      if (repeat > 0) await this.pause(PAUSE_MS[0] + this.random() * (PAUSE_MS[1] - PAUSE_MS[0]));
-      const answer = this.line.send(frame) ? await this.answerTo(seq) : null;
-      if (answer?.kind === 'status') return;
-      if (answer !== null) {
-        const why = REFUSALS.get(answer.reason) ?? `reason ${answer.reason}; update Picket`;
-        throw new RelayError(`the supervisor at ${path} did not switch board ${board}: ${why}`);
+    for (let attempt = 0; attempt <= RETRIES_MAX && !this.isStopped; attempt++) {
+      if (attempt > 0) await this.sleep(BACKOFF_RANGE_MS[0] + this.random() * (BACKOFF_RANGE_MS[1] - BACKOFF_RANGE_MS[0]));
+      const response = this.line.send(frame) ? await this.awaitResponse(seq) : null;
+      if (response?.kind === 'status') return;
+      if (response !== null) {
+        const reason = REFUSAL_REASONS.get(response.reason) ?? `reason ${response.reason}; update Picket`;
+        throw new RelayError(`the supervisor at ${path} did not switch board ${board}: ${reason}`);
       }
     }
     throw new RelayError(
@@ -190,19 +190,19 @@ export class SupervisorLink {
     );
   }
 
-  private answerTo(seq: number): Promise<SupervisorStatus | SupervisorRefusal | null> {
+  private awaitResponse(seq: number): Promise<SupervisorStatus | SupervisorRefusal | null> {
     return new Promise((resolve) => {
-      const settle = (answer: SupervisorStatus | SupervisorRefusal | null): void => {
+      const settle = (response: SupervisorStatus | SupervisorRefusal | null): void => {
         cancel();
-        this.waiting = null;
-        resolve(answer);
+        this.pending = null;
+        resolve(response);
       };
       const cancel = this.options.timers.after(RESPONSE_TIMEOUT_MS, () => settle(null));
-      this.waiting = { seq, settle };
+      this.pending = { seq, settle };
     });
   }
 
-  private pause(ms: number): Promise<void> {
+  private sleep(ms: number): Promise<void> {
     return new Promise((resolve) => this.options.timers.after(ms, resolve));
   }
 
@@ -217,10 +217,10 @@ export class SupervisorLink {
     this.cancelHello();
     if (this.isStopped) return;
     const seq = this.nextSeq();
-    this.hello = { seq, atMs: this.options.timers.nowMs() };
+    this.lastHello = { seq, atMs: this.options.timers.nowMs() };
     this.line.send(encodeFrame(encodeHello(this.options.sid, seq)));
     // Jitter keeps two host agents from colliding forever.
-    const delayMs = HELLO_MS * (0.9 + this.random() / 5);
+    const delayMs = HELLO_INTERVAL_MS * (0.9 + this.random() / 5);
     this.cancelHello = this.options.timers.after(delayMs, () => this.sendHello());
   }
 
@@ -230,25 +230,25 @@ export class SupervisorLink {
     if (message.kind === 'fell') this.handlePowerLoss(message);
     else {
       if (message.kind === 'status') this.handleStatus(message);
-      const isOurs = message.to === this.options.sid && message.seq === this.waiting?.seq;
-      if (isOurs) this.waiting?.settle(message);
+      const isOurs = message.to === this.options.sid && message.seq === this.pending?.seq;
+      if (isOurs) this.pending?.settle(message);
     }
     this.restartTimeout();
   }
 
   private handlePowerLoss(message: PowerLossMessage): void {
     const wasUnconfirmed = this.detector.needsConfirmation;
-    if (this.detector.fell(message, this.receivedAtMs)) this.options.onPowerLoss(message.board);
+    if (this.detector.handlePowerLoss(message, this.receivedAtMs)) this.options.onPowerLoss(message.board);
     else if (this.detector.needsConfirmation && !wasUnconfirmed) this.sendHello();
   }
 
   private handleStatus(status: SupervisorStatus): void {
     const { boot, errors, boards, to, seq } = status;
-    const { hello, receivedAtMs, options } = this;
-    const isAnswer = to === options.sid && seq === hello.seq;
-    if (to === options.sid && seq !== 0) this.answeredMs = receivedAtMs;
-    const isFresh = isAnswer && receivedAtMs - hello.atMs < FRESH_MS;
-    for (const board of this.detector.status(status, receivedAtMs, isFresh))
+    const { lastHello: hello, receivedAtMs, options } = this;
+    const isHelloResponse = to === options.sid && seq === hello.seq;
+    if (to === options.sid && seq !== 0) this.lastResponseMs = receivedAtMs;
+    const isFresh = isHelloResponse && receivedAtMs - hello.atMs < FRESH_MS;
+    for (const board of this.detector.handleStatus(status, receivedAtMs, isFresh))
       options.onPowerLoss(board);
     // The status may be stale; the response to the next hello decides.
     if (this.detector.clock?.boot !== boot) return;
@@ -259,17 +259,17 @@ export class SupervisorLink {
   private restartTimeout(): void {
     const { timers } = this.options;
     this.cancelTimeout();
-    const dueMs = timers.nowMs() + TIMEOUT_MS;
+    const deadlineMs = timers.nowMs() + TIMEOUT_MS;
     this.cancelTimeout = timers.after(TIMEOUT_MS, () => {
       // Messages that arrived during the stall have not been read yet.
-      if (timers.nowMs() - dueMs > STALL_MS) this.restartTimeout();
+      if (timers.nowMs() - deadlineMs > STALL_MS) this.restartTimeout();
       else this.handleTimeout();
     });
   }
 
   private handleTimeout(): void {
     const { path, log, onState } = this.options;
-    this.detector.forget();
+    this.detector.reset();
     if (this.state === null) return;
     this.state = null;
     log.warn('the supervisor does not respond; check its power supply and cable', { path });

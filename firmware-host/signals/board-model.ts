@@ -13,7 +13,7 @@ export interface BoardModel {
   /** The temperature at which the firmware throttles the processor. */
   readonly hotCelsius: number;
   /** The signals that this model cannot measure, each with the reason. */
-  readonly lacks: ReadonlyMap<SignalName, string>;
+  readonly unsupportedSignals: ReadonlyMap<SignalName, string>;
 }
 
 /** The temperature at which every Raspberry Pi starts to throttle. */
@@ -48,25 +48,25 @@ const MODELS: ReadonlyArray<readonly [start: RegExp, model: BoardModel]> = [
 export const KNOWN_MODELS: readonly BoardModel[] = MODELS.map(([, known]) => known);
 
 /** `text` is the board's model string, or null if it has none. */
-export function boardModelOf(text: string | null): BoardModel {
+export function parseBoardModel(text: string | null): BoardModel {
   const name = (text ?? '').replace(/\p{Cc}/gu, '');
-  const known = MODELS.find(([start]) => start.test(name));
+  const known = MODELS.find(([prefix]) => prefix.test(name));
   if (known !== undefined) return known[1];
   return { ...model(name === '' ? 'unknown board' : name), isKnown: false };
 }
 
 /** The first path is a link to the second, but it is missing in some containers. */
-const FILES = ['proc/device-tree/model', 'sys/firmware/devicetree/base/model'];
+const MODEL_FILES = ['proc/device-tree/model', 'sys/firmware/devicetree/base/model'];
 
 /** `root` contains `proc` and `sys`. */
 export async function readBoardModel(root: string): Promise<BoardModel> {
-  for (const file of FILES) {
+  for (const file of MODEL_FILES) {
     const text = await readText(path.join(root, file));
-    if (text !== null) return boardModelOf(text);
+    if (text !== null) return parseBoardModel(text);
   }
-  return boardModelOf(null);
+  return parseBoardModel(null);
 }
 
-function model(name: string, ...lacks: ReadonlyArray<readonly [SignalName, string]>): BoardModel {
-  return { name, isKnown: true, hotCelsius: HOT_CELSIUS, lacks: new Map(lacks) };
+function model(name: string, ...unsupportedSignals: ReadonlyArray<readonly [SignalName, string]>): BoardModel {
+  return { name, isKnown: true, hotCelsius: HOT_CELSIUS, unsupportedSignals: new Map(unsupportedSignals) };
 }

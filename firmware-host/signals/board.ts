@@ -9,18 +9,18 @@ import type { Timers } from '../../node/core/clock.ts';
 import { type BoardModel, readBoardModel } from './board-model.ts';
 import { FaultPolicy } from './fault-policy.ts';
 import type { FaultRules } from './fault-rules.ts';
-import { blockDeviceOf } from './flash-device.ts';
+import { findBlockDevice } from './flash-device.ts';
 import { type BoardState, type Reading, SIGNALS, type SignalName } from './signal.ts';
 import { findBattery } from './sources/battery.ts';
-import { clockSource } from './sources/clock.ts';
+import { createClockSource } from './sources/clock.ts';
 import { findFileSystem } from './sources/file-system.ts';
 import { findHeat } from './sources/heat.ts';
-import { HOST_READS, type HostReadings } from './sources/host-readings.ts';
+import { HOST_SIGNALS, type HostReadings } from './sources/host-readings.ts';
 import { findInputVoltage } from './sources/input-voltage.ts';
 import { findLink } from './sources/link.ts';
 import { findMains } from './sources/mains.ts';
 import { findMemory } from './sources/memory.ts';
-import { findPeerTime, type LongestMs } from './sources/peer-time.ts';
+import { findLatencySource, type LongestMs } from './sources/peer-time.ts';
 import { findPoe } from './sources/poe.ts';
 import { type SignalSource, type SourceLookup, unknown } from './sources/source.ts';
 import { findThrottling } from './sources/throttling.ts';
@@ -52,8 +52,8 @@ const TIMEOUT_MS = 1000;
 /** Node.js has four threads for file I/O, and the journal needs some of them. */
 const HUNG_MAX = 2;
 
-const HANGS: Reading = unknown('the sensor timed out');
-const NOT_YET: Reading = unknown('not read yet');
+const TIMED_OUT: Reading = unknown('the sensor timed out');
+const NOT_READ_YET: Reading = unknown('not read yet');
 const SKIPPED: Reading = unknown('not read: other sensors are hung');
 
 export class BoardSensors {
@@ -67,15 +67,15 @@ export class BoardSensors {
   /** The readings of this board's own sensors. */
   private readonly readings = new Map<SignalName, Reading>();
   /** The host agent's readings that the policy has already evaluated. */
-  private readonly counted = new WeakSet<Reading>();
+  private readonly evaluated = new WeakSet<Reading>();
   private polledAtMs = Number.NEGATIVE_INFINITY;
 
   static async open(options: BoardSensorsOptions): Promise<BoardSensors> {
     const { root = '/', timers, device, wallMs = Date.now, run, host } = options;
     const model = await readBoardModel(root);
-    const medium = device === null ? null : blockDeviceOf(root, device);
+    const medium = device === null ? null : findBlockDevice(root, device);
     const heat = await findHeat(root);
-    const found: Record<SignalName, SourceLookup> = {
+    const sources: Record<SignalName, SourceLookup> = {
       heat,
       voltage: await findVoltage(root, model),
       inputVoltage: findInputVoltage(model, run),
@@ -85,21 +85,21 @@ export class BoardSensors {
       poe: await findPoe(root),
       fileSystem: await findFileSystem(root, medium, wallMs),
       wear: await findWear(medium),
-      clock: clockSource(timers, wallMs),
+      clock: createClockSource(timers, wallMs),
       link: await findLink(root),
       memory: await findMemory(root),
-      pauses: findPeerTime(options.longestPauseMs),
-      flushes: findPeerTime(options.longestFlushMs),
+      pauses: findLatencySource(options.longestPauseMs),
+      flushes: findLatencySource(options.longestFlushMs),
     };
     const criticalCelsius = 'criticalCelsius' in heat ? heat.criticalCelsius : null;
     const policy = new FaultPolicy({ model, rules: options.rules, criticalCelsius });
-    return new BoardSensors(timers, { model, medium: medium?.name ?? null, policy }, found, host);
+    return new BoardSensors(timers, { model, medium: medium?.name ?? null, policy }, sources, host);
   }
 
   private constructor(
     timers: Timers,
     facts: Pick<BoardSensors, 'model' | 'medium' | 'policy'>,
-    found: Readonly<Record<SignalName, SourceLookup>>,
+    sources: Readonly<Record<SignalName, SourceLookup>>,
     host: HostReadings | undefined,
   ) {
     this.timers = timers;
@@ -108,14 +108,14 @@ export class BoardSensors {
     this.medium = facts.medium;
     this.policy = facts.policy;
     for (const signal of SIGNALS) {
-      const source = found[signal];
+      const source = sources[signal];
       if ('read' in source) this.sensors.push(new Sensor(signal, source, timers));
-      this.readings.set(signal, 'read' in source ? NOT_YET : source);
+      this.readings.set(signal, 'read' in source ? NOT_READ_YET : source);
     }
   }
 
   /** The signals for which this board has a source. */
-  get watched(): ReadonlySet<SignalName> {
+  get monitoredSignals(): ReadonlySet<SignalName> {
     return new Set(this.sensors.map(({ signal }) => signal));
   }
 
@@ -124,25 +124,25 @@ export class BoardSensors {
    * `SENSOR_POLL_MS`, but only after the previous call has resolved.
    */
   async poll(): Promise<BoardState> {
-    const fresh = new Map<SignalName, Reading>();
+    const newReadings = new Map<SignalName, Reading>();
     for (const sensor of this.sensors) {
       if (!sensor.isDue) continue;
       const reading = this.mayRead(sensor) ? await sensor.read() : SKIPPED;
-      fresh.set(sensor.signal, reading);
+      newReadings.set(sensor.signal, reading);
       this.readings.set(sensor.signal, reading);
     }
-    const readings = this.withHost(fresh);
+    const readings = this.mergeHostReadings(newReadings);
     const nowMs = this.timers.nowMs();
     this.polledAtMs = nowMs;
-    const findings = this.policy.evaluate(nowMs, fresh, this.host?.alarm);
-    const awaitsHost = this.host?.isAwaited === true;
+    const findings = this.policy.evaluate(nowMs, newReadings, this.host?.alarm);
+    const awaitsHost = this.host?.isPending === true;
     return { readings, findings, critical: this.policy.critical(nowMs), awaitsHost };
   }
 
   /** The sensors have just been read, no reading is critical, and none is outstanding. */
   get isClear(): boolean {
     const nowMs = this.timers.nowMs();
-    if (nowMs - this.polledAtMs > SENSOR_POLL_MS || this.host?.isAwaited === true) return false;
+    if (nowMs - this.polledAtMs > SENSOR_POLL_MS || this.host?.isPending === true) return false;
     return this.host?.alarm === undefined && this.policy.critical(nowMs) === undefined;
   }
 
@@ -152,25 +152,25 @@ export class BoardSensors {
   }
 
   /** Returns all readings, with the host agent's where this board's own are not known. */
-  private withHost(fresh: Map<SignalName, Reading>): Map<SignalName, Reading> {
+  private mergeHostReadings(newReadings: Map<SignalName, Reading>): Map<SignalName, Reading> {
     const readings = new Map(this.readings);
-    for (const signal of HOST_READS) {
-      const own = readings.get(signal)?.state;
+    for (const signal of HOST_SIGNALS) {
+      const localState = readings.get(signal)?.state;
       const reported = this.host?.current(signal);
-      if (reported === undefined || own === 'known') continue;
-      if (own === 'unknown' && reported.state === 'unsupported') continue;
+      if (reported === undefined || localState === 'known') continue;
+      if (localState === 'unknown' && reported.state === 'unsupported') continue;
       readings.set(signal, reported);
       // Otherwise one bad reading would count again at every poll.
-      if (reported.state === 'known' && this.counted.has(reported)) fresh.delete(signal);
-      else fresh.set(signal, reported);
-      this.counted.add(reported);
+      if (reported.state === 'known' && this.evaluated.has(reported)) newReadings.delete(signal);
+      else newReadings.set(signal, reported);
+      this.evaluated.add(reported);
     }
     return readings;
   }
 
   private mayRead(sensor: Sensor): boolean {
     const hung = this.sensors.filter(({ isPending }) => isPending).length;
-    return hung < HUNG_MAX || sensor.isPending || sensor.source.needsNoFile === true;
+    return hung < HUNG_MAX || sensor.isPending || sensor.source.isInProcess === true;
   }
 }
 
@@ -190,23 +190,23 @@ class Sensor {
   /** Polls jitter, so read half an interval early rather than a whole interval late. */
   get isDue(): boolean {
     const elapsedMs = this.timers.nowMs() - this.readAtMs;
-    return elapsedMs >= this.source.everyMs - SENSOR_POLL_MS / 2;
+    return elapsedMs >= this.source.intervalMs - SENSOR_POLL_MS / 2;
   }
 
   /** A hung sensor is not read again until the outstanding read completes. */
   read(): Promise<Reading> {
-    if (this.isPending) return Promise.resolve(HANGS);
+    if (this.isPending) return Promise.resolve(TIMED_OUT);
     this.readAtMs = this.timers.nowMs();
-    if (this.source.needsNoFile === true) return this.source.read();
+    if (this.source.isInProcess === true) return this.source.read();
     this.isPending = true;
     return new Promise((resolve) => {
-      const cancel = this.timers.after(TIMEOUT_MS, () => resolve(HANGS));
-      const answer = (reading: Reading): void => {
+      const cancel = this.timers.after(TIMEOUT_MS, () => resolve(TIMED_OUT));
+      const settle = (reading: Reading): void => {
         this.isPending = false;
         cancel();
         resolve(reading);
       };
-      this.source.read().then(answer, () => answer(unknown()));
+      this.source.read().then(settle, () => settle(unknown()));
     });
   }
 }

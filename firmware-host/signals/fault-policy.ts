@@ -4,9 +4,9 @@
  * caller supplies the timestamps, so servers, the host agent and simulations can all use it.
  */
 import { ACTIONS, mayHalt } from './fault-rules.ts';
-import { type FaultRow, faultTable, LIMITS, type PolicyOptions } from './fault-table.ts';
+import { type FaultRow, buildFaultTable, LIMITS, type PolicyOptions } from './fault-table.ts';
 import {
-  ALARM_CONFIRMED,
+  ALARM_CONFIRM_COUNT,
   type Finding,
   READING_EXPIRES_MS,
   type Reading,
@@ -20,14 +20,14 @@ export class FaultPolicy {
   readonly rows: readonly FaultRow[];
   private readonly states: readonly RuleState[];
   /** An alarm does not depend on the model's limits, so it also applies on unknown boards. */
-  private readonly heedsAlarms: boolean;
+  private readonly honorsAlarms: boolean;
   private readonly lastKnown = new Map<SignalName, { reading: Reading; atMs: number }>();
   private alarm: Finding | undefined;
 
   constructor(options: PolicyOptions) {
-    this.rows = faultTable(options);
+    this.rows = buildFaultTable(options);
     this.states = this.rows.map((row) => new RuleState(row));
-    this.heedsAlarms = !options.rules.isTrial && mayHalt(options.rules, 'battery');
+    this.honorsAlarms = !options.rules.isTrial && mayHalt(options.rules, 'battery');
   }
 
   /**
@@ -39,19 +39,19 @@ export class FaultPolicy {
       if (reading.state === 'known') this.lastKnown.set(signal, { reading, atMs: nowMs });
     }
     const current = this.current(nowMs);
-    for (const state of this.states) state.take(nowMs, readings.get(state.row.signal), current);
-    this.alarm = alarm && this.heedsAlarms ? findingOfAlarm(alarm, nowMs) : undefined;
-    const confirmed = this.alarm && (alarm?.count ?? 0) >= ALARM_CONFIRMED ? [this.alarm] : [];
-    return merged([...confirmed, ...this.states.flatMap((state) => state.found(current) ?? [])]);
+    for (const state of this.states) state.applyReading(nowMs, readings.get(state.row.signal), current);
+    this.alarm = alarm && this.honorsAlarms ? createAlarmFinding(alarm, nowMs) : undefined;
+    const confirmed = this.alarm && (alarm?.count ?? 0) >= ALARM_CONFIRM_COUNT ? [this.alarm] : [];
+    return mergeFindings([...confirmed, ...this.states.flatMap((state) => state.currentFinding(current) ?? [])]);
   }
 
   /** Returns any single current reading that, if it persisted, would halt without permission. */
   critical(nowMs: number): Finding | undefined {
     const current = this.current(nowMs);
     const row = this.rows.find(
-      (it) => it.action === 'halt' && !it.asksFirst && sideOf(it, current) === 'bad',
+      (it) => it.action === 'halt' && !it.asksFirst && classify(it, current) === 'bad',
     );
-    return row === undefined ? this.alarm : findingOf(row, nowMs, textOf(current.get(row.signal)));
+    return row === undefined ? this.alarm : createFinding(row, nowMs, textOf(current.get(row.signal)));
   }
 
   /**
@@ -60,22 +60,22 @@ export class FaultPolicy {
    */
   resume(signal: SignalName, reason: string, nowMs: number): void {
     const state = this.states.find(({ row }) => row.signal === signal && row.action === 'degrade');
-    if (state !== undefined) state.finding = { ...findingOf(state.row, nowMs, ''), reason };
+    if (state !== undefined) state.finding = { ...createFinding(state.row, nowMs, ''), reason };
   }
 
   /** Returns the first finding that each signal would produce if the readings stayed the same. */
-  wouldFind(nowMs: number, readings: Readings): Finding[] {
+  predictFindings(nowMs: number, readings: Readings): Finding[] {
     const next = new Map<SignalName, FaultRow>();
     for (const row of this.rows) {
       const other = next.get(row.signal);
-      if (sideOf(row, readings) !== 'bad' || (other !== undefined && other.badMs <= row.badMs)) {
+      if (classify(row, readings) !== 'bad' || (other !== undefined && other.badMs <= row.badMs)) {
         continue;
       }
       next.set(row.signal, row);
     }
     const rows = [...next.values()];
-    const found = rows.map((row) => findingOf(row, nowMs, textOf(readings.get(row.signal))));
-    return merged(this.alarm === undefined ? found : [...found, this.alarm]);
+    const findings = rows.map((row) => createFinding(row, nowMs, textOf(readings.get(row.signal))));
+    return mergeFindings(this.alarm === undefined ? findings : [...findings, this.alarm]);
   }
 
   /** The last known reading of each signal, unless it has expired. */
@@ -89,21 +89,21 @@ export class FaultPolicy {
 }
 
 /** `between` is the hysteresis band: not bad, but too poor to clear a finding. Null is unknown. */
-type Side = 'bad' | 'between' | 'good' | null;
+type Zone = 'bad' | 'between' | 'good' | null;
 
 /** An interval during which a signal was bad. */
 interface Span {
   readonly fromMs: number;
   readonly toMs: number;
-  readonly countsMs: number;
+  readonly weightMs: number;
 }
 
 /** The state of one rule. Each reading applies until the next one. */
 class RuleState {
   finding: Finding | null = null;
   readonly row: FaultRow;
-  private last: { readonly side: Side; readonly atMs: number } = { side: null, atMs: 0 };
-  private bad: Span[] = [];
+  private last: { readonly zone: Zone; readonly atMs: number } = { zone: null, atMs: 0 };
+  private badSpans: Span[] = [];
   private badText = '';
   private goodMs = 0;
 
@@ -111,60 +111,60 @@ class RuleState {
     this.row = row;
   }
 
-  found(current: Readings): Finding | null {
+  currentFinding(current: Readings): Finding | null {
     const { finding, row, last } = this;
     if (finding === null) return null;
-    const reason = this.reasonNow(finding, current);
-    const ending = last.side === 'good' ? { endsInMs: row.goodMs - this.goodMs } : {};
-    return { ...finding, reason, isBadNow: last.side === 'bad', ...ending };
+    const reason = this.currentReason(finding, current);
+    const expiry = last.zone === 'good' ? { endsInMs: row.goodMs - this.goodMs } : {};
+    return { ...finding, reason, isBadNow: last.zone === 'bad', ...expiry };
   }
 
-  private reasonNow({ reason }: Finding, current: Readings): string {
+  private currentReason({ reason }: Finding, current: Readings): string {
     const { row } = this;
-    const side = sideOf(row, current);
-    if (side === null) return `${reason} (last reading; the sensor no longer responds)`;
-    if (row.recoveredOf === undefined) return reason;
+    const zone = classify(row, current);
+    if (zone === null) return `${reason} (last reading; the sensor no longer responds)`;
+    if (row.formatRecovered === undefined) return reason;
     const text = textOf(current.get(row.signal));
-    return side === 'bad' ? row.reasonOf(text) : row.recoveredOf(text);
+    return zone === 'bad' ? row.formatReason(text) : row.formatRecovered(text);
   }
 
   /** Applies a new reading. The `onlyWith` signal may come from an earlier poll. */
-  take(nowMs: number, reading: Reading | undefined, current: Readings): void {
+  applyReading(nowMs: number, reading: Reading | undefined, current: Readings): void {
     if (reading === undefined) return;
-    const { badMs, withinMs, goodMs } = this.row;
-    const side = sideOf(this.row, current, reading);
-    const { side: before, atMs: fromMs } = this.last;
-    this.last = { side, atMs: nowMs };
-    if (side === null) return;
-    if (side === 'bad') this.badText = textOf(reading);
+    const { badMs, windowMs, goodMs } = this.row;
+    const zone = classify(this.row, current, reading);
+    const { zone: previousZone, atMs: fromMs } = this.last;
+    this.last = { zone, atMs: nowMs };
+    if (zone === null) return;
+    if (zone === 'bad') this.badText = textOf(reading);
     // One reading counts for at most half of `badMs`, even if the next one comes late.
-    if (before === 'bad') {
-      this.bad.push({ fromMs, toMs: nowMs, countsMs: Math.min(nowMs - fromMs, badMs / 2) });
+    if (previousZone === 'bad') {
+      this.badSpans.push({ fromMs, toMs: nowMs, weightMs: Math.min(nowMs - fromMs, badMs / 2) });
     }
-    if (side !== 'good') this.goodMs = 0;
-    else if (before === 'good') this.goodMs += Math.min(nowMs - fromMs, goodMs / 2);
+    if (zone !== 'good') this.goodMs = 0;
+    else if (previousZone === 'good') this.goodMs += Math.min(nowMs - fromMs, goodMs / 2);
     if (this.finding !== null && this.goodMs >= goodMs) {
       this.finding = null;
-      this.bad = [];
+      this.badSpans = [];
     }
-    if (this.bad.length === 0) return;
-    this.bad = this.bad.filter(({ toMs }) => toMs > nowMs - withinMs);
-    const totalMs = this.bad.reduce((sum, { countsMs }) => sum + countsMs, 0);
+    if (this.badSpans.length === 0) return;
+    this.badSpans = this.badSpans.filter(({ toMs }) => toMs > nowMs - windowMs);
+    const totalMs = this.badSpans.reduce((sum, { weightMs }) => sum + weightMs, 0);
     if (this.finding !== null || totalMs < badMs) return;
-    this.finding = findingOf(this.row, this.bad[0]?.fromMs ?? nowMs, this.badText);
+    this.finding = createFinding(this.row, this.badSpans[0]?.fromMs ?? nowMs, this.badText);
   }
 }
 
-function sideOf(row: FaultRow, readings: Readings, reading = readings.get(row.signal)): Side {
+function classify(row: FaultRow, readings: Readings, reading = readings.get(row.signal)): Zone {
   if (row.onlyWith !== undefined) {
     const other = readings.get(row.onlyWith);
     if (other?.state !== 'known') return null;
     if (!isBad(row.onlyWith, other.value)) return 'good';
   }
   if (reading?.state !== 'known') return null;
-  const over = row.bad === 'above' ? reading.value - row.limit : row.limit - reading.value;
-  if (over >= 0) return 'bad';
-  return over < -row.slack ? 'good' : 'between';
+  const excess = row.bad === 'above' ? reading.value - row.limit : row.limit - reading.value;
+  if (excess >= 0) return 'bad';
+  return excess < -row.hysteresis ? 'good' : 'between';
 }
 
 function isBad(signal: SignalName, value: number): boolean {
@@ -176,23 +176,23 @@ function textOf(reading: Reading | undefined): string {
   return reading?.state === 'known' ? reading.text : '';
 }
 
-function findingOf(row: FaultRow, sinceMs: number, text: string): Finding {
+function createFinding(row: FaultRow, sinceMs: number, text: string): Finding {
   const { signal, action, asksFirst, holdsSnapshots } = row;
-  const reason = row.reasonOf(text);
+  const reason = row.formatReason(text);
   return { signal, action, asksFirst, holdsSnapshots, reason, sinceMs, isBadNow: true };
 }
 
-function findingOfAlarm({ reason }: UpsAlarm, sinceMs: number): Finding {
+function createAlarmFinding({ reason }: UpsAlarm, sinceMs: number): Finding {
   const effect = { action: 'halt', asksFirst: false, holdsSnapshots: false } as const;
   return { signal: 'battery', ...effect, reason, sinceMs, isBadNow: true };
 }
 
 /** Merges the findings of each signal into one, and sorts them by descending severity. */
-function merged(found: readonly Finding[]): Finding[] {
+function mergeFindings(findings: readonly Finding[]): Finding[] {
   const bySignal = new Map<SignalName, Finding>();
-  for (const finding of found) {
+  for (const finding of findings) {
     const other = bySignal.get(finding.signal) ?? finding;
-    const { endsInMs: _ofOneRow, ...moreSevere } =
+    const { endsInMs: _endsInMs, ...moreSevere } =
       severity(finding) > severity(other) ? finding : other;
     const endsInMs = Math.max(finding.endsInMs ?? Infinity, other.endsInMs ?? Infinity);
     bySignal.set(finding.signal, {

@@ -5,7 +5,7 @@ export interface FaultRules {
   /** Several servers share one machine's sensors, so signals must not trigger actions. */
   readonly isTrial: boolean;
   /** The most severe action allowed for each signal; `off` ignores the signal. */
-  readonly most: ReadonlyMap<SignalName, FaultAction | 'off'>;
+  readonly maxActions: ReadonlyMap<SignalName, FaultAction | 'off'>;
   /** Overrides of the default limits. */
   readonly limits: ReadonlyMap<SignalName, number>;
 }
@@ -13,17 +13,17 @@ export interface FaultRules {
 /** The defaults, used if `zoo.cfg` sets no fault keys. */
 export const DEFAULT_FAULT_RULES: FaultRules = {
   isTrial: false,
-  most: new Map(),
+  maxActions: new Map(),
   limits: new Map(),
 };
 
 export const ACTIONS: readonly FaultAction[] = ['observe', 'degrade', 'halt'];
 
 /** False if `picket.fault.SIGNAL` forbids halting for this signal. */
-export function mayHalt({ most }: FaultRules, signal: SignalName): boolean {
-  return (most.get(signal) ?? 'halt') === 'halt';
+export function mayHalt({ maxActions }: FaultRules, signal: SignalName): boolean {
+  return (maxActions.get(signal) ?? 'halt') === 'halt';
 }
 
-export function milderOf(a: FaultAction, b: FaultAction): FaultAction {
+export function milderAction(a: FaultAction, b: FaultAction): FaultAction {
   return ACTIONS.indexOf(a) <= ACTIONS.indexOf(b) ? a : b;
 }

@@ -3,7 +3,7 @@
  * `fault-policy.ts` applies these tables over time.
  */
 import { type BoardModel, HOT_CELSIUS } from './board-model.ts';
-import { ACTIONS, type FaultRules, milderOf } from './fault-rules.ts';
+import { ACTIONS, type FaultRules, milderAction } from './fault-rules.ts';
 import type { FaultAction, SignalName } from './signal.ts';
 
 export interface Limit {
@@ -11,7 +11,7 @@ export interface Limit {
   readonly bad: 'above' | 'below';
   readonly limit: number;
   /** Hysteresis: a reading is good again once it is more than this far on the good side. */
-  readonly slack: number;
+  readonly hysteresis: number;
   /** The unit of the limit or, for a binary signal, the name of the bad state. */
   readonly unit: string;
   /** The allowed range for a configured limit; null for a binary signal. */
@@ -40,7 +40,7 @@ interface Rule {
   readonly signal: SignalName;
   /** Added to the signal's limit, or to the critical trip point. */
   readonly offset?: number;
-  readonly isAboutCriticalHeat?: true;
+  readonly usesCriticalTrip?: true;
   /** The rule applies only while this other signal is bad too. */
   readonly onlyWith?: SignalName;
   readonly action: FaultAction;
@@ -56,7 +56,7 @@ interface Rule {
 }
 
 /** A finding outlasts its cause. These texts avoid describing a past cause as current. */
-const RECOVERED: Readonly<Partial<Record<SignalName, (text: string) => string>>> = {
+const RECOVERED_REASONS: Readonly<Partial<Record<SignalName, (text: string) => string>>> = {
   heat: (text) => `the processor was too hot, and is now at ${text}`,
   mains: () => 'mains power is back after an outage',
   battery: () => 'the UPS was nearly empty, and has recovered',
@@ -83,7 +83,7 @@ const RULES: readonly Rule[] = [
   },
   {
     signal: 'heat',
-    isAboutCriticalHeat: true,
+    usesCriticalTrip: true,
     offset: -5,
     action: 'halt',
     holdsSnapshots: true,
@@ -191,20 +191,20 @@ const RULES: readonly Rule[] = [
 
 /** A rule, resolved for a specific board and its `zoo.cfg`. */
 export interface FaultRow extends Pick<Rule, 'signal' | 'onlyWith' | 'action'> {
-  /** The total time for which the signal must be bad within `withinMs`. */
+  /** The total time for which the signal must be bad within `windowMs`. */
   readonly badMs: number;
-  readonly withinMs: number;
+  readonly windowMs: number;
   readonly goodMs: number;
   readonly bad: 'above' | 'below';
   readonly limit: number;
-  readonly slack: number;
+  readonly hysteresis: number;
   /** For display: `80 °C`, `low`. */
   readonly limitText: string;
   readonly asksFirst: boolean;
   readonly holdsSnapshots: boolean;
-  readonly reasonOf: (text: string) => string;
-  /** The reason once the reading is within the limit again; absent if `reasonOf` still fits. */
-  readonly recoveredOf: ((text: string) => string) | undefined;
+  readonly formatReason: (text: string) => string;
+  /** The reason once the reading is within the limit again; absent if `formatReason` still fits. */
+  readonly formatRecovered: ((text: string) => string) | undefined;
 }
 
 export interface PolicyOptions {
@@ -215,38 +215,38 @@ export interface PolicyOptions {
 }
 
 /** Returns the rules that apply to a board, with each signal's milder rules first. */
-export function faultTable({ model, rules, criticalCelsius }: PolicyOptions): FaultRow[] {
-  const most = model.isKnown && !rules.isTrial ? 'halt' : 'observe';
+export function buildFaultTable({ model, rules, criticalCelsius }: PolicyOptions): FaultRow[] {
+  const maxAction = model.isKnown && !rules.isTrial ? 'halt' : 'observe';
   const rows: FaultRow[] = [];
   for (const rule of RULES) {
-    const { signal, onlyWith, offset = 0, isAboutCriticalHeat = false, seconds } = rule;
-    const set = rules.most.get(signal) ?? 'halt';
-    if (set === 'off' || (isAboutCriticalHeat && criticalCelsius === null)) continue;
-    const action = milderOf(rule.action, milderOf(set, most));
+    const { signal, onlyWith, offset = 0, usesCriticalTrip = false, seconds } = rule;
+    const configuredAction = rules.maxActions.get(signal) ?? 'halt';
+    if (configuredAction === 'off' || (usesCriticalTrip && criticalCelsius === null)) continue;
+    const action = milderAction(rule.action, milderAction(configuredAction, maxAction));
     // A severe rule that is capped to the action of a milder one is redundant.
     if (
       rows.some((row) => row.signal === signal && row.action === action && action !== rule.action)
     )
       continue;
-    const { bad, slack, unit, range, limit: defaultLimit } = LIMITS[signal];
-    const own = rules.limits.get(signal) ?? (signal === 'heat' ? model.hotCelsius : defaultLimit);
-    const limit = (isAboutCriticalHeat ? (criticalCelsius ?? 0) : own) + offset;
+    const { bad, hysteresis, unit, range, limit: defaultLimit } = LIMITS[signal];
+    const baseLimit = rules.limits.get(signal) ?? (signal === 'heat' ? model.hotCelsius : defaultLimit);
+    const limit = (usesCriticalTrip ? (criticalCelsius ?? 0) : baseLimit) + offset;
     const limitText = range === null ? unit : `${limit} ${unit}`;
     rows.push({
       signal,
       ...(onlyWith === undefined ? {} : { onlyWith }),
       badMs: seconds.bad * 1000,
-      withinMs: seconds.within * 1000,
+      windowMs: seconds.within * 1000,
       goodMs: seconds.good * 1000,
       bad,
       limit,
-      slack,
+      hysteresis,
       limitText,
       action,
       asksFirst: action === 'halt' && rule.asksFirst === true,
       holdsSnapshots: rule.holdsSnapshots === true,
-      reasonOf: (text) => rule.reason(text, limitText),
-      recoveredOf: RECOVERED[signal],
+      formatReason: (text) => rule.reason(text, limitText),
+      formatRecovered: RECOVERED_REASONS[signal],
     });
   }
   return rows;
@@ -257,10 +257,10 @@ export function maxActionOf(signal: SignalName): FaultAction {
   return ACTIONS.findLast((action) => actions.includes(action)) ?? 'observe';
 }
 
-function above(limit: number, slack: number, unit: string, range: Limit['range'] = null): Limit {
-  return { bad: 'above', limit, slack, unit, range };
+function above(limit: number, hysteresis: number, unit: string, range: Limit['range'] = null): Limit {
+  return { bad: 'above', limit, hysteresis, unit, range };
 }
 
-function below(limit: number, slack: number, unit: string, range: Limit['range'] = null): Limit {
-  return { bad: 'below', limit, slack, unit, range };
+function below(limit: number, hysteresis: number, unit: string, range: Limit['range'] = null): Limit {
+  return { bad: 'below', limit, hysteresis, unit, range };
 }

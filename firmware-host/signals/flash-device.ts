@@ -27,12 +27,12 @@ export interface FlashDevice {
  * Returns null unless the directory is on a block device with write statistics. `root` contains
  * `sys`, and `device` is the file system's device number.
  */
-export function flashDeviceOf(
+export function readFlashDevice(
   directory: string,
   root = '/',
   device = fs.statSync(directory).dev,
 ): FlashDevice | null {
-  const block = blockDeviceOf(root, device);
+  const block = findBlockDevice(root, device);
   if (block === null) return null;
   const { name, disk, partition } = block;
   try {
@@ -45,7 +45,7 @@ export function flashDeviceOf(
       sizeBytes: Number(fs.readFileSync(path.join(disk, 'size'), 'utf8')) * SECTOR_BYTES,
       writtenBytes: Number(stat[SECTORS_WRITTEN]) * SECTOR_BYTES,
       lifetimeBytes: lifetimeKbytes === null ? null : Number(lifetimeKbytes) * 1024,
-      usedPercent: usedPercentOf(readText(path.join(disk, 'device/life_time'))),
+      usedPercent: parseUsedPercent(readText(path.join(disk, 'device/life_time'))),
     };
   } catch {
     // The card was removed.
@@ -66,7 +66,7 @@ export interface BlockDevice {
  * Finds the block device for a device number. Returns null for in-memory, network and container
  * file systems, which have nothing to wear out.
  */
-export function blockDeviceOf(root: string, device: number): BlockDevice | null {
+export function findBlockDevice(root: string, device: number): BlockDevice | null {
   const major = (device >>> 8) & 0xfff;
   const minor = (device & 0xff) | ((device >>> 12) & 0xfff00);
   try {
@@ -80,7 +80,7 @@ export function blockDeviceOf(root: string, device: number): BlockDevice | null 
 }
 
 /** `life_time` has a number for each of two cell types: n is up to n × 10 %, and 0 is unknown. */
-export function usedPercentOf(lifeTime: string | null): number | null {
+export function parseUsedPercent(lifeTime: string | null): number | null {
   const used = Math.max(0, ...(lifeTime?.trim().split(/\s+/) ?? []).map(Number));
   return used > 0 ? used * 10 : null;
 }

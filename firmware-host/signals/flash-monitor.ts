@@ -8,11 +8,11 @@
 import os from 'node:os';
 import type { Cancel, Timers } from '../../node/core/clock.ts';
 import type { Log } from '../../node/core/log-sink.ts';
-import { type FlashDevice, flashDeviceOf } from './flash-device.ts';
+import { type FlashDevice, readFlashDevice } from './flash-device.ts';
 import {
   ASSUMED_REWRITES,
-  bytesText,
-  daysText,
+  formatBytes,
+  formatDays,
   estimateWear,
   type FlashConfig,
   type WearEstimate,
@@ -25,7 +25,7 @@ export interface FlashMonitorOptions {
   readonly readDevice: () => FlashDevice | null;
   readonly upSeconds: () => number;
   /** Bytes written by this process. */
-  readonly ownBytes: () => number;
+  readonly processBytes: () => number;
 }
 
 /** Journal writes since the server started. */
@@ -41,10 +41,10 @@ const POLL_MS = 600_000;
 const AMPLIFIED_BYTES_MIN = 1_000_000;
 const DAY_MS = 86_400_000;
 /** How long the display text is cached. */
-const TEXT_MS = 60_000;
+const TEXT_CACHE_MS = 60_000;
 
 /** A longer estimate only means that little is written. */
-const LONG_DAYS = 36_500;
+const ESTIMATE_DAYS_MAX = 36_500;
 
 export class FlashMonitor {
   private readonly options: FlashMonitorOptions;
@@ -56,11 +56,11 @@ export class FlashMonitor {
 
   static of(
     directory: string,
-    options: Pick<FlashMonitorOptions, 'config' | 'timers' | 'log' | 'ownBytes'>,
+    options: Pick<FlashMonitorOptions, 'config' | 'timers' | 'log' | 'processBytes'>,
   ): FlashMonitor {
     return new FlashMonitor({
       ...options,
-      readDevice: () => flashDeviceOf(directory),
+      readDevice: () => readFlashDevice(directory),
       upSeconds: () => os.uptime(),
     });
   }
@@ -70,7 +70,7 @@ export class FlashMonitor {
   }
 
   /** Starts monitoring the write budget, if there is one. */
-  watch(): Cancel {
+  start(): Cancel {
     const { log, timers, readDevice } = this.options;
     const device = readDevice();
     const estimate = device === null ? null : this.estimate(device);
@@ -79,7 +79,7 @@ export class FlashMonitor {
       log.info(
         'picket.flash.ratedTerabytes is not set: assuming that the card lasts for ' +
           `${ASSUMED_REWRITES} full rewrites`,
-        { device: device.name, rated: bytesText(estimate.ratedBytes ?? 0) },
+        { device: device.name, rated: formatBytes(estimate.ratedBytes ?? 0) },
       );
     }
     this.startDay(device);
@@ -95,7 +95,7 @@ export class FlashMonitor {
   get text(): string {
     const nowMs = this.options.timers.nowMs();
     if (nowMs < this.nextTextMs) return this.lastText;
-    this.nextTextMs = nowMs + TEXT_MS;
+    this.nextTextMs = nowMs + TEXT_CACHE_MS;
     this.lastText = this.describe();
     return this.lastText;
   }
@@ -106,21 +106,21 @@ export class FlashMonitor {
     const { daysLeft } = this.estimate(device);
     if (device.usedPercent !== null) return `${device.name}, ${device.usedPercent} % used`;
     if (daysLeft === null) return device.name;
-    const isLong = daysLeft > LONG_DAYS;
-    return `${device.name}, ${isLong ? 'hardly used' : `lasts ${daysText(daysLeft)}`}`;
+    const isLong = daysLeft > ESTIMATE_DAYS_MAX;
+    return `${device.name}, ${isLong ? 'hardly used' : `lasts ${formatDays(daysLeft)}`}`;
   }
 
   /** Names and values for mntr and Prometheus. */
   *gauges(totals: JournalTotals): Generator<[name: string, value: number]> {
     const { txns, txnBytes, flushes, journalBytes } = totals;
-    const per = (value: number, count: number): number => (count === 0 ? 0 : value / count);
-    const ownBytes = this.options.ownBytes();
-    yield ['avg_journal_bytes_per_txn', per(journalBytes, txns)];
-    yield ['avg_journal_flushes_per_txn', per(flushes, txns)];
+    const ratio = (value: number, count: number): number => (count === 0 ? 0 : value / count);
+    const processBytes = this.options.processBytes();
+    yield ['avg_journal_bytes_per_txn', ratio(journalBytes, txns)];
+    yield ['avg_journal_flushes_per_txn', ratio(flushes, txns)];
     // At first, most writes come from preallocating journal segments.
-    const hasGrown = txnBytes >= AMPLIFIED_BYTES_MIN;
-    yield ['avg_write_amplification', hasGrown ? ownBytes / txnBytes : 0];
-    yield ['storage_written_bytes', ownBytes];
+    const hasEnoughData = txnBytes >= AMPLIFIED_BYTES_MIN;
+    yield ['avg_write_amplification', hasEnoughData ? processBytes / txnBytes : 0];
+    yield ['storage_written_bytes', processBytes];
     const device = this.options.readDevice();
     if (device === null) return;
     const { writtenBytes, daysLeft, dailyBudgetBytes } = this.estimate(device);
@@ -142,7 +142,7 @@ export class FlashMonitor {
   }
 
   private check(): void {
-    const { log, timers, readDevice, ownBytes } = this.options;
+    const { log, timers, readDevice, processBytes } = this.options;
     const device = readDevice();
     if (device === null) return;
     const { dailyBudgetBytes, daysLeft } = this.estimate(device);
@@ -151,10 +151,10 @@ export class FlashMonitor {
       this.hasWarned = true;
       log.warn("writes to the journal's disk exceed its daily budget", {
         device: device.name,
-        written: bytesText(writtenBytes),
-        budget: bytesText(dailyBudgetBytes),
-        byThisPeerSinceItsStart: bytesText(ownBytes()),
-        ...(daysLeft === null ? {} : { lifeLeftAtThisRate: daysText(daysLeft) }),
+        written: formatBytes(writtenBytes),
+        budget: formatBytes(dailyBudgetBytes),
+        byThisPeerSinceItsStart: formatBytes(processBytes()),
+        ...(daysLeft === null ? {} : { lifeLeftAtThisRate: formatDays(daysLeft) }),
       });
     }
     if (timers.nowMs() - this.dayStartMs >= DAY_MS) this.startDay(device);

@@ -28,7 +28,7 @@ export interface WearEstimate {
 /** Consumer cards survive several hundred full rewrites. */
 export const ASSUMED_REWRITES = 300;
 export const BUDGET_YEARS = 5;
-const DAYS_A_YEAR = 365;
+const DAYS_PER_YEAR = 365;
 const UP_DAYS_MIN = 1 / 24;
 const TERABYTE = 1e12;
 const MEGABYTE = 1e6;
@@ -40,8 +40,8 @@ export function estimateWear(
   upSeconds: number,
 ): WearEstimate {
   const { ratedTerabytes } = config;
-  const assumed = device.isCard ? ASSUMED_REWRITES * device.sizeBytes : null;
-  const ratedBytes = ratedTerabytes === undefined ? assumed : ratedTerabytes * TERABYTE;
+  const assumedBytes = device.isCard ? ASSUMED_REWRITES * device.sizeBytes : null;
+  const ratedBytes = ratedTerabytes === undefined ? assumedBytes : ratedTerabytes * TERABYTE;
   const writtenBytes = Math.max(device.lifetimeBytes ?? 0, device.writtenBytes);
   const upDays = upSeconds / 86_400;
   const bytesPerDay = upDays < UP_DAYS_MIN ? null : device.writtenBytes / upDays;
@@ -54,18 +54,18 @@ export function estimateWear(
       ratedBytes === null || bytesPerDay === null
         ? null
         : Math.max(0, ratedBytes - writtenBytes) / Math.max(1, bytesPerDay),
-    dailyBudgetBytes: budgetOf(config, ratedBytes),
+    dailyBudgetBytes: computeDailyBudget(config, ratedBytes),
   };
 }
 
-function budgetOf({ dailyBudgetMb }: FlashConfig, ratedBytes: number | null): number | null {
+function computeDailyBudget({ dailyBudgetMb }: FlashConfig, ratedBytes: number | null): number | null {
   if (dailyBudgetMb === 0) return null;
   if (dailyBudgetMb !== undefined) return dailyBudgetMb * MEGABYTE;
-  return ratedBytes === null ? null : ratedBytes / (BUDGET_YEARS * DAYS_A_YEAR);
+  return ratedBytes === null ? null : ratedBytes / (BUDGET_YEARS * DAYS_PER_YEAR);
 }
 
 /** Formats a size, for example `1.2 GB`. */
-export function bytesText(bytes: number): string {
+export function formatBytes(bytes: number): string {
   const units = ['bytes', 'kB', 'MB', 'GB', 'TB', 'PB'];
   let value = bytes;
   let unit = 0;
@@ -76,8 +76,8 @@ export function bytesText(bytes: number): string {
   return `${value >= 10 || unit === 0 ? Math.round(value) : value.toFixed(1)} ${units[unit]}`;
 }
 
-export function daysText(days: number): string {
-  const years = days / DAYS_A_YEAR;
+export function formatDays(days: number): string {
+  const years = days / DAYS_PER_YEAR;
   if (years > 100) return 'more than 100 years';
   if (years >= 2) return `${Math.round(years)} years`;
   return Math.round(days) === 1 ? '1 day' : `${Math.round(days)} days`;

@@ -45,20 +45,20 @@ export async function readNumber(file: string): Promise<number | null> {
 }
 
 /** Lists a directory in natural order (`hwmon2` before `hwmon10`); empty if it does not exist. */
-export async function namesIn(directory: string): Promise<string[]> {
+export async function listDirectory(directory: string): Promise<string[]> {
   const names = await fs.promises.readdir(directory).catch(() => []);
-  return names.sort((a, b) => (orderOf(a) < orderOf(b) ? -1 : 1));
+  return names.sort((a, b) => (sortKey(a) < sortKey(b) ? -1 : 1));
 }
 
 /** Zero-padded numbers sort as text. `localeCompare` would load 3 MB of collation data. */
-function orderOf(name: string): string {
+function sortKey(name: string): string {
   return name.replace(/\d+/g, (digits) => digits.padStart(8, '0'));
 }
 
 /** Lists the devices that report their kind in `kindFile`, in numeric order. */
-export async function devicesIn(directory: string, kindFile: string): Promise<Device[]> {
+export async function listDevices(directory: string, kindFile: string): Promise<Device[]> {
   const devices: Device[] = [];
-  for (const name of await namesIn(directory)) {
+  for (const name of await listDirectory(directory)) {
     const kind = await readText(path.join(directory, name, kindFile));
     if (kind !== null && kind !== '') devices.push({ directory: path.join(directory, name), kind });
   }

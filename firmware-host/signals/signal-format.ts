@@ -5,25 +5,25 @@ import type { BoardState, Finding, SignalName } from './signal.ts';
 
 /** Returns the table cells of a rule: its signal, limit, required duration and action. */
 export function formatPolicyRow(row: FaultRow): string[] {
-  const { signal, limitText, badMs, withinMs } = row;
-  return [signal, limitText, `${time(badMs)} in ${time(withinMs)}`, formatAction(row)];
+  const { signal, limitText, badMs, windowMs: withinMs } = row;
+  return [signal, limitText, `${formatInterval(badMs)} in ${formatInterval(withinMs)}`, formatAction(row)];
 }
 
 /** Describes the action as a verb phrase whose subject is the server: `transfers leadership`. */
 export function formatAction(
-  found: Pick<Finding, 'action' | 'asksFirst' | 'holdsSnapshots'>,
+  finding: Pick<Finding, 'action' | 'asksFirst' | 'holdsSnapshots'>,
 ): string {
-  const { action, asksFirst, holdsSnapshots } = found;
+  const { action, asksFirst, holdsSnapshots } = finding;
   if (action === 'halt') return asksFirst ? 'halts if it is safe to take down' : 'halts';
   const text = action === 'observe' ? 'observes it (log only)' : 'transfers leadership';
   return holdsSnapshots ? `${text}, holds snapshots` : text;
 }
 
-function time(ms: number): string {
+function formatInterval(ms: number): string {
   return ms % 60_000 === 0 ? `${ms / 60_000} min` : `${ms / 1000} s`;
 }
 
-const SUPPLY: readonly (readonly [signal: SignalName, word: string])[] = [
+const SUPPLY_LABELS: readonly (readonly [signal: SignalName, word: string])[] = [
   ['voltage', 'voltage'],
   ['inputVoltage', 'input'],
   ['mains', 'mains'],
@@ -33,9 +33,9 @@ const SUPPLY: readonly (readonly [signal: SignalName, word: string])[] = [
 
 /** For example `voltage good, battery 80 %`. Empty if the board has no such sensor. */
 export function supplyFact(state: BoardState | null): BoardFacts {
-  const known = SUPPLY.flatMap(([signal, label]) => {
+  const parts = SUPPLY_LABELS.flatMap(([signal, label]) => {
     const reading = state?.readings.get(signal);
     return reading?.state === 'known' ? [`${label} ${reading.text}`] : [];
   });
-  return known.length === 0 ? {} : { supply: known.join(', ') };
+  return parts.length === 0 ? {} : { supply: parts.join(', ') };
 }

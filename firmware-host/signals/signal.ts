@@ -51,7 +51,7 @@ export interface UpsAlarm {
 }
 
 /** An alarm halts a running server after this many consecutive responses. */
-export const ALARM_CONFIRMED = 2;
+export const ALARM_CONFIRM_COUNT = 2;
 
 /**
  * - `observe`: log and display the fault.

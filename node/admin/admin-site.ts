@@ -45,8 +45,8 @@ export class AdminSite implements Site {
   /** Exposing the web UI to the network must not also expose the commands. */
   private checkCommandAccess({ source }: Exchange): void {
     const { address, page } = this.config;
-    const areOpen = address !== undefined && address !== 'localhost' && !isLoopback(address);
-    if (source.isLoopback || areOpen || !isOnNetwork(page)) return;
+    const areExposed = address !== undefined && address !== 'localhost' && !isLoopback(address);
+    if (source.isLoopback || areExposed || !isOnNetwork(page)) return;
     const remedy = 'set admin.serverAddress=0.0.0.0 in zoo.cfg to allow remote access';
     throw new HttpError(403, `The commands are available only on localhost; ${remedy}.`);
   }

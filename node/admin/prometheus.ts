@@ -14,7 +14,7 @@ import {
 import { InvariantError } from '../core/invariant.ts';
 import type { Log } from '../core/log-sink.ts';
 import { Listener, type ListenPolicy } from '../net/listener.ts';
-import { gaugesOf } from './view/gauges.ts';
+import { collectGauges } from './view/gauges.ts';
 import { addHeapMetrics } from './view/heap-metrics.ts';
 import type { ServerView, SummaryView } from './view/view-types.ts';
 
@@ -76,39 +76,39 @@ export class PrometheusPort {
 
   private handle(request: http.IncomingMessage, response: http.ServerResponse): void {
     const [path] = (request.url ?? '').split('?', 1);
-    if (path !== '/metrics') return end(response, 404, 'the metrics are at /metrics\n');
+    if (path !== '/metrics') return respond(response, 404, 'the metrics are at /metrics\n');
     if (request.method !== 'GET' && request.method !== 'HEAD') {
       response.setHeader('Allow', 'GET, HEAD');
-      return end(response, 405, 'GET /metrics\n');
+      return respond(response, 405, 'GET /metrics\n');
     }
     this.collect().then(
       (text) => {
         response.setHeader('Content-Type', this.processRegistry.contentType);
-        end(response, 200, text);
+        respond(response, 200, text);
       },
       (error: unknown) => {
         if (error instanceof InvariantError) throw error;
         this.options.log.error('cannot collect the metrics', { error: String(error) });
-        end(response, 500, 'the metrics could not be collected; see the log\n');
+        respond(response, 500, 'the metrics could not be collected; see the log\n');
       },
     );
   }
 
   /** Async, so that an error while reading the view also becomes a rejection. */
   private async collect(): Promise<string> {
-    return await Registry.merge([registryOf(this.options.view()), this.processRegistry]).metrics();
+    return await Registry.merge([buildRegistry(this.options.view()), this.processRegistry]).metrics();
   }
 }
 
-function end(response: http.ServerResponse, status: number, text: string): void {
+function respond(response: http.ServerResponse, status: number, text: string): void {
   response.statusCode = status;
   response.end(text);
 }
 
-function registryOf(view: ServerView): Registry {
+function buildRegistry(view: ServerView): Registry {
   const registry = new Registry();
   const registers = [registry];
-  for (const [name, value] of gaugesOf(view)) {
+  for (const [name, value] of collectGauges(view)) {
     new Gauge({ name, help: name, registers }).set(value);
   }
   for (const [name, value] of view.metrics.counters) {
@@ -133,12 +133,12 @@ function addSummary(
   quantiles: readonly number[],
 ): void {
   const family = new Summary<Label>({ name, help: name, labelNames: ['key'], registers: [] });
-  const shape = family.get();
-  family.get = async () => ({ ...(await shape), values: samplesOf(name, byKey, quantiles) });
+  const metadata = family.get();
+  family.get = async () => ({ ...(await metadata), values: buildSamples(name, byKey, quantiles) });
   registry.registerMetric(family);
 }
 
-function samplesOf(name: string, byKey: ByKey, quantiles: readonly number[]): Sample[] {
+function buildSamples(name: string, byKey: ByKey, quantiles: readonly number[]): Sample[] {
   const samples: Sample[] = [];
   for (const [key, summary] of byKey) {
     const labels = key === undefined ? {} : { key };

@@ -11,7 +11,7 @@ import { isApacheLog, VERSION_DIRECTORY } from './files.ts';
 import { prepareToServe, type RestoredTree, type RestoreOptions } from './restore.ts';
 import { readApacheSnapshot, SNAPSHOT_MAGIC } from './snapshot-file.ts';
 
-const FETCH_AGAIN = 'Fetch the backup again, with curl --fail';
+const REFETCH_REMEDY = 'Fetch the backup again, with curl --fail';
 const HEAD_BYTES = 512;
 const GZIP_MAGIC = 0x1f8b;
 
@@ -26,7 +26,7 @@ export function isBackupFile(file: string): boolean {
   } finally {
     fs.closeSync(fd);
   }
-  if (fs.statSync(file).size === 0) throw new NotApacheDataError(`${file} is empty`, FETCH_AGAIN);
+  if (fs.statSync(file).size === 0) throw new NotApacheDataError(`${file} is empty`, REFETCH_REMEDY);
   if (head.readUInt16BE() === GZIP_MAGIC) {
     throw new NotApacheDataError(
       `${file} is compressed with gzip`,
@@ -37,7 +37,7 @@ export function isBackupFile(file: string): boolean {
   if (errorText === undefined) return head.readInt32BE() === SNAPSHOT_MAGIC;
   throw new NotApacheDataError(
     `${file} is an error response, not a backup: ${errorText}`,
-    FETCH_AGAIN,
+    REFETCH_REMEDY,
   );
 }
 
@@ -53,10 +53,10 @@ export async function restoreBackup(
     bytes += count;
     onProgress(file, bytes / size);
   };
-  const reading = readApacheSnapshot(file, image, onBytes, 'none');
-  const { digest, writtenUntil, exportEpoch } = await reading.catch((error: unknown) => {
+  const pendingRead = readApacheSnapshot(file, image, onBytes, 'none');
+  const { digest, writtenUntil, exportEpoch } = await pendingRead.catch((error: unknown) => {
     if (!(error instanceof ApacheDataDamagedError)) throw error;
-    throw new ApacheDataDamagedError(error.problem, FETCH_AGAIN);
+    throw new ApacheDataDamagedError(error.problem, REFETCH_REMEDY);
   });
   if (isInDataDirectory(file) || (exportEpoch === null && writtenUntil === 0)) {
     throw new NotApacheDataError(
@@ -67,11 +67,11 @@ export async function restoreBackup(
   const tree = image.finish(writtenUntil);
   const { high, low } = tree.digest;
   const hasDifference = digest !== null && (digest.high !== high || digest.low !== low);
-  const difference = `the tree in ${file} differs from its digest: it changed during the backup`;
+  const mismatchMessage = `the tree in ${file} differs from its digest: it changed during the backup`;
   if (hasDifference && mustMatchDigests) {
     const remedy =
       'Take a backup while no client is writing, or accept this one with --ignore-digests';
-    throw new ApacheDataDamagedError(difference, remedy);
+    throw new ApacheDataDamagedError(mismatchMessage, remedy);
   }
   const epoch = Math.max(exportEpoch ?? 0, epochOf(writtenUntil));
   return {
@@ -82,9 +82,9 @@ export async function restoreBackup(
     snapshot: file,
     transactions: 0,
     digestsMatched: 0,
-    comparedUntil: digest?.zxid ?? 0,
-    hasDifference,
-    warnings: [...(hasDifference ? [difference] : []), ...prepareToServe(tree)],
+    lastComparedZxid: digest?.zxid ?? 0,
+    hasDigestMismatch: hasDifference,
+    warnings: [...(hasDifference ? [mismatchMessage] : []), ...prepareToServe(tree)],
   };
 }
 

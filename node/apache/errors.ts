@@ -19,7 +19,7 @@ export class ApacheDataMissingError extends NotApacheDataError {
 }
 
 /** A running ZooKeeper server is still writing to the directory. */
-export class ServerRunsError extends StorageError {
+export class ApacheDataInUseError extends StorageError {
   constructor(directory: string, pid: number) {
     super(
       'ApacheDataInUseError',
@@ -31,12 +31,12 @@ export class ServerRunsError extends StorageError {
 
 /** A file is corrupt, or there is a gap between two files. */
 export class ApacheDataDamagedError extends StorageError {
-  constructor(problem: string, remedy = ANOTHER_SERVER) {
+  constructor(problem: string, remedy = OTHER_SERVER_REMEDY) {
     super('ApacheDataDamagedError', problem, remedy);
   }
 }
 
-export const ANOTHER_SERVER = 'Use the data of another server in that ensemble';
+export const OTHER_SERVER_REMEDY = 'Use the data of another server in that ensemble';
 
 /** One snapshot is damaged. The caller falls back to an older one. */
 export class ApacheSnapshotDamagedError extends ApacheDataDamagedError {}

@@ -33,7 +33,7 @@ export interface ApacheFiles {
   readonly sid: number | null;
 }
 
-const SPECIFY_SOURCE =
+const SOURCE_REMEDY =
   "Specify the server's zoo.cfg or dataDir, and check that its disk is mounted";
 
 const SNAPSHOT = /^snapshot\.([0-9a-f]{1,16})(?:\.gz|\.snappy)?$/;
@@ -41,15 +41,15 @@ const LOG = /^log\.([0-9a-f]{1,16})$/;
 
 /** `dataLogDir` defaults to `dataDir`. Either path may end in `version-2`. */
 export function findApacheFiles(dataDir: string, dataLogDir = dataDir): ApacheFiles {
-  const home = stripVersionDirectory(dataDir);
-  const snapshotDirectory = versionDirectoryOf(home);
-  const snapshots = filesIn(snapshotDirectory, SNAPSHOT).reverse();
-  const logDirectory = versionDirectoryOf(stripVersionDirectory(dataLogDir));
-  const logs = filesIn(logDirectory, LOG);
+  const baseDirectory = stripVersionDirectory(dataDir);
+  const snapshotDirectory = findVersionDirectory(baseDirectory);
+  const snapshots = listMatchingFiles(snapshotDirectory, SNAPSHOT).reverse();
+  const logDirectory = findVersionDirectory(stripVersionDirectory(dataLogDir));
+  const logs = listMatchingFiles(logDirectory, LOG);
   if (snapshots.length + logs.length === 0) {
     throw new NotApacheDataError(
       `${snapshotDirectory} contains no ZooKeeper snapshot or log`,
-      SPECIFY_SOURCE,
+      SOURCE_REMEDY,
     );
   }
   return {
@@ -59,7 +59,7 @@ export function findApacheFiles(dataDir: string, dataLogDir = dataDir): ApacheFi
     logs,
     acceptedEpoch: readEpoch(snapshotDirectory, 'acceptedEpoch'),
     currentEpoch: readEpoch(snapshotDirectory, 'currentEpoch'),
-    sid: readSid(home),
+    sid: readSid(baseDirectory),
   };
 }
 
@@ -72,21 +72,21 @@ export function isApacheLog(name: string): boolean {
 }
 
 export function stripVersionDirectory(directory: string): string {
-  const full = path.resolve(directory);
-  return path.basename(full) === VERSION_DIRECTORY ? path.dirname(full) : full;
+  const absolutePath = path.resolve(directory);
+  return path.basename(absolutePath) === VERSION_DIRECTORY ? path.dirname(absolutePath) : absolutePath;
 }
 
-function versionDirectoryOf(home: string): string {
-  const directory = path.join(home, VERSION_DIRECTORY);
+function findVersionDirectory(baseDirectory: string): string {
+  const directory = path.join(baseDirectory, VERSION_DIRECTORY);
   if (exists(directory)) return directory;
   // A backup may contain the files without the `version-2` directory.
-  if (exists(home) && listFiles(home).some((it) => isApacheSnapshot(it) || isApacheLog(it))) {
-    return home;
+  if (exists(baseDirectory) && listFiles(baseDirectory).some((it) => isApacheSnapshot(it) || isApacheLog(it))) {
+    return baseDirectory;
   }
-  const problem = exists(home)
-    ? `${home} is not a ZooKeeper data directory: it has no ${VERSION_DIRECTORY}`
-    : `${home} does not exist`;
-  throw new NotApacheDataError(problem, SPECIFY_SOURCE);
+  const problem = exists(baseDirectory)
+    ? `${baseDirectory} is not a ZooKeeper data directory: it has no ${VERSION_DIRECTORY}`
+    : `${baseDirectory} does not exist`;
+  throw new NotApacheDataError(problem, SOURCE_REMEDY);
 }
 
 /** Throws if access is denied, so that this is not reported as a missing file. */
@@ -101,10 +101,10 @@ function exists(file: string): boolean {
 }
 
 /** Sorted by zxid, lowest first. */
-function filesIn(directory: string, names: RegExp): ApacheFile[] {
+function listMatchingFiles(directory: string, pattern: RegExp): ApacheFile[] {
   const files: ApacheFile[] = [];
   for (const name of listFiles(directory)) {
-    const digits = names.exec(name)?.[1];
+    const digits = pattern.exec(name)?.[1];
     if (digits === undefined) continue;
     const file = path.join(directory, name);
     const zxid = Number.parseInt(digits, 16);
@@ -145,8 +145,8 @@ function readEpoch(directory: string, name: string): number | null {
   throw new ApacheDataDamagedError(`${file} does not contain an epoch from 0 to ${EPOCH_MAX}`);
 }
 
-function readSid(home: string): number | null {
-  const text = readText(path.join(home, 'myid'))?.trim() ?? '';
+function readSid(baseDirectory: string): number | null {
+  const text = readText(path.join(baseDirectory, 'myid'))?.trim() ?? '';
   return /^\d{1,3}$/.test(text) ? Number(text) : null;
 }
 

@@ -7,20 +7,20 @@ import path from 'node:path';
 import { type ApacheFiles, listOrEmpty } from './files.ts';
 
 /** The pid of a process that has a log open for writing, or null if this user can see none. */
-export function writerOf({ logs }: ApacheFiles): number | null {
+export function findWriterPid({ logs }: ApacheFiles): number | null {
   const files = new Set(logs.map((log) => fs.realpathSync(log.path)));
   for (const name of files.size === 0 ? [] : listOrEmpty('/proc')) {
     if (!/^\d+$/.test(name) || Number(name) === process.pid) continue;
     const descriptors = path.join('/proc', name, 'fd');
     for (const descriptor of listOrEmpty(descriptors)) {
-      if (files.has(writtenBy(path.join(descriptors, descriptor)))) return Number(name);
+      if (files.has(readWritablePath(path.join(descriptors, descriptor)))) return Number(name);
     }
   }
   return null;
 }
 
 /** The path behind a descriptor, or an empty string if it is not open for writing. */
-function writtenBy(descriptor: string): string {
+function readWritablePath(descriptor: string): string {
   try {
     const isWritable = (fs.lstatSync(descriptor).mode & fs.constants.S_IWUSR) !== 0;
     return isWritable ? fs.readlinkSync(descriptor) : '';

@@ -24,7 +24,7 @@ const READ_BYTES = 1024 * 1024;
 /** Larger than any realistic jute.maxbuffer. A longer record or tail counts as damage. */
 const RECORD_BYTES_MAX = 256 * 1024 * 1024;
 
-const REPAIR =
+const REPAIR_REMEDY =
   "Use the data of another server in that ensemble, or truncate the log with ZooKeeper's " +
   'zkTxnLogToolkit.sh --recover, which discards the rest of it';
 
@@ -37,7 +37,7 @@ export class ApacheLogReader {
   private readonly fd: number;
   private readonly onBytes: (count: number) => void;
   private readonly input = new InputBuffer();
-  private readAt = 0;
+  private readOffset = 0;
 
   constructor(file: string, onBytes: (count: number) => void = () => {}) {
     this.file = file;
@@ -48,13 +48,13 @@ export class ApacheLogReader {
   /** Returns the next transaction, or null at the end. Throws ApacheDataDamagedError. */
   next(): Buffer | null {
     if (this.offset === 0 && !this.readHeader()) return null;
-    if (!this.fill(RECORD_HEAD_BYTES)) return this.end();
+    if (!this.fill(RECORD_HEAD_BYTES)) return this.classifyTail();
     const length = this.input.bytes.readInt32BE(this.input.start + 8);
     const recordBytes = RECORD_HEAD_BYTES + length + 1;
     const isPlausible = length >= TXN_HEADER_BYTES && length <= RECORD_BYTES_MAX;
-    if (!isPlausible || !this.fill(recordBytes)) return this.end();
+    if (!isPlausible || !this.fill(recordBytes)) return this.classifyTail();
     const { bytes, start } = this.input;
-    if (!isRecord(bytes, start, start + recordBytes)) return this.end();
+    if (!isRecord(bytes, start, start + recordBytes)) return this.classifyTail();
     const record = this.input.take(recordBytes);
     this.offset += recordBytes;
     return record.subarray(RECORD_HEAD_BYTES, recordBytes - 1);
@@ -68,7 +68,7 @@ export class ApacheLogReader {
   private readHeader(): boolean {
     const isComplete = this.fill(FILE_HEADER_BYTES);
     if (!isComplete || this.input.bytes.readInt32BE(this.input.start) === 0) {
-      this.end();
+      this.classifyTail();
       return false;
     }
     if (this.input.take(FILE_HEADER_BYTES).readInt32BE(0) !== LOG_MAGIC) {
@@ -84,50 +84,50 @@ export class ApacheLogReader {
   /** Reads until `count` bytes are buffered. Returns false at the end of the file. */
   private fill(count: number): boolean {
     while (this.input.length < count) {
-      const chunk = this.read(this.readAt, Math.max(READ_BYTES, count - this.input.length));
+      const chunk = this.read(this.readOffset, Math.max(READ_BYTES, count - this.input.length));
       if (chunk.length === 0) return false;
       this.input.push(chunk);
-      this.readAt += chunk.length;
+      this.readOffset += chunk.length;
       this.onBytes(chunk.length);
     }
     return true;
   }
 
   private read(from: number, count: number): Buffer {
-    const left = Math.max(0, fs.fstatSync(this.fd).size - from);
-    const chunk = Buffer.allocUnsafe(Math.min(count, left));
+    const remainingBytes = Math.max(0, fs.fstatSync(this.fd).size - from);
+    const chunk = Buffer.allocUnsafe(Math.min(count, remainingBytes));
     return chunk.subarray(0, fs.readSync(this.fd, chunk, 0, chunk.length, from));
   }
 
   /** Classifies the bytes after the last valid record as padding, a torn tail or damage. */
-  private end(): null {
-    const endsAt = this.lastNonZero() + 1;
-    this.tornBytes = Math.max(0, endsAt - this.offset);
+  private classifyTail(): null {
+    const dataEnd = this.findLastNonZero() + 1;
+    this.tornBytes = Math.max(0, dataEnd - this.offset);
     if (this.tornBytes === 0) return null;
     const tail = this.read(this.offset, Math.min(this.tornBytes, RECORD_BYTES_MAX));
-    const found = findRecord(tail);
-    if (found === null && this.tornBytes <= RECORD_BYTES_MAX) return null;
+    const recordOffset = findRecord(tail);
+    if (recordOffset === null && this.tornBytes <= RECORD_BYTES_MAX) return null;
     throw new ApacheDataDamagedError(
       `${this.file} is damaged at byte ${this.offset}, and more data follows`,
-      REPAIR,
+      REPAIR_REMEDY,
     );
   }
 
   /** The offset of the last nonzero byte at or after `offset`, or -1. */
-  private lastNonZero(): number {
+  private findLastNonZero(): number {
     let last = -1;
     for (let from = this.offset; ; ) {
       const chunk = this.read(from, READ_BYTES);
       if (chunk.length === 0) return last;
-      let at = chunk.length - 1;
-      while (at >= 0 && chunk[at] === 0) at -= 1;
-      if (at >= 0) last = from + at;
+      let position = chunk.length - 1;
+      while (position >= 0 && chunk[position] === 0) position -= 1;
+      if (position >= 0) last = from + position;
       from += chunk.length;
     }
   }
 }
 
-/** Whether the bytes from `start` to `end` are one record with a valid checksum. */
+/** Whether the bytes from `start` to `classifyTail` are one record with a valid checksum. */
 function isRecord(bytes: Buffer, start: number, end: number): boolean {
   if (bytes[end - 1] !== END_OF_RECORD || bytes.readUInt32BE(start) !== 0) return false;
   const payload = bytes.subarray(start + RECORD_HEAD_BYTES, end - 1);
@@ -136,10 +136,10 @@ function isRecord(bytes: Buffer, start: number, end: number): boolean {
 
 /** The offset of a valid record after the first record in `tail`, or null. */
 function findRecord(tail: Buffer): number | null {
-  for (let at = 1; at + RECORD_HEAD_BYTES + TXN_HEADER_BYTES < tail.length; at += 1) {
-    const length = tail.readInt32BE(at + 8);
-    const end = at + RECORD_HEAD_BYTES + length + 1;
-    if (length >= TXN_HEADER_BYTES && end <= tail.length && isRecord(tail, at, end)) return at;
+  for (let position = 1; position + RECORD_HEAD_BYTES + TXN_HEADER_BYTES < tail.length; position += 1) {
+    const length = tail.readInt32BE(position + 8);
+    const end = position + RECORD_HEAD_BYTES + length + 1;
+    if (length >= TXN_HEADER_BYTES && end <= tail.length && isRecord(tail, position, end)) return position;
   }
   return null;
 }

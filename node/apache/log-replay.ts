@@ -5,7 +5,7 @@
  */
 import { InvariantError } from '../core/invariant.ts';
 import type { DataTree } from '../core/tree/data-tree.ts';
-import { digestText } from '../core/tree/digest/running-digest.ts';
+import { formatDigest } from '../core/tree/digest/running-digest.ts';
 import { FuzzyReplay } from '../core/tree/fuzzy-replay.ts';
 import { isNext } from '../core/zab/history.ts';
 import { formatZxid, type Zxid } from '../core/zxid.ts';
@@ -16,30 +16,30 @@ import { ApacheLogReader } from './log-file.ts';
 import type { ApacheSnapshotInfo, SnapshotDigest } from './snapshot-file.ts';
 import { readTxnDigest, type TreeDigest } from './tree-digest.ts';
 
-interface Difference {
+interface DigestMismatch {
   readonly zxid: Zxid;
   readonly expected: string;
-  readonly found: string;
+  readonly actual: string;
 }
 
 export class LogReplay {
   transactions = 0;
   /** The last zxid in the logs, or 0. */
-  lastLogged: Zxid = 0;
+  lastLoggedZxid: Zxid = 0;
   /** The leader's timestamp of that transaction. */
   lastLoggedMs = 0;
   digestsMatched = 0;
   /** Whether any transaction had a digest. */
   hasLoggedDigests = false;
   /** The last zxid at which the tree was compared with a digest, or 0. */
-  comparedUntil: Zxid = 0;
+  lastComparedZxid: Zxid = 0;
   readonly warnings: string[] = [];
   private readonly tree: DataTree;
   private readonly replay: Pick<FuzzyReplay, 'apply'>;
   private readonly digest: SnapshotDigest | null;
   private readonly writtenUntil: Zxid;
   /** The point at which the tree started to differ from the digests. */
-  private difference: Difference | null = null;
+  private mismatch: DigestMismatch | null = null;
 
   /** `snapshot` is null for an empty tree, to which every transaction must apply cleanly. */
   constructor(tree: DataTree, snapshot: ApacheSnapshotInfo | null) {
@@ -67,11 +67,11 @@ export class LogReplay {
       reader.close();
     }
     if (reader.tornBytes === 0) {
-      if (isEmpty) this.warnOfEmpty(file);
+      if (isEmpty) this.warnAboutEmptyLog(file);
       return;
     }
-    const end = `${file} ends in a record torn by a crash (byte ${reader.offset})`;
-    this.warnings.push(`${end}: it was never acknowledged to a client`);
+    const problem = `${file} ends in a record torn by a crash (byte ${reader.offset})`;
+    this.warnings.push(`${problem}: it was never acknowledged to a client`);
   }
 
   /** The logs must reach the zxid at which the snapshot was completed. */
@@ -88,11 +88,11 @@ export class LogReplay {
 
   /** Describes the digest mismatch, or returns null. */
   digestProblem(): string | null {
-    if (this.difference === null) return null;
-    const { zxid, expected, found } = this.difference;
+    if (this.mismatch === null) return null;
+    const { zxid, expected, actual } = this.mismatch;
     return (
       `the tree differs from the logged digests, starting at zxid ${formatZxid(zxid)}: its ` +
-      `digest is ${found}, but the server logged ${expected}`
+      `digest is ${actual}, but the server logged ${expected}`
     );
   }
 
@@ -101,7 +101,7 @@ export class LogReplay {
    * whether the file ever had a transaction: a gap is only visible if more transactions of the same
    * epoch follow.
    */
-  private warnOfEmpty(file: string): void {
+  private warnAboutEmptyLog(file: string): void {
     const last = formatZxid(this.tree.lastZxid);
     this.warnings.push(
       `${file} contains no transactions: the server crashed while creating it, or a disk or a ` +
@@ -113,8 +113,8 @@ export class LogReplay {
     const { header, txn, rest } = decode(file, bytes);
     const { lastZxid } = this.tree;
     this.hasLoggedDigests ||= rest.length > 0;
-    if (header.zxid > this.lastLogged) {
-      this.lastLogged = header.zxid;
+    if (header.zxid > this.lastLoggedZxid) {
+      this.lastLoggedZxid = header.zxid;
       this.lastLoggedMs = header.timeMs;
     }
     // A server may log the same transaction twice.
@@ -127,8 +127,8 @@ export class LogReplay {
       this.replay.apply(header, txn);
     } catch (error) {
       if (!(error instanceof InvariantError)) throw error;
-      const what = `transaction ${formatZxid(header.zxid)} of ${file}`;
-      throw new ApacheDataDamagedError(`${what} does not apply to the tree: ${error.message}`);
+      const subject = `transaction ${formatZxid(header.zxid)} of ${file}`;
+      throw new ApacheDataDamagedError(`${subject} does not apply to the tree: ${error.message}`);
     }
     this.transactions += 1;
     const digest = readTxnDigest(rest);
@@ -137,17 +137,17 @@ export class LogReplay {
   }
 
   private compare(expected: TreeDigest): void {
-    const { digest: found, lastZxid } = this.tree;
-    this.comparedUntil = lastZxid;
-    if (found.high === expected.high && found.low === expected.low) {
+    const { digest: actual, lastZxid } = this.tree;
+    this.lastComparedZxid = lastZxid;
+    if (actual.high === expected.high && actual.low === expected.low) {
       this.digestsMatched += 1;
-      this.difference = null;
+      this.mismatch = null;
       return;
     }
-    this.difference ??= {
+    this.mismatch ??= {
       zxid: lastZxid,
-      expected: digestText(expected.high, expected.low),
-      found: found.text,
+      expected: formatDigest(expected.high, expected.low),
+      actual: actual.text,
     };
   }
 }

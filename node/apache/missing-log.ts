@@ -15,7 +15,7 @@ const TOLERANCE_MS = 1000;
 
 export interface ReplayProgress {
   /** The last logged zxid and the leader's timestamp for it; 0 if there is none. */
-  readonly lastLogged: Zxid;
+  readonly lastLoggedZxid: Zxid;
   readonly lastLoggedMs: number;
   /** The last zxid of the restored tree. */
   readonly lastZxid: Zxid;
@@ -29,42 +29,42 @@ export interface ReplayProgress {
 
 /** Throws ApacheDataMissingError if part of the log may be missing. */
 export function expectCompleteLog(files: ApacheFiles, progress: ReplayProgress): void {
-  const { lastLogged, lastZxid, isLogDirCertain } = progress;
-  const [newest] = files.snapshots;
-  const snapshotZxid = newest?.zxid ?? 0;
+  const { lastLoggedZxid, lastZxid, isLogDirCertain } = progress;
+  const [newestSnapshot] = files.snapshots;
+  const snapshotZxid = newestSnapshot?.zxid ?? 0;
   const epoch = files.currentEpoch ?? 0;
   if (files.logs.length === 0) {
     // A standalone server creates its log on the first write.
     if (isLogDirCertain && snapshotZxid === 0 && epoch === 0) return;
-    throw missing(
+    throw missingLogError(
       `${files.logDirectory} contains no log: all writes after ${formatZxid(snapshotZxid)} ` +
         'would be missing',
     );
   }
-  if (newest !== undefined && snapshotZxid > lastZxid) {
-    throw missing(
-      `the log ends at ${formatZxid(lastLogged)}, but the damaged snapshot ${newest.path} ` +
+  if (newestSnapshot !== undefined && snapshotZxid > lastZxid) {
+    throw missingLogError(
+      `the log ends at ${formatZxid(lastLoggedZxid)}, but the damaged snapshot ${newestSnapshot.path} ` +
         `reached ${formatZxid(snapshotZxid)}`,
     );
   }
-  const hasLaterEpoch = epoch > epochOf(Math.max(snapshotZxid, lastLogged));
-  if (snapshotZxid <= lastLogged && !hasLaterEpoch) return;
+  const hasLaterEpoch = epoch > epochOf(Math.max(snapshotZxid, lastLoggedZxid));
+  if (snapshotZxid <= lastLoggedZxid && !hasLaterEpoch) return;
   if (isLogDirCertain && timestampsShowNoGap(files, progress)) return;
-  const [file, where] = hasLaterEpoch
+  const [file, position] = hasLaterEpoch
     ? [path.join(files.snapshotDirectory, 'currentEpoch'), `epoch ${epoch}`]
-    : [newest?.path, formatZxid(snapshotZxid)];
-  throw missing(
-    `the log ends at ${formatZxid(lastLogged)}, but ${file} shows that the server reached ` +
-      `${where}: a log is missing, unless no client has written since. Picket can check this if ` +
+    : [newestSnapshot?.path, formatZxid(snapshotZxid)];
+  throw missingLogError(
+    `the log ends at ${formatZxid(lastLoggedZxid)}, but ${file} shows that the server reached ` +
+      `${position}: a log is missing, unless no client has written since. Picket can check this if ` +
       'you preserve the file timestamps when copying (cp -a, scp -rp)',
   );
 }
 
-function missing(problem: string): ApacheDataMissingError {
-  return new ApacheDataMissingError('log', problem, ELSEWHERE);
+function missingLogError(problem: string): ApacheDataMissingError {
+  return new ApacheDataMissingError('log', problem, LOG_DIR_REMEDY);
 }
 
-const ELSEWHERE =
+const LOG_DIR_REMEDY =
   'If zoo.cfg sets dataLogDir, import that zoo.cfg or specify the log directory with ' +
   '--log-dir. If there are no other log files, add --log-is-complete';
 
@@ -76,13 +76,13 @@ function timestampsShowNoGap(files: ApacheFiles, { lastLoggedMs }: ReplayProgres
   const { snapshots, logs, snapshotDirectory, logDirectory } = files;
   const [log, snapshot] = [logs.at(-1), snapshots[0]];
   if (log === undefined) return false;
-  if (Math.abs(changedMs(log.path) - lastLoggedMs) > TOLERANCE_MS) return false;
-  const marks = ['currentEpoch', 'acceptedEpoch'].map((it) => path.join(snapshotDirectory, it));
-  if (snapshot !== undefined) marks.push(snapshot.path);
-  return changedMs(logDirectory) <= Math.max(...marks.map(changedMs)) + TOLERANCE_MS;
+  if (Math.abs(readMtimeMs(log.path) - lastLoggedMs) > TOLERANCE_MS) return false;
+  const referenceFiles = ['currentEpoch', 'acceptedEpoch'].map((it) => path.join(snapshotDirectory, it));
+  if (snapshot !== undefined) referenceFiles.push(snapshot.path);
+  return readMtimeMs(logDirectory) <= Math.max(...referenceFiles.map(readMtimeMs)) + TOLERANCE_MS;
 }
 
 /** The file's mtime, or 0 if it is missing. */
-function changedMs(file: string): number {
+function readMtimeMs(file: string): number {
   return fs.statSync(file, { throwIfNoEntry: false })?.mtimeMs ?? 0;
 }

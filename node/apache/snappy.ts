@@ -57,7 +57,7 @@ export class SnappyDecoder extends Transform {
   }
 
   private inflate(block: Buffer): Buffer {
-    const bytes = plainLength(block);
+    const bytes = readUncompressedLength(block);
     try {
       return Buffer.from(this.uncompress(block, bytes));
     } catch (error) {
@@ -67,7 +67,7 @@ export class SnappyDecoder extends Transform {
 }
 
 /** A block starts with its uncompressed length as a little-endian varint. */
-function plainLength(block: Buffer): number {
+function readUncompressedLength(block: Buffer): number {
   let length = 0;
   for (const [index, byte] of block.subarray(0, 5).entries()) {
     length += (byte & 0x7f) * 2 ** (7 * index);

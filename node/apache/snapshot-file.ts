@@ -68,7 +68,7 @@ export async function readApacheSnapshot(
 ): Promise<ApacheSnapshotInfo> {
   const reader = new SnapshotFileReader(sink);
   const source = fs.createReadStream(file, { highWaterMark: READ_BYTES });
-  async function* counted(chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
+  async function* reportProgress(chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
     for await (const chunk of chunks) {
       onBytes(chunk.length);
       yield chunk;
@@ -77,10 +77,10 @@ export async function readApacheSnapshot(
   try {
     await pipeline(
       source,
-      counted,
-      compression === 'none' ? new PassThrough() : await decoderOf(file),
+      reportProgress,
+      compression === 'none' ? new PassThrough() : await createDecoder(file),
       async (chunks: AsyncIterable<Buffer>) => {
-        for await (const chunk of chunks) reader.take(chunk);
+        for await (const chunk of chunks) reader.push(chunk);
       },
     );
     return reader.finish();
@@ -91,7 +91,7 @@ export async function readApacheSnapshot(
   }
 }
 
-async function decoderOf(file: string): Promise<Duplex> {
+async function createDecoder(file: string): Promise<Duplex> {
   if (file.endsWith('.gz')) return createGunzip();
   if (!file.endsWith('.snappy')) return new PassThrough();
   // Snappy is rare, so load the decoder on demand.
@@ -110,12 +110,12 @@ class SnapshotFileReader {
     this.body = new SnapshotBody(sink, RECORD_BYTES_MAX, false);
   }
 
-  take(chunk: Buffer): void {
+  push(chunk: Buffer): void {
     const { input } = this;
     input.push(chunk);
     if (this.phase === 'header') {
       if (input.length < FILE_HEADER_BYTES) return;
-      const header = this.covered(input.take(FILE_HEADER_BYTES));
+      const header = this.readChecksummed(input.take(FILE_HEADER_BYTES));
       if (header.int() !== SNAPSHOT_MAGIC) throw new JuteError('it does not start with ZKSN');
       header.int();
       const { hi, lo } = header.session();
@@ -125,8 +125,8 @@ class SnapshotFileReader {
     if (this.phase === 'tree') {
       const { bytes, start, length } = input;
       const isDone = this.body.take(input);
-      const taken = length - input.length;
-      this.checksum = adler32(bytes.subarray(start, start + taken), this.checksum);
+      const consumedBytes = length - input.length;
+      this.checksum = adler32(bytes.subarray(start, start + consumedBytes), this.checksum);
       if (isDone) this.phase = 'end';
     }
     if (this.phase === 'end' && input.length > SEAL_BYTES + DIGEST_BYTES + LAST_ZXID_BYTES) {
@@ -140,32 +140,32 @@ class SnapshotFileReader {
     this.expectSeal();
     let digest: SnapshotDigest | null = null;
     let writtenUntil = 0;
-    const rest = input.length;
-    if (rest === DIGEST_BYTES || rest === DIGEST_BYTES + LAST_ZXID_BYTES) {
-      digest = readDigest(this.covered(input.take(DIGEST_BYTES - SEAL_BYTES)));
+    const remainingBytes = input.length;
+    if (remainingBytes === DIGEST_BYTES || remainingBytes === DIGEST_BYTES + LAST_ZXID_BYTES) {
+      digest = readDigest(this.readChecksummed(input.take(DIGEST_BYTES - SEAL_BYTES)));
       writtenUntil = digest?.zxid ?? 0;
       this.expectSeal();
     }
     if (input.length === LAST_ZXID_BYTES) {
-      const last = readZxid(this.covered(input.take(LAST_ZXID_BYTES - SEAL_BYTES)), 'last zxid');
+      const last = readZxid(this.readChecksummed(input.take(LAST_ZXID_BYTES - SEAL_BYTES)), 'last zxid');
       writtenUntil = Math.max(writtenUntil, last);
       this.expectSeal();
     }
-    if (input.length > 0) throw new JuteError(`${rest} unexpected bytes follow its checksum`);
+    if (input.length > 0) throw new JuteError(`${remainingBytes} unexpected bytes follow its checksum`);
     return { digest, writtenUntil, exportEpoch: this.exportEpoch };
   }
 
   private expectSeal(): void {
     const { checksum, input } = this;
     if (input.length < SEAL_BYTES) throw new JuteError('it ends before its checksum');
-    const seal = this.covered(input.take(SEAL_BYTES));
+    const seal = this.readChecksummed(input.take(SEAL_BYTES));
     if (seal.long() !== checksum || seal.string() !== '/') {
       throw new JuteError('its checksum is wrong');
     }
   }
 
   /** Adds the bytes to the checksum of the next seal, and returns a reader for them. */
-  private covered(bytes: Buffer): JuteReader {
+  private readChecksummed(bytes: Buffer): JuteReader {
     this.checksum = adler32(bytes, this.checksum);
     return new JuteReader(bytes);
   }

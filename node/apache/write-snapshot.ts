@@ -30,7 +30,7 @@ export function writeApacheSnapshot(
   const snapshot = new ApacheSnapshot(tree, { exportEpoch, hasLastZxid: false });
   try {
     for (const bytes of snapshot.chunks(CHUNK_BYTES)) {
-      for (let at = 0; at < bytes.length; ) at += fs.writeSync(fd, bytes, at);
+      for (let offset = 0; offset < bytes.length; ) offset += fs.writeSync(fd, bytes, offset);
       onBytes(bytes.length);
     }
     fs.fsyncSync(fd);
@@ -80,22 +80,22 @@ export class ApacheSnapshot {
     const { exportEpoch, hasLastZxid } = this.options;
     const { high, low } = this.digest;
     let checksum = 1;
-    const summed = (bytes: Buffer): Buffer => {
+    const addToChecksum = (bytes: Buffer): Buffer => {
       checksum = adler32(bytes, checksum);
       return bytes;
     };
     const writer = new JuteWriter();
-    const seal = (): Buffer => summed(writer.long(checksum).string('/').take());
+    const seal = (): Buffer => addToChecksum(writer.long(checksum).string('/').take());
     writer.int(SNAPSHOT_MAGIC).int(FILE_VERSION);
     if (exportEpoch === null) writer.long(-1);
     else writer.int(EXPORT_MARK).int(exportEpoch);
-    yield summed(writer.take());
-    for (const chunk of snapshotChunks(this.source, chunkBytes, false)) yield summed(chunk);
+    yield addToChecksum(writer.take());
+    for (const chunk of snapshotChunks(this.source, chunkBytes, false)) yield addToChecksum(chunk);
     yield seal();
-    yield summed(writer.long(this.zxid).int(DIGEST_VERSION).int(high).int(low).take());
+    yield addToChecksum(writer.long(this.zxid).int(DIGEST_VERSION).int(high).int(low).take());
     yield seal();
     if (!hasLastZxid) return;
-    yield summed(writer.long(this.zxid).take());
+    yield addToChecksum(writer.long(this.zxid).take());
     yield seal();
   }
 

@@ -15,20 +15,20 @@ import type { BoardCommandOptions } from './board/board-command.ts';
 import { addLabCommands } from './lab/lab-options.ts';
 import { addMqttCommands } from './mqtt/mqtt-options.ts';
 import { packageVersion } from './package-files.ts';
-import { duration } from './power/duration.ts';
+import { durationParser } from './power/duration.ts';
 import type { PowerCliAction, PowerCommandOptions } from './power/power-command.ts';
 import type { SpareOptions } from './spare/spare-command.ts';
 import type { StatusOptions } from './status/status-command.ts';
 import type { MembersOptions } from './storage/members-command.ts';
 import { addStorageCommands } from './storage/storage-options.ts';
-import { BASE_PORT_DEFAULT, DIR_DEFAULT, PEERS_DEFAULT, PEERS_MAX, PORT_MAX } from './up/plan.ts';
+import { BASE_PORT_DEFAULT, DIR_DEFAULT, SERVERS_DEFAULT, SERVERS_MAX, PORT_MAX } from './up/plan.ts';
 import type { UpArguments } from './up/up-command.ts';
 import { wholeNumber } from './whole-number.ts';
 
 /**
  * `name` is the command as the user types it. `setExitCode` receives the subcommand's exit code.
  */
-export function commandLine(name: string, setExitCode: (exitCode: number) => void): Command {
+export function createProgram(name: string, setExitCode: (exitCode: number) => void): Command {
   const program = new Command(name)
     .description('A ZooKeeper-compatible coordination service for single-board computers')
     .version(packageVersion())
@@ -140,7 +140,7 @@ export function commandLine(name: string, setExitCode: (exitCode: number) => voi
       setExitCode(await runBoard(file, options));
     });
 
-  withPowerOptions(program.command('power')).action(
+  addPowerOptions(program.command('power')).action(
     async (action: PowerCliAction, board: string | undefined, options: PowerCommandOptions) => {
       const { runPower } = await import('./power/power-command.ts');
       setExitCode(await runPower(action, board, options));
@@ -178,10 +178,10 @@ export function commandLine(name: string, setExitCode: (exitCode: number) => voi
     });
 
   program.commandsGroup('Testing:');
-  withBenchOptions(program.command('bench')).action(
-    async (loads: string[], options: BenchOptions) => {
+  addBenchOptions(program.command('bench')).action(
+    async (workloads: string[], options: BenchOptions) => {
       const { runBench } = await import('./bench/bench-command.ts');
-      setExitCode(await runBench(loads, options));
+      setExitCode(await runBench(workloads, options));
     },
   );
 
@@ -190,7 +190,7 @@ export function commandLine(name: string, setExitCode: (exitCode: number) => voi
   return program.commandsGroup('Help:').helpCommand(true);
 }
 
-function withPowerOptions(command: Command): Command {
+function addPowerOptions(command: Command): Command {
   return command
     .description('switch the power of a board through the local host agent')
     .addArgument(
@@ -200,7 +200,7 @@ function withPowerOptions(command: Command): Command {
     .option(
       '--for <time>',
       'how long the power stays off, such as 30s, 10m or 2h (default: 10m; cycle: 5s)',
-      duration(OFF_MS_MIN, OFF_MS_MAX),
+      durationParser(OFF_MS_MIN, OFF_MS_MAX),
     )
     .option('--now', 'cut the power without shutting down the board first', false)
     .option(
@@ -213,7 +213,7 @@ function withPowerOptions(command: Command): Command {
     .addHelpText('after', '\nExample:\n  picket power off board2 --for 30s');
 }
 
-function withBenchOptions(command: Command): Command {
+function addBenchOptions(command: Command): Command {
   return command
     .description('benchmark a running ensemble')
     .argument('[load...]', 'write, create, read, mixed or watch (default: all)')
@@ -245,15 +245,15 @@ function exitOnClosedOutput(): void {
   }
 }
 
-const GUESS = /(unknown (?:option|command) '(.*)')\n\(Did you mean (?:one of )?(.*)\?\)/;
+const SUGGESTION_PATTERN = /(unknown (?:option|command) '(.*)')\n\(Did you mean (?:one of )?(.*)\?\)/;
 
 /** Drops misleading suggestions: by edit distance, Commander offers `--forget` for `--force`. */
 function filterSuggestions(text: string): string {
-  const checked = text.replace(GUESS, (_all, error: string, typed: string, guesses: string) => {
-    const meant = suggestSpelling(typed.split('=')[0] ?? '', guesses.split(', '));
-    return `${error}\n(${meant === undefined ? 'See --help.' : `Did you mean ${meant}?`})`;
+  const filtered = text.replace(SUGGESTION_PATTERN, (_all, error: string, input: string, suggestions: string) => {
+    const bestMatch = suggestSpelling(input.split('=')[0] ?? '', suggestions.split(', '));
+    return `${error}\n(${bestMatch === undefined ? 'See --help.' : `Did you mean ${bestMatch}?`})`;
   });
-  return printableLines(checked);
+  return printableLines(filtered);
 }
 
 function addUpCommand(program: Command, setExitCode: (exitCode: number) => void): void {
@@ -262,8 +262,8 @@ function addUpCommand(program: Command, setExitCode: (exitCode: number) => void)
     .description('run a local ensemble with an MQTT broker')
     .option(
       '--peers <n>',
-      `number of servers (default: the number found in the directory, or ${PEERS_DEFAULT})`,
-      wholeNumber(1, PEERS_MAX),
+      `number of servers (default: the number found in the directory, or ${SERVERS_DEFAULT})`,
+      wholeNumber(1, SERVERS_MAX),
     )
     .option('--dir <directory>', "directory for the servers' data", DIR_DEFAULT)
     .option(

@@ -22,17 +22,17 @@ export interface InvocationContext {
   readonly program: string;
 }
 
-export function ownCommand(here: InvocationContext = currentContext()): string {
-  const program = realPath(here.program) ?? here.program;
-  const folders = here.searchPath.split(path.delimiter).filter((it) => path.isAbsolute(it));
+export function ownCommand(context: InvocationContext = currentContext()): string {
+  const program = realPath(context.program) ?? context.program;
+  const folders = context.searchPath.split(path.delimiter).filter((it) => path.isAbsolute(it));
   // npm prepends these folders to the PATH only while it runs a script.
-  const permanent = folders.filter((it) => !it.endsWith(path.join('node_modules', '.bin')));
-  const first = permanent.map((it) => path.join(it, 'picket')).find((it) => fs.existsSync(it));
-  if (first !== undefined && realPath(first) === program) return 'picket';
-  const local = path.join(npmFolder(here.directory), 'node_modules/.bin/picket');
-  if (realPath(local) === program) return 'npx picket';
+  const userFolders = folders.filter((it) => !it.endsWith(path.join('node_modules', '.bin')));
+  const firstMatch = userFolders.map((it) => path.join(it, 'picket')).find((it) => fs.existsSync(it));
+  if (firstMatch !== undefined && realPath(firstMatch) === program) return 'picket';
+  const localBin = path.join(findNpmFolder(context.directory), 'node_modules/.bin/picket');
+  if (realPath(localBin) === program) return 'npx picket';
   if (!program.endsWith('.js')) return shellQuote(program);
-  return `node ${shellQuote(displayPath(program, here.directory))}`;
+  return `node ${shellQuote(displayPath(program, context.directory))}`;
 }
 
 /** Rewrites each `picket` command in `text` to the form that works here. */
@@ -59,7 +59,7 @@ function currentContext(): InvocationContext {
 }
 
 /** The folder where npm looks for commands: the nearest one with a package.json or node_modules. */
-function npmFolder(directory: string): string {
+function findNpmFolder(directory: string): string {
   for (let folder = directory; ; folder = path.dirname(folder)) {
     const isFound = ['package.json', 'node_modules'].some((it) =>
       fs.existsSync(path.join(folder, it)),

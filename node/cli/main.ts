@@ -6,15 +6,15 @@
  */
 import { CommanderError } from 'commander';
 import { ExitCode } from '../runtime/exit-codes.ts';
-import { commandLine } from './command-line.ts';
+import { createProgram } from './command-line.ts';
 import { ownCommand } from './invocation.ts';
-import { plainArguments } from './pasted-options.ts';
+import { normalizeArguments } from './pasted-options.ts';
 
 try {
-  const program = commandLine(ownCommand(), (exitCode) => {
+  const program = createProgram(ownCommand(), (exitCode) => {
     process.exitCode = exitCode;
   });
-  await program.parseAsync(plainArguments(program, process.argv.slice(2)), { from: 'user' });
+  await program.parseAsync(normalizeArguments(program, process.argv.slice(2)), { from: 'user' });
 } catch (error) {
   // Commander has already printed the error. `--help` and `--version` also throw, with code 0.
   if (!(error instanceof CommanderError)) throw error;

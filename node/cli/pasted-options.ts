@@ -5,42 +5,42 @@
  * zkCli. Paths and all other arguments are left unchanged.
  */
 import type { Command, Option } from 'commander';
-import { plainPunctuation } from '../config/text-file.ts';
+import { normalizePunctuation } from '../config/text-file.ts';
 
-export function plainArguments(program: Command, words: readonly string[]): string[] {
-  const plain: string[] = [];
+export function normalizeArguments(program: Command, words: readonly string[]): string[] {
+  const normalized: string[] = [];
   let command = program;
-  let awaiting: Option | undefined;
-  for (const [at, word] of words.entries()) {
-    if (awaiting !== undefined) {
-      plain.push(valueFor(awaiting, word));
-      awaiting = undefined;
+  let pendingOption: Option | undefined;
+  for (const [index, word] of words.entries()) {
+    if (pendingOption !== undefined) {
+      normalized.push(normalizeOptionValue(pendingOption, word));
+      pendingOption = undefined;
       continue;
     }
-    if (word === '--') return [...plain, ...words.slice(at)];
-    const [, typed = '', value] = /^([^=]*)(?:=(.*))?$/s.exec(word) ?? [];
-    const found = optionOf(command, typed);
-    if (found === undefined) {
+    if (word === '--') return [...normalized, ...words.slice(index)];
+    const [, rawName = '', value] = /^([^=]*)(?:=(.*))?$/s.exec(word) ?? [];
+    const match = findOption(command, rawName);
+    if (match === undefined) {
       command = command.commands.find((it) => it.name() === word) ?? command;
-      plain.push(word);
+      normalized.push(word);
       continue;
     }
-    const { flag, option } = found;
-    plain.push(value === undefined ? flag : `${flag}=${valueFor(option, value)}`);
-    if (value === undefined && option.required) awaiting = option;
+    const { flag, option } = match;
+    normalized.push(value === undefined ? flag : `${flag}=${normalizeOptionValue(option, value)}`);
+    if (value === undefined && option.required) pendingOption = option;
   }
-  return plain;
+  return normalized;
 }
 
 /** Normalizes a number or a server list. The shell does not strip typographic quotes. */
-export function plainValue(word: string): string {
-  return plainPunctuation(word).replace(/^(["'])(.*)\1$/, '$2');
+export function normalizeValue(word: string): string {
+  return normalizePunctuation(word).replace(/^(["'])(.*)\1$/, '$2');
 }
 
-function optionOf(command: Command, typed: string): { flag: string; option: Option } | undefined {
-  const plain = plainPunctuation(typed);
+function findOption(command: Command, rawName: string): { flag: string; option: Option } | undefined {
+  const normalized = normalizePunctuation(rawName);
   // A long dash may replace one or two plain dashes, and zkCli users write `-server`.
-  const flags = [plain, plain.replace(plain === typed ? /^-(?!-)/ : /^-+/, '--')];
+  const flags = [normalized, normalized.replace(normalized === rawName ? /^-(?!-)/ : /^-+/, '--')];
   for (const option of command.createHelp().visibleOptions(command)) {
     const flag = flags.find((it) => it === option.long || it === option.short);
     if (flag !== undefined) return { flag, option };
@@ -48,8 +48,8 @@ function optionOf(command: Command, typed: string): { flag: string; option: Opti
   return undefined;
 }
 
-function valueFor(option: Option, word: string): string {
+function normalizeOptionValue(option: Option, word: string): string {
   // A URL may contain a password, so only strip the surrounding quotes.
   if (/<url>/i.test(option.flags)) return word.replace(/^[“„‘](.*)[”“’]$/, '$1');
-  return option.parseArg !== undefined || option.long === '--server' ? plainValue(word) : word;
+  return option.parseArg !== undefined || option.long === '--server' ? normalizeValue(word) : word;
 }

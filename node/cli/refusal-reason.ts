@@ -10,7 +10,7 @@ const TIMEOUT_MS = 1000;
 const REASON_LENGTH_MAX = 400;
 
 /** Resolves to the server's explanation if it has one, otherwise to the message of `failure`. */
-export async function refusalReason(
+export async function queryRefusalReason(
   server: HostPort,
   failure: Error,
   signal = new AbortController().signal,
@@ -19,12 +19,12 @@ export async function refusalReason(
   if ('syscall' in failure && failure.syscall !== 'read' && failure.syscall !== 'write') {
     return failure.message;
   }
-  const answer = await sendFourLetterWord('srvr', { ...server, timeoutMs: TIMEOUT_MS, signal });
-  if (parseMode(answer) === 'read-only') {
+  const response = await sendFourLetterWord('srvr', { ...server, timeoutMs: TIMEOUT_MS, signal });
+  if (parseMode(response) === 'read-only') {
     return 'the server has no quorum and accepts only read-only clients';
   }
-  if (!answer.includes('not currently serving requests')) return failure.message;
-  const [, reason] = /^Reason: (.+)$/m.exec(Buffer.from(answer, 'latin1').toString()) ?? [];
+  if (!response.includes('not currently serving requests')) return failure.message;
+  const [, reason] = /^Reason: (.+)$/m.exec(Buffer.from(response, 'latin1').toString()) ?? [];
   const detail = reason === undefined ? '' : ` (${printable(reason.slice(0, REASON_LENGTH_MAX))})`;
   return `the server has no quorum${detail}`;
 }

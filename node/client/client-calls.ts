@@ -56,11 +56,11 @@ export class ClientCalls {
     request: Request,
     path: string | undefined,
     decode: (body: JuteReader) => T,
-    onErr?: (err: number) => void,
+    onResultCode?: (err: number) => void,
   ): Promise<T> {
     return new Promise((resolve, reject) => {
       const flags = 'flags' in request ? request.flags : CreateMode.persistent;
-      const pathError = path === undefined ? undefined : badPath(path, flags);
+      const pathError = path === undefined ? undefined : checkPath(path, flags);
       if (pathError !== undefined) {
         reject(pathError);
         return;
@@ -69,7 +69,7 @@ export class ClientCalls {
         request,
         path,
         (err, body) => {
-          onErr?.(err);
+          onResultCode?.(err);
           if (err === 0) settle(() => decode(body), resolve, reject);
           else reject(new ZooKeeperError(err, path));
         },
@@ -79,7 +79,7 @@ export class ClientCalls {
   }
 
   /** `serverPath` is `path` with the chroot prepended, except for znodes outside every chroot. */
-  watchingCall<T>(
+  callWithWatch<T>(
     type: PathWatchRequest['type'],
     path: string,
     watch: Watch,
@@ -88,7 +88,7 @@ export class ClientCalls {
   ): Promise<T> {
     const request = { type, path: serverPath, watch: watch !== false } as const;
     if (watch === false) return this.call(request, path, decode);
-    const watcher = this.watcherOf(watch);
+    const watcher = this.resolveWatcher(watch);
     const isChildWatch = type === OpCode.getChildren || type === OpCode.getChildren2;
     return this.call(request, path, decode, (err) => {
       // The server sets the watch only for these results.
@@ -103,11 +103,11 @@ export class ClientCalls {
     const mode = kind === 'persistent' ? AddWatchMode.persistent : AddWatchMode.persistentRecursive;
     const serverPath = this.prepend(path);
     const request = { type: OpCode.addWatch, path: serverPath, mode } as const;
-    const watcher = this.watcherOf(watch);
-    const onErr = (err: number): void => {
+    const watcher = this.resolveWatcher(watch);
+    const onResultCode = (err: number): void => {
       if (err === 0) this.watches.add(kind, serverPath, watcher);
     };
-    return this.call(request, path, (body) => void decodeIntReply(body), onErr);
+    return this.call(request, path, (body) => void decodeIntReply(body), onResultCode);
   }
 
   /** Rejects with NoWatcher if this client has no such watch; see `ZooKeeperClient`. */
@@ -117,7 +117,7 @@ export class ClientCalls {
     watcher: Watcher | undefined,
     isLocalEnough: boolean,
   ): Promise<void> {
-    const pathError = badPath(path, CreateMode.persistent);
+    const pathError = checkPath(path, CreateMode.persistent);
     if (pathError !== undefined) throw pathError;
     const serverPath = this.prepend(path);
     if (!this.watches.has(group, serverPath, watcher)) {
@@ -126,7 +126,7 @@ export class ClientCalls {
     // The server has one watch per connection, shared by all of this client's watchers.
     const type = watcher === undefined ? OpCode.removeWatches : OpCode.checkWatches;
     const request = { type, path: serverPath, watcherType: WatcherType[group] } as const;
-    const remove = (): void => this.forget(path, serverPath, group, watcher);
+    const remove = (): void => this.removeWatchers(path, serverPath, group, watcher);
     try {
       await this.call(request, path, decodeEmptyReply, (err) => {
         if (err === 0) remove();
@@ -147,7 +147,7 @@ export class ClientCalls {
   }
 
   /** The requests that restore all watches on a new connection. */
-  watchesSince(relativeZxid: number): Request[] {
+  buildSetWatches(relativeZxid: number): Request[] {
     return this.watches.batches(SET_WATCHES_BYTES_MAX).map((paths) => {
       // Servers before 3.6 support only the one-shot lists.
       const isOneShot = paths.persistentWatches.length + paths.recursiveWatches.length === 0;
@@ -155,7 +155,7 @@ export class ClientCalls {
     });
   }
 
-  forgetWatches(): void {
+  clearWatches(): void {
     this.watches.clear();
   }
 
@@ -167,11 +167,11 @@ export class ClientCalls {
     return stripChroot(this.chroot, path);
   }
 
-  private watcherOf(watch: Watcher | true): Watcher {
+  private resolveWatcher(watch: Watcher | true): Watcher {
     return watch === true ? this.defaultWatcher : watch;
   }
 
-  private forget(
+  private removeWatchers(
     path: string,
     serverPath: string,
     group: WatchGroup,
@@ -190,7 +190,7 @@ export class ClientCalls {
 }
 
 /** Validated on the client too: with a chroot, a path without a leading slash would escape it. */
-export function badPath(path: string, flags: number): ZooKeeperError | undefined {
+export function checkPath(path: string, flags: number): ZooKeeperError | undefined {
   const problem = pathProblem(path, isSequentialMode(flags));
   if (problem === undefined) return undefined;
   return new ZooKeeperError(ErrorCode.badArguments, path, { cause: new Error(problem) });

@@ -33,8 +33,8 @@ export class ZooKeeperError extends Error {
   readonly path: string | undefined;
 
   constructor(code: number, path?: string, options?: ErrorOptions) {
-    const about = path === undefined ? '' : ` for ${path}`;
-    super(`KeeperErrorCode = ${MESSAGES.get(code) ?? errorName(code)}${about}`, options);
+    const pathSuffix = path === undefined ? '' : ` for ${path}`;
+    super(`KeeperErrorCode = ${MESSAGES.get(code) ?? errorName(code)}${pathSuffix}`, options);
     this.name = errorName(code);
     this.code = code;
     this.path = path;
@@ -64,8 +64,8 @@ export class MultiError extends ZooKeeperError {
 
   /** Undefined when every operation succeeded. */
   static of(ops: readonly MultiOp[], results: TxnResult[]): MultiError | undefined {
-    const failed = (code: number) => code !== 0 && code !== ErrorCode.runtimeInconsistency;
-    let index = results.findIndex(({ err }) => failed(err));
+    const isFailure = (code: number) => code !== 0 && code !== ErrorCode.runtimeInconsistency;
+    let index = results.findIndex(({ err }) => isFailure(err));
     if (index === -1) index = results.findIndex(({ err }) => err !== 0);
     const result = results[index];
     if (result === undefined) return undefined;

@@ -38,12 +38,12 @@ export interface CreateOptions {
 export const SESSION_TIMEOUT_MS_DEFAULT = 30_000;
 
 /** The default `shuffle` (Fisher-Yates). */
-export function shuffled<T>(items: readonly T[]): T[] {
-  const out = [...items];
-  for (let i = out.length - 1; i > 0; i -= 1) {
+export function shuffleItems<T>(items: readonly T[]): T[] {
+  const result = [...items];
+  for (let i = result.length - 1; i > 0; i -= 1) {
     const j = Math.floor(Math.random() * (i + 1));
-    const [a, b] = [out[i], out[j]];
-    if (a !== undefined && b !== undefined) [out[i], out[j]] = [b, a];
+    const [a, b] = [result[i], result[j]];
+    if (a !== undefined && b !== undefined) [result[i], result[j]] = [b, a];
   }
-  return out;
+  return result;
 }

@@ -13,12 +13,12 @@ export function pathProblem(path: string, isSequential = false): string | undefi
   if (fullPath.length === 1) return undefined;
   if (fullPath.endsWith('/')) return 'Path must not end with / character';
   let start = 1;
-  for (let at = 1; at <= fullPath.length; at += 1) {
-    const unit = at < fullPath.length ? fullPath.charCodeAt(at) : SLASH;
+  for (let index = 1; index <= fullPath.length; index += 1) {
+    const unit = index < fullPath.length ? fullPath.charCodeAt(index) : SLASH;
     const isEnd = unit === SLASH;
-    const cause = isEnd ? segmentProblem(fullPath.slice(start, at), at) : unitProblem(unit, at);
+    const cause = isEnd ? segmentProblem(fullPath.slice(start, index), index) : characterProblem(unit, index);
     if (cause !== undefined) return `Invalid path string "${fullPath}" caused by ${cause}`;
-    if (isEnd) start = at + 1;
+    if (isEnd) start = index + 1;
   }
   return undefined;
 }
@@ -41,9 +41,9 @@ function segmentProblem(segment: string, end: number): string | undefined {
   return isRelative ? `relative paths not allowed @${end - 1}` : undefined;
 }
 
-function unitProblem(unit: number, at: number): string | undefined {
-  if (unit === 0) return `null character not allowed @${at}`;
+function characterProblem(unit: number, index: number): string | undefined {
+  if (unit === 0) return `null character not allowed @${index}`;
   const isControl = (unit >= 0x01 && unit <= 0x1f) || (unit >= 0x7f && unit <= 0x9f);
-  const isRefused = (unit >= 0xd800 && unit <= 0xf8ff) || unit >= 0xfff0;
-  return isControl || isRefused ? `invalid character @${at}` : undefined;
+  const isReserved = (unit >= 0xd800 && unit <= 0xf8ff) || unit >= 0xfff0;
+  return isControl || isReserved ? `invalid character @${index}` : undefined;
 }

@@ -6,18 +6,18 @@ import type { Data } from '../core/tree/txn.ts';
 import type { CreateOptions } from './client-options.ts';
 
 /**
- * `plain` is the op code for the ordinary modes: create returns a path, create2 a path and a Stat.
+ * `defaultOpCode` is the op code for the ordinary modes: create returns a path, create2 a path and a Stat.
  * Containers and TTL znodes have separate op codes, which reply like create2.
  */
 export function createRequest(
-  plain: typeof OpCode.create | typeof OpCode.create2,
+  defaultOpCode: typeof OpCode.create | typeof OpCode.create2,
   path: string,
   data: Data | string,
   options: CreateOptions,
 ): CreateRequest {
   const flags = options.flags ?? CreateMode.persistent;
   return {
-    type: opCodeOf(flags, plain),
+    type: selectOpCode(flags, defaultOpCode),
     path,
     data: toData(data),
     acl: options.acl ?? OPEN_ACL_UNSAFE,
@@ -39,9 +39,9 @@ export function toData(data: Data | string): Data {
   return typeof data === 'string' ? Buffer.from(data) : data;
 }
 
-function opCodeOf(
+function selectOpCode(
   flags: number,
-  plain: typeof OpCode.create | typeof OpCode.create2,
+  defaultOpCode: typeof OpCode.create | typeof OpCode.create2,
 ): CreateRequest['type'] {
   switch (flags) {
     case CreateMode.container:
@@ -50,6 +50,6 @@ function opCodeOf(
     case CreateMode.persistentSequentialWithTtl:
       return OpCode.createTtl;
     default:
-      return plain;
+      return defaultOpCode;
   }
 }

@@ -1,7 +1,7 @@
 /** Sends a four-letter word to a server over a new connection. */
 import { type Dial, dialTcp } from './transport.ts';
 
-const ANSWER_BYTES_MAX = 64 * 1024;
+const RESPONSE_BYTES_MAX = 64 * 1024;
 
 export interface FourLetterWordOptions {
   readonly host: string;
@@ -18,25 +18,25 @@ export interface FourLetterWordOptions {
  */
 export function sendFourLetterWord(
   word: string,
-  { dial = dialTcp, timeoutMs, signal, ...to }: FourLetterWordOptions,
+  { dial = dialTcp, timeoutMs, signal, ...address }: FourLetterWordOptions,
 ): Promise<string> {
   return new Promise((resolve) => {
-    let answer = '';
-    const socket = dial(to);
+    let response = '';
+    const socket = dial(address);
     socket.once('connect', () => socket.write(Buffer.from(word, 'latin1')));
-    const giveUp = (): unknown => socket.destroy();
-    const timer = setTimeout(giveUp, timeoutMs);
-    signal?.addEventListener('abort', giveUp);
+    const abort = (): unknown => socket.destroy();
+    const timer = setTimeout(abort, timeoutMs);
+    signal?.addEventListener('abort', abort);
     socket.on('data', (chunk) => {
-      answer += chunk.toString('latin1');
-      if (answer.length > ANSWER_BYTES_MAX) socket.destroy();
+      response += chunk.toString('latin1');
+      if (response.length > RESPONSE_BYTES_MAX) socket.destroy();
     });
     // The `close` event follows an error and settles the promise.
     socket.on('error', () => undefined);
     socket.on('close', () => {
       clearTimeout(timer);
-      signal?.removeEventListener('abort', giveUp);
-      resolve(answer);
+      signal?.removeEventListener('abort', abort);
+      resolve(response);
     });
   });
 }

@@ -5,8 +5,8 @@
  */
 import type { HostPort } from './connect-string.ts';
 
-const PAUSE_MS_MIN = 100;
-const PAUSE_MS_MAX = 1_000;
+const BACKOFF_MS_MIN = 100;
+const BACKOFF_MS_MAX = 1_000;
 
 export interface ConnectAttempt {
   readonly host: HostPort;
@@ -16,9 +16,9 @@ export interface ConnectAttempt {
 export class HostRotation {
   private readonly hosts: readonly HostPort[];
   private readonly random: () => number;
-  private at = -1;
+  private index = -1;
   private failures = 0;
-  private preferred: HostPort | undefined;
+  private preferredHost: HostPort | undefined;
 
   /** `hosts` must not be empty, and is tried in order. `random` returns a number in [0, 1). */
   constructor(hosts: readonly HostPort[], random: () => number) {
@@ -27,20 +27,20 @@ export class HostRotation {
   }
 
   next(): ConnectAttempt {
-    const { preferred } = this;
-    this.preferred = undefined;
-    if (preferred !== undefined) return { host: preferred, delayMs: 0 };
-    this.at = (this.at + 1) % this.hosts.length;
-    const host = this.hosts[this.at];
+    const { preferredHost } = this;
+    this.preferredHost = undefined;
+    if (preferredHost !== undefined) return { host: preferredHost, delayMs: 0 };
+    this.index = (this.index + 1) % this.hosts.length;
+    const host = this.hosts[this.index];
     if (host === undefined) throw new Error('the list of hosts is empty');
-    const rounds = Math.floor(this.failures / this.hosts.length);
+    const failedRounds = Math.floor(this.failures / this.hosts.length);
     this.failures += 1;
-    return { host, delayMs: rounds === 0 ? 0 : this.pauseMs(rounds) };
+    return { host, delayMs: failedRounds === 0 ? 0 : this.computeBackoffMs(failedRounds) };
   }
 
   /** Makes the next attempt go to `host`, without a backoff. */
   prefer(host: HostPort): void {
-    this.preferred = host;
+    this.preferredHost = host;
   }
 
   /** Resets the backoff. The session calls this after a connection has been stable. */
@@ -48,8 +48,8 @@ export class HostRotation {
     this.failures = 0;
   }
 
-  private pauseMs(rounds: number): number {
-    const pauseMs = Math.min(PAUSE_MS_MAX, PAUSE_MS_MIN * 2 ** Math.min(rounds - 1, 10));
-    return Math.ceil(pauseMs / 2 + (pauseMs / 2) * this.random());
+  private computeBackoffMs(failedRounds: number): number {
+    const backoffMs = Math.min(BACKOFF_MS_MAX, BACKOFF_MS_MIN * 2 ** Math.min(failedRounds - 1, 10));
+    return Math.ceil(backoffMs / 2 + (backoffMs / 2) * this.random());
   }
 }

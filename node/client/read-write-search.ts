@@ -7,15 +7,15 @@ import type { HostPort } from './connect-string.ts';
 import { sendFourLetterWord } from './four-letter-word.ts';
 import { type Dial, dialTcp } from './transport.ts';
 
-const PAUSE_MS_MIN = 100;
-const PAUSE_MS_MAX = 60_000;
-const ANSWER_TIMEOUT_MS = 1_000;
+const BACKOFF_MS_MIN = 100;
+const BACKOFF_MS_MAX = 60_000;
+const RESPONSE_TIMEOUT_MS = 1_000;
 
 /** Resolves to whether the server accepts writes. An unresponsive server counts as read-only. */
 export type IsReadWrite = (host: HostPort) => Promise<boolean>;
 
 /** Runs `action` once after the delay. Returns a function that cancels it. */
-export type After = (delayMs: number, action: () => void) => () => void;
+export type ScheduleTimer = (delayMs: number, action: () => void) => () => void;
 
 export interface ReadWriteSearchOptions {
   /** Must not be empty. */
@@ -24,51 +24,51 @@ export interface ReadWriteSearchOptions {
   readonly onFound: (host: HostPort) => void;
   /** Default: TCP. */
   readonly dial?: Dial;
-  readonly after?: After;
+  readonly after?: ScheduleTimer;
   readonly probe?: IsReadWrite;
 }
 
 export class ReadWriteSearch {
   private readonly options: ReadWriteSearchOptions;
-  private readonly after: After;
+  private readonly after: ScheduleTimer;
   private readonly probe: IsReadWrite;
-  private at = 0;
-  private pauseMs = PAUSE_MS_MIN;
+  private index = 0;
+  private backoffMs = BACKOFF_MS_MIN;
   /** Generation of the current search. Responses to earlier searches are ignored. */
-  private search = 0;
+  private generation = 0;
   private cancel: (() => void) | null = null;
 
   constructor(options: ReadWriteSearchOptions) {
     this.options = options;
-    this.after = options.after ?? afterDelay;
+    this.after = options.after ?? scheduleTimer;
     this.probe = options.probe ?? ((host) => isReadWrite(host, options.dial));
   }
 
   start(): void {
     this.stop();
-    this.pauseMs = PAUSE_MS_MIN;
+    this.backoffMs = BACKOFF_MS_MIN;
     this.schedule();
   }
 
   stop(): void {
-    this.search += 1;
+    this.generation += 1;
     this.cancel?.();
     this.cancel = null;
   }
 
   private schedule(): void {
-    const { search } = this;
-    this.cancel = this.after(this.pauseMs, () => this.probeNext(search));
-    this.pauseMs = Math.min(this.pauseMs * 2, PAUSE_MS_MAX);
+    const { generation } = this;
+    this.cancel = this.after(this.backoffMs, () => this.probeNext(generation));
+    this.backoffMs = Math.min(this.backoffMs * 2, BACKOFF_MS_MAX);
   }
 
-  private probeNext(search: number): void {
+  private probeNext(generation: number): void {
     const { hosts, onFound } = this.options;
-    const host = hosts[this.at % hosts.length];
-    this.at += 1;
+    const host = hosts[this.index % hosts.length];
+    this.index += 1;
     if (host === undefined) return;
     const onResult = (canWrite: boolean): void => {
-      if (search !== this.search) return;
+      if (generation !== this.generation) return;
       if (!canWrite) return this.schedule();
       this.stop();
       onFound(host);
@@ -77,18 +77,18 @@ export class ReadWriteSearch {
   }
 }
 
-const afterDelay: After = (delayMs, action) => {
+const scheduleTimer: ScheduleTimer = (delayMs, action) => {
   const timer = setTimeout(action, delayMs);
   return () => clearTimeout(timer);
 };
 
 /** Sends `isro` to the server. Resolves to false if it does not respond. */
 export async function isReadWrite({ host, port }: HostPort, dial = dialTcp): Promise<boolean> {
-  const answer = await sendFourLetterWord('isro', {
+  const response = await sendFourLetterWord('isro', {
     host,
     port,
-    timeoutMs: ANSWER_TIMEOUT_MS,
+    timeoutMs: RESPONSE_TIMEOUT_MS,
     dial,
   });
-  return answer.trimEnd() === 'rw';
+  return response.trimEnd() === 'rw';
 }

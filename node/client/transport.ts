@@ -18,7 +18,7 @@ export interface Transport {
 }
 
 /** Starts connecting. Either `connect`, or `error` and `close`, are emitted asynchronously. */
-export type Dial = (to: HostPort) => Transport;
+export type Dial = (address: HostPort) => Transport;
 
 export const dialTcp: Dial = ({ host, port }) =>
   net.connect({ host, port, noDelay: true }).on('error', fillMessage);

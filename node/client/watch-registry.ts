@@ -44,7 +44,7 @@ export interface RemovedWatchers {
 }
 
 const KINDS: readonly WatchKind[] = ['data', 'exist', 'child', 'persistent', 'recursive'];
-const LISTS = {
+const LIST_NAMES = {
   data: 'dataWatches',
   exist: 'existWatches',
   child: 'childWatches',
@@ -53,7 +53,7 @@ const LISTS = {
 } as const;
 const DATA_AND_EXIST: readonly WatchKind[] = ['data', 'exist'];
 /** The one-shot watches that each event triggers. */
-const FIRED_BY: ReadonlyMap<WatchEventType, readonly WatchKind[]> = new Map([
+const TRIGGERED_KINDS: ReadonlyMap<WatchEventType, readonly WatchKind[]> = new Map([
   ['NodeCreated', DATA_AND_EXIST],
   ['NodeDataChanged', DATA_AND_EXIST],
   ['NodeDeleted', [...DATA_AND_EXIST, 'child']],
@@ -66,7 +66,7 @@ const GROUPS: Readonly<Record<WatchGroup, readonly WatchKind[]>> = {
   persistent: ['persistent'],
   persistentRecursive: ['recursive'],
 };
-const REMOVED_AS: Readonly<Record<WatchKind, WatchRemovedType>> = {
+const REMOVAL_EVENTS: Readonly<Record<WatchKind, WatchRemovedType>> = {
   data: 'DataWatchRemoved',
   exist: 'DataWatchRemoved',
   child: 'ChildWatchRemoved',
@@ -95,14 +95,14 @@ export class WatchRegistry {
   /** Returns the watchers that the event fires, each once, and removes the one-shot ones. */
   take({ type, path }: WatchEvent): Watcher[] {
     const fired = new Set<Watcher>();
-    for (const kind of FIRED_BY.get(type) ?? []) {
+    for (const kind of TRIGGERED_KINDS.get(type) ?? []) {
       collect(this.watchers[kind], path, fired);
       this.watchers[kind].delete(path);
     }
     collect(this.watchers.persistent, path, fired);
     // A recursive watch gets an event for each descendant, so NodeChildrenChanged is redundant.
     if (type !== 'NodeChildrenChanged' && this.watchers.recursive.size > 0) {
-      for (const at of pathAndAncestors(path)) collect(this.watchers.recursive, at, fired);
+      for (const current of pathAndAncestors(path)) collect(this.watchers.recursive, current, fired);
     }
     return [...fired];
   }
@@ -120,11 +120,11 @@ export class WatchRegistry {
     const removed = new Map<WatchRemovedType, Set<Watcher>>();
     for (const kind of GROUPS[group]) {
       const set = this.watchers[kind].get(path);
-      for (const each of set === undefined ? [] : [...set]) {
-        if (watcher !== undefined && each !== watcher) continue;
-        set?.delete(each);
-        const type = REMOVED_AS[kind];
-        removed.set(type, (removed.get(type) ?? new Set()).add(each));
+      for (const candidate of set === undefined ? [] : [...set]) {
+        if (watcher !== undefined && candidate !== watcher) continue;
+        set?.delete(candidate);
+        const type = REMOVAL_EVENTS[kind];
+        removed.set(type, (removed.get(type) ?? new Set()).add(candidate));
       }
       if (set?.size === 0) this.watchers[kind].delete(path);
     }
@@ -146,7 +146,7 @@ export class WatchRegistry {
           batches.push(emptyPaths());
           bytes = 0;
         }
-        batches.at(-1)?.[LISTS[kind]].push(path);
+        batches.at(-1)?.[LIST_NAMES[kind]].push(path);
         bytes += size;
       }
     }
@@ -154,13 +154,13 @@ export class WatchRegistry {
   }
 }
 
-function collect(watchers: Watchers, path: string, into: Set<Watcher>): void {
-  for (const watcher of watchers.get(path) ?? []) into.add(watcher);
+function collect(watchers: Watchers, path: string, target: Set<Watcher>): void {
+  for (const watcher of watchers.get(path) ?? []) target.add(watcher);
 }
 
 function pathAndAncestors(path: string): string[] {
   const paths: string[] = [];
-  for (let at = path; at !== ''; at = at.slice(0, at.lastIndexOf('/'))) paths.push(at);
+  for (let current = path; current !== ''; current = current.slice(0, current.lastIndexOf('/'))) paths.push(current);
   if (path !== '/') paths.push('/');
   return paths;
 }

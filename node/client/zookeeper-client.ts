@@ -21,7 +21,7 @@ import type { TxnResult } from '../core/tree/txn-result.ts';
 import type { JuteReader } from '../jute/reader.ts';
 import type { ReadResult } from '../jute/replies.ts';
 import {
-  type Created,
+  type CreatedNode,
   decodeCreate2Reply,
   decodeEmptyReply,
   decodeGetAclReply,
@@ -38,12 +38,12 @@ import {
   type NodeAcl,
   type NodeChildren,
 } from '../jute/reply-decoder.ts';
-import { badPath, ClientCalls, type Watch } from './client-calls.ts';
+import { checkPath, ClientCalls, type Watch } from './client-calls.ts';
 import { hasCode, MultiError, ZooKeeperError } from './client-error.ts';
 import {
   type CreateOptions,
   SESSION_TIMEOUT_MS_DEFAULT,
-  shuffled,
+  shuffleItems,
   type ZooKeeperClientOptions,
 } from './client-options.ts';
 import { parseConnectString } from './connect-string.ts';
@@ -78,7 +78,7 @@ export class ZooKeeperClient {
   private readonly session: ZooKeeperSession;
   private readonly calls: ClientCalls;
   private readonly onState: (event: SessionEvent) => void;
-  private readonly connecting = new Set<() => void>();
+  private readonly connectWaiters = new Set<() => void>();
 
   /**
    * Throws an Error if the connect string is invalid. Does not connect until `connect` is called.
@@ -94,7 +94,7 @@ export class ZooKeeperClient {
     );
     this.session = new ZooKeeperSession({
       dial: options.dial ?? dialTcp,
-      hosts: (options.shuffle ?? shuffled)(hosts),
+      hosts: (options.shuffle ?? shuffleItems)(hosts),
       sessionTimeoutMs: options.sessionTimeoutMs ?? SESSION_TIMEOUT_MS_DEFAULT,
       canBeReadOnly: options.canBeReadOnly ?? false,
       random: Math.random,
@@ -103,7 +103,7 @@ export class ZooKeeperClient {
         queueMicrotask(() => options.onConnectFailure?.(server, reason));
       },
       onNotification: (body) => this.calls.onNotification(body),
-      watchesSince: (zxid) => this.calls.watchesSince(zxid),
+      buildSetWatches: (zxid) => this.calls.buildSetWatches(zxid),
     });
   }
 
@@ -139,16 +139,16 @@ export class ZooKeeperClient {
       const settle = () => {
         if (this.state === 'CONNECTING' || this.state === 'NOT_CONNECTED') return;
         clearTimeout(timer);
-        this.connecting.delete(settle);
+        this.connectWaiters.delete(settle);
         if (this.state === 'CLOSED') reject(new ZooKeeperError(ErrorCode.sessionExpired));
         else if (this.state === 'AUTH_FAILED') reject(new ZooKeeperError(ErrorCode.authFailed));
         else resolve();
       };
       const timer = setTimeout(() => {
-        this.connecting.delete(settle);
+        this.connectWaiters.delete(settle);
         reject(new ZooKeeperError(ErrorCode.connectionLoss));
       }, this.session.timeoutMs);
-      this.connecting.add(settle);
+      this.connectWaiters.add(settle);
       this.session.open();
       settle();
     });
@@ -175,7 +175,7 @@ export class ZooKeeperClient {
     );
   }
 
-  create2(path: string, data: Data | string, options: CreateOptions = {}): Promise<Created> {
+  create2(path: string, data: Data | string, options: CreateOptions = {}): Promise<CreatedNode> {
     const request = createRequest(OpCode.create2, this.calls.prepend(path), data, options);
     return this.calls.call(request, path, (body) => {
       const created = decodeCreate2Reply(body);
@@ -194,14 +194,14 @@ export class ZooKeeperClient {
 
   /** Resolves to null if the znode does not exist. A watch is set in either case. */
   exists(path: string, watch: Watch = false): Promise<Stat | null> {
-    return this.calls.watchingCall(OpCode.exists, path, watch, decodeStatReply).catch((error) => {
+    return this.calls.callWithWatch(OpCode.exists, path, watch, decodeStatReply).catch((error) => {
       if (hasCode(error, ErrorCode.noNode)) return null;
       throw error;
     });
   }
 
   getData(path: string, watch: Watch = false): Promise<DataAndStat> {
-    return this.calls.watchingCall(OpCode.getData, path, watch, readData);
+    return this.calls.callWithWatch(OpCode.getData, path, watch, readData);
   }
 
   setData(path: string, data: Data | string, version = -1): Promise<Stat> {
@@ -216,11 +216,11 @@ export class ZooKeeperClient {
 
   /** The names of the children, in no particular order. */
   getChildren(path: string, watch: Watch = false): Promise<string[]> {
-    return this.calls.watchingCall(OpCode.getChildren, path, watch, decodeGetChildrenReply);
+    return this.calls.callWithWatch(OpCode.getChildren, path, watch, decodeGetChildrenReply);
   }
 
   getChildren2(path: string, watch: Watch = false): Promise<NodeChildren> {
-    return this.calls.watchingCall(OpCode.getChildren2, path, watch, decodeGetChildren2Reply);
+    return this.calls.callWithWatch(OpCode.getChildren2, path, watch, decodeGetChildren2Reply);
   }
 
   getAcl(path: string): Promise<NodeAcl> {
@@ -265,7 +265,7 @@ export class ZooKeeperClient {
 
   /** The ensemble membership as text. Ignores the chroot. */
   getConfig(watch: Watch = false): Promise<DataAndStat> {
-    return this.calls.watchingCall(OpCode.getData, CONFIG_PATH, watch, readData, CONFIG_PATH);
+    return this.calls.callWithWatch(OpCode.getData, CONFIG_PATH, watch, readData, CONFIG_PATH);
   }
 
   /** Resolves to the new configuration. Rejects with ReconfigDisabled if reconfig is disabled. */
@@ -319,24 +319,24 @@ export class ZooKeeperClient {
   /** Several reads from one consistent view of the tree. Each succeeds or fails independently. */
   multiRead(ops: readonly Omit<MultiReadOp, 'watch'>[]): Promise<ReadResult[]> {
     for (const op of ops) {
-      const refusal = badPath(op.path, CreateMode.persistent);
-      if (refusal !== undefined) return Promise.reject(refusal);
+      const pathError = checkPath(op.path, CreateMode.persistent);
+      if (pathError !== undefined) return Promise.reject(pathError);
     }
     // Servers ignore the watch flag in a multiRead.
-    const prefixed = ops.map((op) => ({ ...op, path: this.calls.prepend(op.path), watch: false }));
-    return this.calls.call({ type: OpCode.multiRead, ops: prefixed }, undefined, (body) =>
-      decodeMultiReadReply(body).map(ownData),
+    const serverOps = ops.map((op) => ({ ...op, path: this.calls.prepend(op.path), watch: false }));
+    return this.calls.call({ type: OpCode.multiRead, ops: serverOps }, undefined, (body) =>
+      decodeMultiReadReply(body).map(copyData),
     );
   }
 
   /** Atomic. Rejects with MultiError, which identifies the failed operation and its error. */
   multi(ops: readonly MultiOp[]): Promise<TxnResult[]> {
     for (const op of ops) {
-      const refusal = badPath(op.path, 'flags' in op ? op.flags : CreateMode.persistent);
-      if (refusal !== undefined) return Promise.reject(refusal);
+      const pathError = checkPath(op.path, 'flags' in op ? op.flags : CreateMode.persistent);
+      if (pathError !== undefined) return Promise.reject(pathError);
     }
-    const prefixed = ops.map((op) => ({ ...op, path: this.calls.prepend(op.path) }));
-    return this.calls.call({ type: OpCode.multi, ops: prefixed }, undefined, (body) => {
+    const serverOps = ops.map((op) => ({ ...op, path: this.calls.prepend(op.path) }));
+    return this.calls.call({ type: OpCode.multi, ops: serverOps }, undefined, (body) => {
       const results = decodeMultiReply(body).map((result) => ({
         ...result,
         path: result.path === null ? null : this.calls.strip(result.path),
@@ -357,10 +357,10 @@ export class ZooKeeperClient {
 
   private onSessionEvent(event: SessionEvent): void {
     if (event === 'Expired' || event === 'Closed' || event === 'AuthFailed')
-      this.calls.forgetWatches();
+      this.calls.clearWatches();
     // An exception in the user's callback must not close the connection in the middle of a frame.
     queueMicrotask(() => this.onState(event));
-    for (const settle of [...this.connecting]) settle();
+    for (const settle of [...this.connectWaiters]) settle();
   }
 }
 
@@ -370,7 +370,7 @@ function readData(body: JuteReader): DataAndStat {
   return { data: data === null ? null : Buffer.from(data), stat };
 }
 
-function ownData(result: ReadResult): ReadResult {
+function copyData(result: ReadResult): ReadResult {
   if (result.type !== OpCode.getData || result.data === null) return result;
   return { ...result, data: Buffer.from(result.data) };
 }

@@ -54,7 +54,7 @@ export interface SessionOptions {
   /** Called for each watch event. `body` is positioned after the reply header. */
   readonly onNotification: (body: JuteReader) => void;
   /** The setWatches requests to send on a new connection. */
-  readonly watchesSince: (zxid: number) => Request[];
+  readonly buildSetWatches: (zxid: number) => Request[];
 }
 
 /** Handles a reply. `err` is the header's error code; `body` has the response if that is 0. */
@@ -80,7 +80,7 @@ interface Authentication {
 const CALLS_MAX = 10_000;
 const XID_MAX = 0x7fffffff;
 /** Minimum attempts per session timeout, because a starting server may accept and not respond. */
-const TRIES_MIN = 3;
+const ATTEMPTS_MIN = 3;
 /** Losing a connection that has lasted this long does not count as a failed attempt. */
 const STABLE_MS = 1_000;
 const CLOSE_TIMEOUT_MS_MAX = 3_000;
@@ -104,7 +104,7 @@ export class ZooKeeperSession {
   /** Requests that were sent, in order of their xids. */
   private readonly inFlight: Call[] = [];
   /** Requests that wait for a connection. */
-  private waiting: Call[] = [];
+  private queuedCalls: Call[] = [];
   private readonly auths: Authentication[] = [];
   /** Authentications sent on this connection and not answered yet. */
   private authsInFlight: Authentication[] = [];
@@ -116,7 +116,7 @@ export class ZooKeeperSession {
     this.search = new ReadWriteSearch({
       hosts: options.hosts,
       dial: options.dial,
-      onFound: (host) => this.moveTo(host),
+      onFound: (host) => this.switchServer(host),
     });
     this.grantedTimeoutMs = options.sessionTimeoutMs;
   }
@@ -141,7 +141,7 @@ export class ZooKeeperSession {
 
   /** Whether any request is queued or in flight. */
   get isBusy(): boolean {
-    return this.waiting.length + this.inFlight.length > 0;
+    return this.queuedCalls.length + this.inFlight.length > 0;
   }
 
   /** Starts connecting. Later calls do nothing. */
@@ -162,7 +162,7 @@ export class ZooKeeperSession {
     if (rejectionCode !== undefined) return onFailure(new ZooKeeperError(rejectionCode, path));
     const call: Call = { request, path, onReply, onFailure, xid: 0, timer: undefined };
     if (this.isConnected) this.sendCall(call);
-    else this.wait(call);
+    else this.enqueueCall(call);
   }
 
   /** Authenticates on this connection and every later one. */
@@ -227,12 +227,12 @@ export class ZooKeeperSession {
   private rejectionCode(): ErrorCode | undefined {
     if (this.currentState === 'AUTH_FAILED') return ErrorCode.authFailed;
     if (this.isDone || this.closing !== undefined) return ErrorCode.sessionExpired;
-    const calls = this.waiting.length + this.inFlight.length;
+    const calls = this.queuedCalls.length + this.inFlight.length;
     return calls >= CALLS_MAX ? ErrorCode.throttledOp : undefined;
   }
 
   /** Switches from a read-only server to a read-write one. */
-  private moveTo(host: HostPort): void {
+  private switchServer(host: HostPort): void {
     this.rotation.prefer(host);
     this.connection?.end(new Error('found a read-write server'));
   }
@@ -243,7 +243,7 @@ export class ZooKeeperSession {
       const connection = new ServerConnection(
         this.options.dial,
         host,
-        Math.ceil(this.grantedTimeoutMs / Math.max(TRIES_MIN, this.options.hosts.length)),
+        Math.ceil(this.grantedTimeoutMs / Math.max(ATTEMPTS_MIN, this.options.hosts.length)),
         {
           protocolVersion: 0,
           lastZxidSeen: this.lastZxidSeen,
@@ -277,10 +277,10 @@ export class ZooKeeperSession {
     this.connectedAtMs = performance.now();
     this.currentState = response.readOnly ? 'CONNECTEDREADONLY' : 'CONNECTED';
     for (const authentication of this.auths) this.sendAuthentication(authentication);
-    for (const request of this.options.watchesSince(this.lastZxidSeen)) {
+    for (const request of this.options.buildSetWatches(this.lastZxidSeen)) {
       this.sendFrame(Xid.setWatches, request);
     }
-    for (const call of this.waiting.splice(0)) this.sendCall(call);
+    for (const call of this.queuedCalls.splice(0)) this.sendCall(call);
     this.options.onEvent(response.readOnly ? 'ConnectedReadOnly' : 'SyncConnected');
   }
 
@@ -332,7 +332,7 @@ export class ZooKeeperSession {
     this.connection = undefined;
     connection?.end(new Error('the session has ended'));
     this.failInFlight(code);
-    for (const call of this.waiting.splice(0)) {
+    for (const call of this.queuedCalls.splice(0)) {
       clearTimeout(call.timer);
       call.onFailure(new ZooKeeperError(code, call.path));
     }
@@ -346,12 +346,12 @@ export class ZooKeeperSession {
       onFailure(new ZooKeeperError(code, path));
   }
 
-  private wait(call: Call): void {
+  private enqueueCall(call: Call): void {
     call.timer = setTimeout(() => {
-      this.waiting = this.waiting.filter((other) => other !== call);
+      this.queuedCalls = this.queuedCalls.filter((other) => other !== call);
       call.onFailure(new ZooKeeperError(ErrorCode.connectionLoss, call.path));
     }, this.grantedTimeoutMs);
-    this.waiting.push(call);
+    this.queuedCalls.push(call);
   }
 
   private sendCall(call: Call): void {

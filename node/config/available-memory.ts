@@ -17,14 +17,14 @@ export interface MemoryFacts {
   readonly root: string;
 }
 
-export function availableMemory(facts: MemoryFacts = thisMachine()): number {
+export function availableMemory(facts: MemoryFacts = readMemoryFacts()): number {
   const addressSpace = ARCHITECTURES_32_BIT.has(facts.arch) ? ADDRESS_SPACE_BYTES : 0;
   const limits = [facts.constrainedBytes, addressSpace, ...cgroupLimits(facts.root)];
   // This also drops NaN, which is what "max" parses to.
   return Math.min(facts.totalBytes, ...limits.filter((bytes) => bytes > 0));
 }
 
-function thisMachine(): MemoryFacts {
+function readMemoryFacts(): MemoryFacts {
   const constrainedBytes = process.constrainedMemory();
   return { totalBytes: os.totalmem(), constrainedBytes, arch: process.arch, root: '/' };
 }

@@ -6,7 +6,7 @@
 import { printable } from '../core/printable.ts';
 
 /** Maximum number of characters of a line to quote in a message. */
-const SHOWN_MAX = 200;
+const QUOTE_CHARS_MAX = 200;
 
 /** Identifies a finding in `picket check --json`. Scripts rely on these values. */
 export type FindingCode =
@@ -40,8 +40,8 @@ export class ConfigError extends Error {
 
 /** Formats a problem, for example `zoo.cfg:3: clientPort=99999: must be a port from 1 to 65535`. */
 export function formatProblem({ file, line, key, value, message }: ConfigProblem): string {
-  const where = line === undefined ? file : `${file}:${line}`;
-  const what = value === undefined ? key : `${key}=${value}`;
-  const shown = what.length > SHOWN_MAX ? `${what.slice(0, SHOWN_MAX)}…` : what;
-  return printable(`${where}: ${shown}: ${message}`);
+  const location = line === undefined ? file : `${file}:${line}`;
+  const setting = value === undefined ? key : `${key}=${value}`;
+  const excerpt = setting.length > QUOTE_CHARS_MAX ? `${setting.slice(0, QUOTE_CHARS_MAX)}…` : setting;
+  return printable(`${location}: ${excerpt}: ${message}`);
 }

@@ -14,39 +14,39 @@ import type { Membership, PeerConfig, ServerSpec } from './peer-config.ts';
 export function configText(config: Membership & Pick<PeerConfig, 'mode'>): string {
   if (config.mode === 'standalone') return '';
   const servers = config.servers.toSorted((a, b) => a.sid - b.sid);
-  const lines = servers.map((server) => `server.${server.sid}=${serverText(server)}`);
-  for (const [group, members] of byNumber(config.groups)) {
+  const lines = servers.map((server) => `server.${server.sid}=${formatServer(server)}`);
+  for (const [group, members] of sortByKey(config.groups)) {
     lines.push(`group.${group}=${[...members].sort((a, b) => a - b).join(':')}`);
   }
-  for (const [sid, weight] of byNumber(config.weights)) lines.push(`weight.${sid}=${weight}`);
+  for (const [sid, weight] of sortByKey(config.weights)) lines.push(`weight.${sid}=${weight}`);
   lines.push(`version=${config.configVersion.toString(16)}`);
   return lines.join('\n');
 }
 
 /** The ensemble's quorum verifier. A standalone server is an ensemble of one. */
-export function quorumVerifierOf(config: PeerConfig): QuorumVerifier {
+export function buildQuorumVerifier(config: PeerConfig): QuorumVerifier {
   const { servers, groups, weights, configVersion: version, mode, sid } = config;
   if (mode === 'standalone') {
-    const alone = { version, participants: [sid], observers: [] };
-    return createQuorumVerifier({ ...alone, groups: new Map(), weights: new Map() });
+    const standalone = { version, participants: [sid], observers: [] };
+    return createQuorumVerifier({ ...standalone, groups: new Map(), weights: new Map() });
   }
-  const sidsOf = (role: ServerSpec['role']): number[] =>
+  const sidsWithRole = (role: ServerSpec['role']): number[] =>
     servers.filter((server) => server.role === role).map((server) => server.sid);
-  const participants = sidsOf('participant');
-  const observers = sidsOf('observer');
+  const participants = sidsWithRole('participant');
+  const observers = sidsWithRole('observer');
   return createQuorumVerifier({ version, participants, observers, groups, weights });
 }
 
-function serverText(server: ServerSpec): string {
+function formatServer(server: ServerSpec): string {
   const { host, quorumPort, electionPort, role, clientHost = '0.0.0.0', clientPort } = server;
-  const client = clientPort === undefined ? '' : `;${bracketed(clientHost)}:${clientPort}`;
-  return `${bracketed(host)}:${quorumPort}:${electionPort}:${role}${client}`;
+  const client = clientPort === undefined ? '' : `;${bracketIpv6(clientHost)}:${clientPort}`;
+  return `${bracketIpv6(host)}:${quorumPort}:${electionPort}:${role}${client}`;
 }
 
-function bracketed(host: string): string {
+function bracketIpv6(host: string): string {
   return host.includes(':') ? `[${host}]` : host;
 }
 
-function byNumber<Value>(map: ReadonlyMap<number, Value>): Array<[number, Value]> {
+function sortByKey<Value>(map: ReadonlyMap<number, Value>): Array<[number, Value]> {
   return [...map].sort(([a], [b]) => a - b);
 }

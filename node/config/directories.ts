@@ -14,19 +14,19 @@ export interface Directories {
 }
 
 /** Directories that are cleaned at boot or held in memory. */
-const VOLATILE = ['/tmp', '/run', '/var/run', '/dev/shm'];
+const VOLATILE_DIRECTORIES = ['/tmp', '/run', '/var/run', '/dev/shm'];
 
 /** An unescaped backslash that forms a control character, such as \t. */
 const CONTROL_ESCAPE = /(?<!\\)(?:\\\\)*\\[tnrf]/;
 const DROPPED_BACKSLASH = /(?<!\\)(?:\\\\)*\\[^\\utnrf]/;
 
 export function readDirectories(settings: Settings): Directories {
-  const isForTrial = settings.boolean('picket.trial', false);
-  const dataDir = readDirectory(settings, 'dataDir', isForTrial);
+  const isTrial = settings.boolean('picket.trial', false);
+  const dataDir = readDirectory(settings, 'dataDir', isTrial);
   if (dataDir === undefined && !settings.isInvalid('dataDir')) {
     settings.problem('dataDir', `is not set; ${remedyForDataDir(settings)}`);
   }
-  const dataLogDir = readDirectory(settings, 'dataLogDir', isForTrial);
+  const dataLogDir = readDirectory(settings, 'dataLogDir', isTrial);
   return { dataDir: dataDir ?? '', dataLogDir: dataLogDir ?? dataDir ?? '' };
 }
 
@@ -38,7 +38,7 @@ function remedyForDataDir(settings: Settings): string {
   return 'specify the data directory, for example dataDir=/var/lib/picket';
 }
 
-function readDirectory(settings: Settings, key: string, isForTrial: boolean): string | undefined {
+function readDirectory(settings: Settings, key: string, isTrial: boolean): string | undefined {
   const entry = settings.get(key);
   if (entry === undefined) return undefined;
   const { value, rawValue } = entry;
@@ -49,7 +49,7 @@ function readDirectory(settings: Settings, key: string, isForTrial: boolean): st
   if (CONTROL_ESCAPE.test(rawValue)) {
     settings.problem(
       key,
-      `${rawValue} has a backslash escape (\\t is a TAB); ${useSlash(rawValue)}`,
+      `${rawValue} has a backslash escape (\\t is a TAB); ${slashHint(rawValue)}`,
     );
     return undefined;
   }
@@ -60,19 +60,19 @@ function readDirectory(settings: Settings, key: string, isForTrial: boolean): st
     return absolute;
   }
   if (DROPPED_BACKSLASH.test(rawValue)) {
-    settings.warn(key, `is read as ${value}: a backslash is an escape; ${useSlash(rawValue)}`);
+    settings.warn(key, `is read as ${value}: a backslash is an escape; ${slashHint(rawValue)}`);
   }
   if (absolute !== path.normalize(value).replace(/(?<=.)[\\/]$/, '')) {
-    const now = `it currently resolves to ${absolute}${placeholderHint(value)}`;
-    settings.warn(key, `${value} is relative to the server's working directory; ${now}`);
+    const resolution = `it currently resolves to ${absolute}${placeholderHint(value)}`;
+    settings.warn(key, `${value} is relative to the server's working directory; ${resolution}`);
   }
-  if (isForTrial) return absolute;
-  if (VOLATILE.some((top) => absolute === top || absolute.startsWith(`${top}/`))) {
+  if (isTrial) return absolute;
+  if (VOLATILE_DIRECTORIES.some((prefix) => absolute === prefix || absolute.startsWith(`${prefix}/`))) {
     settings.warn(key, `${absolute} is lost on reboot; use a directory like /var/lib/picket`);
   }
   return absolute;
 }
 
-function useSlash(rawValue: string): string {
+function slashHint(rawValue: string): string {
   return `write ${rawValue.replaceAll(/\\+/g, '/')} or double every backslash`;
 }

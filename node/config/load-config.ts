@@ -37,9 +37,9 @@ import {
   readElection,
   readLocalSessions,
   readReadOnlyMode,
-  readTimes,
+  readTimeouts,
 } from './keys/zookeeper-keys.ts';
-import { checkHosts, isMembershipKey, type ReadMembership, readMembership } from './membership.ts';
+import { checkHosts, isMembershipKey, type ParsedMembership, readMembership } from './membership.ts';
 import { type Machine, type OwnSid, type ReadText, readOwnSid } from './my-id.ts';
 import type { PeerConfig, ServerSpec } from './peer-config.ts';
 import { checkSecrets } from './secret-checks.ts';
@@ -84,7 +84,7 @@ export function loadConfigFile(
 /** Throws ConfigError. */
 export function readConfigText(file: string, readText?: ReadText): string {
   try {
-    return textOf(file, readText);
+    return readRequiredText(file, readText);
   } catch (error) {
     if (!(error instanceof TextFileError)) throw error;
     const isMissing = error.code === 'ENOENT' && findWithExtension(file) === undefined;
@@ -133,7 +133,7 @@ export function readConfig(text: string, options: LoadOptions): ConfigReadResult
     ...readMemoryLimits(settings, availableMemory()),
     heartbeats: readHeartbeats(settings),
     clusterKeyFile: settings.text(CLUSTER_KEY.key),
-    ...readTimes(settings, isReplicated),
+    ...readTimeouts(settings, isReplicated),
     localSessions: readLocalSessions(settings, isReplicated),
     readOnlyMode: readReadOnlyMode(settings, isReplicated),
     electionPatienceMs: readElectionGrace(settings),
@@ -155,24 +155,24 @@ export function readConfig(text: string, options: LoadOptions): ConfigReadResult
     host: readHost(settings, faults.isTrial),
   };
   checkHostPort(settings, config);
-  const isElsewhere = ownSid === 'elsewhere';
-  const listensOnLine = isReplicated && !config.quorumListenOnAllIps;
-  checkHosts(membership, self?.sid, (it) => isElsewhere || (it === ownSid && listensOnLine));
-  checkSecrets(settings, config, isElsewhere, (file) => {
-    return readText === undefined ? readFileBytes(file) : Buffer.from(textOf(file, readText));
+  const isRemoteCheck = ownSid === 'elsewhere';
+  const bindsToOwnHost = isReplicated && !config.quorumListenOnAllIps;
+  checkHosts(membership, self?.sid, (it) => isRemoteCheck || (it === ownSid && bindsToOwnHost));
+  checkSecrets(settings, config, isRemoteCheck, (file) => {
+    return readText === undefined ? readFileBytes(file) : Buffer.from(readRequiredText(file, readText));
   });
   return { config, ownSid, findings, settings, note: reportUnusedKeys(settings) };
 }
 
 /** Whether this server's line, which was not found, could set a client port or a role. */
-function mayHoldOwnSettings({ servers, isComplete, isReplicated }: ReadMembership): boolean {
+function mayHoldOwnSettings({ servers, isComplete, isReplicated }: ParsedMembership): boolean {
   const hasOwnSettings = (it: ServerSpec): boolean =>
     it.clientPort !== undefined || it.role === 'observer';
   return !isComplete || (isReplicated && servers.some(hasOwnSettings));
 }
 
 /** Reads a required file. Throws TextFileError. */
-function textOf(file: string, readText: ReadText | undefined): string {
+function readRequiredText(file: string, readText: ReadText | undefined): string {
   const text = readText === undefined ? readTextFile(file).text : readText(file);
   if (text === undefined) throw new TextFileError(file, 'does not exist', 'ENOENT');
   return text;
@@ -184,7 +184,7 @@ function readEnsemble(
   findings: Findings,
   standaloneEnabled: boolean,
   readText: ReadText | undefined,
-): ReadMembership {
+): ParsedMembership {
   const file = settings.text('dynamicConfigFile');
   if (file === undefined) return readMembership(settings, standaloneEnabled, 0);
   for (const [key] of settings.entries()) {
@@ -192,7 +192,7 @@ function readEnsemble(
   }
   let dynamic: Settings;
   try {
-    dynamic = new Settings(file, textOf(file, readText), findings);
+    dynamic = new Settings(file, readRequiredText(file, readText), findings);
   } catch (error) {
     if (!(error instanceof TextFileError)) throw error;
     settings.problem('dynamicConfigFile', `${error.reason}; it must contain the server lines`);

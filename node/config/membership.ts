@@ -7,7 +7,7 @@ import { isHost, parseServerLine } from './server-line.ts';
 import type { Settings } from './settings.ts';
 import { parseSid, SID_RANGE } from './sid.ts';
 
-export interface ReadMembership extends Membership {
+export interface ParsedMembership extends Membership {
   readonly isReplicated: boolean;
   /** False if a server line is invalid and therefore missing from `servers`. */
   readonly isComplete: boolean;
@@ -26,34 +26,34 @@ export function readMembership(
   settings: Settings,
   standaloneEnabled: boolean,
   configVersion: number,
-): ReadMembership {
+): ParsedMembership {
   const servers = readServers(settings);
-  const refused = [...settings.entries()]
+  const invalidKeys = [...settings.entries()]
     .map(([key]) => key)
     .filter((key) => key.startsWith('server.') && settings.isInvalid(key));
-  const read = { servers, configVersion, isComplete: refused.length === 0, source: settings };
+  const base = { servers, configVersion, isComplete: invalidKeys.length === 0, source: settings };
   checkPortsDiffer(settings, servers);
   // Validating the ensemble without the invalid lines would report spurious errors.
-  if (refused.length > 0) {
-    const isReplicated = servers.length + refused.length > 1;
-    return { ...read, groups: new Map(), weights: new Map(), isReplicated };
+  if (invalidKeys.length > 0) {
+    const isReplicated = servers.length + invalidKeys.length > 1;
+    return { ...base, groups: new Map(), weights: new Map(), isReplicated };
   }
   const groups = readGroups(settings, servers);
   const weights = readWeights(settings, servers, groups);
   const isReplicated = checkSize(settings, servers, standaloneEnabled, groups.size > 0);
-  return { ...read, groups, weights, isReplicated };
+  return { ...base, groups, weights, isReplicated };
 }
 
 /**
  * A server can vote even if it never reaches one of the others, so an invalid host in another
- * server's line is only a warning. It is an error if `mustWork` returns true for that sid.
+ * server's line is only a warning. It is an error if `isRequired` returns true for that sid.
  */
 export function checkHosts(
-  { source, servers }: ReadMembership,
+  { source, servers }: ParsedMembership,
   ownSid: number | undefined,
-  mustWork: (sid: number) => boolean,
+  isRequired: (sid: number) => boolean,
 ): void {
-  for (const [key, sid] of numbered(source, 'server')) {
+  for (const [key, sid] of numberedEntries(source, 'server')) {
     const host = servers.find((server) => server.sid === sid)?.host;
     if (host === undefined || source.isInvalid(key)) continue;
     const limit = `the id of a Picket server must be ${SID_RANGE}`;
@@ -66,15 +66,15 @@ export function checkHosts(
       );
     }
     if (isHost(host)) continue;
-    const why = source.explain(key) ?? `${host} is not a host name or address`;
-    if (mustWork(sid)) source.problem(key, why);
-    else source.warn(key, why);
+    const reason = source.explain(key) ?? `${host} is not a host name or address`;
+    if (isRequired(sid)) source.problem(key, reason);
+    else source.warn(key, reason);
   }
 }
 
 function readServers(settings: Settings): ServerSpec[] {
   const servers: ServerSpec[] = [];
-  for (const [key, sid, value] of numbered(settings, 'server')) {
+  for (const [key, sid, value] of numberedEntries(settings, 'server')) {
     const parsed = parseServerLine(sid, value);
     if (typeof parsed === 'string') {
       settings.problem(key, parsed);
@@ -97,15 +97,15 @@ function readServers(settings: Settings): ServerSpec[] {
 
 /** Detects two servers on the same address, typically a copied line with an unchanged host. */
 function checkPortsDiffer(settings: Settings, servers: readonly ServerSpec[]): void {
-  const users = new Map<string, number>();
+  const sidsByAddress = new Map<string, number>();
   for (const { sid, host, quorumPort, electionPort, clientHost, clientPort } of servers) {
-    const own = [quorumPort, electionPort].map((port) => `${host}:${port}`);
+    const addresses = [quorumPort, electionPort].map((port) => `${host}:${port}`);
     const isWildcard = clientHost === undefined || clientHost === '0.0.0.0' || clientHost === '::';
-    if (clientPort !== undefined) own.push(`${isWildcard ? host : clientHost}:${clientPort}`);
-    for (const address of own) {
-      const user = users.get(address.toLowerCase());
-      if (user === undefined) users.set(address.toLowerCase(), sid);
-      else settings.problem(`server.${sid}`, `${address} is already used by server.${user}`);
+    if (clientPort !== undefined) addresses.push(`${isWildcard ? host : clientHost}:${clientPort}`);
+    for (const address of addresses) {
+      const ownerSid = sidsByAddress.get(address.toLowerCase());
+      if (ownerSid === undefined) sidsByAddress.set(address.toLowerCase(), sid);
+      else settings.problem(`server.${sid}`, `${address} is already used by server.${ownerSid}`);
     }
   }
 }
@@ -113,15 +113,15 @@ function checkPortsDiffer(settings: Settings, servers: readonly ServerSpec[]): v
 function readGroups(settings: Settings, servers: readonly ServerSpec[]): Map<number, number[]> {
   const groups = new Map<number, number[]>();
   const groupOf = new Map<number, number>();
-  for (const [key, group, value] of numbered(settings, 'group')) {
+  for (const [key, group, value] of numberedEntries(settings, 'group')) {
     const members: number[] = [];
     for (const word of value.replace(/:$/, '').split(':')) {
-      const named = parseSid(word, MEMBER_SID_MAX);
-      const server = servers.find(({ sid }) => sid === named);
+      const memberSid = parseSid(word, MEMBER_SID_MAX);
+      const server = servers.find(({ sid }) => sid === memberSid);
       if (server?.role !== 'participant') {
-        const what = `${word.trim() || 'an empty id'} is not a participant`;
-        if (named === undefined) settings.problem(key, `${what}; must be like 1:2:3`);
-        else settings.warn(key, `${what}, so it does not count in this group`);
+        const message = `${word.trim() || 'an empty id'} is not a participant`;
+        if (memberSid === undefined) settings.problem(key, `${message}; must be like 1:2:3`);
+        else settings.warn(key, `${message}, so it does not count in this group`);
         continue;
       }
       const other = groupOf.get(server.sid);
@@ -156,7 +156,7 @@ function readWeights(
   const weights = new Map<number, number>(
     groups.size === 0 ? [] : participants.map(({ sid }) => [sid, 1]),
   );
-  for (const [key, sid] of numbered(settings, 'weight')) {
+  for (const [key, sid] of numberedEntries(settings, 'weight')) {
     const weight = settings.integer(key, { fallback: 1, min: 0, max: 1_000_000 });
     if (groups.size === 0) settings.problem(key, 'weights apply only to groups; add group.N lines');
     else if (!weights.has(sid))
@@ -181,35 +181,35 @@ function checkSize(
 ): boolean {
   const participants = servers.filter(({ role }) => role === 'participant').length;
   const observers = servers.length - participants;
-  const first = `server.${servers[0]?.sid ?? 1}`;
+  const firstKey = `server.${servers[0]?.sid ?? 1}`;
   if (participants === 0) {
-    if (observers > 0) settings.problem(first, 'observers need participants; there are none');
+    if (observers > 0) settings.problem(firstKey, 'observers need participants; there are none');
     else if (!standaloneEnabled) {
       settings.problem('standaloneEnabled', 'false needs at least one server.N line');
     }
     return false;
   }
   if (participants === 1 && standaloneEnabled) {
-    if (observers > 0) settings.problem(first, 'observers need a quorum; add participants');
-    else settings.warn(first, 'is the only server, so it runs standalone, as in ZooKeeper');
+    if (observers > 0) settings.problem(firstKey, 'observers need a quorum; add participants');
+    else settings.warn(firstKey, 'is the only server, so it runs standalone, as in ZooKeeper');
     return false;
   }
   if (participants <= 2) {
-    const one =
+    const message =
       'the ensemble tolerates no server failure; fault tolerance needs at least 3 servers';
-    settings.warn(first, `${participants} participant${participants === 1 ? '' : 's'}: ${one}`);
+    settings.warn(firstKey, `${participants} participant${participants === 1 ? '' : 's'}: ${message}`);
   } else if (participants % 2 === 0 && !isHierarchical) {
-    const odd = `no more failures are tolerated than with ${participants - 1}; use an odd number`;
-    settings.warn(first, `${participants} participants: ${odd}`);
+    const advice = `no more failures are tolerated than with ${participants - 1}; use an odd number`;
+    settings.warn(firstKey, `${participants} participants: ${advice}`);
   }
   return true;
 }
 
 /** Yields the `kind.N` entries with a valid N, and records a problem for the others. */
-function* numbered(settings: Settings, kind: string): Generator<[string, number, string]> {
+function* numberedEntries(settings: Settings, kind: string): Generator<[string, number, string]> {
   for (const [key, { value }] of settings.entries()) {
-    const [, found, text = ''] = MEMBER_KEY.exec(key) ?? [];
-    if (found !== kind) continue;
+    const [, keyKind, text = ''] = MEMBER_KEY.exec(key) ?? [];
+    if (keyKind !== kind) continue;
     const isGroup = kind === 'group';
     const number = parseSid(text, isGroup ? Number.MAX_SAFE_INTEGER : MEMBER_SID_MAX);
     const range = isGroup ? 'a whole number' : SID_RANGE;
@@ -219,11 +219,11 @@ function* numbered(settings: Settings, kind: string): Generator<[string, number,
 }
 
 /** The sid in a key like `picket.power.N`. If it is invalid, records a problem instead. */
-export function serverOfKey(
+export function parseSidOfKey(
   settings: Settings,
   key: string,
   prefix: string,
-  { servers, isComplete }: ReadMembership,
+  { servers, isComplete }: ParsedMembership,
 ): number | undefined {
   const text = key.slice(prefix.length);
   const sid = parseSid(text);

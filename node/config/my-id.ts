@@ -6,10 +6,10 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { SID_MAX } from '../core/tree/sessions/session-id-generator.ts';
 import { localNames } from './local-names.ts';
-import type { ReadMembership } from './membership.ts';
-import { nearMiss } from './near-misses.ts';
+import type { ParsedMembership } from './membership.ts';
+import { detectNearMiss } from './near-misses.ts';
 import type { Settings } from './settings.ts';
-import { myIdLine, parseSid, SID_RANGE } from './sid.ts';
+import { extractMyId, parseSid, SID_RANGE } from './sid.ts';
 import { findWithExtension, TextFileError } from './text-file.ts';
 
 /** Returns the text of a file, or undefined if it does not exist. May throw TextFileError. */
@@ -20,7 +20,7 @@ export interface Machine {
   /** Names and addresses of this machine. Defaults to `localNames()`. */
   readonly hostNames?: readonly string[];
   /** The file is only being checked, possibly on a machine that is not one of its servers. */
-  readonly mayBeElsewhere?: boolean;
+  readonly allowsRemoteCheck?: boolean;
 }
 
 /** `unknown` always comes with a recorded problem, and `elsewhere` with a warning. */
@@ -28,7 +28,7 @@ export type OwnSid = number | 'unknown' | 'elsewhere';
 
 export function readOwnSid(
   settings: Settings,
-  membership: ReadMembership,
+  membership: ParsedMembership,
   dataDir: string,
   machine: Machine,
 ): OwnSid {
@@ -67,47 +67,47 @@ export function readMyId(file: string, readText: ReadText): number | string | un
     throw error;
   }
   if (text === undefined) return undefined;
-  const value = myIdLine(text).slice(0, 40);
-  const is = value === '' ? 'is empty' : `contains "${value}"`;
+  const value = extractMyId(text).slice(0, 40);
+  const description = value === '' ? 'is empty' : `contains "${value}"`;
   const remedy =
-    nearMiss({ key: 'myid', value, rawValue: value, line: 1, continuations: [] }) ??
+    detectNearMiss({ key: 'myid', value, rawValue: value, line: 1, continuations: [] }) ??
     `write the N of this board's server.N line into it, ${SID_RANGE}`;
-  return parseSid(value) ?? `${file} ${is}; ${remedy}`;
+  return parseSid(value) ?? `${file} ${description}; ${remedy}`;
 }
 
 function deriveSid(
   settings: Settings,
-  { servers, isComplete }: ReadMembership,
+  { servers, isComplete }: ParsedMembership,
   file: string,
-  { hostNames = localNames(), mayBeElsewhere = false }: Machine,
+  { hostNames = localNames(), allowsRemoteCheck = false }: Machine,
 ): OwnSid {
   const local = new Set(hostNames.map((name) => name.toLowerCase()));
   const matches = servers.filter(({ host }) => local.has(host.toLowerCase()));
-  const saved = findWithExtension(file);
-  const missing = `${file} is missing${saved === undefined ? '' : ` (rename ${saved} to myid)`}`;
-  const [only] = matches;
-  if (only !== undefined && matches.length === 1) {
-    const remedy = `write ${only.sid} into it to pin this server's id`;
-    const found = `server.${only.sid} (${only.host}) is this board`;
-    settings.warn('dataDir', `${missing}; ${found}; ${remedy}`);
-    return only.sid;
+  const misnamedFile = findWithExtension(file);
+  const missing = `${file} is missing${misnamedFile === undefined ? '' : ` (rename ${misnamedFile} to myid)`}`;
+  const [match] = matches;
+  if (match !== undefined && matches.length === 1) {
+    const remedy = `write ${match.sid} into it to pin this server's id`;
+    const matchText = `server.${match.sid} (${match.host}) is this board`;
+    settings.warn('dataDir', `${missing}; ${matchText}; ${remedy}`);
+    return match.sid;
   }
   // The invalid line may be this machine's.
   if (!isComplete) return 'unknown';
   const lines = matches.map(({ sid }) => `server.${sid}`).join(', ');
-  const found = lines === '' ? 'no server line matches' : `${lines} match`;
+  const matchText = lines === '' ? 'no server line matches' : `${lines} match`;
   const names = hostNames.slice(0, 6);
   if (servers.some(({ host }) => host === 'localhost'))
     names.push('localhost does not identify a machine');
-  const what = `${missing} and ${found} this machine (${names.join(', ')})`;
-  if (mayBeElsewhere && matches.length === 0 && !fs.existsSync(path.dirname(file))) {
-    settings.warn('dataDir', `${what}, so no server would start here; only the file is checked`);
+  const message = `${missing} and ${matchText} this machine (${names.join(', ')})`;
+  if (allowsRemoteCheck && matches.length === 0 && !fs.existsSync(path.dirname(file))) {
+    settings.warn('dataDir', `${message}, so no server would start here; only the file is checked`);
     return 'elsewhere';
   }
   const advice =
     matches.length > 0
       ? 'write the N of one of them into the file'
       : "put this machine's name in its server.N line, or write that N into the file";
-  settings.problemWithTarget('dataDir', `${what}; ${advice}`);
+  settings.problemWithTarget('dataDir', `${message}; ${advice}`);
   return 'unknown';
 }

@@ -7,7 +7,7 @@
 import { isUtf8 } from 'node:buffer';
 import process from 'node:process';
 import type { Property } from './properties.ts';
-import { plainPunctuation } from './text-file.ts';
+import { normalizePunctuation } from './text-file.ts';
 
 const TEMPLATES = [
   /\{[{%].{0,80}?[}%]\}/, // Jinja, Go
@@ -21,29 +21,29 @@ const HOST_KEY = /^server\.|(Address|Host)$/;
 const PATH_KEY = /(Dir|File)$|^picket\.supervisor\.port$/;
 
 /** Returns the cause and the remedy, or undefined if the line looks intentional. */
-export function nearMiss({ key, value, rawValue, continuations }: Property): string | undefined {
+export function detectNearMiss({ key, value, rawValue, continuations }: Property): string | undefined {
   if (PATH_KEY.test(key) && continuations.some((it) => /^\s*(#|[\w.]+\s*=)/.test(it))) {
     return 'the backslash at the end of this line joins the next line to the path; remove it';
   }
-  const template = templateIn(`${key} ${value.split(COMMENT, 1)[0]}`);
+  const template = detectTemplate(`${key} ${value.split(COMMENT, 1)[0]}`);
   if (template !== undefined) return template;
   if (COMMENT.test(value)) {
     return 'a trailing comment is read as part of the value; move it to a separate line';
   }
-  if (/^(["']).*\1$/.test(plainPunctuation(value))) {
+  if (/^(["']).*\1$/.test(normalizePunctuation(value))) {
     return 'the quotes are read as part of the value; remove them';
   }
-  if (PATH_KEY.test(key)) return windowsPathIn(key, rawValue) ?? nearMissInPath(value);
+  if (PATH_KEY.test(key)) return detectWindowsPath(key, rawValue) ?? detectPathNearMiss(value);
   const scheme = /^[a-z]+:\/\//i.exec(value)?.[0];
   if (scheme !== undefined && HOST_KEY.test(key))
     return `takes a host, not a URL; remove ${scheme}`;
-  const joined = /^(?:[\w.-]+:\d+:)?\d+\s*([a-z][\w.]*)=/i.exec(value)?.[1];
-  if (joined === undefined || key.startsWith('picket.')) return undefined;
-  return `two lines have run together; start a new line before ${joined}`;
+  const joinedKey = /^(?:[\w.-]+:\d+:)?\d+\s*([a-z][\w.]*)=/i.exec(value)?.[1];
+  if (joinedKey === undefined || key.startsWith('picket.')) return undefined;
+  return `two lines have run together; start a new line before ${joinedKey}`;
 }
 
-export function templateIn(text: string): string | undefined {
-  const found = TEMPLATES.find((form) => form.test(text))?.exec(text)?.[0];
+export function detectTemplate(text: string): string | undefined {
+  const found = TEMPLATES.find((pattern) => pattern.test(text))?.exec(text)?.[0];
   if (found === undefined) return undefined;
   return `${found} is an unexpanded template; replace it with the actual value`;
 }
@@ -54,13 +54,13 @@ export function placeholderHint(value: string): string {
   return word === undefined ? '' : `; is ${word} an unexpanded template?`;
 }
 
-export function windowsPathIn(key: string, rawValue: string): string | undefined {
+export function detectWindowsPath(key: string, rawValue: string): string | undefined {
   const isWindowsPath = PATH_KEY.test(key) && /^[a-z]\\?:[\\/]|^\\\\/i.test(rawValue);
   if (!isWindowsPath || process.platform === 'win32') return undefined;
   return `${rawValue} is a Windows path; use a path on this machine that starts with /`;
 }
 
-function nearMissInPath(value: string): string | undefined {
+function detectPathNearMiss(value: string): string | undefined {
   // A single Latin-1 byte, even in a comment, causes the whole file to be read as Latin-1.
   const bytes = Buffer.from(value, 'latin1');
   if (bytes.toString('latin1') === value && isUtf8(bytes) && bytes.toString() !== value) {
@@ -69,7 +69,7 @@ function nearMissInPath(value: string): string | undefined {
   if (value.startsWith('~')) {
     return 'only a shell expands ~ to the home directory; write the full path';
   }
-  if (plainPunctuation(value) === value) return undefined;
-  const meant = plainPunctuation(value);
-  return `the path contains a typographic or invisible character; did you mean ${meant}?`;
+  if (normalizePunctuation(value) === value) return undefined;
+  const intended = normalizePunctuation(value);
+  return `the path contains a typographic or invisible character; did you mean ${intended}?`;
 }

@@ -40,20 +40,20 @@ const ESCAPED: Readonly<Record<string, string>> = { t: '\t', n: '\n', r: '\r', f
 export function parseProperties(text: string): ParsedProperties {
   const entries: Property[] = [];
   const problems: PropertyProblem[] = [];
-  for (const { text: logical, ...place } of logicalLines(text)) {
+  for (const { text: logical, ...position } of logicalLines(text)) {
     const keyEnd = endOfKey(logical);
     const rawKey = logical.slice(0, keyEnd);
     const rawValue = logical.slice(startOfValue(logical, keyEnd));
-    const key = unescaped(rawKey);
-    const value = unescaped(rawValue);
+    const key = unescapeText(rawKey);
+    const value = unescapeText(rawValue);
     if (key === undefined || value === undefined) {
-      problems.push({ line: place.line, key: key ?? rawKey, rawValue, message: MALFORMED_UNICODE });
+      problems.push({ line: position.line, key: key ?? rawKey, rawValue, message: MALFORMED_UNICODE });
     } else {
       entries.push({
         key: key.trim(),
         value: value.trim(),
         rawValue: rawValue.trimEnd(),
-        ...place,
+        ...position,
       });
     }
   }
@@ -62,18 +62,18 @@ export function parseProperties(text: string): ParsedProperties {
 
 /** Joins continued lines and drops blank lines and comments (a comment cannot be continued). */
 function logicalLines(text: string): LogicalLine[] {
-  const natural = text.split(/\r\n|\r|\n/);
+  const physicalLines = text.split(/\r\n|\r|\n/);
   const lines: LogicalLine[] = [];
   let index = 0;
-  while (index < natural.length) {
+  while (index < physicalLines.length) {
     const line = index + 1;
-    let joined = trimStart(natural[index++] ?? '');
+    let joined = trimStart(physicalLines[index++] ?? '');
     if (joined === '' || joined.startsWith('#') || joined.startsWith('!')) continue;
     while (isContinued(joined)) {
-      joined = joined.slice(0, -1) + trimStart(natural[index++] ?? '');
+      joined = joined.slice(0, -1) + trimStart(physicalLines[index++] ?? '');
     }
     if (joined !== '')
-      lines.push({ text: joined, line, continuations: natural.slice(line, index) });
+      lines.push({ text: joined, line, continuations: physicalLines.slice(line, index) });
   }
   return lines;
 }
@@ -108,7 +108,7 @@ function startOfValue(text: string, keyEnd: number): number {
 }
 
 /** Undefined when a \u escape is malformed. A backslash before any other character is dropped. */
-function unescaped(text: string): string | undefined {
+function unescapeText(text: string): string | undefined {
   if (!text.includes('\\')) return text;
   let result = '';
   for (let at = 0; at < text.length; at++) {

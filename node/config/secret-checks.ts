@@ -10,33 +10,33 @@ import {
 } from './secret-file.ts';
 import type { Settings } from './settings.ts';
 
-/** `isElsewhere`: this machine is not one of the servers, so the files may be absent. */
+/** `isRemoteCheck`: this machine is not one of the servers, so the files may be absent. */
 export function checkSecrets(
   settings: Settings,
   config: PeerConfig,
-  isElsewhere: boolean,
+  isRemoteCheck: boolean,
   read: ReadBytes,
 ): void {
-  for (const [file, kind] of secretFilesOf(config)) {
+  for (const [file, kind] of listSecretFiles(config)) {
     if (file === undefined) continue;
     try {
-      const { warning: doubt } = readSecret(file, kind, read);
-      if (doubt !== undefined) settings.warn(kind.key, `${file} ${doubt}`);
+      const { warning } = readSecret(file, kind, read);
+      if (warning !== undefined) settings.warn(kind.key, `${file} ${warning}`);
     } catch (error) {
       if (!(error instanceof SecretFileError)) throw error;
       // Often only the server's user can read a secret, and another user runs the check.
-      if (isElsewhere || error.code === 'EACCES') settings.warn(kind.key, error.reason);
+      if (isRemoteCheck || error.code === 'EACCES') settings.warn(kind.key, error.reason);
       else settings.problemWithTarget(kind.key, error.reason);
     }
   }
 }
 
-function* secretFilesOf(config: PeerConfig): Generator<[string | undefined, SecretFile]> {
-  const brokers = config.mqtt?.passwordFile;
+function* listSecretFiles(config: PeerConfig): Generator<[string | undefined, SecretFile]> {
+  const brokerPasswordFile = config.mqtt?.passwordFile;
   yield [config.clusterKeyFile, CLUSTER_KEY];
-  yield [brokers, MQTT_PASSWORD];
+  yield [brokerPasswordFile, MQTT_PASSWORD];
   for (const [sid, line] of config.power) {
-    if (!('access' in line) || line.access.passwordFile === brokers) continue;
+    if (!('access' in line) || line.access.passwordFile === brokerPasswordFile) continue;
     yield [line.access.passwordFile, { ...MQTT_PASSWORD, key: `picket.power.${sid}` }];
   }
 }

@@ -4,8 +4,8 @@
  */
 import {
   decodeText,
-  otherFormat,
-  plainPunctuation,
+  detectNonTextFormat,
+  normalizePunctuation,
   readFileBytes,
   TextFileError,
 } from './text-file.ts';
@@ -15,7 +15,7 @@ const SECRET_BYTES_MAX = 4096;
 export interface SecretFile {
   /** For messages: the zoo.cfg key that names the file, and a description of the secret. */
   readonly key: string;
-  readonly what: string;
+  readonly description: string;
   readonly bytesMin: number;
   /** How to create a valid file. */
   readonly remedy?: string;
@@ -23,12 +23,12 @@ export interface SecretFile {
 
 export const MQTT_PASSWORD: SecretFile = {
   key: 'picket.mqtt.passwordFile',
-  what: 'password',
+  description: 'password',
   bytesMin: 1,
 };
 export const CLUSTER_KEY: SecretFile = {
   key: 'picket.cluster.keyFile',
-  what: 'key that all servers share',
+  description: 'key that all servers share',
   bytesMin: 16,
   remedy: 'generate it with: head -c 32 /dev/urandom | base64',
 };
@@ -68,16 +68,16 @@ export function readSecret(
   kind: SecretFile,
   read: ReadBytes = readFileBytes,
 ): Secret {
-  const { what, bytesMin } = kind;
+  const { description, bytesMin } = kind;
   let bytes: Buffer;
   try {
     bytes = read(file);
   } catch (error) {
     if (!(error instanceof TextFileError)) throw error;
-    const problem = `${error.message}; its first line must contain the ${what}`;
+    const problem = `${error.message}; its first line must contain the ${description}`;
     throw new SecretFileError(kind, problem, error.code);
   }
-  const fits = (text: string): boolean =>
+  const hasValidLength = (text: string): boolean =>
     Buffer.byteLength(text) >= bytesMin && Buffer.byteLength(text) <= SECRET_BYTES_MAX;
   const verbatim = bytes.toString('utf8').split(/\r?\n/, 1)[0] ?? '';
   const line =
@@ -86,32 +86,32 @@ export function readSecret(
       .find((it) => it.trim() !== '') ?? '';
   const text = line.trim();
   const isText = !/[^\P{Cc}\t\x80-\x9f]/u.test(text);
-  if (isText && fits(text)) {
-    const differs = verbatim !== text && fits(verbatim);
+  if (isText && hasValidLength(text)) {
+    const differs = verbatim !== text && hasValidLength(verbatim);
     return { text, verbatim: differs ? verbatim : undefined, warning: secretWarning(line) };
   }
-  if (text !== '' && fits(verbatim)) {
+  if (text !== '' && hasValidLength(verbatim)) {
     const kind = isText ? 'too short as text' : 'binary';
     const warning = `is ${kind}, so its first line is used as is`;
     return { text: verbatim, verbatim: undefined, warning };
   }
   const size = `${bytesMin} to ${SECRET_BYTES_MAX} bytes`;
-  const is = text === '' ? ', but the file is empty' : '';
+  const emptyNote = text === '' ? ', but the file is empty' : '';
   throw new SecretFileError(
     kind,
-    `the first line of ${file} must contain the ${what} (${size})${is}`,
+    `the first line of ${file} must contain the ${description} (${size})${emptyNote}`,
   );
 }
 
 function secretWarning(line: string): string | undefined {
   const text = line.trim();
-  const format = otherFormat(text);
+  const format = detectNonTextFormat(text);
   if (format !== undefined)
     return `is ${format}, whose header is not secret; save it as plain text`;
-  const counts = 'which counts as part of the secret; rewrite the file unless that is intended';
-  if (/^(["']).*\1$/.test(text)) return `has a pair of quotes around its text, ${counts}`;
-  if (plainPunctuation(text) !== text) return `has a typographic dash, quote or space, ${counts}`;
-  if (/(^|\s)#\s/.test(text)) return `seems to have a comment in its first line, ${counts}`;
+  const consequence = 'which counts as part of the secret; rewrite the file unless that is intended';
+  if (/^(["']).*\1$/.test(text)) return `has a pair of quotes around its text, ${consequence}`;
+  if (normalizePunctuation(text) !== text) return `has a typographic dash, quote or space, ${consequence}`;
+  if (/(^|\s)#\s/.test(text)) return `seems to have a comment in its first line, ${consequence}`;
   if (/^(\{\{.*\}\}|\$\{.*\})$/.test(text)) return 'contains an unexpanded template';
   return line === text ? undefined : 'has whitespace around the secret, which is ignored';
 }

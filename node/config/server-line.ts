@@ -5,7 +5,7 @@
  */
 
 import type { ServerRole, ServerSpec } from './peer-config.ts';
-import { plainPunctuation } from './text-file.ts';
+import { normalizePunctuation } from './text-file.ts';
 
 export interface ParsedServerLine {
   readonly server: ServerSpec;
@@ -18,9 +18,9 @@ const GRAMMAR =
 
 /** Returns the parsed line, or an error message. */
 export function parseServerLine(sid: number, value: string): ParsedServerLine | string {
-  const [peers = '', client, ...rest] = split(plainPunctuation(value), ';');
+  const [peerAddresses = '', client, ...rest] = split(normalizePunctuation(value), ';');
   if (rest.length > 0) return GRAMMAR;
-  const addresses = split(peers, '|');
+  const addresses = split(peerAddresses, '|');
   const address = parsePeerAddress(addresses[0] ?? '');
   if (typeof address === 'string') return address;
   const clientAddress = client === undefined ? {} : parseClientAddress(client);

@@ -5,9 +5,9 @@
 
 import { type ConfigProblem, type FindingCode, formatProblem } from './config-error.ts';
 import { canonicalKey, findKnownKey } from './keys/known-keys.ts';
-import { nearMiss, placeholderHint, windowsPathIn } from './near-misses.ts';
+import { detectNearMiss, placeholderHint, detectWindowsPath } from './near-misses.ts';
 import { type Property, parseProperties } from './properties.ts';
-import { plainPunctuation } from './text-file.ts';
+import { normalizePunctuation } from './text-file.ts';
 
 const SECRETS = new Set(['DigestAuthenticationProvider.superDigest']);
 
@@ -21,11 +21,11 @@ export class Findings {
   }
 
   get warningDetails(): ConfigProblem[] {
-    return inOrder(this.#warnings);
+    return sortFindings(this.#warnings);
   }
 
   get problems(): ConfigProblem[] {
-    return inOrder(this.#problems);
+    return sortFindings(this.#problems);
   }
 
   add(kind: 'problem' | 'warning', finding: ConfigProblem): void {
@@ -34,7 +34,7 @@ export class Findings {
 }
 
 /** Deduplicates and sorts by line. Findings about missing keys come last. */
-function inOrder(findings: readonly ConfigProblem[]): ConfigProblem[] {
+function sortFindings(findings: readonly ConfigProblem[]): ConfigProblem[] {
   const line = (finding: ConfigProblem): number => finding.line ?? Number.MAX_SAFE_INTEGER;
   const distinct = new Map(findings.map((finding) => [formatProblem(finding), finding]));
   return [...distinct.values()].sort((a, b) => line(a) - line(b));
@@ -59,21 +59,21 @@ export class Settings {
     this.#findings = findings;
     const { entries, problems } = parseProperties(text.replace(/^\ufeff/, ''));
     for (const { key, line, rawValue, message } of problems) {
-      const why = windowsPathIn(key, rawValue) ?? message;
+      const reason = detectWindowsPath(key, rawValue) ?? message;
       this.#refused.add(key);
-      findings.add('problem', { file, line, key, value: undefined, message: why });
+      findings.add('problem', { file, line, key, value: undefined, message: reason });
     }
     for (const entry of entries) {
-      const key = canonicalKey(plainPunctuation(entry.key));
-      const earlier = this.#entries.get(key);
+      const key = canonicalKey(normalizePunctuation(entry.key));
+      const previous = this.#entries.get(key);
       // ZooKeeper adds its prefix to every key in the file, so it sees only the unprefixed key.
-      if (earlier?.key === key && entry.key !== key) {
+      if (previous?.key === key && entry.key !== key) {
         this.warn(key, `takes precedence; ${entry.key} on line ${entry.line} has no effect`);
         continue;
       }
       this.#entries.set(key, entry);
-      if (earlier !== undefined && earlier.value !== entry.value && findKnownKey(key)) {
-        this.warn(key, `already set on line ${earlier.line}; the last line wins, as in ZooKeeper`);
+      if (previous !== undefined && previous.value !== entry.value && findKnownKey(key)) {
+        this.warn(key, `already set on line ${previous.line}; the last line wins, as in ZooKeeper`);
       }
     }
   }
@@ -92,12 +92,12 @@ export class Settings {
   }
 
   /** Decimal, or hexadecimal with 0x as Java's system properties allow. */
-  integer(key: string, { fallback, min, max }: IntegerRange, what = 'a whole number'): number {
+  integer(key: string, { fallback, min, max }: IntegerRange, description = 'a whole number'): number {
     const text = this.text(key);
     if (text === undefined) return fallback;
     const value = parseInteger(text);
     if (Number.isSafeInteger(value) && value >= min && value <= max) return value;
-    this.problem(key, mustBe(what, min, max));
+    this.problem(key, rangeMessage(description, min, max));
     return fallback;
   }
 
@@ -108,27 +108,27 @@ export class Settings {
   lenientInteger(
     key: string,
     { fallback, min, max }: IntegerRange,
-    what = 'a whole number',
+    description = 'a whole number',
   ): number {
     const text = this.text(key);
     if (text === undefined) return fallback;
     const value = parseInteger(text);
     if (value >= min && value <= max) return value;
-    const used = value > max ? max : fallback;
-    const why = this.explain(key) ?? mustBe(what, min, max) + placeholderHint(text);
-    this.warn(key, `${why}; ${used} is used`);
-    return used;
+    const effective = value > max ? max : fallback;
+    const reason = this.explain(key) ?? rangeMessage(description, min, max) + placeholderHint(text);
+    this.warn(key, `${reason}; ${effective} is used`);
+    return effective;
   }
 
   /** An integer or a decimal fraction. */
   decimal(key: string, { fallback, min, max }: IntegerRange): number {
     const text = this.text(key);
     if (text === undefined) return fallback;
-    const plain = plainPunctuation(text);
+    const plain = normalizePunctuation(text);
     const value = /^[+-]?(\d+\.?\d*|\.\d+)$/.test(plain) ? Number(plain) : Number.NaN;
     if (value >= min && value <= max) return value;
-    const point = /^\d+,\d+$/.test(text) ? ', with a decimal point instead of a comma' : '';
-    this.problem(key, `must be a number from ${min} to ${max}${point}`);
+    const commaHint = /^\d+,\d+$/.test(text) ? ', with a decimal point instead of a comma' : '';
+    this.problem(key, `must be a number from ${min} to ${max}${commaHint}`);
     return fallback;
   }
 
@@ -158,13 +158,13 @@ export class Settings {
 
   /**
    * For keys that ZooKeeper compares with a single word. Returns whether the value is exactly
-   * `word`. Any other value has no effect and, unless it is in `silent`, causes a warning that ends
+   * `word`. Any other value has no effect and, unless it is in `ignoredValues`, causes a warning that ends
    * with `result`.
    */
-  isExactly(key: string, word: string, silent: readonly string[], result: string): boolean {
+  isExactly(key: string, word: string, ignoredValues: readonly string[], result: string): boolean {
     const text = this.text(key);
     if (text === undefined || text === word) return text === word;
-    if (!silent.includes(text)) {
+    if (!ignoredValues.includes(text)) {
       this.warn(key, `${text} has no effect: only ${word} is recognized, so ${result}`);
     }
     return false;
@@ -174,21 +174,21 @@ export class Settings {
   explain(key: string): string | undefined {
     const entry = this.#entries.get(key);
     this.#explained.add(key);
-    return entry === undefined || SECRETS.has(key) ? undefined : nearMiss(entry);
+    return entry === undefined || SECRETS.has(key) ? undefined : detectNearMiss(entry);
   }
 
   /** Warns about a near miss in an otherwise valid value. */
   warnAboutNearMiss(key: string): void {
-    const why = this.#explained.has(key) ? undefined : this.explain(key);
-    if (why !== undefined) this.warn(key, why);
+    const reason = this.#explained.has(key) ? undefined : this.explain(key);
+    if (reason !== undefined) this.warn(key, reason);
   }
 
   /** Records an invalid or missing key. A near miss in its line replaces `message`. */
   problem(key: string, message: string): void {
     const value = SECRETS.has(key) ? undefined : this.text(key);
-    const why = this.explain(key) ?? `${message}${placeholderHint(value ?? '')}`;
+    const reason = this.explain(key) ?? `${message}${placeholderHint(value ?? '')}`;
     this.#refused.add(key);
-    this.#findings.add('problem', { ...this.#finding(key, why), value });
+    this.#findings.add('problem', { ...this.#finding(key, reason), value });
   }
 
   /** Like `problem`, but never prints the value, which contains a secret. */
@@ -223,11 +223,11 @@ export class Settings {
   }
 }
 
-function mustBe(what: string, min: number, max: number): string {
-  return min < -max ? `must be ${what} up to ${max}` : `must be ${what} from ${min} to ${max}`;
+function rangeMessage(description: string, min: number, max: number): string {
+  return min < -max ? `must be ${description} up to ${max}` : `must be ${description} from ${min} to ${max}`;
 }
 
 function parseInteger(text: string): number {
-  const plain = plainPunctuation(text);
+  const plain = normalizePunctuation(text);
   return /^([+-]?\d+|0[xX][0-9a-fA-F]+)$/.test(plain) ? Number(plain) : Number.NaN;
 }

@@ -14,7 +14,7 @@ export function suggestSpelling(text: string, choices: readonly string[]): strin
   const typed = splitIntoWords(text);
   const letters = typed.join('');
   if (letters === '') return undefined;
-  const tests: ((words: readonly string[]) => boolean)[] = [
+  const matchers: ((words: readonly string[]) => boolean)[] = [
     (words) => words.join('') === letters,
     (words) => OPTIONAL.some((part) => words.join('').replace(part, '') === letters),
     (words) => hasOneTypo(letters, words),
@@ -22,9 +22,9 @@ export function suggestSpelling(text: string, choices: readonly string[]): strin
       words.length === typed.length &&
       typed.every((word, i) => word === words[i] || isTypo(word, words[i] ?? '')),
   ];
-  for (const fits of tests) {
-    const found = new Set(choices.filter((choice) => fits(splitIntoWords(choice))));
-    if (found.size > 0) return found.size === 1 ? [...found][0] : undefined;
+  for (const matches of matchers) {
+    const candidates = new Set(choices.filter((choice) => matches(splitIntoWords(choice))));
+    if (candidates.size > 0) return candidates.size === 1 ? [...candidates][0] : undefined;
   }
   return undefined;
 }
@@ -38,12 +38,12 @@ export function isTypo(typed: string, word: string): boolean {
   if (/\d/.test(typed + word)) return false;
   let at = 0;
   while (typed[at] === word[at]) at += 1;
-  const [rest, wanted] = [typed.slice(at), word.slice(at)];
+  const [rest, expected] = [typed.slice(at), word.slice(at)];
   return (
-    rest === wanted.slice(1) ||
-    rest.slice(1) === wanted ||
-    (at > 0 && rest.slice(1) === wanted.slice(1)) ||
-    rest === `${wanted[1]}${wanted[0]}${wanted.slice(2)}`
+    rest === expected.slice(1) ||
+    rest.slice(1) === expected ||
+    (at > 0 && rest.slice(1) === expected.slice(1)) ||
+    rest === `${expected[1]}${expected[0]}${expected.slice(2)}`
   );
 }
 

@@ -31,9 +31,9 @@ export class TextFileError extends Error {
 
 /** Throws TextFileError. */
 export function readTextFile(file: string, bytesMax = FILE_BYTES_MAX): DecodedText {
-  const written = decodeText(readFileBytes(file, bytesMax));
-  const format = otherFormat(written.text);
-  if (format === undefined) return written;
+  const decoded = decodeText(readFileBytes(file, bytesMax));
+  const format = detectNonTextFormat(decoded.text);
+  if (format === undefined) return decoded;
   throw new TextFileError(file, `is ${format}; save it as plain text (UTF-8)`);
 }
 
@@ -57,24 +57,24 @@ export function readFileBytes(file: string, bytesMax = FILE_BYTES_MAX): Buffer {
     }
   } catch (error) {
     const code = errorCode(error) || 'unknown error';
-    throw new TextFileError(file, whyUnreadable(file, code), code);
+    throw new TextFileError(file, describeReadError(file, code), code);
   } finally {
     if (fd !== undefined) fs.closeSync(fd);
   }
   throw new TextFileError(file, `is larger than ${bytesMax} bytes; is it the right file?`);
 }
 
-function whyUnreadable(file: string, code: string): string {
+function describeReadError(file: string, code: string): string {
   if (code === 'EISDIR') return 'is a directory; specify a file';
   if (code === 'EACCES') return 'cannot be read (EACCES); give this user read permission';
   if (code !== 'ENOENT') return `cannot be read (${code})`;
-  const saved = findWithExtension(file);
-  return saved === undefined ? 'does not exist' : `does not exist, but ${saved} does; rename it`;
+  const misnamedFile = findWithExtension(file);
+  return misnamedFile === undefined ? 'does not exist' : `does not exist, but ${misnamedFile} does; rename it`;
 }
 
 /** Finds the file under the extra extension that Notepad and TextEdit append and hide. */
 export function findWithExtension(file: string): string | undefined {
-  return ['.txt', '.TXT', '.rtf'].map((end) => file + end).find((it) => fs.existsSync(it));
+  return ['.txt', '.TXT', '.rtf'].map((extension) => file + extension).find((it) => fs.existsSync(it));
 }
 
 /** Never fails: as in Java, bytes that are neither UTF-16 nor valid UTF-8 are read as Latin-1. */
@@ -86,18 +86,18 @@ export function decodeText(bytes: Uint8Array): DecodedText {
 }
 
 function decode(bytes: Buffer): [string, DecodedText['encoding']] {
-  const saved = withoutAppendedLines(bytes);
-  const order = utf16Order(saved);
+  const original = stripAppendedLines(bytes);
+  const order = detectUtf16Order(original);
   if (order !== undefined) {
-    const text = (order === 'big' ? saved.swap16() : saved).toString('utf16le');
-    return [text + bytes.toString('utf8', saved.length), 'UTF-16'];
+    const text = (order === 'big' ? original.swap16() : original).toString('utf16le');
+    return [text + bytes.toString('utf8', original.length), 'UTF-16'];
   }
   if (isUtf8(bytes)) return [bytes.toString('utf8'), 'UTF-8'];
   return [bytes.toString('latin1').replace(/^\xef\xbb\xbf/, '\ufeff'), 'Latin-1'];
 }
 
 /** `echo key=value >>` appends UTF-8 to a UTF-16 file. Such lines contain no zero bytes. */
-function withoutAppendedLines(bytes: Buffer): Buffer {
+function stripAppendedLines(bytes: Buffer): Buffer {
   const end = 2 * Math.ceil((bytes.lastIndexOf(0) + 1) / 2);
   const rest = bytes.subarray(end);
   const isLines = end > 0 && rest.at(-1) === 0x0a && isUtf8(rest);
@@ -105,7 +105,7 @@ function withoutAppendedLines(bytes: Buffer): Buffer {
 }
 
 /** Without a byte-order mark, detects UTF-16 by the zero byte in every ASCII character. */
-function utf16Order(bytes: Buffer): 'little' | 'big' | undefined {
+function detectUtf16Order(bytes: Buffer): 'little' | 'big' | undefined {
   if (bytes.length === 0 || bytes.length % 2 === 1) return undefined;
   if (bytes.readUInt16LE(0) === 0xfeff) return 'little';
   if (bytes.readUInt16BE(0) === 0xfeff) return 'big';
@@ -120,7 +120,7 @@ function utf16Order(bytes: Buffer): 'little' | 'big' | undefined {
 }
 
 /** Describes the format of a file that is not plain text. */
-export function otherFormat(text: string): string | undefined {
+export function detectNonTextFormat(text: string): string | undefined {
   if (text.startsWith('{\\rtf')) return 'rich text (RTF)';
   if (text.startsWith('PK\x03\x04')) return 'an office document or a ZIP archive';
   if (text.startsWith('%PDF-')) return 'a PDF document';
@@ -135,7 +135,7 @@ export function otherFormat(text: string): string | undefined {
  * for options, keys and numbers, never for paths, secrets or data. \x91 to \x97 are Windows-1252
  * quotes and dashes in a file that was read as Latin-1.
  */
-export function plainPunctuation(text: string): string {
+export function normalizePunctuation(text: string): string {
   return text
     .replace(/[\u2010-\u2015\u2212\x96\x97]/g, '-')
     .replace(/[\u2018-\u201b\x91\x92]/g, "'")

@@ -1,19 +1,19 @@
 /** Derives the Zab core's configuration from the server's. */
 import type { ZabConfig } from '../core/zab/context.ts';
-import { WINDOW } from '../core/zab/history.ts';
+import { DEFAULT_WINDOW_LIMITS } from '../core/zab/history.ts';
 import { ENSEMBLE_ID_DIGITS } from '../core/zab/identity.ts';
-import { configText, quorumVerifierOf } from './config-text.ts';
+import { configText, buildQuorumVerifier } from './config-text.ts';
 import type { PeerConfig } from './peer-config.ts';
 
 /** As in ZooKeeper, how long an election waits for a better vote after a quorum agrees. */
 const FINALIZE_WAIT_MS = 200;
 
 /** `boot` is the random hexadecimal id of this incarnation. */
-export function zabConfigOf(config: PeerConfig, boot: string, historyWindow = WINDOW): ZabConfig {
+export function buildZabConfig(config: PeerConfig, boot: string, historyWindow = DEFAULT_WINDOW_LIMITS): ZabConfig {
   return {
     sid: config.sid,
     isObserver: config.isObserver,
-    verifier: quorumVerifierOf(config),
+    verifier: buildQuorumVerifier(config),
     configText: configText(config),
     tickTimeMs: config.tickTimeMs,
     initLimitTicks: config.initLimitTicks,

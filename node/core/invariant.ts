@@ -25,11 +25,11 @@ export function invariant(condition: boolean, name: string, facts: Facts = {}): 
 }
 
 /** Throws InvariantError. For hot paths, where `invariant` would format its facts every time. */
-export function broken(name: string, facts: Facts): never {
+export function failInvariant(name: string, facts: Facts): never {
   throw new InvariantError(name, facts);
 }
 
 /** Exhaustiveness check for a switch over a union: fails to compile if a case is missing. */
-export function assertNever(value: never, what: string): never {
-  throw new InvariantError(`unexpected ${what}`, { value });
+export function assertNever(value: never, description: string): never {
+  throw new InvariantError(`unexpected ${description}`, { value });
 }

@@ -117,14 +117,14 @@ export function limitsFor(
   watchBytesMax = LIMITS.watchBytesMax,
   memoryBytes = Number.POSITIVE_INFINITY,
 ): Limits {
-  const total = (fullBytes: number): number => bufferBytes(fullBytes, memoryBytes);
+  const scaleTotal = (fullBytes: number): number => bufferBytes(fullBytes, memoryBytes);
   // Clients notice these limits, so they shrink later than the totals that they are part of.
-  const part = (fullBytes: number): number => Math.min(fullBytes, total(2 * fullBytes));
+  const scalePart = (fullBytes: number): number => Math.min(fullBytes, scaleTotal(2 * fullBytes));
   const txnBytesMax = 2 * frameBytesMax;
   const packetBytesMax = packetBytesMaxOf({ ...LIMITS, txnBytesMax }, frameBytesMax);
-  const clientOutboundBytesMax = Math.max(part(LIMITS.clientOutboundBytesMax), 2 * frameBytesMax);
-  const replyBytesMax = Math.max(part(LIMITS.replyBytesMax), packetBytesMax);
-  const proposalBytesMax = part(LIMITS.proposalBytesMax);
+  const clientOutboundBytesMax = Math.max(scalePart(LIMITS.clientOutboundBytesMax), 2 * frameBytesMax);
+  const replyBytesMax = Math.max(scalePart(LIMITS.replyBytesMax), packetBytesMax);
+  const proposalBytesMax = scalePart(LIMITS.proposalBytesMax);
   return {
     ...LIMITS,
     watchBytesMax,
@@ -134,20 +134,20 @@ export function limitsFor(
     journaledBytesMax: Math.max(LIMITS.journaledBytesMax, packetBytesMax),
     clientOutboundBytesMax,
     replyBytesMax,
-    clientRequestBytesMax: part(LIMITS.clientRequestBytesMax),
+    clientRequestBytesMax: scalePart(LIMITS.clientRequestBytesMax),
     proposalBytesMax,
     clientOutboundTotalBytesMax: Math.max(
-      total(LIMITS.clientOutboundTotalBytesMax),
+      scaleTotal(LIMITS.clientOutboundTotalBytesMax),
       2 * clientOutboundBytesMax + replyBytesMax,
     ),
     unproposedBytesMax: Math.max(
-      total(LIMITS.unproposedBytesMax),
+      scaleTotal(LIMITS.unproposedBytesMax),
       4 * packetBytesMax,
       // A learner with more memory forwards this much, and must not be disconnected for it.
       LIMITS.clientRequestBytesMax + 2 * packetBytesMax,
     ),
     learnerOutboundBytesMax: Math.max(
-      total(LIMITS.learnerOutboundBytesMax),
+      scaleTotal(LIMITS.learnerOutboundBytesMax),
       DIFF_BYTES + proposalBytesMax + 2 * packetBytesMax,
     ),
   };

@@ -1,5 +1,5 @@
 /** A FIFO queue with a cheap shift. An emptied queue keeps its array for the next items. */
-const KEPT_MAX = 1024;
+const RETAINED_SLOTS_MAX = 1024;
 
 export class PendingQueue<T> {
   /** The items are at indexes [`first`, `end`). */
@@ -34,10 +34,10 @@ export class PendingQueue<T> {
     this.queue[this.first] = undefined;
     this.first += 1;
     if (this.first === this.end) {
-      if (this.end > KEPT_MAX) this.queue = [];
+      if (this.end > RETAINED_SLOTS_MAX) this.queue = [];
       this.first = 0;
       this.end = 0;
-    } else if (this.first >= KEPT_MAX && this.first * 2 > this.end) {
+    } else if (this.first >= RETAINED_SLOTS_MAX && this.first * 2 > this.end) {
       this.queue = this.queue.slice(this.first, this.end);
       this.end -= this.first;
       this.first = 0;

@@ -5,7 +5,7 @@
 
 /** Excludes joiners and right-to-left marks, which names and emoji need. */
 const CONTROL_CHARS = /[\p{Cc}\p{Zl}\p{Zp}\u202a-\u202e\u2066-\u2069]/gu;
-const NAMED: Readonly<Record<string, string>> = {
+const NAMED_ESCAPES: Readonly<Record<string, string>> = {
   '\t': '\\t',
   '\n': '\\n',
   '\r': '\\r',
@@ -14,17 +14,17 @@ const NAMED: Readonly<Record<string, string>> = {
 
 /** Escapes text onto one line. Uses JSON escapes, so a line of JSON keeps its meaning. */
 export function printable(text: string): string {
-  return text.replace(CONTROL_CHARS, escaped);
+  return text.replace(CONTROL_CHARS, escapeChar);
 }
 
 /** Keeps tabs, LF and CRLF. Escapes a lone CR, which could overwrite a line. */
 export function printableLines(text: string): string {
   return text.replace(CONTROL_CHARS, (char, at: number) => {
     const isLayout = char === '\n' || char === '\t' || text.startsWith('\r\n', at);
-    return isLayout ? char : escaped(char);
+    return isLayout ? char : escapeChar(char);
   });
 }
 
-export function escaped(char: string): string {
-  return NAMED[char] ?? `\\u${char.charCodeAt(0).toString(16).padStart(4, '0')}`;
+export function escapeChar(char: string): string {
+  return NAMED_ESCAPES[char] ?? `\\u${char.charCodeAt(0).toString(16).padStart(4, '0')}`;
 }

@@ -63,9 +63,9 @@ export class SessionMap<T> {
       byLo = new Map();
       this.byHi.set(id.hi, byLo);
     }
-    const known = byLo.get(id.lo);
-    if (known !== undefined) {
-      known.value = value;
+    const existing = byLo.get(id.lo);
+    if (existing !== undefined) {
+      existing.value = value;
       return;
     }
     this.count += 1;

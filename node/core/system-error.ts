@@ -9,8 +9,8 @@ export function errorCode(error: unknown): string {
 /** Also handles the empty AggregateError that Node throws when all addresses of a host fail. */
 export function errorMessage(error: unknown): string {
   if (!(error instanceof Error)) return String(error);
-  const isBare = error instanceof AggregateError && error.message === '';
-  return isBare ? error.errors.map(errorMessage).join(', ') : error.message;
+  const isEmptyAggregate = error instanceof AggregateError && error.message === '';
+  return isEmptyAggregate ? error.errors.map(errorMessage).join(', ') : error.message;
 }
 
 /** Register as the first `error` listener of an outgoing socket, so later ones get a message. */

@@ -8,17 +8,17 @@
 export const HASHED_LENGTH_MAX = 16_383;
 
 export class TextMap<V> {
-  private readonly whole = new Map<string, V>();
+  private readonly shortKeys = new Map<string, V>();
   private readonly byFirstPiece = new Map<string, TextMap<V>>();
 
   get(text: string): V | undefined {
-    if (text.length <= HASHED_LENGTH_MAX) return this.whole.get(text);
+    if (text.length <= HASHED_LENGTH_MAX) return this.shortKeys.get(text);
     return this.byFirstPiece.get(firstPiece(text))?.get(text.slice(HASHED_LENGTH_MAX));
   }
 
   set(text: string, value: V): void {
     if (text.length <= HASHED_LENGTH_MAX) {
-      this.whole.set(text, value);
+      this.shortKeys.set(text, value);
       return;
     }
     const first = firstPiece(text);
@@ -29,7 +29,7 @@ export class TextMap<V> {
 
   delete(text: string): void {
     if (text.length <= HASHED_LENGTH_MAX) {
-      this.whole.delete(text);
+      this.shortKeys.delete(text);
       return;
     }
     const first = firstPiece(text);
@@ -39,7 +39,7 @@ export class TextMap<V> {
   }
 
   private get isEmpty(): boolean {
-    return this.whole.size === 0 && this.byFirstPiece.size === 0;
+    return this.shortKeys.size === 0 && this.byFirstPiece.size === 0;
   }
 }
 

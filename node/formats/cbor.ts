@@ -39,45 +39,45 @@ export function cborInteger(value: number): number | bigint {
   return Math.abs(value) < 2 ** 32 ? value : BigInt(value);
 }
 
-export function readMap(value: unknown, what: string): CborMap {
+export function readMap(value: unknown, fieldName: string): CborMap {
   if (typeof value !== 'object' || value === null || Array.isArray(value)) {
-    throw new CborError(`a map for ${what}`);
+    throw new CborError(`a map for ${fieldName}`);
   }
   return new Map(Object.entries(value));
 }
 
-export function readList(value: unknown, what: string): readonly unknown[] {
-  if (!Array.isArray(value)) throw new CborError(`a list for ${what}`);
+export function readList(value: unknown, fieldName: string): readonly unknown[] {
+  if (!Array.isArray(value)) throw new CborError(`a list for ${fieldName}`);
   return value;
 }
 
 export function readInteger(
   value: unknown,
-  what: string,
+  fieldName: string,
   min = Number.MIN_SAFE_INTEGER,
   max = Number.MAX_SAFE_INTEGER,
 ): number {
   const number = typeof value === 'bigint' ? Number(value) : value;
   if (typeof number !== 'number' || !Number.isSafeInteger(number)) {
-    throw new CborError(`an integer for ${what}`);
+    throw new CborError(`an integer for ${fieldName}`);
   }
-  if (number < min || number > max) throw new CborError(`${what} between ${min} and ${max}`);
+  if (number < min || number > max) throw new CborError(`${fieldName} between ${min} and ${max}`);
   return number;
 }
 
-export function readCborString(value: unknown, what: string): string {
-  if (typeof value !== 'string') throw new CborError(`a string for ${what}`);
+export function readCborString(value: unknown, fieldName: string): string {
+  if (typeof value !== 'string') throw new CborError(`a string for ${fieldName}`);
   return value;
 }
 
-export function readBoolean(value: unknown, what: string): boolean {
-  if (typeof value !== 'boolean') throw new CborError(`a boolean for ${what}`);
+export function readBoolean(value: unknown, fieldName: string): boolean {
+  if (typeof value !== 'boolean') throw new CborError(`a boolean for ${fieldName}`);
   return value;
 }
 
 /** Returns a copy, so that the result does not keep the source buffer alive. */
-export function readBytesOrNull(value: unknown, what: string): Uint8Array | null {
+export function readBytesOrNull(value: unknown, fieldName: string): Uint8Array | null {
   if (value === null) return null;
-  if (!(value instanceof Uint8Array)) throw new CborError(`bytes or null for ${what}`);
+  if (!(value instanceof Uint8Array)) throw new CborError(`bytes or null for ${fieldName}`);
   return Buffer.from(value);
 }

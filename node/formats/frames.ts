@@ -2,7 +2,7 @@
 
 const LENGTH_BYTES = 4;
 
-export function frameOf(...parts: readonly Uint8Array[]): Buffer {
+export function encodeLengthPrefixed(...parts: readonly Uint8Array[]): Buffer {
   const frame = Buffer.concat([Buffer.alloc(LENGTH_BYTES), ...parts]);
   frame.writeUInt32BE(frame.length - LENGTH_BYTES);
   return frame;
@@ -10,7 +10,7 @@ export function frameOf(...parts: readonly Uint8Array[]): Buffer {
 
 export class FrameSplitter {
   private readonly bytesMax: number;
-  private rest: Buffer = Buffer.alloc(0);
+  private remainder: Buffer = Buffer.alloc(0);
 
   constructor(bytesMax: number) {
     this.bytesMax = bytesMax;
@@ -18,16 +18,16 @@ export class FrameSplitter {
 
   /** Returns the payloads of all complete frames, or null after an oversized frame (fatal). */
   split(chunk: Buffer): readonly Buffer[] | null {
-    let bytes = this.rest.length === 0 ? chunk : Buffer.concat([this.rest, chunk]);
-    const contents: Buffer[] = [];
+    let bytes = this.remainder.length === 0 ? chunk : Buffer.concat([this.remainder, chunk]);
+    const payloads: Buffer[] = [];
     while (bytes.length >= LENGTH_BYTES) {
       const length = bytes.readUInt32BE(0);
       if (length > this.bytesMax) return null;
       if (bytes.length < LENGTH_BYTES + length) break;
-      contents.push(bytes.subarray(LENGTH_BYTES, LENGTH_BYTES + length));
+      payloads.push(bytes.subarray(LENGTH_BYTES, LENGTH_BYTES + length));
       bytes = bytes.subarray(LENGTH_BYTES + length);
     }
-    this.rest = bytes;
-    return contents;
+    this.remainder = bytes;
+    return payloads;
   }
 }

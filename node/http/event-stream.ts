@@ -8,7 +8,7 @@ import type { HttpLimits } from './limits.ts';
 /** The subset of `Exchange` that a stream uses. */
 interface StreamTransport {
   readonly response: ServerResponse;
-  hold(bytes: number): boolean;
+  reserve(bytes: number): boolean;
   release(bytes: number): void;
   onClose(action: () => void): void;
 }
@@ -50,7 +50,7 @@ export class EventStream {
     const { transport } = this;
     const { response } = transport;
     if (response.writableEnded || response.destroyed) return;
-    if (response.writableLength > this.bytesMax || !transport.hold(event.length))
+    if (response.writableLength > this.bytesMax || !transport.reserve(event.length))
       response.destroy();
     else response.write(event, () => transport.release(event.length));
   }

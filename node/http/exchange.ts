@@ -6,13 +6,13 @@ import { HttpError } from './http-error.ts';
 import { jsonSyntaxError } from './json-syntax-error.ts';
 import type { HttpLimits } from './limits.ts';
 import type { Caller, Logins } from './logins.ts';
-import { type Source, sourceOf } from './source.ts';
+import { type Source, identifySource } from './source.ts';
 
 /** Shared by the exchanges of one port. */
 export interface PortState {
   readonly limits: HttpLimits;
   readonly logins: Logins;
-  heldBytes: number;
+  reservedBytes: number;
   streams: number;
 }
 
@@ -42,9 +42,9 @@ export class Exchange {
   /** True once the response is complete or the client has disconnected. */
   isClosed = false;
   private readonly port: PortState;
-  private readonly closers = new Set<() => void>();
-  private heldBytes = 0;
-  private knownCaller: Caller | null = null;
+  private readonly closeListeners = new Set<() => void>();
+  private reservedBytes = 0;
+  private cachedCaller: Caller | null = null;
 
   constructor(request: IncomingMessage, response: ServerResponse, port: PortState) {
     this.request = request;
@@ -52,7 +52,7 @@ export class Exchange {
     this.port = port;
     this.method = request.method === 'HEAD' ? 'GET' : (request.method ?? '');
     this.path = request.url?.split('?', 1)[0] ?? '';
-    this.source = sourceOf(request);
+    this.source = identifySource(request);
   }
 
   get query(): URLSearchParams {
@@ -61,8 +61,8 @@ export class Exchange {
 
   /** Authenticates the caller. Throws 401 for bad credentials, and 429 after too many failures. */
   caller(): Caller {
-    this.knownCaller ??= this.port.logins.callerOf(this.source, this.request.headers.authorization);
-    return this.knownCaller;
+    this.cachedCaller ??= this.port.logins.authenticate(this.source, this.request.headers.authorization);
+    return this.cachedCaller;
   }
 
   /** Throws 405 for any other method. */
@@ -78,7 +78,7 @@ export class Exchange {
     return new Promise((resolve, reject) => {
       const chunks: Buffer[] = [];
       let bytes = 0;
-      const refuse = (error: HttpError): void => {
+      const abort = (error: HttpError): void => {
         // Drain the rest: many clients read the response only after sending the whole body.
         request.off('data', onData).resume();
         chunks.length = 0;
@@ -86,12 +86,12 @@ export class Exchange {
       };
       const onData = (chunk: Buffer): void => {
         bytes += chunk.length;
-        if (bytes > bytesMax) refuse(tooLarge(bytesMax));
-        else if (this.hold(chunk.length)) chunks.push(chunk);
-        else refuse(busy());
+        if (bytes > bytesMax) abort(tooLargeError(bytesMax));
+        else if (this.reserve(chunk.length)) chunks.push(chunk);
+        else abort(busyError());
       };
-      if (Number(request.headers['content-length']) > bytesMax) return refuse(tooLarge(bytesMax));
-      const unregister = this.onClose(() => refuse(new HttpError(400, 'The body is incomplete.')));
+      if (Number(request.headers['content-length']) > bytesMax) return abort(tooLargeError(bytesMax));
+      const unregister = this.onClose(() => abort(new HttpError(400, 'The body is incomplete.')));
       request.on('data', onData).on('end', () => {
         unregister();
         resolve(Buffer.concat(chunks.splice(0)));
@@ -123,7 +123,7 @@ export class Exchange {
     headers: OutgoingHttpHeaders = {},
   ): void {
     const bytes = Buffer.byteLength(body);
-    if (status < 400 && bytes > SMALL_BYTES && !this.hold(bytes)) throw busy();
+    if (status < 400 && bytes > SMALL_BYTES && !this.reserve(bytes)) throw busyError();
     this.writeHead(status, { 'Content-Type': type, 'Content-Length': bytes, ...headers });
     this.response.end(body);
   }
@@ -143,7 +143,7 @@ export class Exchange {
   write(chunk: string | Uint8Array): Promise<void> {
     return new Promise((resolve, reject) => {
       const bytes = Buffer.byteLength(chunk);
-      if (!this.hold(bytes)) return reject(busy());
+      if (!this.reserve(bytes)) return reject(busyError());
       const unregister = this.onClose(() => reject(new HttpError(400, 'The client disconnected.')));
       this.response.write(chunk, () => {
         unregister();
@@ -172,45 +172,45 @@ export class Exchange {
   /** Calls `action` on close, even if already closed. Returns a function that unregisters it. */
   onClose(action: () => void): () => void {
     if (this.isClosed) queueMicrotask(action);
-    else this.closers.add(action);
-    return () => this.closers.delete(action);
+    else this.closeListeners.add(action);
+    return () => this.closeListeners.delete(action);
   }
 
   /** Reserves bytes against the port's limit until `release` or close. False if over the limit. */
-  hold(bytes: number): boolean {
-    if (this.isClosed || this.port.heldBytes + bytes > this.port.limits.heldBytesMax) return false;
-    this.port.heldBytes += bytes;
-    this.heldBytes += bytes;
+  reserve(bytes: number): boolean {
+    if (this.isClosed || this.port.reservedBytes + bytes > this.port.limits.heldBytesMax) return false;
+    this.port.reservedBytes += bytes;
+    this.reservedBytes += bytes;
     return true;
   }
 
   release(bytes: number): void {
     if (this.isClosed) return;
-    this.port.heldBytes -= bytes;
-    this.heldBytes -= bytes;
+    this.port.reservedBytes -= bytes;
+    this.reservedBytes -= bytes;
   }
 
   /** Called by `HttpService` when the response or its connection closes. */
   finish(): void {
-    this.release(this.heldBytes);
+    this.release(this.reservedBytes);
     this.isClosed = true;
-    for (const action of this.closers) action();
-    this.closers.clear();
+    for (const action of this.closeListeners) action();
+    this.closeListeners.clear();
   }
 }
 
 /** Headers that make a browser download the response instead of rendering it. */
-export function asDownload(name: string): OutgoingHttpHeaders {
+export function downloadHeaders(name: string): OutgoingHttpHeaders {
   return {
     'Content-Type': 'application/octet-stream',
     'Content-Disposition': `attachment; filename="${name.slice(0, 100).replace(/[^\w.-]/g, '_')}"`,
   };
 }
 
-function tooLarge(bytesMax: number): HttpError {
+function tooLargeError(bytesMax: number): HttpError {
   return new HttpError(413, `The body is too large; the limit is ${bytesMax} bytes.`);
 }
 
-function busy(): HttpError {
+function busyError(): HttpError {
   return new HttpError(503, "This server's HTTP buffers are full; try again.", RETRY);
 }

@@ -16,7 +16,7 @@ export interface HttpPortOptions {
   readonly log: Log;
 }
 
-const NOT_LOADED =
+const LOAD_FAILED =
   'Cannot load the HTTP server. If Picket was upgraded while this server was running, restart it.';
 /** Time that a rejected client gets to read the error. */
 const LINGER_MS = 1000;
@@ -34,10 +34,10 @@ export class HttpPort {
   }
 
   /** Listens on an additional address; see `Listener.start`. */
-  async listen(at: ListenerOptions): Promise<Listener> {
+  async listen(listenerOptions: ListenerOptions): Promise<Listener> {
     const options = { allowHalfOpen: true, noDelay: true, pauseOnConnect: true };
     const server = net.createServer(options, (socket) => this.accept(socket));
-    const listener = new Listener(server, at);
+    const listener = new Listener(server, listenerOptions);
     this.listeners.push(listener);
     await listener.start();
     return listener;
@@ -66,7 +66,7 @@ export class HttpPort {
     this.sockets.add(socket);
     this.perAddress.set(address, addressCount + 1);
     socket.on('error', () => undefined);
-    socket.on('close', () => this.forget(socket, address));
+    socket.on('close', () => this.removeSocket(socket, address));
     // Limit keep-alive so that idle connections do not crowd out other clients.
     const keepAlive = this.sockets.size <= connectionsMax / 4;
     this.service ??= this.load();
@@ -80,22 +80,22 @@ export class HttpPort {
     try {
       return await this.options.open();
     } catch (error) {
-      this.options.log.error(NOT_LOADED, { error: String(error) });
+      this.options.log.error(LOAD_FAILED, { error: String(error) });
       return null;
     }
   }
 
-  private forget(socket: net.Socket, address: string): void {
+  private removeSocket(socket: net.Socket, address: string): void {
     this.sockets.delete(socket);
-    const left = (this.perAddress.get(address) ?? 1) - 1;
-    if (left > 0) this.perAddress.set(address, left);
+    const remaining = (this.perAddress.get(address) ?? 1) - 1;
+    if (remaining > 0) this.perAddress.set(address, remaining);
     else this.perAddress.delete(address);
   }
 }
 
 function refuse(socket: net.Socket): void {
   const head = 'HTTP/1.1 503 Service Unavailable\r\nContent-Type: application/json';
-  socket.end(`${head}\r\nConnection: close\r\n\r\n${JSON.stringify({ error: NOT_LOADED })}`);
+  socket.end(`${head}\r\nConnection: close\r\n\r\n${JSON.stringify({ error: LOAD_FAILED })}`);
   socket.resume();
   setTimeout(() => socket.destroy(), LINGER_MS).unref();
 }

@@ -28,14 +28,14 @@ export interface Site {
 export interface HttpServiceOptions {
   readonly site: Site;
   readonly logins: Logins;
-  readonly names: OriginGuard;
+  readonly originGuard: OriginGuard;
   readonly log: Log;
   readonly limits?: Partial<HttpLimits>;
 }
 
 interface Connection {
   readonly keepAlive: boolean;
-  readonly open: Set<Exchange>;
+  readonly exchanges: Set<Exchange>;
 }
 
 export class HttpService {
@@ -48,7 +48,7 @@ export class HttpService {
   constructor(options: HttpServiceOptions) {
     const limits = { ...HTTP_LIMITS, ...options.limits };
     this.options = options;
-    this.port = { limits, logins: options.logins, heldBytes: 0, streams: 0 };
+    this.port = { limits, logins: options.logins, reservedBytes: 0, streams: 0 };
     this.server = http.createServer(
       {
         maxHeaderSize: limits.headerBytesMax,
@@ -66,7 +66,7 @@ export class HttpService {
 
   accept(socket: net.Socket, keepAlive: boolean): void {
     const open = new Set<Exchange>();
-    this.connections.set(socket, { keepAlive, open });
+    this.connections.set(socket, { keepAlive, exchanges: open });
     // Node does not close a pipelined response that is queued behind another.
     socket.on('close', () => {
       for (const exchange of open) exchange.finish();
@@ -82,15 +82,15 @@ export class HttpService {
 
   private onRequest(request: http.IncomingMessage, response: http.ServerResponse): void {
     const connection = this.connections.get(request.socket);
-    if (connection === undefined || connection.open.size >= this.port.limits.pipelinedMax) {
+    if (connection === undefined || connection.exchanges.size >= this.port.limits.pipelinedMax) {
       request.socket.destroy();
       return;
     }
     if (!connection.keepAlive) response.shouldKeepAlive = false;
     const exchange = new Exchange(request, response, this.port);
-    connection.open.add(exchange);
+    connection.exchanges.add(exchange);
     response.on('close', () => {
-      connection.open.delete(exchange);
+      connection.exchanges.delete(exchange);
       exchange.finish();
     });
     // A client that is waiting for a slow server to start responding is not idle.
@@ -101,9 +101,9 @@ export class HttpService {
   }
 
   private async handle(exchange: Exchange): Promise<void> {
-    const { site, names } = this.options;
+    const { site, originGuard } = this.options;
     try {
-      names.check(exchange, site.isApiPath?.(exchange.path) ?? false);
+      originGuard.check(exchange, site.isApiPath?.(exchange.path) ?? false);
       await site.handle(exchange);
     } catch (error) {
       if (error instanceof InvariantError) throw error;
@@ -118,9 +118,9 @@ export class HttpService {
   private httpErrorFor(error: unknown): HttpError {
     if (error instanceof HttpError) return error;
     if (error instanceof ZooKeeperError) return toHttpError(error);
-    const hidden = this.bursts.open('failed');
+    const suppressed = this.bursts.open('failed');
     const stack = error instanceof Error ? error.stack : String(error);
-    if (hidden !== null) this.options.log.error('HTTP request failed', { stack, hidden });
+    if (suppressed !== null) this.options.log.error('HTTP request failed', { stack, hidden: suppressed });
     return new HttpError(500, "The request failed; see this server's log.");
   }
 }

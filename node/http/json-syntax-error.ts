@@ -13,22 +13,22 @@ const QUOTES = 'names and strings need straight double quotes';
 
 /** The first error, such as "line 1, column 8: remove the trailing comma". Null if valid. */
 export function jsonSyntaxError(text: string): string | null {
-  const found = (at: number, problem: string): string => {
-    const lines = text.slice(0, at).split('\n');
+  const describeError = (offset: number, problem: string): string => {
+    const lines = text.slice(0, offset).split('\n');
     return `line ${lines.length}, column ${(lines.at(-1)?.length ?? 0) + 1}: ${problem}`;
   };
   const closers: string[] = [];
   let expected: Expected = 'value';
   let previous = -1;
-  for (let at = 0; ; ) {
-    at += matchAt(SPACE, text, at).length;
-    const char = text.charAt(at);
+  for (let offset = 0; ; ) {
+    offset += matchAt(SPACE, text, offset).length;
+    const char = text.charAt(offset);
     const closer = closers.at(-1);
-    const before = text.charAt(previous);
-    let end = at + 1;
+    const previousChar = text.charAt(previous);
+    let end = offset + 1;
     if (char === '' && closer === undefined && expected === 'separator') return null;
-    if (char === closer && before === ',') return found(previous, 'remove the trailing comma');
-    if (char === closer && (expected === 'separator' || before === '{' || before === '[')) {
+    if (char === closer && previousChar === ',') return describeError(previous, 'remove the trailing comma');
+    if (char === closer && (expected === 'separator' || previousChar === '{' || previousChar === '[')) {
       closers.pop();
       expected = 'separator';
     } else if (expected === 'separator' && char === ',' && closer !== undefined) {
@@ -39,35 +39,35 @@ export function jsonSyntaxError(text: string): string | null {
       closers.push(char === '{' ? '}' : ']');
       expected = char === '{' ? 'name' : 'value';
     } else if ((expected === 'name' || expected === 'value') && char === '"') {
-      end = stringEnd(text, at);
-      if (text[end] !== '"') return found(end === text.length ? at : end, stringProblem(text[end]));
+      end = stringEnd(text, offset);
+      if (text[end] !== '"') return describeError(end === text.length ? offset : end, stringProblem(text[end]));
       end += 1;
       expected = expected === 'name' ? 'colon' : 'separator';
     } else {
-      const word = matchAt(WORD, text, at);
+      const word = matchAt(WORD, text, offset);
       if (expected !== 'value' || !SCALAR.test(word)) {
-        return found(at, tokenProblem(word || text.slice(at, at + 2), expected, closer));
+        return describeError(offset, tokenProblem(word || text.slice(offset, offset + 2), expected, closer));
       }
-      end = at + word.length;
+      end = offset + word.length;
       expected = 'separator';
     }
-    previous = at;
-    at = end;
+    previous = offset;
+    offset = end;
   }
 }
 
-function matchAt(pattern: RegExp, text: string, at: number): string {
-  pattern.lastIndex = at;
+function matchAt(pattern: RegExp, text: string, offset: number): string {
+  pattern.lastIndex = offset;
   return pattern.exec(text)?.[0] ?? '';
 }
 
 /** The index of the closing quote, or of the first character that a string cannot contain. */
 function stringEnd(text: string, start: number): number {
-  for (let at = start + 1; ; ) {
-    const char = text.charAt(at);
-    const length = char === '\\' ? matchAt(ESCAPE, text, at).length : 1;
-    if (char === '"' || char < ' ' || length === 0) return at;
-    at += length;
+  for (let offset = start + 1; ; ) {
+    const char = text.charAt(offset);
+    const length = char === '\\' ? matchAt(ESCAPE, text, offset).length : 1;
+    if (char === '"' || char < ' ' || length === 0) return offset;
+    offset += length;
   }
 }
 

@@ -6,7 +6,7 @@
 import { createHash } from 'node:crypto';
 import type { Timers } from '../core/clock.ts';
 import type { Ids } from '../core/request/requests.ts';
-import { type AuthenticationOptions, digestOf } from '../sessions/authentication.ts';
+import { type AuthenticationOptions, computeAuthDigest } from '../sessions/authentication.ts';
 import type { Identity } from '../sessions/in-process-clients.ts';
 import { HttpError } from './http-error.ts';
 import { HTTP_LIMITS } from './limits.ts';
@@ -24,7 +24,7 @@ export interface Caller extends Identity {
 export interface LoginsOptions {
   readonly config: AuthenticationOptions;
   /** Whether an ACL in the tree names this `user:hash`. */
-  readonly isNamed: (digest: string) => boolean;
+  readonly isInAnyAcl: (digest: string) => boolean;
   readonly timers: Pick<Timers, 'nowMs'>;
 }
 
@@ -37,7 +37,7 @@ interface FailedLogins {
 /** The address used for a proxied caller. Only an ACL for all addresses matches it. */
 const UNKNOWN_ADDRESS = '0.0.0.0';
 /** Every failed login gets this message, so that it cannot confirm the super user's password. */
-const REFUSED =
+const LOGIN_FAILED =
   'Wrong user or password. The user must appear in an ACL, and the super user can log in only ' +
   'from localhost.';
 
@@ -54,7 +54,7 @@ export class Logins {
    * Throws 401 or 429. A 401 omits `WWW-Authenticate`, because a browser would then cache the
    * password and attach it to forged requests too.
    */
-  callerOf(source: Source, authorization: string | undefined): Caller {
+  authenticate(source: Source, authorization: string | undefined): Caller {
     const address = source.isProxied ? UNKNOWN_ADDRESS : source.remote;
     const ids = [{ scheme: 'ip', id: address }];
     const login = parseLogin(authorization);
@@ -66,11 +66,11 @@ export class Logins {
     // Failed logins through a local proxy must not lock out local users.
     const origin = source.isLoopback ? 'loopback' : source.remote;
     this.checkRateLimit(origin, source.isProxied ? 'through this proxy' : 'from your address');
-    const digest = digestOf(login, digestAlgorithm);
+    const digest = computeAuthDigest(login, digestAlgorithm);
     const isSuper = digest === superDigest;
-    if (!(isSuper ? source.isLoopback : this.options.isNamed(digest))) {
+    if (!(isSuper ? source.isLoopback : this.options.isInAnyAcl(digest))) {
       this.recordFailure(origin, login);
-      throw new HttpError(401, REFUSED);
+      throw new HttpError(401, LOGIN_FAILED);
     }
     if (isSuper) ids.push({ scheme: 'super', id: '' });
     ids.push({ scheme: 'digest', id: digest });
@@ -84,30 +84,30 @@ export class Logins {
       if (untilMs > nowMs && this.failures.size < HTTP_LIMITS.failedLoginAddressesMax) break;
       this.failures.delete(address);
     }
-    const known = this.failures.get(origin);
-    if (known === undefined || known.hashes.size < HTTP_LIMITS.failedLoginsMax) return;
-    const seconds = String(Math.ceil((known.untilMs - nowMs) / 1000));
+    const failures = this.failures.get(origin);
+    if (failures === undefined || failures.hashes.size < HTTP_LIMITS.failedLoginsMax) return;
+    const seconds = String(Math.ceil((failures.untilMs - nowMs) / 1000));
     const message = `Too many failed logins ${originText}; try again in ${seconds} s.`;
     throw new HttpError(429, message, { 'Retry-After': seconds });
   }
 
   private recordFailure(origin: string, login: string): void {
     const untilMs = this.options.timers.nowMs() + HTTP_LIMITS.failedLoginWindowMs;
-    const known = this.failures.get(origin) ?? { hashes: new Set(), untilMs };
-    known.hashes.add(createHash('sha256').update(login).digest('base64'));
-    this.failures.set(origin, known);
+    const failures = this.failures.get(origin) ?? { hashes: new Set(), untilMs };
+    failures.hashes.add(createHash('sha256').update(login).digest('base64'));
+    this.failures.set(origin, failures);
   }
 }
 
 /** Returns `user:password`, or null if the caller authenticates by address only. */
 function parseLogin(authorization: string | undefined): string | null {
   if (authorization === undefined) return null;
-  const [word = ''] = authorization.split(' ', 1);
-  const scheme = word.toLowerCase();
+  const [schemeText = ''] = authorization.split(' ', 1);
+  const scheme = schemeText.toLowerCase();
   if (scheme === 'ip') return null;
   // Node decodes headers as Latin-1.
   const encoding = scheme === 'basic' ? 'base64' : 'latin1';
-  const login = Buffer.from(authorization.slice(word.length + 1), encoding).toString('utf8');
+  const login = Buffer.from(authorization.slice(schemeText.length + 1), encoding).toString('utf8');
   if ((scheme === 'basic' || scheme === 'digest') && login.includes(':')) return login;
   throw new HttpError(401, 'Authorization must be "digest user:password" or Basic (curl -u).');
 }

@@ -8,22 +8,22 @@ import type { Exchange } from './exchange.ts';
 import { HttpError } from './http-error.ts';
 
 export class OriginGuard {
-  private readonly known: ReadonlySet<string>;
-  private readonly listed: ReadonlySet<string>;
+  private readonly knownNames: ReadonlySet<string>;
+  private readonly configuredNames: ReadonlySet<string>;
 
-  /** `boards` holds the host names of all servers, and `listed` holds picket.http.names. */
-  constructor(boards: readonly string[], listed: readonly string[]) {
-    const names = boards.filter((name) => isIP(name) === 0).map(nameOf);
-    this.listed = new Set(listed.map(nameOf));
-    this.known = new Set(['localhost', ...names, ...names.map(registryName), ...this.listed]);
+  /** `serverHosts` holds the host names of all servers, and `configuredNames` holds picket.http.names. */
+  constructor(serverHosts: readonly string[], configuredNames: readonly string[]) {
+    const names = serverHosts.filter((name) => isIP(name) === 0).map(normalizeHost);
+    this.configuredNames = new Set(configuredNames.map(normalizeHost));
+    this.knownNames = new Set(['localhost', ...names, ...names.map(registryName), ...this.configuredNames]);
   }
 
   /** Throws 421 or 403. If `isApiPath`, only browsers must use a known host name. */
   check({ request: { headers }, source }: Exchange, isApiPath: boolean): void {
-    const hosts = hostsOf(headers);
+    const hosts = parseHosts(headers);
     if (!isApiPath || isBrowser(headers)) {
       // DNS rebinding needs a host name, so any IP address is safe.
-      const name = hosts.map(nameOf).find((it) => !this.known.has(it) && isIP(it) === 0);
+      const name = hosts.map(normalizeHost).find((it) => !this.knownNames.has(it) && isIP(it) === 0);
       if (name !== undefined) {
         const remedy =
           "use the server's IP address, or add the name to picket.http.names in zoo.cfg";
@@ -46,13 +46,13 @@ export class OriginGuard {
     if (origin === undefined) return true;
     if (hosts.includes(origin)) return false;
     // A proxy may strip the port from Host, or replace it with this board's address.
-    const name = nameOf(origin);
-    return !(isProxied && (hosts.includes(name) || this.listed.has(name)));
+    const name = normalizeHost(origin);
+    return !(isProxied && (hosts.includes(name) || this.configuredNames.has(name)));
   }
 }
 
 /** The `Host` and `X-Forwarded-Host` values, including ports. */
-function hostsOf({ host, 'x-forwarded-host': forwarded }: IncomingHttpHeaders): string[] {
+function parseHosts({ host, 'x-forwarded-host': forwarded }: IncomingHttpHeaders): string[] {
   const hosts = forwarded === undefined ? [] : String(forwarded).split(',');
   if (host !== undefined) hosts.push(host);
   return hosts.map((it) => it.trim().toLowerCase());
@@ -63,12 +63,12 @@ function isBrowser(headers: IncomingHttpHeaders): boolean {
   if ((headers['user-agent'] ?? '').startsWith('Mozilla/')) return true;
   // Node's fetch also sends Accept-Language, but only the first of these two headers. Browsers send
   // both or neither, and scripts cannot set them.
-  const isNodesFetch = 'sec-fetch-mode' in headers && !('sec-fetch-site' in headers);
-  return 'accept-language' in headers && !isNodesFetch;
+  const isNodeFetch = 'sec-fetch-mode' in headers && !('sec-fetch-site' in headers);
+  return 'accept-language' in headers && !isNodeFetch;
 }
 
 /** Strips the port, brackets and trailing dot. */
-function nameOf(host: string): string {
+function normalizeHost(host: string): string {
   const name = host.toLowerCase().replace(/:\d{0,5}$/, '');
   return name.replace(/^\[(.*)\]$/, '$1').replace(/\.$/, '');
 }

@@ -3,7 +3,7 @@
  * can forge forwarding headers. Those headers can therefore only reduce privileges.
  */
 import type { IncomingMessage } from 'node:http';
-import { plainAddress } from '../net/java-address.ts';
+import { unmapIpv4 } from '../net/java-address.ts';
 import { isLoopback } from '../net/names.ts';
 
 export interface Source {
@@ -28,8 +28,8 @@ const PROXY_HEADERS = [
 /** The fixed address of Home Assistant's supervisor. */
 const INGRESS_ADDRESS = '172.30.32.2';
 
-export function sourceOf({ socket, headers, httpVersion }: IncomingMessage): Source {
-  const remote = plainAddress(socket.remoteAddress ?? '');
+export function identifySource({ socket, headers, httpVersion }: IncomingMessage): Source {
+  const remote = unmapIpv4(socket.remoteAddress ?? '');
   // A plain nginx `proxy_pass` adds no header, but uses HTTP/1.0, which no browser does.
   const isProxied = httpVersion === '1.0' || PROXY_HEADERS.some((name) => name in headers);
   return {

@@ -13,17 +13,17 @@ const URL_PARTS = /^([^:]*:\/\/)(?:([^/?#]*)@)?([^/?#]*)([^?#]*)([^#]*)(?:#(.*))
 const ILLEGAL = /["<>\\^`{|}#]|%(?![\da-f]{2})/gi;
 
 /** Percent-encodes every character that `java.net.URI` would reject in its position. */
-export function javaUri(endpoint: string): string {
+export function toJavaUri(endpoint: string): string {
   const [, scheme = '', user, host = '', path = '', query = '', fragment] =
     URL_PARTS.exec(endpoint) ?? [];
-  const encoded = (part: string): string => part.replace(ILLEGAL, encodeURIComponent);
+  const encode = (part: string): string => part.replace(ILLEGAL, encodeURIComponent);
   return [
     scheme,
-    user === undefined ? '' : `${encoded(user).replace(/[@[\]]/g, encodeURIComponent)}@`,
-    encoded(host),
-    encoded(path).replace(/[[\]]/g, encodeURIComponent),
-    encoded(query),
-    fragment === undefined ? '' : `#${encoded(fragment)}`,
+    user === undefined ? '' : `${encode(user).replace(/[@[\]]/g, encodeURIComponent)}@`,
+    encode(host),
+    encode(path).replace(/[[\]]/g, encodeURIComponent),
+    encode(query),
+    fragment === undefined ? '' : `#${encode(fragment)}`,
   ].join('');
 }
 
@@ -56,11 +56,11 @@ export function classOf(payload: unknown): unknown {
 
 function checkFieldNames(value: unknown): void {
   if (typeof value !== 'object' || value === null) return;
-  for (const [name, inner] of Object.entries(value)) {
+  for (const [name, child] of Object.entries(value)) {
     if (Buffer.byteLength(name) > FIELD_NAME_BYTES_MAX || /\p{Cs}/u.test(name)) {
       const rule = `valid Unicode of at most ${FIELD_NAME_BYTES_MAX} bytes`;
       throw new HttpError(400, `Field names must be ${rule}; rename "${name.slice(0, 40)}".`);
     }
-    checkFieldNames(inner);
+    checkFieldNames(child);
   }
 }

@@ -14,12 +14,12 @@ export function fieldsOf(value: unknown): JsonObject {
 }
 
 /** Normalizes a body to what its znode will return. Throws 400 if it would not round-trip. */
-export function checkedBody(body: unknown): JsonObject {
+export function normalizeBody(body: unknown): JsonObject {
   if (!isObject(body)) throw new HttpError(400, 'The body must be a JSON object, such as {}.');
   if (isTooDeep(body)) {
     throw new HttpError(400, `The body may nest at most ${REGISTRY_LIMITS.nestingMax} levels.`);
   }
-  return JSON.parse(JSON.stringify(body, refuseInexact));
+  return JSON.parse(JSON.stringify(body, rejectUnsafeNumber));
 }
 
 /** Returns non-JSON data as a string. */
@@ -37,10 +37,10 @@ export function parseZnodeData(data: Data): unknown {
 
 function isTooDeep(value: unknown, levels: number = REGISTRY_LIMITS.nestingMax): boolean {
   if (typeof value !== 'object' || value === null) return false;
-  return levels === 0 || Object.values(value).some((inner) => isTooDeep(inner, levels - 1));
+  return levels === 0 || Object.values(value).some((child) => isTooDeep(child, levels - 1));
 }
 
-function refuseInexact(name: string, value: unknown): unknown {
+function rejectUnsafeNumber(name: string, value: unknown): unknown {
   if (typeof value !== 'number' || Math.abs(value) <= Number.MAX_SAFE_INTEGER) return value;
   const field = name.slice(0, 40);
   throw new HttpError(400, `The number in "${field}" would be rounded; send it as a string.`);

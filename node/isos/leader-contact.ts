@@ -18,16 +18,16 @@ const CATCH_UP_MS = 250;
 
 export class LeaderContact {
   private readonly runtime: PeerRuntime;
-  private readonly inner: InProcessClients;
+  private readonly inProcessClients: InProcessClients;
   /** A separate session, because a `sync` delays later reads in the same session. */
   private client: ZooKeeperClient | null = null;
-  private running: Promise<unknown> = Promise.resolve();
-  private next: Promise<void> | null = null;
+  private currentSync: Promise<unknown> = Promise.resolve();
+  private nextSync: Promise<void> | null = null;
   private confirmedAtMs = Number.NEGATIVE_INFINITY;
 
-  constructor(runtime: PeerRuntime, inner: InProcessClients) {
+  constructor(runtime: PeerRuntime, inProcessClients: InProcessClients) {
     this.runtime = runtime;
-    this.inner = inner;
+    this.inProcessClients = inProcessClients;
   }
 
   get isRecent(): boolean {
@@ -36,24 +36,24 @@ export class LeaderContact {
 
   /** Runs `work`. Rejects with 503 as soon as this server loses its quorum. */
   whileServing<T>(work: () => Promise<T>): Promise<T> {
-    if (this.isLost) return Promise.reject(noQuorum());
+    if (this.hasLostQuorum) return Promise.reject(noQuorumError());
     return new Promise((resolve, reject) => {
       const result = work();
-      const timer = setInterval(() => this.isLost && reject(noQuorum()), POLL_MS).unref();
+      const timer = setInterval(() => this.hasLostQuorum && reject(noQuorumError()), POLL_MS).unref();
       result.finally(() => clearInterval(timer)).then(resolve, reject);
     });
   }
 
   /** Resolves when the local tree contains everything committed before the call. */
   sync(): Promise<void> {
-    if (this.next !== null) return this.next;
-    const next = this.running.then(() => {
-      this.next = null;
+    if (this.nextSync !== null) return this.nextSync;
+    const nextSync = this.currentSync.then(() => {
+      this.nextSync = null;
       return this.syncWithLeader();
     });
-    this.next = next;
-    this.running = next.catch(() => undefined);
-    return next;
+    this.nextSync = nextSync;
+    this.currentSync = nextSync.catch(() => undefined);
+    return nextSync;
   }
 
   /** Like `sync`, but always resolves within CATCH_UP_MS. */
@@ -68,7 +68,7 @@ export class LeaderContact {
     });
   }
 
-  private get isLost(): boolean {
+  private get hasLostQuorum(): boolean {
     const { role, roleMs, clients } = this.runtime;
     return role === 'looking' && (roleMs > ELECTION_MS || clients.isReadOnly);
   }
@@ -76,13 +76,13 @@ export class LeaderContact {
   private async syncWithLeader(): Promise<void> {
     const startedAtMs = performance.now();
     if (this.client === null || this.client.state === 'CLOSED') {
-      this.client = this.inner.separateClient({ address: '0.0.0.0', auth: [] });
+      this.client = this.inProcessClients.separateClient({ address: '0.0.0.0', auth: [] });
     }
     await this.client.sync('/');
     this.confirmedAtMs = startedAtMs;
   }
 }
 
-function noQuorum(): HttpError {
+function noQuorumError(): HttpError {
   return new HttpError(503, 'This server has no quorum; try another server.');
 }

@@ -12,8 +12,8 @@ import type { PeerRuntime } from '../runtime/peer-runtime.ts';
 import { REGISTRY_LIMITS } from './limits.ts';
 import { isWithin, Level, levelOf, ROOT } from './paths.ts';
 
-export interface LiveReader {
-  readonly top: string;
+export interface LiveSubscriber {
+  readonly root: string;
   readonly ids: Ids;
   /** Null if the subscriber needs the whole tree. */
   changed: Set<string> | null;
@@ -21,7 +21,7 @@ export interface LiveReader {
 
 export class LiveChanges implements ChangeRecorder {
   private readonly runtime: PeerRuntime;
-  private readonly readers = new Set<LiveReader>();
+  private readonly subscribers = new Set<LiveSubscriber>();
 
   constructor(runtime: PeerRuntime) {
     this.runtime = runtime;
@@ -29,38 +29,38 @@ export class LiveChanges implements ChangeRecorder {
   }
 
   /** Returns a function that removes the subscriber. */
-  add(reader: LiveReader): () => void {
-    this.readers.add(reader);
-    return () => this.readers.delete(reader);
+  add(subscriber: LiveSubscriber): () => void {
+    this.subscribers.add(subscriber);
+    return () => this.subscribers.delete(subscriber);
   }
 
   record(kind: string, node: Znode): void {
-    if (this.readers.size === 0) return;
+    if (this.subscribers.size === 0) return;
     const { path } = node;
     if (!isWithin(path, ROOT) || levelOf(path) > Level.instance) return;
-    const above = this.znodesAbove(path);
-    for (const reader of this.readers) {
-      const { top, changed } = reader;
-      if (changed === null || !isWithin(path, top) || !this.mayList(reader, above)) continue;
+    const ancestors = this.ancestorsOf(path);
+    for (const subscriber of this.subscribers) {
+      const { root, changed } = subscriber;
+      if (changed === null || !isWithin(path, root) || !this.canList(subscriber, ancestors)) continue;
       // A new ACL can hide or reveal the whole subtree.
-      if (kind === 'acl' || changed.size >= REGISTRY_LIMITS.liveChangesMax) reader.changed = null;
+      if (kind === 'acl' || changed.size >= REGISTRY_LIMITS.liveChangesMax) subscriber.changed = null;
       else changed.add(path);
     }
   }
 
   clear(): void {
-    for (const reader of this.readers) reader.changed = null;
+    for (const subscriber of this.subscribers) subscriber.changed = null;
   }
 
-  private znodesAbove(path: string): Znode[] {
+  private ancestorsOf(path: string): Znode[] {
     const parent = path === ROOT ? undefined : this.runtime.replica.tree.get(parentOf(path));
-    return parent === undefined ? [] : [parent, ...this.znodesAbove(parent.path)];
+    return parent === undefined ? [] : [parent, ...this.ancestorsOf(parent.path)];
   }
 
-  private mayList({ top, ids }: LiveReader, above: readonly Znode[]): boolean {
+  private canList({ root, ids }: LiveSubscriber, ancestors: readonly Znode[]): boolean {
     if (this.runtime.config.skipAcl) return true;
-    return above.every(
-      ({ path, acl }) => path.length < top.length || checkAcl(acl, Perms.read, ids),
+    return ancestors.every(
+      ({ path, acl }) => path.length < root.length || checkAcl(acl, Perms.read, ids),
     );
   }
 }

@@ -13,12 +13,12 @@ export function levelOf(path: string): number {
   return path.split('/').length - 2;
 }
 
-export function isWithin(path: string, top: string): boolean {
-  return path === top || path.startsWith(`${top}/`);
+export function isWithin(path: string, root: string): boolean {
+  return path === root || path.startsWith(`${root}/`);
 }
 
 /** Throws 404 outside /ISoS, and 400 for an invalid znode name. */
-export function znodePathOf(urlPath: string): string {
+export function parseRegistryPath(urlPath: string): string {
   if (!isWithin(urlPath, ROOT)) {
     throw new HttpError(404, `Not found; registry paths start with ${ROOT} (case-sensitive).`);
   }
@@ -29,22 +29,22 @@ export function znodePathOf(urlPath: string): string {
       `The longest path is ${INSTANCE_PATH_TEMPLATE}; a name cannot contain a slash.`,
     );
   }
-  return [ROOT, ...names.map(decodedName)].join('/');
+  return [ROOT, ...names.map(decodeName)].join('/');
 }
 
-function decodedName(encoded: string): string {
+function decodeName(encoded: string): string {
   let name: string;
   try {
     name = decodeURIComponent(encoded);
   } catch {
     throw new HttpError(400, 'A name is not percent-encoded UTF-8; encode a literal % as %25.');
   }
-  const problem = problemOf(name);
+  const problem = validateName(name);
   if (problem === null) return name;
   throw new HttpError(400, `The name "${encoded.slice(0, 40)}" ${problem}.`);
 }
 
-function problemOf(name: string): string | null {
+function validateName(name: string): string | null {
   const { nameLengthMax } = REGISTRY_LIMITS;
   if (name === '') return 'is empty; remove the second slash';
   if (name.includes('/')) return 'contains a slash; use a dash or a dot instead';

@@ -2,7 +2,7 @@
 import { HttpError } from '../http/http-error.ts';
 import { INSTANCE_PATH_TEMPLATE, Level } from './paths.ts';
 
-const USES = new Map([
+const USAGE_HINTS = new Map([
   ['any', 'must be used alone, with GET on a service, /ISoS/SYSTEM/CES/SERVICE'],
   ['depth', 'must be used alone, with GET on /ISoS, a system, a CES or a service'],
   ['live', 'must be used alone, with GET on /ISoS, a system, a CES or a service'],
@@ -18,8 +18,8 @@ export const DEPTH_MAX = Level.instance;
 export function allowOnly(query: URLSearchParams, allowed?: string): void {
   for (const name of query.keys()) {
     if (name === allowed) continue;
-    const use = USES.get(name) ?? `is unknown; valid options are ${[...USES.keys()].join(', ')}`;
-    throw new HttpError(400, `The option ?${encodeURIComponent(name).slice(0, 40)} ${use}.`);
+    const hint = USAGE_HINTS.get(name) ?? `is unknown; valid options are ${[...USAGE_HINTS.keys()].join(', ')}`;
+    throw new HttpError(400, `The option ?${encodeURIComponent(name).slice(0, 40)} ${hint}.`);
   }
 }
 

@@ -39,13 +39,13 @@ export type Outcome = 'created' | 'replaced' | 'unchanged';
 
 export class RegistryWriter {
   private readonly runtime: PeerRuntime;
-  private readonly inner: InProcessClients;
-  private readonly opening = new Semaphore(REGISTRY_LIMITS.openingMax);
-  private readonly full = new TreeFullCache(() => this.tree.memoryBytes);
+  private readonly inProcessClients: InProcessClients;
+  private readonly openSemaphore = new Semaphore(REGISTRY_LIMITS.openingMax);
+  private readonly treeFullCache = new TreeFullCache(() => this.tree.memoryBytes);
 
-  constructor(runtime: PeerRuntime, inner: InProcessClients) {
+  constructor(runtime: PeerRuntime, inProcessClients: InProcessClients) {
     this.runtime = runtime;
-    this.inner = inner;
+    this.inProcessClients = inProcessClients;
   }
 
   /** Without `data`, an existing element keeps its data. */
@@ -54,15 +54,15 @@ export class RegistryWriter {
     const text = JSON.stringify(data ?? {});
     if (node === undefined) {
       const ops = this.createOps(caller, path, text, CreateMode.persistent);
-      await this.full.grow(() => this.inner.clientFor(caller).multi(ops));
+      await this.treeFullCache.grow(() => this.inProcessClients.clientFor(caller).multi(ops));
       return 'created';
     }
     this.checkPermission(caller, node, Perms.write);
     if (data === undefined || isDeepStrictEqual(parseZnodeData(node.dataView), data))
       return 'unchanged';
-    const write = (): Promise<unknown> => this.inner.clientFor(caller).setData(path, text);
+    const write = (): Promise<unknown> => this.inProcessClients.clientFor(caller).setData(path, text);
     const isLarger = Buffer.byteLength(text) > (node.dataView?.length ?? 0);
-    await (isLarger ? this.full.grow(write) : write());
+    await (isLarger ? this.treeFullCache.grow(write) : write());
     return 'replaced';
   }
 
@@ -84,11 +84,11 @@ export class RegistryWriter {
     return true;
   }
 
-  /** `isWanted` is checked after queuing, because the caller may have moved to another server. */
-  async register(caller: Caller, lease: Lease, isWanted: () => boolean): Promise<Outcome> {
+  /** `isStillNeeded` is checked after queuing, because the caller may have moved to another server. */
+  async register(caller: Caller, lease: Lease, isStillNeeded: () => boolean): Promise<Outcome> {
     if (this.renew(caller, lease)) return 'unchanged';
-    return await this.opening.run(async () => {
-      if (!isWanted() || this.renew(caller, lease)) return 'unchanged';
+    return await this.openSemaphore.run(async () => {
+      if (!isStillNeeded() || this.renew(caller, lease)) return 'unchanged';
       return await this.open(caller, lease);
     });
   }
@@ -98,7 +98,7 @@ export class RegistryWriter {
     if (node === undefined) throw new HttpError(404, `Cannot delete ${path}: it does not exist.`);
     this.checkPermission(caller, node.parent, Perms.delete);
     if (node.numChildren > 0) throw new ZooKeeperError(ErrorCode.notEmpty, path);
-    await this.inner.clientFor(caller).delete(path);
+    await this.inProcessClients.clientFor(caller).delete(path);
   }
 
   /** The payload class in the service's declaration. Defaults to Spring's. */
@@ -119,19 +119,19 @@ export class RegistryWriter {
     if (this.tree.sessions.size >= sessionsMax) {
       throw new HttpError(507, `Session limit (${sessionsMax}) reached; try again later.`);
     }
-    const client = this.inner.separateClient(caller, lease.ttlMs);
+    const client = this.inProcessClients.separateClient(caller, lease.ttlMs);
     try {
       await client.connect();
       // An identical request may have won the race, such as the caller's own on a slow server.
       if (this.renew(caller, lease)) return 'unchanged';
       const session = String(SessionId.fromBigInt(client.sessionId));
       const text = encodeInstance(path, lease, session, this.payloadClassFor(lease));
-      const removal = this.leaseDeleteOps(caller, path);
+      const deleteOps = this.leaseDeleteOps(caller, path);
       // Use one transaction, so that no lookup sees the instance missing.
-      const ops = [...removal, ...this.createOps(caller, path, text, CreateMode.ephemeral)];
-      await this.full.grow(() => client.multi(ops));
+      const ops = [...deleteOps, ...this.createOps(caller, path, text, CreateMode.ephemeral)];
+      await this.treeFullCache.grow(() => client.multi(ops));
       client.detach();
-      return removal.length === 0 ? 'created' : 'replaced';
+      return deleteOps.length === 0 ? 'created' : 'replaced';
     } finally {
       void client.close();
     }
@@ -155,18 +155,18 @@ export class RegistryWriter {
     if ((this.tree.get(ROOT)?.descendants ?? 0) >= entriesMax) {
       throw new HttpError(507, `Registry limit (${entriesMax}) reached; delete unused entries.`);
     }
-    const missing: string[] = [];
-    for (let above = parentOf(path); ; above = parentOf(above)) {
-      const node = this.tree.get(above);
+    const missingParents: string[] = [];
+    for (let ancestor = parentOf(path); ; ancestor = parentOf(ancestor)) {
+      const node = this.tree.get(ancestor);
       if (node === undefined) {
-        missing.unshift(above);
+        missingParents.unshift(ancestor);
         continue;
       }
       this.checkPermission(caller, node, Perms.create);
       if (node.isEphemeral) throw new ZooKeeperError(ErrorCode.noChildrenForEphemerals, path);
       this.checkQuota(path, text);
       const acl = this.tree.get(path)?.acl ?? node.acl;
-      const parents = missing.map((parent) => createRequest(OpCode.create, parent, '{}', { acl }));
+      const parents = missingParents.map((parent) => createRequest(OpCode.create, parent, '{}', { acl }));
       return [...parents, createRequest(OpCode.create, path, text, { acl, flags })];
     }
   }

@@ -14,16 +14,16 @@ import type { Caller } from '../http/logins.ts';
 import type { PeerRuntime } from '../runtime/peer-runtime.ts';
 import type { InProcessClients } from '../sessions/in-process-clients.ts';
 import { classOf } from './java-readers.ts';
-import { checkedBody, type JsonObject } from './json.ts';
+import { normalizeBody, type JsonObject } from './json.ts';
 import { LeaderContact } from './leader-contact.ts';
 import { REGISTRY_LIMITS } from './limits.ts';
-import { LiveChanges, type LiveReader } from './live-changes.ts';
-import { notFound, RegistryLookup } from './lookup.ts';
-import { INSTANCE_PATH_TEMPLATE, Level, levelOf, ROOT, znodePathOf } from './paths.ts';
+import { LiveChanges, type LiveSubscriber } from './live-changes.ts';
+import { notFoundError, RegistryLookup } from './lookup.ts';
+import { INSTANCE_PATH_TEMPLATE, Level, levelOf, ROOT, parseRegistryPath } from './paths.ts';
 import { allowOnly, DEPTH_MAX, parseDepth, parseTtlMs } from './query.ts';
 import { type Lease, type Outcome, RegistryWriter } from './registry-writer.ts';
 import { Semaphore } from './semaphore.ts';
-import { registrationOf } from './service-instance.ts';
+import { parseRegistration } from './service-instance.ts';
 
 /** Errors caused by a concurrent write or an election. The request is retried. */
 const RETRYABLE = [
@@ -34,18 +34,18 @@ const ATTEMPTS_MAX = 8;
 
 export class Registry implements Site {
   private readonly runtime: PeerRuntime;
-  private readonly inner: InProcessClients;
+  private readonly inProcessClients: InProcessClients;
   private readonly leader: LeaderContact;
-  private readonly entries: RegistryWriter;
+  private readonly writer: RegistryWriter;
   private readonly changes: LiveChanges;
   private readonly batches = new Semaphore(REGISTRY_LIMITS.batchesMax);
-  private readonly changing = new Semaphore(REGISTRY_LIMITS.changingMax);
+  private readonly changeSemaphore = new Semaphore(REGISTRY_LIMITS.changingMax);
 
-  constructor(runtime: PeerRuntime, inner: InProcessClients) {
+  constructor(runtime: PeerRuntime, inProcessClients: InProcessClients) {
     this.runtime = runtime;
-    this.inner = inner;
-    this.leader = new LeaderContact(runtime, inner);
-    this.entries = new RegistryWriter(runtime, inner);
+    this.inProcessClients = inProcessClients;
+    this.leader = new LeaderContact(runtime, inProcessClients);
+    this.writer = new RegistryWriter(runtime, inProcessClients);
     this.changes = new LiveChanges(runtime);
   }
 
@@ -54,27 +54,27 @@ export class Registry implements Site {
   }
 
   async handle(exchange: Exchange): Promise<void> {
-    const path = znodePathOf(exchange.path);
+    const path = parseRegistryPath(exchange.path);
     exchange.allow('GET', ...(path === ROOT ? [] : ['PUT', 'DELETE']));
     const caller = exchange.caller();
     const { method, query } = exchange;
-    const isWanted = (): boolean => !exchange.isClosed;
+    const isStillNeeded = (): boolean => !exchange.isClosed;
     if (method === 'GET') return await this.get(exchange, path);
     if (method === 'DELETE') {
       allowOnly(query);
-      await this.change(() => this.entries.remove(caller, path), isWanted);
+      await this.change(() => this.writer.remove(caller, path), isStillNeeded);
       return exchange.empty(204);
     }
-    const sent = await exchange.jsonBody(REGISTRY_LIMITS.bodyBytesMax);
-    const body = sent === undefined ? undefined : checkedBody(sent);
+    const rawBody = await exchange.jsonBody(REGISTRY_LIMITS.bodyBytesMax);
+    const body = rawBody === undefined ? undefined : normalizeBody(rawBody);
     if (levelOf(path) < Level.instance) {
       allowOnly(query);
-      const result = await this.change(() => this.entries.declare(caller, path, body), isWanted);
+      const result = await this.change(() => this.writer.declare(caller, path, body), isStillNeeded);
       return exchange.json(statusOf(result), { path, result, hint: missingIdHint(path, body) });
     }
-    const lease = { path, ttlMs: this.clampTtl(parseTtlMs(query)), ...registrationOf(body ?? {}) };
-    const result = await this.register(caller, lease, isWanted);
-    const hint = payloadHint(lease, this.entries.payloadClassFor(lease));
+    const lease = { path, ttlMs: this.clampTtl(parseTtlMs(query)), ...parseRegistration(body ?? {}) };
+    const result = await this.register(caller, lease, isStillNeeded);
+    const hint = payloadHint(lease, this.writer.payloadClassFor(lease));
     exchange.json(statusOf(result), { path, result, ttl: lease.ttlMs / 1000, hint });
   }
 
@@ -84,30 +84,30 @@ export class Registry implements Site {
     return Math.min(Math.max(ttlMs, minSessionTimeoutMs), maxSessionTimeoutMs);
   }
 
-  async register(caller: Caller, lease: Lease, isWanted: () => boolean): Promise<Outcome> {
-    if (this.leader.isRecent && this.entries.renew(caller, lease)) return 'unchanged';
-    return await this.write(() => this.entries.register(caller, lease, isWanted), isWanted);
+  async register(caller: Caller, lease: Lease, isStillNeeded: () => boolean): Promise<Outcome> {
+    if (this.leader.isRecent && this.writer.renew(caller, lease)) return 'unchanged';
+    return await this.write(() => this.writer.register(caller, lease, isStillNeeded), isStillNeeded);
   }
 
-  /** Streams the subtree at `top`, then its changes, until disconnect or loss of quorum. */
-  async live(exchange: Exchange, top = ROOT): Promise<void> {
-    const reader: LiveReader = { top, ids: exchange.caller().ids, changed: null };
-    exchange.onClose(this.changes.add(reader));
-    const next = (): Promise<readonly [string, unknown] | null> => {
-      const { changed } = reader;
-      reader.changed = new Set();
+  /** Streams the subtree at `root`, then its changes, until disconnect or loss of quorum. */
+  async streamChanges(exchange: Exchange, root = ROOT): Promise<void> {
+    const subscriber: LiveSubscriber = { root, ids: exchange.caller().ids, changed: null };
+    exchange.onClose(this.changes.add(subscriber));
+    const nextEvent = (): Promise<readonly [string, unknown] | null> => {
+      const { changed } = subscriber;
+      subscriber.changed = new Set();
       return this.read(exchange, async (lookup) => {
-        if (changed === null) return ['tree', await lookup.element(top, DEPTH_MAX)];
+        if (changed === null) return ['tree', await lookup.readElement(root, DEPTH_MAX)];
         // Sorting puts parents before their children.
-        return changed.size === 0 ? null : ['changes', await lookup.states([...changed].sort())];
+        return changed.size === 0 ? null : ['changes', await lookup.readStates([...changed].sort())];
       });
     };
-    let event = await next();
+    let event = await nextEvent();
     const stream = exchange.events();
     while (!exchange.isClosed) {
       if (event !== null) stream.send(...event);
       await delay(REGISTRY_LIMITS.liveIntervalMs, null, { ref: false });
-      event = stream.isBehind ? null : await next();
+      event = stream.isBehind ? null : await nextEvent();
     }
   }
 
@@ -117,41 +117,41 @@ export class Registry implements Site {
     if (this.runtime.role !== 'looking') await this.leader.catchUp();
     if (level === Level.instance) {
       allowOnly(query);
-      exchange.json(200, await this.read(exchange, (lookup) => lookup.instance(path)));
+      exchange.json(200, await this.read(exchange, (lookup) => lookup.readInstance(path)));
     } else if (level === Level.service && query.has('any')) {
       allowOnly(query, 'any');
-      const endpoint = await this.read(exchange, (lookup) => lookup.any(path));
+      const endpoint = await this.read(exchange, (lookup) => lookup.pickEndpoint(path));
       exchange.send(200, 'text/plain; charset=utf-8', endpoint);
     } else if (query.has('live')) {
       allowOnly(query, 'live');
-      await this.live(exchange, path);
+      await this.streamChanges(exchange, path);
     } else {
       const depth = parseDepth(query);
-      const element = await this.read(exchange, (lookup) => lookup.element(path, depth));
-      if (element === null) throw notFound(path);
+      const element = await this.read(exchange, (lookup) => lookup.readElement(path, depth));
+      if (element === null) throw notFoundError(path);
       exchange.json(200, element);
     }
   }
 
   private read<T>(exchange: Exchange, work: (lookup: RegistryLookup) => Promise<T>): Promise<T> {
-    const lookup = new RegistryLookup(this.inner, this.batches, exchange);
-    return this.attempt(() => work(lookup).finally(() => lookup.release()));
+    const lookup = new RegistryLookup(this.inProcessClients, this.batches, exchange);
+    return this.withRetries(() => work(lookup).finally(() => lookup.release()));
   }
 
-  private change<T>(work: () => Promise<T>, isWanted: () => boolean): Promise<T> {
-    return this.changing.run(() => this.write(work, isWanted));
+  private change<T>(work: () => Promise<T>, isStillNeeded: () => boolean): Promise<T> {
+    return this.changeSemaphore.run(() => this.write(work, isStillNeeded));
   }
 
-  private write<T>(work: () => Promise<T>, isWanted: () => boolean): Promise<T> {
-    return this.attempt(async () => {
+  private write<T>(work: () => Promise<T>, isStillNeeded: () => boolean): Promise<T> {
+    return this.withRetries(async () => {
       await this.leader.sync();
       // A caller that gave up may since have written a newer value through another server.
-      if (!isWanted()) throw new HttpError(503, 'The client disconnected.');
+      if (!isStillNeeded()) throw new HttpError(503, 'The client disconnected.');
       return await work();
     });
   }
 
-  private async attempt<T>(work: () => Promise<T>): Promise<T> {
+  private async withRetries<T>(work: () => Promise<T>): Promise<T> {
     for (let attempt = 1; ; attempt += 1) {
       try {
         return await this.leader.whileServing(work);

@@ -11,13 +11,13 @@ import type { Caller } from '../http/logins.ts';
 import { REGISTRY_SERVICE } from './paths.ts';
 import { TTL_MS_DEFAULT } from './query.ts';
 import type { Registry } from './registry.ts';
-import { registrationOf } from './service-instance.ts';
+import { parseRegistration } from './service-instance.ts';
 
 export interface SelfRegistration {
   readonly sid: number;
   /** Called on every renewal, because the address can change. Null while the port is not ready. */
   readonly endpoint: () => string | null;
-  readonly isWanted: () => boolean;
+  readonly isRunning: () => boolean;
   readonly log: Log;
 }
 
@@ -29,32 +29,32 @@ const LOCAL_CALLER: Caller = {
   user: null,
   isSuper: false,
 };
-const WAITING_MS = 100;
+const POLL_MS = 100;
 /** Retry slowly: even a write that the leader rejects is journaled on every disk. */
-const REFUSED_MS = 60_000;
+const REJECTED_BACKOFF_MS = 60_000;
 
-export async function keepSelfRegistered(registry: Registry, own: SelfRegistration): Promise<void> {
-  const path = `${REGISTRY_SERVICE}/server${own.sid}`;
+export async function keepSelfRegistered(registry: Registry, options: SelfRegistration): Promise<void> {
+  const path = `${REGISTRY_SERVICE}/server${options.sid}`;
   const ttlMs = registry.clampTtl(TTL_MS_DEFAULT);
   let loggedReason = '';
-  while (own.isWanted()) {
-    const endpoint = own.endpoint();
-    let pauseMs = endpoint === null ? WAITING_MS : ttlMs / 3;
+  while (options.isRunning()) {
+    const endpoint = options.endpoint();
+    let delayMs = endpoint === null ? POLL_MS : ttlMs / 3;
     try {
-      const lease = endpoint === null ? null : { path, ttlMs, ...registrationOf({ endpoint }) };
-      if (lease !== null) await registry.register(LOCAL_CALLER, lease, own.isWanted);
+      const lease = endpoint === null ? null : { path, ttlMs, ...parseRegistration({ endpoint }) };
+      if (lease !== null) await registry.register(LOCAL_CALLER, lease, options.isRunning);
     } catch (error) {
       const httpError = error instanceof ZooKeeperError ? toHttpError(error) : error;
       if (!(httpError instanceof HttpError)) throw error;
       const { status, message } = httpError;
       if (status !== 503) {
-        const why = status === 403 ? `the parent's ACL must allow ip:${LOOPBACK}:cdrw` : message;
-        if (why !== loggedReason)
-          own.log.warn(`the service registry cannot register itself as ${path}: ${why}`);
-        loggedReason = why;
-        if (status !== 403) pauseMs = REFUSED_MS;
+        const reason = status === 403 ? `the parent's ACL must allow ip:${LOOPBACK}:cdrw` : message;
+        if (reason !== loggedReason)
+          options.log.warn(`the service registry cannot register itself as ${path}: ${reason}`);
+        loggedReason = reason;
+        if (status !== 403) delayMs = REJECTED_BACKOFF_MS;
       }
     }
-    await delay(pauseMs, null, { ref: false });
+    await delay(delayMs, null, { ref: false });
   }
 }

@@ -2,22 +2,22 @@
 import { PendingQueue } from '../core/pending-queue.ts';
 
 export class Semaphore {
-  private free: number;
+  private permits: number;
   /** Bounded by the port's limit on open requests. */
-  private readonly waiting = new PendingQueue<() => void>();
+  private readonly waiters = new PendingQueue<() => void>();
 
   constructor(concurrency: number) {
-    this.free = concurrency;
+    this.permits = concurrency;
   }
 
   async run<T>(task: () => Promise<T>): Promise<T> {
-    if (this.free > 0) this.free -= 1;
-    else await new Promise<void>((resolve) => this.waiting.push(resolve));
+    if (this.permits > 0) this.permits -= 1;
+    else await new Promise<void>((resolve) => this.waiters.push(resolve));
     try {
       return await task();
     } finally {
-      const next = this.waiting.shift();
-      if (next === undefined) this.free += 1;
+      const next = this.waiters.shift();
+      if (next === undefined) this.permits += 1;
       else next();
     }
   }

@@ -7,7 +7,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { nameOf, parentOf } from '../core/tree/path.ts';
 import { HttpError } from '../http/http-error.ts';
 import type { Instance } from './api-types.ts';
-import { checkJavaReadable, classOf, javaUri } from './java-readers.ts';
+import { checkJavaReadable, classOf, toJavaUri } from './java-readers.ts';
 import { fieldsOf, isObject, type JsonObject } from './json.ts';
 import { REGISTRY_LIMITS } from './limits.ts';
 
@@ -27,7 +27,7 @@ const DEFAULT_PORTS = new Map([
 ]);
 
 /** Validates a request body, and throws 400 if it is not a valid registration. */
-export function registrationOf({ endpoint, ...data }: JsonObject): Registration {
+export function parseRegistration({ endpoint, ...data }: JsonObject): Registration {
   if (endpoint === undefined) throw new HttpError(400, `The endpoint is missing; send ${EXAMPLE}.`);
   if (typeof endpoint !== 'string' || !isEndpoint(endpoint)) {
     const form = 'a URL of the form scheme://host:port/path, with a port up to 65535';
@@ -84,7 +84,7 @@ export function encodeInstance(
     isos: {
       lease,
       data: payload === null ? registration.data : data,
-      ...(javaUri(endpoint) === endpoint ? {} : { endpoint }),
+      ...(toJavaUri(endpoint) === endpoint ? {} : { endpoint }),
     },
   });
 }
@@ -110,7 +110,7 @@ function sharedFields(
 ): JsonObject {
   return {
     payload: classOf(payload) === payloadClass ? payload : null,
-    uriSpec: { parts: [{ value: javaUri(endpoint), variable: false }] },
+    uriSpec: { parts: [{ value: toJavaUri(endpoint), variable: false }] },
   };
 }
 
@@ -124,13 +124,13 @@ export function leaseOf(value: unknown): unknown {
 export function decodeInstance(id: string, value: unknown): Instance {
   const fields = fieldsOf(value);
   const { isos, payload = null, enabled } = fields;
-  const { data: registered, endpoint: sent } = fieldsOf(isos);
-  const data = { ...fieldsOf(registered), ...(payload === null ? {} : { payload }) };
+  const { data: registeredData, endpoint: originalEndpoint } = fieldsOf(isos);
+  const data = { ...fieldsOf(registeredData), ...(payload === null ? {} : { payload }) };
   const { metadata } = fieldsOf(data.payload);
   const { instance_status: status } = fieldsOf(metadata);
-  const isUp = enabled !== false && /^(up)?$/i.test(textOf(status));
-  const built = buildEndpoint(fields);
-  const endpoint = typeof sent === 'string' && javaUri(sent) === built ? sent : built;
+  const isUp = enabled !== false && /^(up)?$/i.test(toText(status));
+  const builtEndpoint = buildEndpoint(fields);
+  const endpoint = typeof originalEndpoint === 'string' && toJavaUri(originalEndpoint) === builtEndpoint ? originalEndpoint : builtEndpoint;
   return {
     id,
     endpoint: isEndpoint(endpoint) ? endpoint : null,
@@ -144,20 +144,20 @@ function buildEndpoint(fields: JsonObject): string {
   const { name, id, address, port, sslPort = null, uriSpec } = fields;
   const { registrationTimeUTC, serviceType } = fields;
   const scheme = sslPort === null ? 'http' : 'https';
-  const host = isIPv6(textOf(address)) ? `[${address}]` : textOf(address);
+  const host = isIPv6(toText(address)) ? `[${address}]` : toText(address);
   const { parts } = fieldsOf(uriSpec);
   if (!Array.isArray(parts)) {
-    return `${scheme}://${host}:${textOf(sslPort ?? port)}`.replace(/:$/, '');
+    return `${scheme}://${host}:${toText(sslPort ?? port)}`.replace(/:$/, '');
   }
   const variables = new Map<unknown, unknown>([
     ...Object.entries({ scheme, name, id, port, address: host, '[': '{', ']': '}' }),
     ['ssl-port', sslPort],
     ['registration-time-utc', registrationTimeUTC],
-    ['service-type', textOf(serviceType).toLowerCase()],
+    ['service-type', toText(serviceType).toLowerCase()],
   ]);
   let endpoint = '';
   for (const { value, variable } of parts.filter(isObject)) {
-    endpoint += textOf(variable === true ? variables.get(value) : value);
+    endpoint += toText(variable === true ? variables.get(value) : value);
     if (endpoint.length > REGISTRY_LIMITS.endpointLengthMax) break;
   }
   return endpoint;
@@ -178,6 +178,6 @@ function portOf({ port, protocol }: URL): number | undefined {
   return port === '' ? DEFAULT_PORTS.get(protocol) : Number(port);
 }
 
-function textOf(value: unknown): string {
+function toText(value: unknown): string {
   return typeof value === 'string' || typeof value === 'number' ? String(value) : '';
 }

@@ -3,7 +3,7 @@
  * are ignored. They are sent only to peers that have announced support.
  */
 
-import { boardFactsOf } from '../core/boards/board-facts.ts';
+import { parseBoardFacts } from '../core/boards/board-facts.ts';
 import {
   BOARD_ROLES,
   type BoardHalt,
@@ -20,7 +20,7 @@ import { JuteError } from './errors.ts';
 const TEXT_CHARS_MAX = 300;
 
 export function encodeBoardBody(report: BoardReport): Uint8Array {
-  const ends = report.ends.map((end) => ({ ...end, reason: truncate(end.reason) }));
+  const ends = report.ends.map((halt) => ({ ...halt, reason: truncate(halt.reason) }));
   return encodeCbor({
     ...report,
     reason: truncate(report.reason),
@@ -30,29 +30,29 @@ export function encodeBoardBody(report: BoardReport): Uint8Array {
 }
 
 export function decodeBoardBody(bytes: Uint8Array): BoardReport {
-  const fields = fieldsOf(decode(bytes));
-  const health = healthIn(fields);
+  const fields = toFieldMap(decode(bytes));
+  const health = readHealth(fields);
   if (health === null) throw new JuteError('board report has no health');
   return {
-    sid: count(fields, 'sid'),
-    boot: text(fields, 'boot'),
+    sid: readCount(fields, 'sid'),
+    boot: readText(fields, 'boot'),
     health,
-    reason: text(fields, 'reason'),
-    forMs: count(fields, 'forMs'),
-    celsius: numberOrNull(fields, 'celsius'),
-    card: text(fields, 'card'),
-    facts: boardFactsOf(fields.get('facts')),
-    zxid: count(fields, 'zxid'),
+    reason: readText(fields, 'reason'),
+    forMs: readCount(fields, 'forMs'),
+    celsius: readNumberOrNull(fields, 'celsius'),
+    card: readText(fields, 'card'),
+    facts: parseBoardFacts(fields.get('facts')),
+    zxid: readCount(fields, 'zxid'),
     asksToGo: fields.get('asksToGo') === true,
-    ends: list(fields, 'ends').map((item) => endIn(fieldsOf(item))),
+    ends: readList(fields, 'ends').map((item) => readHalt(toFieldMap(item))),
   };
 }
 
-function endIn(fields: ReadonlyMap<string, unknown>): BoardHalt {
+function readHalt(fields: ReadonlyMap<string, unknown>): BoardHalt {
   return {
-    sid: count(fields, 'sid'),
-    reason: text(fields, 'reason'),
-    agoMs: count(fields, 'agoMs'),
+    sid: readCount(fields, 'sid'),
+    reason: readText(fields, 'reason'),
+    agoMs: readCount(fields, 'agoMs'),
   };
 }
 
@@ -62,31 +62,31 @@ export function encodeBoardsBody({ news, mayFail, mayGo }: BoardsMessage): Uint8
 }
 
 export function decodeBoardsBody(bytes: Uint8Array): Omit<BoardsMessage, 'type'> {
-  const fields = fieldsOf(decode(bytes));
+  const fields = toFieldMap(decode(bytes));
   const mayFail = fields.get('mayFail');
   if (typeof mayFail !== 'number') throw new JuteError('board summary has no mayFail');
   return {
-    news: list(fields, 'news').map((item) => newsIn(fieldsOf(item))),
+    news: readList(fields, 'news').map((item) => readSummary(toFieldMap(item))),
     mayFail,
-    mayGo: list(fields, 'mayGo').filter((sid) => typeof sid === 'number'),
+    mayGo: readList(fields, 'mayGo').filter((sid) => typeof sid === 'number'),
   };
 }
 
-function newsIn(fields: ReadonlyMap<string, unknown>): BoardSummary {
-  const role = BOARD_ROLES.find((known) => known === fields.get('role'));
+function readSummary(fields: ReadonlyMap<string, unknown>): BoardSummary {
+  const role = BOARD_ROLES.find((candidate) => candidate === fields.get('role'));
   if (role === undefined) throw new JuteError('board status has no role');
   const card = fields.get('card');
   return {
-    sid: count(fields, 'sid'),
+    sid: readCount(fields, 'sid'),
     role,
-    health: healthIn(fields),
-    reason: text(fields, 'reason'),
-    forMs: numberOrNull(fields, 'forMs'),
-    celsius: numberOrNull(fields, 'celsius'),
+    health: readHealth(fields),
+    reason: readText(fields, 'reason'),
+    forMs: readNumberOrNull(fields, 'forMs'),
+    celsius: readNumberOrNull(fields, 'celsius'),
     card: typeof card === 'string' ? truncate(card) : null,
-    facts: boardFactsOf(fields.get('facts')),
-    behind: numberOrNull(fields, 'behind'),
-    boot: text(fields, 'boot') || null,
+    facts: parseBoardFacts(fields.get('facts')),
+    behind: readNumberOrNull(fields, 'behind'),
+    boot: readText(fields, 'boot') || null,
     isSpare: fields.get('isSpare') === true,
   };
 }
@@ -99,33 +99,33 @@ function decode(bytes: Uint8Array): unknown {
   }
 }
 
-function fieldsOf(item: unknown): ReadonlyMap<string, unknown> {
+function toFieldMap(item: unknown): ReadonlyMap<string, unknown> {
   if (typeof item !== 'object' || item === null)
     throw new JuteError('board packet: expected a map');
   return new Map(Object.entries(item));
 }
 
-function healthIn(fields: ReadonlyMap<string, unknown>): Health | null {
-  return HEALTHS.find((known) => known === fields.get('health')) ?? null;
+function readHealth(fields: ReadonlyMap<string, unknown>): Health | null {
+  return HEALTHS.find((candidate) => candidate === fields.get('health')) ?? null;
 }
 
-function count(fields: ReadonlyMap<string, unknown>, name: string): number {
+function readCount(fields: ReadonlyMap<string, unknown>, name: string): number {
   const value = fields.get(name);
   if (typeof value === 'number' && Number.isFinite(value) && value >= 0) return value;
   throw new JuteError(`board packet: ${name} is not a non-negative number`);
 }
 
-function numberOrNull(fields: ReadonlyMap<string, unknown>, name: string): number | null {
+function readNumberOrNull(fields: ReadonlyMap<string, unknown>, name: string): number | null {
   const value = fields.get(name);
   return typeof value === 'number' && Number.isFinite(value) ? value : null;
 }
 
-function text(fields: ReadonlyMap<string, unknown>, name: string): string {
+function readText(fields: ReadonlyMap<string, unknown>, name: string): string {
   const value = fields.get(name);
   return typeof value === 'string' ? truncate(value) : '';
 }
 
-function list(fields: ReadonlyMap<string, unknown>, name: string): readonly unknown[] {
+function readList(fields: ReadonlyMap<string, unknown>, name: string): readonly unknown[] {
   const value = fields.get(name);
   return Array.isArray(value) ? value : [];
 }

@@ -21,8 +21,8 @@ export class FrameParser {
   private lengthBytes = 0;
   private length = 0;
   /** The part of a frame that arrived in earlier chunks. */
-  private gathered = EMPTY;
-  private gatheredBytes = 0;
+  private partialFrame = EMPTY;
+  private partialBytes = 0;
   private failure: JuteError | null = null;
 
   /** `frameBytesMax` limits the frame length, excluding the prefix. */
@@ -32,7 +32,7 @@ export class FrameParser {
 
   /** Bytes received but not yet returned by `next`. */
   get buffered(): number {
-    return this.chunkBytes + this.lengthBytes + this.gatheredBytes;
+    return this.chunkBytes + this.lengthBytes + this.partialBytes;
   }
 
   /** Takes ownership of the chunk: the caller must not modify it. */
@@ -51,11 +51,11 @@ export class FrameParser {
     if (this.failure !== null) throw this.failure;
     for (;;) {
       const isInBody = this.lengthBytes === LENGTH_BYTES;
-      if (isInBody && this.gatheredBytes === this.length) return this.takeGathered();
+      if (isInBody && this.partialBytes === this.length) return this.takePartialFrame();
       const chunk = this.chunks[this.head];
       if (chunk === undefined) return null;
       if (!isInBody) this.readLength(chunk);
-      else if (this.gatheredBytes > 0 || chunk.length - this.at < this.length) this.gather(chunk);
+      else if (this.partialBytes > 0 || chunk.length - this.at < this.length) this.gather(chunk);
       else return this.takeView(chunk);
     }
   }
@@ -84,10 +84,10 @@ export class FrameParser {
   }
 
   /** For a frame that is fully gathered or empty. */
-  private takeGathered(): Buffer {
-    const frame = this.gathered.subarray(0, this.length);
-    this.gathered = EMPTY;
-    this.gatheredBytes = 0;
+  private takePartialFrame(): Buffer {
+    const frame = this.partialFrame.subarray(0, this.length);
+    this.partialFrame = EMPTY;
+    this.partialBytes = 0;
     this.beginFrame();
     return frame;
   }
@@ -99,17 +99,17 @@ export class FrameParser {
 
   /** Copies the part of the frame that the chunk holds. */
   private gather(chunk: Buffer): void {
-    const { at, gatheredBytes } = this;
-    const end = Math.min(at + this.length - gatheredBytes, chunk.length);
-    const needed = gatheredBytes + end - at;
-    if (needed > this.gathered.length) {
-      const doubled = Math.max(needed, this.gathered.length * 2, GATHER_BYTES_MIN);
+    const { at, partialBytes } = this;
+    const end = Math.min(at + this.length - partialBytes, chunk.length);
+    const needed = partialBytes + end - at;
+    if (needed > this.partialFrame.length) {
+      const doubled = Math.max(needed, this.partialFrame.length * 2, GATHER_BYTES_MIN);
       const grown = Buffer.allocUnsafe(Math.min(doubled, this.length));
-      this.gathered.copy(grown, 0, 0, gatheredBytes);
-      this.gathered = grown;
+      this.partialFrame.copy(grown, 0, 0, partialBytes);
+      this.partialFrame = grown;
     }
-    chunk.copy(this.gathered, gatheredBytes, at, end);
-    this.gatheredBytes = needed;
+    chunk.copy(this.partialFrame, partialBytes, at, end);
+    this.partialBytes = needed;
     this.advance(chunk, end);
   }
 

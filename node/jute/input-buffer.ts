@@ -18,8 +18,8 @@ export class InputBuffer {
 
   /** Takes ownership of the chunk: the caller must not modify it. */
   push(chunk: Buffer): void {
-    const left = this.length;
-    if (left === 0) {
+    const unreadBytes = this.length;
+    if (unreadBytes === 0) {
       this.bytes = chunk;
       this.start = 0;
       this.end = chunk.length;
@@ -27,12 +27,12 @@ export class InputBuffer {
     }
     // Only a buffer that we allocated can have spare capacity; a caller's chunk has none.
     if (this.bytes.length - this.end < chunk.length) {
-      const capacity = Math.max(left + chunk.length, left * 2, GATHER_BYTES_MIN);
+      const capacity = Math.max(unreadBytes + chunk.length, unreadBytes * 2, GATHER_BYTES_MIN);
       const grown = Buffer.allocUnsafe(capacity);
       this.bytes.copy(grown, 0, this.start, this.end);
       this.bytes = grown;
       this.start = 0;
-      this.end = left;
+      this.end = unreadBytes;
     }
     chunk.copy(this.bytes, this.end);
     this.end += chunk.length;

@@ -52,7 +52,7 @@ export function decodeNotification(body: Buffer): Notification {
     throw new JuteError(`a notification has 28, 40 or at least 44 bytes, not ${size}`);
   }
   const reader = new JuteReader(body);
-  const state = stateOf(reader.int());
+  const state = parseState(reader.int());
   const leader = reader.long();
   const zxid = readVoteZxid(reader, 'notification zxid');
   const electionEpoch = reader.long();
@@ -69,7 +69,7 @@ export function decodeNotification(body: Buffer): Notification {
   return ensemble ? { ...vote, ensemble } : vote;
 }
 
-function stateOf(value: number): PeerState {
+function parseState(value: number): PeerState {
   for (const state of Object.values(PeerState)) if (state === value) return state;
   throw new JuteError(`notification state ${value} is not 0, 1, 2 or 3`);
 }

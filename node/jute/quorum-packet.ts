@@ -43,73 +43,73 @@ export function encodeMessage(writer: JuteWriter, message: ZabMessage): JuteWrit
     case 'learnerInfo': {
       const type = message.isObserver ? PacketType.observerInfo : PacketType.followerInfo;
       const trailer = encodeTrailer(message);
-      head(writer, type, makeZxid(message.acceptedEpoch, 0)).int(20 + trailer.length);
+      writeHeader(writer, type, makeZxid(message.acceptedEpoch, 0)).int(20 + trailer.length);
       writer.long(message.sid).int(message.protocolVersion).long(message.configVersion);
-      return noIds(writer.raw(trailer));
+      return writeNullIds(writer.raw(trailer));
     }
     case 'leaderInfo': {
       const trailer = encodeTrailer(message);
-      head(writer, PacketType.leaderInfo, makeZxid(message.epoch, 0)).int(4 + trailer.length);
-      return noIds(writer.int(message.protocolVersion).raw(trailer));
+      writeHeader(writer, PacketType.leaderInfo, makeZxid(message.epoch, 0)).int(4 + trailer.length);
+      return writeNullIds(writer.int(message.protocolVersion).raw(trailer));
     }
     case 'ackEpoch':
-      head(writer, PacketType.ackEpoch, message.lastZxid).int(4);
-      return noIds(writer.int(message.currentEpoch));
+      writeHeader(writer, PacketType.ackEpoch, message.lastZxid).int(4);
+      return writeNullIds(writer.int(message.currentEpoch));
     case 'diff':
     case 'trunc':
     case 'snap':
     case 'ack':
     case 'commit':
     case 'succeed':
-      return packet(writer, PacketType[message.type], message.zxid, null);
+      return writePacket(writer, PacketType[message.type], message.zxid, null);
     case 'proposal':
       for (const { zxid, txn } of message.batch ?? [message]) {
-        packet(writer, PacketType.proposal, zxid, txn);
+        writePacket(writer, PacketType.proposal, zxid, txn);
       }
       return writer;
     case 'inform':
-      return packet(writer, PacketType.inform, message.zxid, message.txn);
+      return writePacket(writer, PacketType.inform, message.zxid, message.txn);
     case 'newLeader': {
       const config = message.config === '' ? null : Buffer.from(message.config, 'utf8');
-      return packet(writer, PacketType.newLeader, makeZxid(message.epoch, 0), config);
+      return writePacket(writer, PacketType.newLeader, makeZxid(message.epoch, 0), config);
     }
     case 'upToDate':
-      return packet(writer, PacketType.upToDate, NO_ZXID, null);
+      return writePacket(writer, PacketType.upToDate, NO_ZXID, null);
     case 'ping':
       return encodePing(writer, message.zxid, message.sessions);
     case 'revalidate':
-      head(writer, PacketType.revalidate, NO_ZXID).int(12);
-      return noIds(writer.session(message.session).int(message.timeoutMs));
+      writeHeader(writer, PacketType.revalidate, NO_ZXID).int(12);
+      return writeNullIds(writer.session(message.session).int(message.timeoutMs));
     case 'revalidated':
       // ZooKeeper learners ignore this zxid.
-      head(writer, PacketType.revalidate, message.lastZxid ?? NO_ZXID).int(9);
-      return noIds(writer.session(message.session).boolean(message.isValid));
+      writeHeader(writer, PacketType.revalidate, message.lastZxid ?? NO_ZXID).int(9);
+      return writeNullIds(writer.session(message.session).boolean(message.isValid));
     case 'request':
-      head(writer, PacketType.request, NO_ZXID).int(16 + message.body.length);
+      writeHeader(writer, PacketType.request, NO_ZXID).int(16 + message.body.length);
       writer.session(message.session).int(message.cxid).int(message.opCode).raw(message.body);
       writeIds(writer, message.ids);
       return writer;
     case 'sync':
-      return packet(writer, PacketType.sync, 0, null);
+      return writePacket(writer, PacketType.sync, 0, null);
     case 'digest':
-      return packet(writer, PacketType.digest, message.zxid, encodeDigestBody(message.digest));
+      return writePacket(writer, PacketType.digest, message.zxid, encodeDigestBody(message.digest));
     case 'diverged':
-      return packet(writer, PacketType.diverged, message.zxid, encodeDigestBody(message.digest));
+      return writePacket(writer, PacketType.diverged, message.zxid, encodeDigestBody(message.digest));
     case 'successor': {
       const zxid = makeZxid(message.epoch, 0);
-      return packet(writer, PacketType.successor, zxid, encodeSuccessorBody(message.sid));
+      return writePacket(writer, PacketType.successor, zxid, encodeSuccessorBody(message.sid));
     }
     case 'board':
-      return packet(writer, PacketType.board, NO_ZXID, encodeBoardBody(message.report));
+      return writePacket(writer, PacketType.board, NO_ZXID, encodeBoardBody(message.report));
     case 'boards':
-      return packet(writer, PacketType.boards, NO_ZXID, encodeBoardsBody(message));
+      return writePacket(writer, PacketType.boards, NO_ZXID, encodeBoardsBody(message));
     case 'ensemble':
-      return packet(writer, PacketType.ensemble, NO_ZXID, encodeTrailer(message));
+      return writePacket(writer, PacketType.ensemble, NO_ZXID, encodeTrailer(message));
     case 'activate': {
       const { txn } = message;
       const type = txn === null ? PacketType.commitAndActivate : PacketType.informAndActivate;
-      head(writer, type, message.zxid).int(8 + (txn?.length ?? 0));
-      return noIds(writer.long(message.designatedLeader).raw(txn ?? NO_DATA));
+      writeHeader(writer, type, message.zxid).int(8 + (txn?.length ?? 0));
+      return writeNullIds(writer.long(message.designatedLeader).raw(txn ?? NO_DATA));
     }
     default:
       return assertNever(message, 'message');
@@ -121,34 +121,34 @@ export function encodeMessage(writer: JuteWriter, message: ZabMessage): JuteWrit
  * must have an empty buffer, not a null one.
  */
 function encodePing(writer: JuteWriter, zxid: Zxid, sessions: readonly SessionTouch[]): JuteWriter {
-  head(writer, PacketType.ping, zxid).int(12 * sessions.length);
+  writeHeader(writer, PacketType.ping, zxid).int(12 * sessions.length);
   for (const touch of sessions) writer.session(touch.session).int(touch.timeoutMs);
-  return noIds(writer);
+  return writeNullIds(writer);
 }
 
-function packet(writer: JuteWriter, type: number, zxid: Zxid, data: Uint8Array | null): JuteWriter {
-  return noIds(head(writer, type, zxid).buffer(data));
+function writePacket(writer: JuteWriter, type: number, zxid: Zxid, data: Uint8Array | null): JuteWriter {
+  return writeNullIds(writeHeader(writer, type, zxid).buffer(data));
 }
 
-function head(writer: JuteWriter, type: number, zxid: Zxid): JuteWriter {
+function writeHeader(writer: JuteWriter, type: number, zxid: Zxid): JuteWriter {
   return writer.int(type).long(zxid);
 }
 
-function noIds(writer: JuteWriter): JuteWriter {
+function writeNullIds(writer: JuteWriter): JuteWriter {
   return writer.int(-1);
 }
 
 /** Decodes one packet from a learner. Byte arrays in the message are views of `bytes`. */
 export function decodeFromLearner(bytes: Buffer): ZabMessage {
-  const { type, zxid, data, ids } = open(bytes);
+  const { type, zxid, data, ids } = readPacket(bytes);
   switch (type) {
     case PacketType.followerInfo:
     case PacketType.observerInfo: {
-      const reader = fieldsOf(data, 'FOLLOWERINFO');
+      const reader = dataReader(data, 'FOLLOWERINFO');
       return {
         type: 'learnerInfo',
         isObserver: type === PacketType.observerInfo,
-        acceptedEpoch: epochIn(zxid, 'FOLLOWERINFO'),
+        acceptedEpoch: parseEpoch(zxid, 'FOLLOWERINFO'),
         sid: reader.long(),
         protocolVersion: reader.remaining > 0 ? reader.int() : 1,
         configVersion: reader.remaining > 0 ? readZxid(reader, 'config version') : 0,
@@ -156,32 +156,32 @@ export function decodeFromLearner(bytes: Buffer): ZabMessage {
       };
     }
     case PacketType.ackEpoch: {
-      const currentEpoch = fieldsOf(data, 'ACKEPOCH').int();
+      const currentEpoch = dataReader(data, 'ACKEPOCH').int();
       if (currentEpoch < -1) throw new JuteError(`currentEpoch ${currentEpoch} is negative`);
       return { type: 'ackEpoch', lastZxid: zxid, currentEpoch };
     }
     case PacketType.ack:
       return { type: 'ack', zxid };
     case PacketType.ping:
-      return { type: 'ping', zxid, sessions: touchesIn(data) };
+      return { type: 'ping', zxid, sessions: readSessionTouches(data) };
     case PacketType.revalidate: {
-      const reader = fieldsOf(data, 'REVALIDATE');
+      const reader = dataReader(data, 'REVALIDATE');
       const session = reader.session();
       const timeoutMs = reader.int();
       reader.finish('REVALIDATE');
       return { type: 'revalidate', session, timeoutMs };
     }
     case PacketType.request: {
-      const reader = fieldsOf(data, 'REQUEST');
+      const reader = dataReader(data, 'REQUEST');
       const session = reader.session();
       const cxid = reader.int();
       const opCode = reader.int();
       return { type: 'request', session, cxid, opCode, body: reader.rest(), ids };
     }
     case PacketType.digest:
-      return { type: 'digest', zxid, digest: decodeDigestBody(dataOf(data, 'digest packet')) };
+      return { type: 'digest', zxid, digest: decodeDigestBody(requireData(data, 'digest packet')) };
     case PacketType.board:
-      return { type: 'board', report: decodeBoardBody(dataOf(data, 'board report')) };
+      return { type: 'board', report: decodeBoardBody(requireData(data, 'board report')) };
     case PacketType.ensemble:
       return decodeEnsemble(data);
     default:
@@ -191,11 +191,11 @@ export function decodeFromLearner(bytes: Buffer): ZabMessage {
 
 /** Decodes one packet from a leader. A snap message has no image yet: the stream adds it. */
 export function decodeFromLeader(bytes: Buffer): ZabMessage {
-  const { type, zxid, data } = open(bytes);
+  const { type, zxid, data } = readPacket(bytes);
   switch (type) {
     case PacketType.leaderInfo: {
-      const epoch = epochIn(zxid, 'LEADERINFO');
-      const reader = fieldsOf(data, 'LEADERINFO');
+      const epoch = parseEpoch(zxid, 'LEADERINFO');
+      const reader = dataReader(data, 'LEADERINFO');
       const protocolVersion = reader.int();
       return { type: 'leaderInfo', epoch, protocolVersion, ...decodeTrailer(reader.rest()) };
     }
@@ -206,21 +206,21 @@ export function decodeFromLeader(bytes: Buffer): ZabMessage {
     case PacketType.snap:
       return { type: 'snap', zxid, image: null };
     case PacketType.proposal:
-      return { type: 'proposal', zxid, txn: dataOf(data, 'PROPOSAL') };
+      return { type: 'proposal', zxid, txn: requireData(data, 'PROPOSAL') };
     case PacketType.commit:
       return { type: 'commit', zxid };
     case PacketType.inform:
-      return { type: 'inform', zxid, txn: dataOf(data, 'INFORM') };
+      return { type: 'inform', zxid, txn: requireData(data, 'INFORM') };
     case PacketType.newLeader: {
       const config = data === null ? '' : data.toString('utf8');
-      return { type: 'newLeader', epoch: epochIn(zxid, 'NEWLEADER'), config };
+      return { type: 'newLeader', epoch: parseEpoch(zxid, 'NEWLEADER'), config };
     }
     case PacketType.upToDate:
       return { type: 'upToDate' };
     case PacketType.ping:
       return { type: 'ping', zxid, sessions: [] };
     case PacketType.revalidate: {
-      const reader = fieldsOf(data, 'REVALIDATE');
+      const reader = dataReader(data, 'REVALIDATE');
       const session = reader.session();
       const isValid = reader.boolean();
       reader.finish('REVALIDATE');
@@ -229,18 +229,18 @@ export function decodeFromLeader(bytes: Buffer): ZabMessage {
     case PacketType.sync:
       return { type: 'sync' };
     case PacketType.commitAndActivate: {
-      const reader = fieldsOf(data, 'COMMITANDACTIVATE');
+      const reader = dataReader(data, 'COMMITANDACTIVATE');
       const designatedLeader = reader.long();
       reader.finish('COMMITANDACTIVATE');
       return { type: 'activate', zxid, designatedLeader, txn: null };
     }
     case PacketType.informAndActivate: {
-      const reader = fieldsOf(data, 'INFORMANDACTIVATE');
+      const reader = dataReader(data, 'INFORMANDACTIVATE');
       return { type: 'activate', zxid, designatedLeader: reader.long(), txn: reader.rest() };
     }
     case PacketType.successor: {
-      const sid = decodeSuccessorBody(dataOf(data, 'SUCCESSOR'));
-      return { type: 'successor', sid, epoch: epochIn(zxid, 'SUCCESSOR') };
+      const sid = decodeSuccessorBody(requireData(data, 'SUCCESSOR'));
+      return { type: 'successor', sid, epoch: parseEpoch(zxid, 'SUCCESSOR') };
     }
     case PacketType.succeed:
       return { type: 'succeed', zxid };
@@ -248,10 +248,10 @@ export function decodeFromLeader(bytes: Buffer): ZabMessage {
       return {
         type: 'diverged',
         zxid,
-        digest: decodeDigestBody(dataOf(data, 'divergence verdict')),
+        digest: decodeDigestBody(requireData(data, 'divergence verdict')),
       };
     case PacketType.boards:
-      return { type: 'boards', ...decodeBoardsBody(dataOf(data, 'board summary')) };
+      return { type: 'boards', ...decodeBoardsBody(requireData(data, 'board summary')) };
     case PacketType.ensemble:
       return decodeEnsemble(data);
     default:
@@ -260,7 +260,7 @@ export function decodeFromLeader(bytes: Buffer): ZabMessage {
 }
 
 function decodeEnsemble(data: Buffer | null): ZabMessage {
-  const { ensemble } = decodeTrailer(dataOf(data, 'ensemble id packet'));
+  const { ensemble } = decodeTrailer(requireData(data, 'ensemble id packet'));
   if (!ensemble) throw new JuteError('ensemble id packet has no valid id');
   return { type: 'ensemble', ensemble };
 }
@@ -272,7 +272,7 @@ interface Packet {
   readonly ids: readonly Id[];
 }
 
-function open(bytes: Buffer): Packet {
+function readPacket(bytes: Buffer): Packet {
   const reader = new JuteReader(bytes);
   const type = reader.int();
   const zxid = readZxid(reader, 'packet zxid');
@@ -282,21 +282,21 @@ function open(bytes: Buffer): Packet {
   return { type, zxid, data, ids };
 }
 
-function fieldsOf(data: Buffer | null, name: string): JuteReader {
-  return new JuteReader(dataOf(data, name));
+function dataReader(data: Buffer | null, name: string): JuteReader {
+  return new JuteReader(requireData(data, name));
 }
 
-function dataOf(data: Buffer | null, name: string): Buffer {
+function requireData(data: Buffer | null, name: string): Buffer {
   if (data === null) throw new JuteError(`${name} without data`);
   return data;
 }
 
-function epochIn(zxid: Zxid, name: string): number {
+function parseEpoch(zxid: Zxid, name: string): number {
   if (zxid < 0 || counterOf(zxid) !== 0) throw new JuteError(`${name} zxid is not (epoch, 0)`);
   return epochOf(zxid);
 }
 
-function touchesIn(data: Buffer | null): SessionTouch[] {
+function readSessionTouches(data: Buffer | null): SessionTouch[] {
   const touches: SessionTouch[] = [];
   if (data === null) return touches;
   const reader = new JuteReader(data);
@@ -312,7 +312,7 @@ export function encodeDigestBody(digest: string): Uint8Array {
 }
 
 export function decodeDigestBody(bytes: Uint8Array): string {
-  const digest = cborField(bytes, 'digest packet', 'digest');
+  const digest = readCborField(bytes, 'digest packet', 'digest');
   if (!(digest instanceof Uint8Array) || digest.length !== DIGEST_BYTES) {
     throw new JuteError('digest packet has no digest');
   }
@@ -324,14 +324,14 @@ export function encodeSuccessorBody(sid: number): Uint8Array {
 }
 
 export function decodeSuccessorBody(bytes: Uint8Array): number {
-  const sid = cborField(bytes, 'successor packet', 'sid');
+  const sid = readCborField(bytes, 'successor packet', 'sid');
   if (typeof sid !== 'number' || !Number.isSafeInteger(sid) || sid < 0) {
     throw new JuteError('successor packet has no sid');
   }
   return sid;
 }
 
-function cborField(bytes: Uint8Array, name: string, key: string): unknown {
+function readCborField(bytes: Uint8Array, name: string, key: string): unknown {
   let item: unknown;
   try {
     item = decodeCbor(bytes);

@@ -130,20 +130,20 @@ export class JuteReader {
     if (this.at !== this.end) throw new JuteError(`${record} has ${this.remaining} trailing bytes`);
   }
 
-  private length(what: string): number {
+  private length(fieldName: string): number {
     const length = this.int();
-    if (length < -1) throw new JuteError(`${what} length ${length} is negative`);
+    if (length < -1) throw new JuteError(`${fieldName} length ${length} is negative`);
     return length;
   }
 
   private take(count: number): number {
     const at = this.at;
-    if (count > this.end - at) this.endsEarly(count);
+    if (count > this.end - at) this.throwTruncated(count);
     this.at = at + count;
     return at;
   }
 
-  private endsEarly(count: number): never {
+  private throwTruncated(count: number): never {
     throw new JuteError(`record ends at ${this.end}, but ${count} bytes are needed at ${this.at}`);
   }
 }

@@ -19,18 +19,18 @@ import { Xid } from './xids.ts';
 const SYNC_CONNECTED = 3;
 
 /** Length, xid, zxid and error. */
-const HEAD_BYTES = 20;
+const HEADER_BYTES = 20;
 
 /** Writes the reply to a failed request, or to one that returns no record, such as delete. */
 export function writeHeaderReply(writer: JuteWriter, xid: number, zxid: Zxid, err: number): void {
-  finish(writer, begin(writer, xid, zxid, err));
+  finishFrame(writer, beginFrame(writer, xid, zxid, err));
 }
 
 /** Writes the reply to create or sync. */
 export function writePathReply(writer: JuteWriter, xid: number, zxid: Zxid, path: string): void {
-  const start = begin(writer, xid, zxid, 0);
+  const start = beginFrame(writer, xid, zxid, 0);
   writer.string(path);
-  finish(writer, start);
+  finishFrame(writer, start);
 }
 
 /** Writes the reply to create2, createContainer or createTtl. */
@@ -41,17 +41,17 @@ export function writeCreate2Reply(
   path: string,
   stat: Stat,
 ): void {
-  const start = begin(writer, xid, zxid, 0);
+  const start = beginFrame(writer, xid, zxid, 0);
   writer.string(path);
   writeStat(writer, stat);
-  finish(writer, start);
+  finishFrame(writer, start);
 }
 
 /** Writes the reply to exists, setData or setAcl. */
 export function writeStatReply(writer: JuteWriter, xid: number, zxid: Zxid, stat: Stat): void {
-  const start = begin(writer, xid, zxid, 0);
+  const start = beginFrame(writer, xid, zxid, 0);
   writeStat(writer, stat);
-  finish(writer, start);
+  finishFrame(writer, start);
 }
 
 export function writeGetDataReply(
@@ -61,10 +61,10 @@ export function writeGetDataReply(
   data: Data,
   stat: Stat,
 ): void {
-  const start = begin(writer, xid, zxid, 0);
+  const start = beginFrame(writer, xid, zxid, 0);
   writer.buffer(data);
   writeStat(writer, stat);
-  finish(writer, start);
+  finishFrame(writer, start);
 }
 
 export function writeGetAclReply(
@@ -74,10 +74,10 @@ export function writeGetAclReply(
   acl: AclList,
   stat: Stat,
 ): void {
-  const start = begin(writer, xid, zxid, 0);
+  const start = beginFrame(writer, xid, zxid, 0);
   writeAclList(writer, acl);
   writeStat(writer, stat);
-  finish(writer, start);
+  finishFrame(writer, start);
 }
 
 export function writeGetChildrenReply(
@@ -86,9 +86,9 @@ export function writeGetChildrenReply(
   zxid: Zxid,
   children: ChildNames,
 ): void {
-  const start = begin(writer, xid, zxid, 0);
+  const start = beginFrame(writer, xid, zxid, 0);
   writeNames(writer, children);
-  finish(writer, start);
+  finishFrame(writer, start);
 }
 
 export function writeGetChildren2Reply(
@@ -98,16 +98,16 @@ export function writeGetChildren2Reply(
   children: ChildNames,
   stat: Stat,
 ): void {
-  const start = begin(writer, xid, zxid, 0);
+  const start = beginFrame(writer, xid, zxid, 0);
   writeNames(writer, children);
   writeStat(writer, stat);
-  finish(writer, start);
+  finishFrame(writer, start);
 }
 
 /** The header of a read reply whose record of `recordBytes` bytes is written separately. */
-export function replyHead(xid: number, zxid: Zxid, recordBytes: number): Uint8Array {
-  const writer = new JuteWriter(HEAD_BYTES);
-  const start = begin(writer, xid, zxid, 0);
+export function encodeReplyHeader(xid: number, zxid: Zxid, recordBytes: number): Uint8Array {
+  const writer = new JuteWriter(HEADER_BYTES);
+  const start = beginFrame(writer, xid, zxid, 0);
   return writer.patchInt(start, writer.length - start - 4 + recordBytes).take();
 }
 
@@ -118,23 +118,23 @@ export function writePathsReply(
   zxid: Zxid,
   paths: readonly string[],
 ): void {
-  const start = begin(writer, xid, zxid, 0);
+  const start = beginFrame(writer, xid, zxid, 0);
   writeStrings(writer, paths);
-  finish(writer, start);
+  finishFrame(writer, start);
 }
 
 /** Writes the reply to getAllChildrenNumber, or to addWatch (an ErrorResponse with code 0). */
 export function writeIntReply(writer: JuteWriter, xid: number, zxid: Zxid, value: number): void {
-  const start = begin(writer, xid, zxid, 0);
+  const start = beginFrame(writer, xid, zxid, 0);
   writer.int(value);
-  finish(writer, start);
+  finishFrame(writer, start);
 }
 
 /** This server has no SASL, so the reply has no token. Authentication replies have no zxid. */
 export function writeSaslReply(writer: JuteWriter, xid: number): void {
-  const start = begin(writer, xid, 0, 0);
+  const start = beginFrame(writer, xid, 0, 0);
   writer.buffer(null);
-  finish(writer, start);
+  finishFrame(writer, start);
 }
 
 /** The reply holds the scheme and user of each id, never its password. */
@@ -144,9 +144,9 @@ export function writeWhoAmIReply(
   zxid: Zxid,
   users: readonly Id[],
 ): void {
-  const start = begin(writer, xid, zxid, 0);
+  const start = beginFrame(writer, xid, zxid, 0);
   writeIds(writer, users);
-  finish(writer, start);
+  finishFrame(writer, start);
 }
 
 /** One result of a multiRead. Clients get the names as a list; servers write them from the tree. */
@@ -161,10 +161,10 @@ export function writeMultiReadReply(
   zxid: Zxid,
   results: Iterable<ReadResult<ChildNames>>,
 ): void {
-  const start = begin(writer, xid, zxid, 0);
+  const start = beginFrame(writer, xid, zxid, 0);
   for (const result of results) writeReadResult(writer, result);
   writeMultiEnd(writer);
-  finish(writer, start);
+  finishFrame(writer, start);
 }
 
 export function writeReadResult(writer: JuteWriter, result: ReadResult<ChildNames>): void {
@@ -188,9 +188,9 @@ export function writeWatcherEvent(
   eventType: number,
   path: string,
 ): void {
-  const start = begin(writer, Xid.notification, zxid, 0);
+  const start = beginFrame(writer, Xid.notification, zxid, 0);
   writer.int(eventType).int(SYNC_CONNECTED).string(path);
-  finish(writer, start);
+  finishFrame(writer, start);
 }
 
 export function writeMultiReply(
@@ -199,10 +199,10 @@ export function writeMultiReply(
   zxid: Zxid,
   results: readonly TxnResult[],
 ): void {
-  const start = begin(writer, xid, zxid, 0);
+  const start = beginFrame(writer, xid, zxid, 0);
   for (const result of results) writeMultiResult(writer, result);
   writeMultiEnd(writer);
-  finish(writer, start);
+  finishFrame(writer, start);
 }
 
 /**
@@ -219,14 +219,14 @@ export function writeTxnReply(
   if (result.err !== 0) return writeHeaderReply(writer, xid, zxid, result.err);
   switch (result.type) {
     case OpCode.create:
-      return writePathReply(writer, xid, zxid, pathOf(result));
+      return writePathReply(writer, xid, zxid, requirePath(result));
     case OpCode.create2:
     case OpCode.createContainer:
     case OpCode.createTtl:
-      return writeCreate2Reply(writer, xid, zxid, pathOf(result), statOf(result));
+      return writeCreate2Reply(writer, xid, zxid, requirePath(result), requireStat(result));
     case OpCode.setData:
     case OpCode.setAcl:
-      return writeStatReply(writer, xid, zxid, statOf(result));
+      return writeStatReply(writer, xid, zxid, requireStat(result));
     case OpCode.delete:
     case OpCode.closeSession:
       return writeHeaderReply(writer, xid, zxid, 0);
@@ -243,17 +243,17 @@ function writeMultiResult(writer: JuteWriter, result: TxnResult): void {
   }
   switch (result.type) {
     case OpCode.create:
-      writer.int(OpCode.create).boolean(false).int(0).string(pathOf(result));
+      writer.int(OpCode.create).boolean(false).int(0).string(requirePath(result));
       return;
     case OpCode.create2:
     case OpCode.createContainer:
     case OpCode.createTtl:
-      writer.int(OpCode.create2).boolean(false).int(0).string(pathOf(result));
-      writeStat(writer, statOf(result));
+      writer.int(OpCode.create2).boolean(false).int(0).string(requirePath(result));
+      writeStat(writer, requireStat(result));
       return;
     case OpCode.setData:
       writer.int(OpCode.setData).boolean(false).int(0);
-      writeStat(writer, statOf(result));
+      writeStat(writer, requireStat(result));
       return;
     case OpCode.delete:
     case OpCode.check:
@@ -269,22 +269,22 @@ function writeNames(writer: JuteWriter, children: ChildNames): void {
   children.writeChildNames(writer);
 }
 
-function begin(writer: JuteWriter, xid: number, zxid: Zxid, err: number): number {
+function beginFrame(writer: JuteWriter, xid: number, zxid: Zxid, err: number): number {
   const start = writer.reserveInt();
   writer.int(xid).long(zxid).int(err);
   return start;
 }
 
-function finish(writer: JuteWriter, start: number): void {
+function finishFrame(writer: JuteWriter, start: number): void {
   writer.patchInt(start, writer.length - start - 4);
 }
 
-function pathOf(result: TxnResult): string {
+function requirePath(result: TxnResult): string {
   invariant(result.path !== null, 'a create yields its path', { type: result.type });
   return result.path;
 }
 
-function statOf(result: TxnResult): Stat {
+function requireStat(result: TxnResult): Stat {
   invariant(result.stat !== null, 'the change yields a stat', { type: result.type });
   return result.stat;
 }

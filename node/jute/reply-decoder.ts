@@ -7,7 +7,7 @@ import { OpCode } from '../core/request/op-code.ts';
 import type { AclList, Id } from '../core/tree/acl/acl.ts';
 import type { Stat } from '../core/tree/stat.ts';
 import type { Data } from '../core/tree/txn.ts';
-import { done, failed, type TxnResult } from '../core/tree/txn-result.ts';
+import { successResult, errorResult, type TxnResult } from '../core/tree/txn-result.ts';
 import type { Zxid } from '../core/zxid.ts';
 import { JuteError } from './errors.ts';
 import type { JuteReader } from './reader.ts';
@@ -22,7 +22,7 @@ export interface ReplyHeader {
   /** An error code; no record follows unless it is 0. */
   readonly err: number;
 }
-export interface Created {
+export interface CreatedNode {
   readonly path: string;
   readonly stat: Stat;
 }
@@ -60,7 +60,7 @@ export function decodePathReply(reader: JuteReader): string {
 }
 
 /** Decodes the reply to create2, createContainer or createTtl. */
-export function decodeCreate2Reply(reader: JuteReader): Created {
+export function decodeCreate2Reply(reader: JuteReader): CreatedNode {
   const path = reader.string();
   return finish(reader, 'Create2Response', { path, stat: readStat(reader) });
 }
@@ -153,16 +153,16 @@ function readMultiReadResult(type: number, reader: JuteReader): ReadResult {
 function readMultiResult(type: number, reader: JuteReader): TxnResult {
   switch (type) {
     case OpCode.create:
-      return done(type, reader.string(), null);
+      return successResult(type, reader.string(), null);
     case OpCode.create2:
-      return done(type, reader.string(), readStat(reader));
+      return successResult(type, reader.string(), readStat(reader));
     case OpCode.setData:
-      return done(type, null, readStat(reader));
+      return successResult(type, null, readStat(reader));
     case OpCode.delete:
     case OpCode.check:
-      return done(type, null, null);
+      return successResult(type, null, null);
     case OpCode.error:
-      return failed(reader.int());
+      return errorResult(reader.int());
     default:
       throw new JuteError(`result type ${type} is not allowed in a multi`);
   }

@@ -255,8 +255,8 @@ function readCheck(reader: JuteReader): CheckRequest {
   return { type: OpCode.check, path: readPath(reader), version: reader.int() };
 }
 
-function readSetData(reader: JuteReader, pathOf: Decode<string>): SetDataRequest {
-  const path = pathOf(reader);
+function readSetData(reader: JuteReader, decodePath: Decode<string>): SetDataRequest {
+  const path = decodePath(reader);
   const data = reader.bufferOrNull();
   const version = reader.int();
   return { type: OpCode.setData, path, data, version };
@@ -330,7 +330,7 @@ function readMultiRead(reader: JuteReader): Request {
 function readOps<T>(
   reader: JuteReader,
   decoders: ReadonlyMap<number, Decode<T>>,
-  what: string,
+  requestName: string,
 ): T[] {
   const ops: T[] = [];
   for (;;) {
@@ -339,7 +339,7 @@ function readOps<T>(
     reader.int();
     if (isDone) return ops;
     const decode = decoders.get(type);
-    if (decode === undefined) throw new JuteError(`op code ${type} is not allowed in a ${what}`);
+    if (decode === undefined) throw new JuteError(`op code ${type} is not allowed in a ${requestName}`);
     ops.push(decode(reader));
   }
 }

@@ -72,7 +72,7 @@ export class SnapshotBody {
   private readonly acls = new Map<bigint, AclList>();
   private state: State = 'sessionCount';
   private scanner: RecordScanner;
-  private left = 0;
+  private remaining = 0;
   private path = '';
   private nodes = 0;
   private isComplete = false;
@@ -102,14 +102,14 @@ export class SnapshotBody {
   private read(reader: JuteReader): State {
     switch (this.state) {
       case 'sessionCount':
-        this.left = countIn(reader, 'sessions');
-        return this.left > 0 ? 'sessions' : 'aclCount';
+        this.remaining = readCount(reader, 'sessions');
+        return this.remaining > 0 ? 'sessions' : 'aclCount';
       case 'sessions':
         this.sink.addSession(reader.session(), reader.int());
         return this.countDown('sessions', 'aclCount');
       case 'aclCount':
-        this.left = countIn(reader, 'ACLs');
-        return this.left > 0 ? 'acls' : 'path';
+        this.remaining = readCount(reader, 'ACLs');
+        return this.remaining > 0 ? 'acls' : 'path';
       case 'acls': {
         const id = reader.session().toBigInt();
         const acl = readAclList(reader);
@@ -135,8 +135,8 @@ export class SnapshotBody {
   }
 
   private countDown(state: State, next: State): State {
-    this.left -= 1;
-    return this.left > 0 ? state : next;
+    this.remaining -= 1;
+    return this.remaining > 0 ? state : next;
   }
 
   private readPath(path: string | null): State {
@@ -174,8 +174,8 @@ export class SnapshotBody {
   }
 }
 
-function countIn(reader: JuteReader, what: string): number {
+function readCount(reader: JuteReader, itemName: string): number {
   const count = reader.int();
-  if (count < 0) throw new JuteError(`the snapshot has ${count} ${what}`);
+  if (count < 0) throw new JuteError(`the snapshot has ${count} ${itemName}`);
   return count;
 }

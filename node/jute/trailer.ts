@@ -11,13 +11,13 @@ import { decodeCbor, encodeCbor } from '../formats/cbor.ts';
 
 const HEARTBEAT_MS_MAX = 60_000;
 const BOOT_CHARS_MAX = 64;
-const NOTHING = new Uint8Array(0);
+const EMPTY_BYTES = new Uint8Array(0);
 
 export function encodeTrailer(trailer: Trailer): Uint8Array {
   const { heartbeatMs, boot, digests, hasVote, acknowledged, followsSuccessor } = trailer;
-  const known = { heartbeatMs, boot, digests, hasVote, acknowledged, followsSuccessor };
+  const baseFields = { heartbeatMs, boot, digests, hasVote, acknowledged, followsSuccessor };
   const fields = {
-    ...known,
+    ...baseFields,
     earlyHeartbeats: trailer.earlyHeartbeats,
     cumulative: trailer.isCumulative,
     boards: trailer.hearsOfBoards,
@@ -30,11 +30,11 @@ export function encodeTrailer(trailer: Trailer): Uint8Array {
     aheadOf: trailer.aheadOf,
   };
   const present = Object.entries(fields).filter(([, value]) => value !== undefined);
-  return present.length === 0 ? NOTHING : encodeCbor(Object.fromEntries(present));
+  return present.length === 0 ? EMPTY_BYTES : encodeCbor(Object.fromEntries(present));
 }
 
 export function decodeTrailer(bytes: Uint8Array): Trailer {
-  const fields = fieldsIn(bytes);
+  const fields = decodeFields(bytes);
   const heartbeatMs = fields.get('heartbeatMs');
   const earlyHeartbeats = fields.get('earlyHeartbeats');
   const boot = fields.get('boot');
@@ -48,8 +48,8 @@ export function decodeTrailer(bytes: Uint8Array): Trailer {
   const remembers = fields.get('remembers');
   const keyProof = fields.get('keyProof');
   const keyDiffers = fields.get('keyDiffers');
-  const ensemble = ensembleIn(fields.get('ensemble'));
-  const history = historyIn(fields.get('history'));
+  const ensemble = parseEnsembleId(fields.get('ensemble'));
+  const history = parseHistory(fields.get('history'));
   const aheadOf = fields.get('aheadOf');
   return {
     ...(isHeartbeat(heartbeatMs) ? { heartbeatMs } : {}),
@@ -71,16 +71,16 @@ export function decodeTrailer(bytes: Uint8Array): Trailer {
   };
 }
 
-function ensembleIn(value: unknown): EnsembleId | null | undefined {
+function parseEnsembleId(value: unknown): EnsembleId | null | undefined {
   if (value === null) return null;
-  const fields = fieldsOf(value);
+  const fields = toFieldMap(value);
   const [id, isSettled, epoch] = ['id', 'isSettled', 'epoch'].map((name) => fields.get(name));
   const isValid = isIdText(id) && typeof isSettled === 'boolean' && isZxid(epoch);
   return isValid ? { id, isSettled, epoch } : undefined;
 }
 
-function historyIn(value: unknown): Trailer['history'] {
-  const fields = fieldsOf(value);
+function parseHistory(value: unknown): Trailer['history'] {
+  const fields = toFieldMap(value);
   const names = ['currentEpoch', 'lastZxid', 'committed'];
   const [currentEpoch, lastZxid, committed] = names.map((name) => fields.get(name));
   const isValid = isZxid(currentEpoch) && isZxid(lastZxid) && isZxid(committed);
@@ -100,16 +100,16 @@ function isZxid(value: unknown): value is Zxid {
   return typeof value === 'number' && Number.isSafeInteger(value) && value >= 0;
 }
 
-function fieldsIn(bytes: Uint8Array): ReadonlyMap<string, unknown> {
+function decodeFields(bytes: Uint8Array): ReadonlyMap<string, unknown> {
   if (bytes.length === 0) return new Map();
   try {
-    return fieldsOf(decodeCbor(bytes));
+    return toFieldMap(decodeCbor(bytes));
   } catch {
     return new Map();
   }
 }
 
-function fieldsOf(item: unknown): ReadonlyMap<string, unknown> {
+function toFieldMap(item: unknown): ReadonlyMap<string, unknown> {
   if (typeof item !== 'object' || item === null) return new Map();
   return new Map(Object.entries(item));
 }

@@ -15,14 +15,14 @@ import type { JuteWriter } from './writer.ts';
 
 /** Bytes of a TxnHeader; its last four are the type. */
 export const TXN_HEADER_BYTES = 32;
-const TYPE_AT = 28;
-const TIME_AT = 20;
+const TYPE_OFFSET = 28;
+const TIME_OFFSET = 20;
 /** TxnDigest: int version, long treeDigest. */
 const DIGEST_BYTES = 12;
 const DIGEST_VERSION = 2;
 /** Txn: int type, buffer data. */
 const TXN_BYTES_MIN = 8;
-const NOTHING: Uint8Array = new Uint8Array(0);
+const EMPTY_BYTES: Uint8Array = new Uint8Array(0);
 
 export interface DecodedTxn {
   readonly header: TxnHeader;
@@ -55,12 +55,12 @@ export function encodeTxn(writer: JuteWriter, header: TxnHeader, txn: Txn): Buff
  * JuteError for an unknown type, a truncated record, or trailing bytes other than a digest.
  */
 export function decodeTxn(bytes: Uint8Array): DecodedTxn {
-  const reader = new JuteReader(bufferOf(bytes));
+  const reader = new JuteReader(asBuffer(bytes));
   const header = readHeader(reader);
   const type = reader.int();
   const txn = type === OpCode.multi ? readMulti(reader) : readSingle(type, reader, true);
   const { remaining } = reader;
-  if (remaining === 0) return { header, txn, rest: NOTHING };
+  if (remaining === 0) return { header, txn, rest: EMPTY_BYTES };
   if (remaining !== DIGEST_BYTES) {
     throw new JuteError(`transaction of type ${type} has ${remaining} trailing bytes`);
   }
@@ -70,7 +70,7 @@ export function decodeTxn(bytes: Uint8Array): DecodedTxn {
 /** Decodes only the header. Throws JuteError if it is truncated. */
 export function decodeTxnHeader(bytes: Uint8Array): TxnHeader {
   txnHeaderType(bytes);
-  return readHeader(new JuteReader(bufferOf(bytes)));
+  return readHeader(new JuteReader(asBuffer(bytes)));
 }
 
 /** Reads only the op code. Throws JuteError if the header is truncated. */
@@ -78,18 +78,18 @@ export function txnHeaderType(bytes: Uint8Array): number {
   if (bytes.length < TXN_HEADER_BYTES) {
     throw new JuteError(`transaction of ${bytes.length} bytes has an incomplete header`);
   }
-  return bufferOf(bytes).readInt32BE(TYPE_AT);
+  return asBuffer(bytes).readInt32BE(TYPE_OFFSET);
 }
 
 /** Reads only the timestamp, in milliseconds since 1970. Null if the header is truncated. */
 export function txnTimeMs(bytes: Uint8Array): number | null {
   if (bytes.length < TXN_HEADER_BYTES) return null;
   let timeMs = 0;
-  for (let at = TIME_AT; at < TYPE_AT; at += 1) timeMs = timeMs * 256 + (bytes[at] ?? 0);
+  for (let at = TIME_OFFSET; at < TYPE_OFFSET; at += 1) timeMs = timeMs * 256 + (bytes[at] ?? 0);
   return timeMs;
 }
 
-function bufferOf(bytes: Uint8Array): Buffer {
+function asBuffer(bytes: Uint8Array): Buffer {
   if (Buffer.isBuffer(bytes)) return bytes;
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
 }

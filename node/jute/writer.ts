@@ -10,7 +10,7 @@ import { WriterFullError } from './errors.ts';
 const WORD = 2 ** 32;
 const LONG_MAX = 2 ** 63;
 /** ASCII strings up to this length are written character by character. */
-const SHORT_TEXT = 64;
+const SHORT_TEXT_MAX = 64;
 
 export class JuteWriter {
   private bytes: Buffer;
@@ -142,14 +142,14 @@ export class JuteWriter {
 
   /** Returns the bytes written since the last `take`, for the caller to keep. */
   take(): Buffer {
-    const taken = this.view();
+    const bytes = this.view();
     this.start = this.at;
-    return taken;
+    return bytes;
   }
 
   /** Returns false for a long or non-ASCII string; the bytes written are then invalid. */
   private putAscii(text: string, start: number): boolean {
-    if (text.length > SHORT_TEXT) return false;
+    if (text.length > SHORT_TEXT_MAX) return false;
     const { bytes } = this;
     for (let i = 0; i < text.length; i += 1) {
       const unit = text.charCodeAt(i);
@@ -172,8 +172,8 @@ export class JuteWriter {
     const needed = length + count;
     if (needed > this.limit) throw new WriterFullError(this.limit);
     // Double the buffer only if the current record needs it, not if earlier ones filled it.
-    const wanted = length * 2 > this.bytes.length ? this.bytes.length * 2 : this.bytes.length;
-    const grown = Buffer.allocUnsafe(Math.max(needed, Math.min(wanted, this.limit)));
+    const capacity = length * 2 > this.bytes.length ? this.bytes.length * 2 : this.bytes.length;
+    const grown = Buffer.allocUnsafe(Math.max(needed, Math.min(capacity, this.limit)));
     this.bytes.copy(grown, 0, this.start, this.at);
     this.bytes = grown;
     this.start = 0;

@@ -3,7 +3,7 @@
  * data, and both the terminal output and the HTML report are derived only from it. Times are
  * milliseconds since the start of the run. Boards are identified by server id.
  */
-import type { Exhibit } from './report/exhibit.ts';
+import type { Figure } from './report/exhibit.ts';
 
 export interface RunRecord extends RunHeading {
   readonly durationMs: number;
@@ -13,7 +13,7 @@ export interface RunRecord extends RunHeading {
   readonly requests: readonly TimedRequest[];
   /** The guarantees. `promises` and `exhibits` (figures) are field names of the `--json` format. */
   readonly promises: readonly GuaranteeResult[];
-  readonly exhibits: readonly Exhibit[];
+  readonly exhibits: readonly Figure[];
   /**
    * `broken`: a guarantee that was expected to hold was violated. `not tried`: the run could not
    * test what the scenario is about. `aborted`: the run did not finish.
@@ -137,16 +137,16 @@ export interface GuaranteeResult extends Finding {
 }
 
 export interface RunListener {
-  /** `now` may be called at any time until `ended`, for example by a redraw timer. */
-  began(heading: RunHeading, now: () => RunMoment): void;
-  happened(event: RunEvent): void;
+  /** `now` may be called at any time until `onEnd`, for example by a redraw timer. */
+  onStart(heading: RunHeading, now: () => RunStatus): void;
+  onEvent(event: RunEvent): void;
   /** Shows an operator prompt; null clears it. The caller reads the Enter key. */
-  asks(question: string | null): void;
+  onPrompt(prompt: string | null): void;
   /** Called exactly once, even if the run is aborted. */
-  ended(record: RunRecord): void;
+  onEnd(record: RunRecord): void;
 }
 
-export interface RunMoment {
+export interface RunStatus {
   readonly atMs: number;
   readonly clients: readonly {
     readonly name: string;

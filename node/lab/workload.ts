@@ -8,7 +8,7 @@ import type { HistoryEntry } from '../core/zab/history.ts';
 import type { Board, CapturedVote, ValueOrReason } from './boards/boards.ts';
 import type { Fault } from './boards/faults.ts';
 import type { Finding, RunEvent, TimedRequest } from './record.ts';
-import type { Exhibit } from './report/exhibit.ts';
+import type { Figure } from './report/exhibit.ts';
 import type { Znodes } from './run/lab-tree.ts';
 import type { Recorder } from './run/recorder.ts';
 import type { Maybe } from './run/run-clock.ts';
@@ -28,11 +28,11 @@ export interface Workload {
   /** Enables `WorkloadContext.votes`. It is off by default, because it slows the servers down. */
   readonly capturesVotes?: boolean;
   /** The reason why it cannot run on real boards, such as `captures election messages`. */
-  readonly localOnly?: string;
+  readonly localOnlyReason?: string;
   /** zoo.cfg keys that open an additional port, which then appears in `Board.ports`. */
   readonly portKeys?: readonly string[];
   /** Returns null if these boards are suitable; otherwise a description of the required boards. */
-  needs?(boards: readonly Pick<Board, 'sid' | 'isObserver'>[]): string | null;
+  checkBoards?(boards: readonly Pick<Board, 'sid' | 'isObserver'>[]): string | null;
   /** Called once the boards are serving. The steps start when it resolves with running clients. */
   start(context: WorkloadContext): Promise<RunningWorkload>;
 }
@@ -50,7 +50,7 @@ export interface RunningWorkload {
 export interface WorkloadResult {
   /** The keys are the sentences in `Workload.guarantees`. */
   readonly findings: Readonly<Record<string, Finding>>;
-  readonly exhibits?: readonly Exhibit[];
+  readonly exhibits?: readonly Figure[];
   /** Boards whose data the workload corrupted, so that their servers are expected to halt. */
   readonly corrupted?: readonly number[];
   /** Additional checks that need the final state of the boards. */
@@ -84,19 +84,19 @@ export interface WorkloadContext {
    * client is chrooted to the lab's subtree.
    */
   connect(name: string, boards?: readonly number[]): Promise<ZooKeeperClient>;
-  /** Records the latency and outcome of a request, and returns `answer` unchanged. */
-  timed<T>(client: string, type: TimedRequest['type'], answer: Promise<T>): Promise<T>;
+  /** Records the latency and outcome of a request, and returns `response` unchanged. */
+  recordRequest<T>(client: string, type: TimedRequest['type'], response: Promise<T>): Promise<T>;
   /** Injects and records a fault. Resolves to its repair function, or null if unsupported. */
   inject(fault: Fault): Promise<(() => Promise<void>) | null>;
   activeFaults(): readonly Fault[];
   dataDir(board: number): ValueOrReason<string>;
   note(text: string): void;
   /** Resolves early if the run finishes. */
-  pause(ms: number): Promise<void>;
+  sleep(ms: number): Promise<void>;
   /** Polls until the condition returns a value. Null after `timeoutMs` or if the run finishes. */
   until<T>(timeoutMs: number, condition: () => Maybe<T> | Promise<Maybe<T>>): Promise<T | null>;
   /** A board's response to a four-letter word; empty if it does not respond. */
-  askWord(board: number, word: string): Promise<string>;
+  sendFourLetterWord(board: number, word: string): Promise<string>;
   /** The election messages captured so far, with times relative to the start of the run. */
   readonly votes: readonly CapturedVote[];
 }

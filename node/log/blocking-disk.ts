@@ -82,11 +82,11 @@ class BlockingFile implements DiskFile {
 }
 
 /**
- * Passes system errors to `done`, with `nothing` as the value, and rethrows all others. `done` runs
+ * Passes system errors to `done`, with `fallback` as the value, and rethrows all others. `done` runs
  * outside the `try`, so that its exceptions are not mistaken for errors of `action`.
  */
-function complete<T>(action: () => T, nothing: T, done: (error: Error | null, value: T) => void) {
-  let value = nothing;
+function complete<T>(action: () => T, fallback: T, done: (error: Error | null, value: T) => void) {
+  let value = fallback;
   let failure: Error | null = null;
   try {
     value = action();

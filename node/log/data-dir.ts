@@ -12,7 +12,7 @@
 import fs from 'node:fs';
 import path from 'node:path';
 import { errorCode } from '../core/system-error.ts';
-import { deniedFiles } from './denied-access.ts';
+import { findDeniedFiles } from './denied-access.ts';
 import type { Disk } from './disk.ts';
 import {
   ApacheDataError,
@@ -20,9 +20,9 @@ import {
   explainDirectoryError,
   FilesDeniedError,
   ImportUnfinishedError,
-  JournalElsewhereError,
+  JournalMissingError,
 } from './errors.ts';
-import { nearestExisting } from './file-system.ts';
+import { findExistingAncestor } from './file-system.ts';
 import { isHighWaterMarkFile } from './journal/high-water-mark.ts';
 import { segmentSeq } from './journal/segment-header.ts';
 import { type DirectoryLock, type LockOptions, lockDirectories } from './lock/lock-file.ts';
@@ -55,7 +55,7 @@ export interface OpenedDataDirs {
 
 /**
  * Call before recovery, and release the lock only after all writes have stopped. Throws
- * ApacheDataError, DataDirLockedError, JournalElsewhereError, DirectoryNotWritableError,
+ * ApacheDataError, DataDirLockedError, JournalMissingError, DirectoryNotWritableError,
  * FilesDeniedError or DiskFullError.
  */
 export function openDataDirs(dirs: DataDirs, options?: LockOptions): OpenedDataDirs {
@@ -67,10 +67,10 @@ export function openDataDirs(dirs: DataDirs, options?: LockOptions): OpenedDataD
     expectNoApacheData(directory, journalDirectory);
   }
   const snapshotDirectory = path.join(dirs.dataDir, 'snapshots');
-  const elsewhere = [journalDirectory, snapshotDirectory].filter(isLink);
-  const lock = lockDirectories([...directories, ...elsewhere], options);
+  const symlinks = [journalDirectory, snapshotDirectory].filter(isLink);
+  const lock = lockDirectories([...directories, ...symlinks], options);
   try {
-    expectOwnFiles(journalDirectory, snapshotDirectory);
+    expectUsableFiles(journalDirectory, snapshotDirectory);
     // Left by an import that was killed after publishing everything. The data now belongs to this
     // server, so a later import must not treat it as leftovers.
     for (const directory of directories) removeStaging(path.join(directory, STAGING_NAME));
@@ -87,23 +87,23 @@ export function inspectDataDirs({ dataDir, dataLogDir }: DataDirs): void {
   for (const directory of [dataDir, dataLogDir]) expectNoApacheData(directory, journalDirectory);
   for (const directory of [dataDir, dataLogDir]) {
     try {
-      fs.accessSync(nearestExisting(directory), READ_WRITE_ENTER);
+      fs.accessSync(findExistingAncestor(directory), READ_WRITE_ENTER);
     } catch (error) {
       throw new DirectoryNotWritableError(directory, errorCode(error));
     }
   }
-  expectOwnFiles(journalDirectory, path.join(dataDir, 'snapshots'));
+  expectUsableFiles(journalDirectory, path.join(dataDir, 'snapshots'));
 }
 
-function expectOwnFiles(journalDirectory: string, snapshotDirectory: string): void {
+function expectUsableFiles(journalDirectory: string, snapshotDirectory: string): void {
   // Check now, or the server would fail at its first snapshot.
   for (const directory of [journalDirectory, snapshotDirectory]) {
     if (fs.existsSync(directory)) expectAccess(directory);
   }
   // An inaccessible file may be recycled much later and would then stop a running server.
   const names = new OsDisk().listSync(journalDirectory).filter((name) => !SYSTEM_ENTRY.test(name));
-  const denied = deniedFiles(journalDirectory, names);
-  if (denied.length > 0) throw new FilesDeniedError(journalDirectory, denied);
+  const deniedNames = findDeniedFiles(journalDirectory, names);
+  if (deniedNames.length > 0) throw new FilesDeniedError(journalDirectory, deniedNames);
   expectJournal(journalDirectory, snapshotDirectory);
 }
 
@@ -128,16 +128,16 @@ function expectAccess(directory: string): void {
  * Snapshots and start markers are written only after the journal exists. Finding one without a
  * journal means that the journal is lost, along with the server's acknowledgments and promises. The
  * exception is an interrupted import, which publishes the journal last. Throws
- * JournalElsewhereError.
+ * JournalMissingError.
  */
 export function expectJournal(journalDirectory: string, snapshotDirectory: string): void {
   if (holdsJournal(journalDirectory)) return;
-  for (const inside of [snapshotDirectory, journalDirectory]) {
-    const staging = path.join(path.dirname(inside), STAGING_NAME);
+  for (const subdirectory of [snapshotDirectory, journalDirectory]) {
+    const staging = path.join(path.dirname(subdirectory), STAGING_NAME);
     if (fs.existsSync(staging)) throw new ImportUnfinishedError(journalDirectory, staging);
   }
   if (!new OsDisk().listSync(snapshotDirectory).some(isHighWaterMarkFile)) return;
-  throw new JournalElsewhereError(journalDirectory, snapshotDirectory);
+  throw new JournalMissingError(journalDirectory, snapshotDirectory);
 }
 
 /** A symlink may point to a directory that another server also uses. */
@@ -154,10 +154,10 @@ function removeStaging(directory: string): void {
 }
 
 function expectNoApacheData(directory: string, journalDirectory: string): void {
-  const inside = path.join(directory, APACHE_DIRECTORY);
+  const subdirectory = path.join(directory, APACHE_DIRECTORY);
   try {
-    if (!fs.existsSync(inside) || holdsJournal(journalDirectory)) return;
-    if (fs.readdirSync(inside).every((name) => SYSTEM_ENTRY.test(name))) return;
+    if (!fs.existsSync(subdirectory) || holdsJournal(journalDirectory)) return;
+    if (fs.readdirSync(subdirectory).every((name) => SYSTEM_ENTRY.test(name))) return;
   } catch (error) {
     throw explainDirectoryError(error, directory);
   }

@@ -11,35 +11,35 @@ import { shellQuote } from '../formats/shell-quote.ts';
 
 const { R_OK, W_OK, X_OK } = fs.constants;
 const STICKY = 0o1000;
-const OWN_DIRECTORIES = /^(journal|snapshots|diverged|version-2|lost\+found|picket\..*)$/;
+const PICKET_DIRECTORIES = /^(journal|snapshots|diverged|version-2|lost\+found|picket\..*)$/;
 
-export function accessRemedy(file: string, isToBeDirectory = true): string {
-  const full = path.resolve(file);
-  const user = thisUser();
-  for (const directory of directoriesAbove(full)) {
-    const code = codeOfAccess(directory, X_OK);
+export function accessRemedy(file: string, isDirectory = true): string {
+  const absolutePath = path.resolve(file);
+  const user = describeUser();
+  for (const directory of listAncestors(absolutePath)) {
+    const code = accessErrorCode(directory, X_OK);
     if (code === 'EACCES') return `Let ${user} enter ${directory}`;
   }
-  if (fs.existsSync(full)) return `Give ${user} full access to ${full}`;
-  if (!isToBeDirectory) return `Let ${user} write to ${path.dirname(full)}`;
+  if (fs.existsSync(absolutePath)) return `Give ${user} full access to ${absolutePath}`;
+  if (!isDirectory) return `Let ${user} write to ${path.dirname(absolutePath)}`;
   // Granting access to the parent, such as /var/lib, would allow far more than the server needs.
-  const command = `sudo install -d -o ${process.getuid?.()} ${shellQuote(full)}`;
-  const choose = `Choose a directory that ${user} may write to`;
-  return process.getuid === undefined ? choose : `${choose}, or create this one with: ${command}`;
+  const command = `sudo install -d -o ${process.getuid?.()} ${shellQuote(absolutePath)}`;
+  const advice = `Choose a directory that ${user} may write to`;
+  return process.getuid === undefined ? advice : `${advice}, or create this one with: ${command}`;
 }
 
 /** The files among `names` in `directory` that this user may not both read and write. */
-export function deniedFiles(directory: string, names: readonly string[]): string[] {
+export function findDeniedFiles(directory: string, names: readonly string[]): string[] {
   return names.filter((name) => {
-    return codeOfAccess(path.join(directory, name), R_OK | W_OK) === 'EACCES';
+    return accessErrorCode(path.join(directory, name), R_OK | W_OK) === 'EACCES';
   });
 }
 
 export function deniedFilesRemedy(directory: string): string {
-  const word = shellQuote(path.resolve(directory));
+  const quotedPath = shellQuote(path.resolve(directory));
   const isForeign = holdsForeignFiles(directory);
   const command = isForeign ? `sudo chown -R ${process.getuid?.()}` : 'chmod -R u+rwX';
-  return `Give ${thisUser()} full access to everything in it, for example: ${command} ${word}`;
+  return `Give ${describeUser()} full access to everything in it, for example: ${command} ${quotedPath}`;
 }
 
 /**
@@ -47,17 +47,17 @@ export function deniedFilesRemedy(directory: string): string {
  * just the first one denied. Null if there are none.
  */
 export function ownershipRemedy(dataDirectories: readonly string[]): string | null {
-  const used = dataDirectories
+  const existing = dataDirectories
     .flatMap((it) => [it, path.join(it, 'journal'), path.join(it, 'snapshots')])
     .filter((it) => fs.existsSync(it))
     // `chown -R` does not follow links.
     .map((it) => fs.realpathSync(it));
-  const isInside = (it: string): boolean => used.some((top) => it.startsWith(top + path.sep));
-  const tops = [...new Set(used)].filter((it) => !isInside(it));
-  if (!used.some(holdsForeignFiles) || !tops.every(isSafeToChown)) return null;
-  const command = `sudo chown -R ${process.getuid?.()} ${tops.map(shellQuote).join(' ')}`;
+  const isInside = (it: string): boolean => existing.some((root) => it.startsWith(root + path.sep));
+  const roots = [...new Set(existing)].filter((it) => !isInside(it));
+  if (!existing.some(holdsForeignFiles) || !roots.every(isSafeToChown)) return null;
+  const command = `sudo chown -R ${process.getuid?.()} ${roots.map(shellQuote).join(' ')}`;
   const cause = 'Some files belong to another user, for example after a run with sudo';
-  return `${cause}. Make ${thisUser()} their owner: ${command}`;
+  return `${cause}. Make ${describeUser()} their owner: ${command}`;
 }
 
 /**
@@ -67,12 +67,12 @@ export function ownershipRemedy(dataDirectories: readonly string[]): string | nu
 export function deniedPath(file: string, syscall: unknown): string {
   const directory = path.dirname(file);
   const isLinkCall = ['rename', 'link', 'unlink', 'rmdir'].includes(String(syscall));
-  const isDirectoryDenied = isLinkCall && codeOfAccess(directory, W_OK) !== '';
+  const isDirectoryDenied = isLinkCall && accessErrorCode(directory, W_OK) !== '';
   return isDirectoryDenied || !fs.existsSync(file) ? directory : file;
 }
 
 function holdsForeignFiles(directory: string): boolean {
-  const names = entriesOf(directory).map(({ name }) => name);
+  const names = listEntries(directory).map(({ name }) => name);
   // `lost+found` belongs to root on every ext4 file system.
   return ['', ...names.filter((name) => name !== 'lost+found')].some((name) => {
     return isForeign(path.join(directory, name));
@@ -82,10 +82,10 @@ function holdsForeignFiles(directory: string): boolean {
 /** False for a service user's directory, and for a shared one such as /tmp or /var/lib. */
 function isSafeToChown(directory: string): boolean {
   if (!isForeign(directory)) return true;
-  const entries = entriesOf(directory);
+  const entries = listEntries(directory);
   const isLocked = entries.some(({ name }) => name === 'picket.flock');
   const { uid, mode } = fs.statSync(directory);
-  const isShared = entries.some((it) => it.isDirectory() && !OWN_DIRECTORIES.test(it.name));
+  const isShared = entries.some((it) => it.isDirectory() && !PICKET_DIRECTORIES.test(it.name));
   return uid === 0 && isLocked && !isShared && (mode & STICKY) === 0;
 }
 
@@ -97,7 +97,7 @@ function isForeign(file: string): boolean {
   }
 }
 
-function entriesOf(directory: string): fs.Dirent[] {
+function listEntries(directory: string): fs.Dirent[] {
   try {
     return fs.readdirSync(directory, { withFileTypes: true });
   } catch {
@@ -105,17 +105,17 @@ function entriesOf(directory: string): fs.Dirent[] {
   }
 }
 
-function thisUser(): string {
+function describeUser(): string {
   return process.getuid === undefined ? 'this user' : `this user (uid ${process.getuid()})`;
 }
 
 /** The ancestors of `file`, starting at the root. */
-function directoriesAbove(file: string): string[] {
+function listAncestors(file: string): string[] {
   const parent = path.dirname(file);
-  return parent === file ? [] : [...directoriesAbove(parent), parent];
+  return parent === file ? [] : [...listAncestors(parent), parent];
 }
 
-function codeOfAccess(file: string, mode: number): string {
+function accessErrorCode(file: string, mode: number): string {
   try {
     fs.accessSync(file, mode);
     return '';

@@ -5,7 +5,7 @@
 
 import { errorCode } from '../core/system-error.ts';
 import { accessRemedy, deniedFilesRemedy, deniedPath, ownershipRemedy } from './denied-access.ts';
-import { fileSystemOf } from './file-system.ts';
+import { detectFileSystem } from './file-system.ts';
 
 /** A problem with the data directories that needs operator action. */
 export class StorageError extends Error {
@@ -67,11 +67,11 @@ export class SnapshotDamagedError extends StorageError {
 }
 
 export class ForeignJournalError extends StorageError {
-  constructor(file: string, found: number, sid: number) {
+  constructor(file: string, ownerSid: number, sid: number) {
     super(
       'ForeignJournalError',
-      `${file} belongs to server ${found}, but this is server ${sid}`,
-      `Put the disk back into server ${found}, or correct myid, or use an empty dataDir`,
+      `${file} belongs to server ${ownerSid}, but this is server ${sid}`,
+      `Put the disk back into server ${ownerSid}, or correct myid, or use an empty dataDir`,
     );
   }
 }
@@ -89,7 +89,7 @@ export class ApacheDataError extends StorageError {
 }
 
 /** The journal is missing, although the file or directory `evidence` shows that it existed. */
-export class JournalElsewhereError extends StorageError {
+export class JournalMissingError extends StorageError {
   constructor(journal: string, evidence: string, remedy = missingJournalRemedy(evidence)) {
     super('JournalMissingError', `${journal} contains no journal, but ${evidence} exists`, remedy);
   }
@@ -105,19 +105,19 @@ function missingJournalRemedy(snapshots: string): string {
   );
 }
 
-export class ImportUnfinishedError extends JournalElsewhereError {
-  constructor(journal: string, unfinished: string) {
+export class ImportUnfinishedError extends JournalMissingError {
+  constructor(journal: string, stagingDirectory: string) {
     const remedy = 'An import was interrupted: run it again, or use an empty dataDir';
-    super(journal, unfinished, remedy);
+    super(journal, stagingDirectory, remedy);
   }
 }
 
-const STOP_THE_OTHER =
+const LOCKED_REMEDY =
   'Servers cannot share a dataDir. Stop that process, or give this server its own dataDir';
 
 export class DataDirLockedError extends StorageError {
   /** `pid` is null if the process is not visible from here. */
-  constructor(file: string, pid: number | null, remedy = STOP_THE_OTHER) {
+  constructor(file: string, pid: number | null, remedy = LOCKED_REMEDY) {
     const holder =
       pid === null ? 'a process in another container or on another board' : `process ${pid}`;
     super('DataDirLockedError', `${holder} is using this directory (${file})`, remedy);
@@ -151,11 +151,11 @@ export class OldJournalError extends StorageError {
 export class DirectoryNotWritableError extends StorageError {
   readonly isDenied: boolean;
 
-  constructor(file: string, code: string, isToBeDirectory = true, remedy = remedyFor(code)) {
+  constructor(file: string, code: string, isDirectory = true, remedy = remedyFor(code)) {
     super(
       'DirectoryNotWritableError',
       `cannot use ${file} (${code})`,
-      remedy ?? accessRemedy(file, isToBeDirectory),
+      remedy ?? accessRemedy(file, isDirectory),
     );
     this.isDenied = code === 'EACCES' || code === 'EPERM';
   }
@@ -207,7 +207,7 @@ export class DiskFullError extends StorageError {
 }
 
 /** Writes and flushes succeed, but the disk still returns its old contents. */
-export class MediumForgetsError extends StorageError {
+export class WritesDroppedError extends StorageError {
   constructor(file: string) {
     super(
       'WritesDroppedError',
@@ -219,7 +219,7 @@ export class MediumForgetsError extends StorageError {
 }
 
 /** The errors that shared folders and FUSE return for unsupported system calls. */
-const UNSUPPORTED: ReadonlySet<string> = new Set(['EINVAL', 'ENOSYS', 'ENOTSUP']);
+const UNSUPPORTED_CODES: ReadonlySet<string> = new Set(['EINVAL', 'ENOSYS', 'ENOTSUP']);
 
 /** Converts a system error with a known remedy to a StorageError. `file` is the default path. */
 export function explainDiskError(error: unknown, file: string): Error {
@@ -227,14 +227,14 @@ export function explainDiskError(error: unknown, file: string): Error {
   if (code === 'ENOSPC' || code === 'EDQUOT') return new DiskFullError(file);
   if (code === 'EACCES' || code === 'EPERM' || code === 'EROFS') {
     const syscall = error instanceof Error && 'syscall' in error ? error.syscall : undefined;
-    const named = pathOf(error);
-    if (named === undefined) return new DirectoryNotWritableError(file, code, false);
+    const errorPath = pathOf(error);
+    if (errorPath === undefined) return new DirectoryNotWritableError(file, code, false);
     const isMkdir = syscall === 'mkdir';
-    return new DirectoryNotWritableError(isMkdir ? named : deniedPath(named, syscall), code);
+    return new DirectoryNotWritableError(isMkdir ? errorPath : deniedPath(errorPath, syscall), code);
   }
-  if (UNSUPPORTED.has(code) && error instanceof Error && 'syscall' in error) {
+  if (UNSUPPORTED_CODES.has(code) && error instanceof Error && 'syscall' in error) {
     const remedy =
-      `Its file system (${fileSystemOf(file)}) does not support ${error.syscall} as Picket ` +
+      `Its file system (${detectFileSystem(file)}) does not support ${error.syscall} as Picket ` +
       'requires: choose a directory on another file system, such as ext4';
     return new DirectoryNotWritableError(file, code, true, remedy);
   }

@@ -3,22 +3,22 @@ import fs from 'node:fs';
 import path from 'node:path';
 
 /** The type as shown by `mount`, such as `exfat`; `unknown` without /proc. */
-export function fileSystemOf(file: string): string {
+export function detectFileSystem(file: string): string {
   try {
-    const real = path.join(fs.realpathSync(nearestExisting(path.resolve(file))), '/');
+    const realPath = path.join(fs.realpathSync(findExistingAncestor(path.resolve(file))), '/');
     const mounts = fs.readFileSync('/proc/self/mounts', 'utf8').trim().split('\n');
-    const above = mounts
+    const ancestorMounts = mounts
       .map((line) => line.split(' '))
       .map(([, point = '', type]) => ({ point: point.replaceAll('\\040', ' '), type }))
-      .filter(({ point }) => real.startsWith(path.join(point, '/')));
-    return above.sort((a, b) => a.point.length - b.point.length).at(-1)?.type ?? 'unknown';
+      .filter(({ point }) => realPath.startsWith(path.join(point, '/')));
+    return ancestorMounts.sort((a, b) => a.point.length - b.point.length).at(-1)?.type ?? 'unknown';
   } catch {
     return 'unknown';
   }
 }
 
 /** `file` or its nearest ancestor that this user can see. */
-export function nearestExisting(file: string): string {
+export function findExistingAncestor(file: string): string {
   const parent = path.dirname(file);
-  return fs.existsSync(file) || parent === file ? file : nearestExisting(parent);
+  return fs.existsSync(file) || parent === file ? file : findExistingAncestor(parent);
 }

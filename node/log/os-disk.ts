@@ -45,19 +45,19 @@ export class OsDisk implements Disk {
   }
 
   makeDirectorySync(directory: string): void {
-    const full = path.resolve(directory);
-    const first = fs.mkdirSync(full, { recursive: true });
-    if (first === undefined) return;
+    const absolutePath = path.resolve(directory);
+    const firstCreated = fs.mkdirSync(absolutePath, { recursive: true });
+    if (firstCreated === undefined) return;
     // Flush the parent of every directory that was created.
-    const top = path.dirname(first);
-    for (let at = path.dirname(full); at.length >= top.length; at = path.dirname(at)) {
-      this.syncDirectorySync(at);
-      if (at === path.dirname(at)) break;
+    const top = path.dirname(firstCreated);
+    for (let current = path.dirname(absolutePath); current.length >= top.length; current = path.dirname(current)) {
+      this.syncDirectorySync(current);
+      if (current === path.dirname(current)) break;
     }
   }
 
   openSync(file: string, mode: OpenMode): DiskFile {
-    return this.opened(file, fs.openSync(file, FLAGS[mode]), mode);
+    return this.wrapFile(file, fs.openSync(file, FLAGS[mode]), mode);
   }
 
   renameSync(from: string, to: string): void {
@@ -95,7 +95,7 @@ export class OsDisk implements Disk {
     done: (error: Error | null, file: DiskFile | null) => void,
   ): void {
     fs.open(file, FLAGS[mode], (error, fd) => {
-      done(error, error === null ? this.opened(file, fd, mode) : null);
+      done(error, error === null ? this.wrapFile(file, fd, mode) : null);
     });
   }
 
@@ -122,7 +122,7 @@ export class OsDisk implements Disk {
       fs.open(file, flags, (openError, fd) => {
         if (flags !== O_RDONLY && errorCode(openError) === 'EINVAL') return read(O_RDONLY);
         if (openError !== null) return done(openError, null);
-        const bytes = alignedMemory(length);
+        const bytes = allocateAligned(length);
         new OsFile(file, fd).read(bytes, offset, (error, filled) => {
           fs.close(fd, () => done(error, error === null ? bytes.subarray(0, filled) : null));
         });
@@ -134,7 +134,7 @@ export class OsDisk implements Disk {
   readDirectSync(file: string, offset: number, length: number): Uint8Array {
     const fd = openDirect(file);
     try {
-      const bytes = alignedMemory(length);
+      const bytes = allocateAligned(length);
       return bytes.subarray(0, new OsFile(file, fd).readSync(bytes, offset));
     } finally {
       fs.closeSync(fd);
@@ -147,7 +147,7 @@ export class OsDisk implements Disk {
     deflateRaw(bytes, { level: 1, chunkSize }, done);
   }
 
-  private opened(file: string, fd: number, mode: OpenMode): DiskFile {
+  private wrapFile(file: string, fd: number, mode: OpenMode): DiskFile {
     const needsFlushes = mode === 'durable' && !this.hasDsync;
     return needsFlushes ? new FlushedFile(file, fd) : new OsFile(file, fd);
   }
@@ -163,7 +163,7 @@ function openDirect(file: string): number {
 }
 
 /** Direct I/O needs page-aligned memory, which Node's buffers do not guarantee. */
-function alignedMemory(bytes: number): Uint8Array {
+function allocateAligned(bytes: number): Uint8Array {
   const { buffer } = new WebAssembly.Memory({ initial: Math.ceil(bytes / WASM_PAGE_BYTES) });
   return new Uint8Array(buffer, 0, bytes);
 }
@@ -176,7 +176,7 @@ export function writtenBytes(): number {
   return blocksWritten * BLOCK_BYTES;
 }
 
-function noteWrite(offset: number, bytes: number): void {
+function recordWrite(offset: number, bytes: number): void {
   blocksWritten += Math.ceil((offset + bytes) / BLOCK_BYTES) - Math.floor(offset / BLOCK_BYTES);
 }
 
@@ -191,9 +191,9 @@ class OsFile implements DiskFile {
 
   write(buffers: readonly Uint8Array[], offset: number, done: Done): void {
     const length = totalLength(buffers);
-    noteWrite(offset, length);
+    recordWrite(offset, length);
     fs.writev(this.fd, buffers, offset, (error, written) => {
-      done(error ?? shortWrite(this.path, written, length));
+      done(error ?? checkShortWrite(this.path, written, length));
     });
   }
 
@@ -219,9 +219,9 @@ class OsFile implements DiskFile {
   }
 
   writeSync(buffers: readonly Uint8Array[], offset: number): void {
-    noteWrite(offset, totalLength(buffers));
+    recordWrite(offset, totalLength(buffers));
     const written = fs.writevSync(this.fd, buffers, offset);
-    const error = shortWrite(this.path, written, totalLength(buffers));
+    const error = checkShortWrite(this.path, written, totalLength(buffers));
     if (error !== null) throw error;
   }
 
@@ -261,7 +261,7 @@ function totalLength(buffers: readonly Uint8Array[]): number {
 }
 
 /** The kernel does a short write only when it runs out of space. */
-function shortWrite(file: string, written: number, length: number): Error | null {
+function checkShortWrite(file: string, written: number, length: number): Error | null {
   if (written === length) return null;
   const error = new Error(`ENOSPC: short write (${written} of ${length} bytes), ${file}`);
   return Object.assign(error, { code: 'ENOSPC' });

@@ -10,16 +10,16 @@ export class AckTimes {
   private readonly zxids = new Float64Array(RING_SIZE);
   private readonly timesMs = new Float64Array(RING_SIZE);
 
-  proposed(zxid: Zxid, timeMs: number): void {
-    const at = slotOf(zxid);
-    this.zxids[at] = zxid;
-    this.timesMs[at] = timeMs;
+  recordProposal(zxid: Zxid, timeMs: number): void {
+    const slot = slotOf(zxid);
+    this.zxids[slot] = zxid;
+    this.timesMs[slot] = timeMs;
   }
 
   /** When the zxid was proposed; null if unknown or evicted. */
   timeOf(zxid: Zxid): number | null {
-    const at = slotOf(zxid);
-    return zxid > 0 && this.zxids[at] === zxid ? (this.timesMs[at] ?? null) : null;
+    const slot = slotOf(zxid);
+    return zxid > 0 && this.zxids[slot] === zxid ? (this.timesMs[slot] ?? null) : null;
   }
 }
 

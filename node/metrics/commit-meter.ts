@@ -9,14 +9,14 @@ export class CommitMeter {
   private readonly metrics: MetricsRegistry;
   private readonly nowMs: () => number;
   private total = 0;
-  private left = 0;
+  private remaining = 0;
   /** When the commits arrived, when the batch started, and when the clock was last read. */
   private arrivedMs = 0;
   private startedMs = 0;
   private sampledMs = 0;
   /** Commits applied since the last clock reading, and how many came from local clients. */
   private unsampled = 0;
-  private locals = 0;
+  private localCount = 0;
 
   constructor(metrics: MetricsRegistry, nowMs: () => number) {
     this.metrics = metrics;
@@ -27,7 +27,7 @@ export class CommitMeter {
   begin(commits: number, arrivedMs: number): void {
     const { summaries, queues } = this.metrics;
     this.total = commits;
-    this.left = commits;
+    this.remaining = commits;
     this.arrivedMs = arrivedMs;
     this.startedMs = this.nowMs();
     this.sampledMs = this.startedMs;
@@ -38,27 +38,27 @@ export class CommitMeter {
   }
 
   /** Call after applying a commit and replying to its local client, if any. */
-  applied(isLocal: boolean): void {
-    if (isLocal) this.locals += 1;
+  onApplied(isLocal: boolean): void {
+    if (isLocal) this.localCount += 1;
     this.unsampled += 1;
-    this.left -= 1;
-    if (this.left > 0 && this.unsampled < COMMITS_PER_SAMPLE && this.total >= LARGE_BATCH) return;
+    this.remaining -= 1;
+    if (this.remaining > 0 && this.unsampled < COMMITS_PER_SAMPLE && this.total >= LARGE_BATCH) return;
     this.sample();
-    if (this.left === 0) this.end();
+    if (this.remaining === 0) this.end();
   }
 
   private sample(): void {
     const { detailed } = this.metrics;
     const waitedMs = Math.max(0, this.sampledMs - this.arrivedMs);
-    const { locals, unsampled } = this;
-    if (locals > 0) detailed.local_write_committed_time_ms.record(waitedMs, locals);
-    if (unsampled > locals)
-      detailed.server_write_committed_time_ms.record(waitedMs, unsampled - locals);
+    const { localCount, unsampled } = this;
+    if (localCount > 0) detailed.local_write_committed_time_ms.record(waitedMs, localCount);
+    if (unsampled > localCount)
+      detailed.server_write_committed_time_ms.record(waitedMs, unsampled - localCount);
     const nowMs = this.nowMs();
     detailed.write_final_proc_time_ms.record((nowMs - this.sampledMs) / unsampled, unsampled);
     this.sampledMs = nowMs;
     this.unsampled = 0;
-    this.locals = 0;
+    this.localCount = 0;
   }
 
   private end(): void {

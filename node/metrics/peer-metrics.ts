@@ -41,29 +41,29 @@ export class PeerMetrics {
     this.commits = new CommitMeter(metrics, () => clock.monotonicMs());
   }
 
-  input(input: Input, nowMs: number): void {
+  onInput(input: Input, nowMs: number): void {
     switch (input.type) {
       case 'message':
-        return this.message(input.link, input.message, nowMs);
+        return this.onMessage(input.link, input.message, nowMs);
       case 'propose':
-        for (const { zxid } of input.batch ?? [input]) this.acks.proposed(zxid, nowMs);
+        for (const { zxid } of input.batch ?? [input]) this.acks.recordProposal(zxid, nowMs);
         return;
       case 'durable':
-        return this.durable(input.token, nowMs);
+        return this.onDurable(input.token, nowMs);
       case 'linkDown':
-        return this.linkClosed(input.link);
+        return this.onLinkClosed(input.link);
       default:
     }
   }
 
-  output(output: Output, nowMs: number): void {
+  onOutput(output: Output, nowMs: number): void {
     switch (output.type) {
       case 'sendSnapshot':
-        return this.syncStarted(output.link, true);
+        return this.onSyncStarted(output.link, true);
       case 'send':
         // A TRUNC also starts an incremental synchronization.
         if (output.message.type === 'diff' || output.message.type === 'trunc') {
-          this.syncStarted(output.link, false);
+          this.onSyncStarted(output.link, false);
         }
         return;
       case 'append':
@@ -75,15 +75,15 @@ export class PeerMetrics {
         return;
       case 'role':
         if (output.role === 'leading') this.sid = String(output.leader);
-        return this.enter(output.role, nowMs);
+        return this.onRoleChange(output.role, nowMs);
       case 'close':
-        return this.linkClosed(output.link);
+        return this.onLinkClosed(output.link);
       default:
     }
   }
 
   /** Call after the outputs of each step. */
-  stepped(state: PeerState, nowMs: number): void {
+  afterStep(state: PeerState, nowMs: number): void {
     if (!this.isElecting || state === PeerState.looking) return;
     this.isElecting = false;
     this.electedAtMs = nowMs;
@@ -94,12 +94,12 @@ export class PeerMetrics {
    * A transaction was applied `delayMs` after the leader's timestamp. `isLocal` is true if it came
    * from a local client, which has now received its reply.
    */
-  applied(delayMs: number, isLeader: boolean, isLocal: boolean): void {
+  onApplied(delayMs: number, isLeader: boolean, isLocal: boolean): void {
     // Clock skew between boards can make the delay negative.
     const propagationMs = Math.max(0, delayMs);
     const { counters, detailed } = this.metrics;
     detailed.propagation_latency.record(propagationMs);
-    this.commits.applied(isLocal);
+    this.commits.onApplied(isLocal);
     if (!isLeader) {
       // A learner applies a transaction in the same step that receives its commit.
       detailed.commit_propagation_latency.record(propagationMs);
@@ -109,7 +109,7 @@ export class PeerMetrics {
     detailed.quorum_ack_latency.record(propagationMs);
   }
 
-  private message(link: number, message: ZabMessage, nowMs: number): void {
+  private onMessage(link: number, message: ZabMessage, nowMs: number): void {
     const { counters, detailed } = this.metrics;
     switch (message.type) {
       case 'learnerInfo':
@@ -117,7 +117,7 @@ export class PeerMetrics {
         break;
       case 'ack':
         if (this.syncs.size > 0) this.syncs.delete(link);
-        this.acknowledged(message.zxid, this.sids.get(link), nowMs);
+        this.recordAck(message.zxid, this.sids.get(link), nowMs);
         break;
       case 'proposal':
         counters.learner_proposal_received_count += message.batch?.length ?? 1;
@@ -137,7 +137,7 @@ export class PeerMetrics {
     }
   }
 
-  private durable(token: number, nowMs: number): void {
+  private onDurable(token: number, nowMs: number): void {
     const { proposal_ack_creation_latency } = this.metrics.detailed;
     const wallMs = this.wallTime.at(nowMs);
     for (;;) {
@@ -147,18 +147,18 @@ export class PeerMetrics {
       for (const record of head.records) {
         if (record.type !== 'txn') continue;
         recordSince(record.txn, wallMs, proposal_ack_creation_latency);
-        if (this.role === 'leading') this.acknowledged(record.zxid, this.sid, nowMs);
+        if (this.role === 'leading') this.recordAck(record.zxid, this.sid, nowMs);
       }
     }
   }
 
-  private acknowledged(zxid: Zxid, sid: string | undefined, nowMs: number): void {
+  private recordAck(zxid: Zxid, sid: string | undefined, nowMs: number): void {
     const timeMs = this.acks.timeOf(zxid);
     if (timeMs === null || sid === undefined) return;
     this.metrics.peers.ack_latency.record(sid, Math.max(0, nowMs - timeMs));
   }
 
-  private syncStarted(link: number, isSnapshot: boolean): void {
+  private onSyncStarted(link: number, isSnapshot: boolean): void {
     const { counters, summaries } = this.metrics;
     this.syncs.set(link, isSnapshot);
     const inFlight = [...this.syncs.values()].filter((it) => it === isSnapshot).length;
@@ -166,12 +166,12 @@ export class PeerMetrics {
     summaries[isSnapshot ? 'inflight_snap_count' : 'inflight_diff_count'].record(inFlight);
   }
 
-  private linkClosed(link: number): void {
+  private onLinkClosed(link: number): void {
     this.sids.delete(link);
     this.syncs.delete(link);
   }
 
-  private enter(role: Role, nowMs: number): void {
+  private onRoleChange(role: Role, nowMs: number): void {
     const { counters, summaries } = this.metrics;
     this.role = role;
     if (role === 'looking') {

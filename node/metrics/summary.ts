@@ -12,27 +12,27 @@ export class Summary {
   count = 0;
   sum = 0;
   max = 0;
-  private smallest = Number.POSITIVE_INFINITY;
+  private minValue = Number.POSITIVE_INFINITY;
   /** Allocated lazily, because many summaries never receive a value. */
   private buckets: Uint32Array | null = null;
-  private recent = 0;
+  private recentCount = 0;
 
   /** Records a non-negative `value`, `times` times. Quantiles ignore the fractional part. */
   record(value: number, times = 1): void {
     this.count += times;
     this.sum += value * times;
     if (value > this.max) this.max = value;
-    if (value < this.smallest) this.smallest = value;
+    if (value < this.minValue) this.minValue = value;
     this.buckets ??= new Uint32Array(BUCKETS);
     const index = bucketOf(value >= VALUE_MAX ? VALUE_MAX : Math.max(value | 0, 0), BITS);
     this.buckets[index] = (this.buckets[index] ?? 0) + times;
-    this.recent += times;
-    if (this.recent >= 2 * RECENT_MAX) this.halve(this.buckets);
+    this.recentCount += times;
+    if (this.recentCount >= 2 * RECENT_MAX) this.halve(this.buckets);
   }
 
   /** 0 before the first value, as in ZooKeeper. */
   get min(): number {
-    return this.count === 0 ? 0 : this.smallest;
+    return this.count === 0 ? 0 : this.minValue;
   }
 
   get avg(): number {
@@ -41,12 +41,12 @@ export class Summary {
 
   /** The `q` quantile of the recent values, for 0 < q <= 1. */
   quantile(q: number): number {
-    if (this.buckets === null || this.recent === 0) return 0;
-    let left = Math.max(1, Math.ceil(q * this.recent));
-    for (const [index, values] of this.buckets.entries()) {
-      left -= values;
-      if (left > 0) continue;
-      return Math.min(Math.max(middleOf(index, BITS), Math.floor(this.min)), this.max);
+    if (this.buckets === null || this.recentCount === 0) return 0;
+    let remaining = Math.max(1, Math.ceil(q * this.recentCount));
+    for (const [index, bucketCount] of this.buckets.entries()) {
+      remaining -= bucketCount;
+      if (remaining > 0) continue;
+      return Math.min(Math.max(bucketMidpoint(index, BITS), Math.floor(this.min)), this.max);
     }
     return this.max;
   }
@@ -55,16 +55,16 @@ export class Summary {
     this.count = 0;
     this.sum = 0;
     this.max = 0;
-    this.smallest = Number.POSITIVE_INFINITY;
+    this.minValue = Number.POSITIVE_INFINITY;
     this.buckets = null;
-    this.recent = 0;
+    this.recentCount = 0;
   }
 
   private halve(buckets: Uint32Array): void {
-    this.recent = 0;
-    for (const [index, values] of buckets.entries()) {
-      buckets[index] = values >>> 1;
-      this.recent += values >>> 1;
+    this.recentCount = 0;
+    for (const [index, bucketCount] of buckets.entries()) {
+      buckets[index] = bucketCount >>> 1;
+      this.recentCount += bucketCount >>> 1;
     }
   }
 }
@@ -116,7 +116,7 @@ export function bucketOf(value: number, bits: number): number {
 }
 
 /** The midpoint of a bucket, rounded down. */
-export function middleOf(bucket: number, bits: number): number {
+export function bucketMidpoint(bucket: number, bits: number): number {
   const shift = Math.max(0, (bucket >>> bits) - 1);
   return Math.floor((bucket - (shift << bits) + 0.5) * 2 ** shift - 0.5);
 }

@@ -13,7 +13,7 @@ import { peerBoardTopic } from './topics.ts';
 /** Grace period before the leader reports a board offline. All appear offline after an election. */
 const OFFLINE_GRACE_MS = 3000;
 /** Smaller temperature changes are sensor noise. */
-const NOTABLE_CELSIUS = 2;
+const CELSIUS_THRESHOLD = 2;
 
 interface BoardStatusMessage {
   readonly payload: string;
@@ -27,7 +27,7 @@ export class BoardTopics {
   private readonly sid: number;
   private readonly outbox: Outbox;
   private readonly clock: Clock;
-  private mayPublish = false;
+  private canPublish = false;
   private view: EnsembleView | null = null;
   /** By sid: the current status, when it began, and whether it was sent on this connection. */
   private readonly statuses = new Map<
@@ -52,13 +52,13 @@ export class BoardTopics {
   update(view: EnsembleView): void {
     const isFirst = this.view === null;
     this.view = view;
-    if (isFirst && this.mayPublish) this.resume();
+    if (isFirst && this.canPublish) this.resume();
     else this.publishAll();
   }
 
   /** Call when the link is up and this ensemble owns the topic. */
   resume(): void {
-    this.mayPublish = true;
+    this.canPublish = true;
     if (this.view === null) return;
     this.outbox.subscribe(this.ownTopic, 1);
     this.republish();
@@ -71,24 +71,24 @@ export class BoardTopics {
   }
 
   onMessage(payload: Uint8Array): void {
-    const own = this.statuses.get(this.sid);
-    if (own === undefined || isSelfReported(payload)) return;
-    own.isPublished = false;
+    const ownStatus = this.statuses.get(this.sid);
+    if (ownStatus === undefined || isSelfReported(payload)) return;
+    ownStatus.isPublished = false;
     this.publishAll();
   }
 
   pause(): void {
     this.cancel?.();
-    this.mayPublish = false;
+    this.canPublish = false;
   }
 
   private publishAll(): void {
     this.cancel?.();
-    if (this.view === null || !this.mayPublish) return;
+    if (this.view === null || !this.canPublish) return;
     const nowMs = this.clock.monotonicMs();
     let dueMs = Number.POSITIVE_INFINITY;
     for (const board of this.view.boards) {
-      const status = this.messageFor(board, this.view);
+      const status = this.buildMessage(board, this.view);
       const atMs =
         status === null ? this.forget(board.sid) : this.publishWhenDue(board.sid, status, nowMs);
       dueMs = Math.min(dueMs, atMs);
@@ -98,14 +98,14 @@ export class BoardTopics {
   }
 
   /** Null if this server is not responsible for publishing the board's status. */
-  private messageFor(board: BoardView, { leaderSid }: EnsembleView): BoardStatusMessage | null {
+  private buildMessage(board: BoardView, { leaderSid }: EnsembleView): BoardStatusMessage | null {
     const { sid, role, health, reason } = board;
     const isOwn = sid === this.sid;
     const fingerprint = `${role === 'offline'} ${health} ${reason}`;
     if (isOwn) {
       const status = {
         payload: encodeBoard(board),
-        fingerprint: fingerprint + this.readingsOf(board),
+        fingerprint: fingerprint + this.fingerprintReadings(board),
         delayMs: 0,
       };
       return health === null ? null : status;
@@ -120,9 +120,9 @@ export class BoardTopics {
   }
 
   /** Changes when the retained readings of this server's own board are stale. */
-  private readingsOf({ celsius, card, rejoinsAtMs }: BoardView): string {
-    const change = Math.abs((celsius ?? Infinity) - (this.publishedCelsius ?? -Infinity));
-    if (change >= NOTABLE_CELSIUS) this.publishedCelsius = celsius;
+  private fingerprintReadings({ celsius, card, rejoinsAtMs }: BoardView): string {
+    const delta = Math.abs((celsius ?? Infinity) - (this.publishedCelsius ?? -Infinity));
+    if (delta >= CELSIUS_THRESHOLD) this.publishedCelsius = celsius;
     return ` ${this.publishedCelsius} ${card} ${Math.round((rejoinsAtMs ?? 0) / 1000)}`;
   }
 
@@ -137,10 +137,10 @@ export class BoardTopics {
     { payload, fingerprint, delayMs }: BoardStatusMessage,
     nowMs: number,
   ): number {
-    const before = this.statuses.get(sid);
+    const previous = this.statuses.get(sid);
     const status =
-      before?.fingerprint === fingerprint
-        ? before
+      previous?.fingerprint === fingerprint
+        ? previous
         : { fingerprint, sinceMs: nowMs, isPublished: false };
     this.statuses.set(sid, status);
     if (status.isPublished) return Number.POSITIVE_INFINITY;

@@ -11,7 +11,7 @@ import type { BridgeLimits } from './limits.ts';
 import type { Publisher } from './publisher.ts';
 import type { Ownership } from './topic-owner.ts';
 
-const FOREIGN = 'the topic belongs to another ensemble; see picket mqtt status';
+const FOREIGN_TOPIC = 'the topic belongs to another ensemble; see picket mqtt status';
 const NO_LEADER = 'this server has no leader';
 const LEADER_NOT_PUBLISHING =
   'the leader is not publishing: it is an Apache ZooKeeper server, has different picket.mqtt ' +
@@ -27,7 +27,7 @@ interface BridgeState {
   readonly resyncs: number;
 }
 
-type Verdict = readonly [state: BridgeReport['state'], reason: string];
+type StateAndReason = readonly [state: BridgeReport['state'], reason: string];
 
 export class BridgeHealth {
   private readonly ring: ChangeRing;
@@ -41,8 +41,8 @@ export class BridgeHealth {
   /** The zxid of the last cursor received, on any connection. */
   private cursorZxid: Zxid = 0;
   /** When the waits for the leader's first cursor and for its next cursor started. */
-  private claimDueSinceMs = 0;
-  private progressDueSinceMs = 0;
+  private claimWaitStartMs = 0;
+  private progressWaitStartMs = 0;
 
   constructor(ring: ChangeRing, clock: Clock, limits: BridgeLimits, appliesAcls: boolean) {
     this.ring = ring;
@@ -51,36 +51,36 @@ export class BridgeHealth {
     this.appliesAcls = appliesAcls;
   }
 
-  entered(role: PeerRole, epoch: number): void {
+  onRoleChange(role: PeerRole, epoch: number): void {
     this.role = role;
     this.epoch = epoch;
-    this.claimDueSinceMs = this.clock.monotonicMs();
+    this.claimWaitStartMs = this.clock.monotonicMs();
   }
 
-  connected(): void {
-    this.claimDueSinceMs = this.clock.monotonicMs();
+  onConnected(): void {
+    this.claimWaitStartMs = this.clock.monotonicMs();
   }
 
   /** Call once the connection has read the cursor or found none. */
-  working(): void {
+  clearFailure(): void {
     this.failure = '';
   }
 
-  failed(reason: string): void {
+  onFailure(reason: string): void {
     this.failure = reason;
   }
 
   onCursor(cursor: Cursor | undefined): void {
     const nowMs = this.clock.monotonicMs();
-    this.progressDueSinceMs = nowMs;
-    if (cursor === undefined || isTakeOver(cursor)) this.claimDueSinceMs = nowMs;
+    this.progressWaitStartMs = nowMs;
+    if (cursor === undefined || isTakeOver(cursor)) this.claimWaitStartMs = nowMs;
     else this.cursorZxid = cursor.zxid;
   }
 
   /** Call before pushing a change to the ring. */
-  changing(): void {
+  beforeChange(): void {
     const newest = this.ring.at(this.ring.end - 1)?.zxid ?? 0;
-    if (newest <= this.cursorZxid) this.progressDueSinceMs = this.clock.monotonicMs();
+    if (newest <= this.cursorZxid) this.progressWaitStartMs = this.clock.monotonicMs();
   }
 
   report(
@@ -101,10 +101,10 @@ export class BridgeHealth {
     return this.ring.end - this.ring.seqAfter(zxid);
   }
 
-  private connectionState({ isConnected, ownership }: BridgeState): Verdict | undefined {
+  private connectionState({ isConnected, ownership }: BridgeState): StateAndReason | undefined {
     if (!isConnected && this.failure !== '') return ['disconnected', this.failure];
     if (!isConnected || ownership === 'unread') return ['connecting', this.failure];
-    if (ownership === 'foreign') return ['paused', FOREIGN];
+    if (ownership === 'foreign') return ['paused', FOREIGN_TOPIC];
     return undefined;
   }
 
@@ -112,7 +112,7 @@ export class BridgeHealth {
     cursor: Cursor | undefined,
     publisher: Publisher | undefined,
     lag: number | null,
-  ): Verdict {
+  ): StateAndReason {
     if (publisher !== undefined) {
       const { isPublishing, isResyncing, problem } = publisher;
       if (!isPublishing) return ['paused', problem];
@@ -124,10 +124,10 @@ export class BridgeHealth {
     const nowMs = this.clock.monotonicMs();
     const { claimWaitMs, ackTimeoutMs } = this.limits;
     if (cursor === undefined || cursor.epoch < this.epoch) {
-      const isLate = nowMs - this.claimDueSinceMs > claimWaitMs;
+      const isLate = nowMs - this.claimWaitStartMs > claimWaitMs;
       return isLate ? ['paused', LEADER_NOT_PUBLISHING] : ['standby', ''];
     }
-    const isStalled = lag !== null && lag > 0 && nowMs - this.progressDueSinceMs > ackTimeoutMs;
+    const isStalled = lag !== null && lag > 0 && nowMs - this.progressWaitStartMs > ackTimeoutMs;
     if (isStalled) return ['paused', LEADER_NOT_PUBLISHING];
     return ['standby', this.appliesAcls && !cursor.appliesAcls ? LEADER_LEAKS : ''];
   }

@@ -31,7 +31,7 @@ import { ClientId } from './client-id.ts';
 import { type CommittedChange, isPublishedPath, type TreeSource } from './committed-change.ts';
 import { DeletedPaths } from './deleted-paths.ts';
 import { ENSEMBLE_ID_PATH } from './ensemble-id.ts';
-import { encodePeerState, type PeerRole, stateOfPeer } from './envelope.ts';
+import { encodePeerState, type PeerRole, parsePeerState } from './envelope.ts';
 import { BRIDGE_LIMITS, type BridgeLimits } from './limits.ts';
 import { MqttLink } from './link.ts';
 import { Outbox } from './outbox.ts';
@@ -91,17 +91,17 @@ export class MqttBridge {
   private readonly boardTopics: BoardTopics;
   private readonly health: BridgeHealth;
   private readonly appliesAcls: boolean;
-  /** Nothing may be published after the final `offline` message. */
+  /** Nothing may be published after the final `offlineMessage` message. */
   private hasStopped = false;
   private role: PeerRole = 'looking';
   private leadership: Leadership | undefined;
   private publisher: Publisher | undefined;
   /** The previous leadership's publisher, whose packets may arrive after the new leader's. */
-  private former: Publisher | undefined;
+  private previousPublisher: Publisher | undefined;
   private publishedTo: Zxid = 0;
   private resyncs = 0;
   /** The topic ownership that the client id and last will were chosen for. */
-  private connectsAs: Ownership = 'own';
+  private connectionOwnership: Ownership = 'own';
 
   /** Throws an Error that names the configuration key and the remedy. */
   constructor(options: MqttBridgeOptions) {
@@ -119,9 +119,9 @@ export class MqttBridge {
     this.appliesAcls = options.publishesAll !== true;
     this.health = new BridgeHealth(this.ring, this.clock, this.limits, this.appliesAcls);
     const events: LinkEvents = {
-      onUp: () => this.linkUp(),
-      onDown: (loss) => this.linkDown(loss),
-      onUnreachable: (reason) => this.unreachable(reason),
+      onUp: () => this.onLinkUp(),
+      onDown: (loss) => this.onLinkDown(loss),
+      onUnreachable: (reason) => this.onUnreachable(reason),
       onMessage: (topic, payload, isRetained) => this.onMessage(topic, payload, isRetained),
     };
     this.link =
@@ -132,7 +132,7 @@ export class MqttBridge {
         username: options.username,
         password: options.password,
         verbatimPassword: options.verbatimPassword,
-        will: () => (this.connectsAs === 'own' ? this.offline() : undefined),
+        will: () => (this.connectionOwnership === 'own' ? this.offlineMessage() : undefined),
         limits: this.limits,
         log,
         ...events,
@@ -140,19 +140,19 @@ export class MqttBridge {
     const { link, clock, source, limits } = this;
     this.clientId = new ClientId(base, sid, clock, limits, log);
     this.refusedPackets = new RefusedPackets(clock, log);
-    this.outbox = new Outbox(link, this.refusedPackets, clock, () => this.publisher?.wake());
-    const onChange = (ownership: Ownership): void => this.ownershipChanged(ownership);
+    this.outbox = new Outbox(link, this.refusedPackets, clock, () => this.publisher?.schedule());
+    const onChange = (ownership: Ownership): void => this.onOwnershipChange(ownership);
     this.owner = new TopicOwner({ base, link, clock, source, limits, log, onChange });
     this.boardTopics = new BoardTopics(base, sid, this.outbox, clock);
   }
 
   start(): void {
-    const other = enclosingBase(this.base);
-    if (other !== undefined) {
+    const parentBase = enclosingBase(this.base);
+    if (parentBase !== undefined) {
       this.log.warn(
         'MQTT bridge: picket.mqtt.topic contains the level "state". If another ensemble uses ' +
           'the parent topic, their znode topics can collide',
-        { topic: this.base, above: other },
+        { topic: this.base, above: parentBase },
       );
     }
     this.link.start();
@@ -160,18 +160,18 @@ export class MqttBridge {
 
   /** Called on every server, in zxid order, after a committed change is applied. */
   observe(change: CommittedChange): void {
-    if (change.path === ENSEMBLE_ID_PATH) this.clock.afterIteration(() => this.idMayHaveChanged());
+    if (change.path === ENSEMBLE_ID_PATH) this.clock.afterIteration(() => this.recheckEnsembleId());
     if (!isPublishedPath(change.path) || (change.kind === 'acl' && !this.appliesAcls)) return;
-    this.health.changing();
+    this.health.beforeChange();
     if (change.kind === 'deleted') this.deleted.add(change.path);
-    this.ring.push(this.kept(change));
-    this.publisher?.committed(change.zxid);
+    this.ring.push(this.trimForRing(change));
+    this.publisher?.onCommitted(change.zxid);
   }
 
   /** Call when the tree jumps to `zxid` without observed changes: after recovery or a snapshot. */
   restart(zxid: Zxid): void {
     this.ring.reset(zxid);
-    this.idMayHaveChanged();
+    this.recheckEnsembleId();
   }
 
   /** This server now leads `epoch`. `zxid` is the last transaction in its tree. */
@@ -185,20 +185,20 @@ export class MqttBridge {
 
   stopLeading(): void {
     this.leadership = undefined;
-    this.former = this.publisher ?? this.former;
+    this.previousPublisher = this.publisher ?? this.previousPublisher;
     this.publisher?.end();
     this.publisher = undefined;
   }
 
   /** Sets the role for the retained status topic, and the current leader's epoch. */
   setRole(role: PeerRole, epoch = 0): void {
-    this.health.entered(role, epoch);
+    this.health.onRoleChange(role, epoch);
     if (role === this.role) return;
     this.role = role;
     this.publishRole();
   }
 
-  boards(view: EnsembleView): void {
+  updateBoards(view: EnsembleView): void {
     this.boardTopics.update(view);
   }
 
@@ -220,33 +220,33 @@ export class MqttBridge {
     return this.health.report(this.status(), this.owner.cursor, this.publisher);
   }
 
-  /** Publishes `offline` with a reason and disconnects. Takes at most a few seconds. */
+  /** Publishes `offlineMessage` with a reason and disconnects. Takes at most a few seconds. */
   async stop(reason = 'stopped'): Promise<void> {
-    const last = this.mayPublish ? this.offline(reason) : undefined;
+    const finalMessage = this.canPublish ? this.offlineMessage(reason) : undefined;
     this.hasStopped = true;
     this.stopPublishing();
     this.outbox.clear();
-    this.owner.linkDown();
-    await this.link.stop(last);
+    this.owner.onLinkDown();
+    await this.link.stop(finalMessage);
   }
 
-  private get mayPublish(): boolean {
+  private get canPublish(): boolean {
     return this.owner.ownership === 'own' && !this.hasStopped;
   }
 
-  private offline(reason?: string): Retained {
+  private offlineMessage(reason?: string): Retained {
     return { topic: this.stateTopic, payload: encodePeerState('offline', this.sid, reason) };
   }
 
-  private idMayHaveChanged(): void {
-    this.owner.decide();
+  private recheckEnsembleId(): void {
+    this.owner.updateOwnership();
     this.publisher?.claim();
   }
 
-  private ownershipChanged(ownership: Ownership): void {
-    this.health.working();
-    if (ownership !== this.connectsAs) this.reconnectAs(ownership);
-    else if (this.mayPublish) {
+  private onOwnershipChange(ownership: Ownership): void {
+    this.health.clearFailure();
+    if (ownership !== this.connectionOwnership) this.reconnectAs(ownership);
+    else if (this.canPublish) {
       // Watch this topic, because the last will of an earlier connection can still overwrite it.
       this.outbox.subscribe(this.stateTopic, 1);
       this.publishRole();
@@ -257,42 +257,42 @@ export class MqttBridge {
 
   /** Under a foreign topic, the default client id and last will topic belong to another server. */
   private reconnectAs(ownership: Ownership): void {
-    this.connectsAs = ownership;
+    this.connectionOwnership = ownership;
     this.outbox.clear();
     this.link.reconnect();
     this.chooseClientId();
   }
 
   private chooseClientId(): void {
-    if (this.connectsAs === 'foreign') this.clientId.makeUnique();
+    if (this.connectionOwnership === 'foreign') this.clientId.makeUnique();
     else this.clientId.useDefault();
   }
 
-  private linkUp(): void {
-    this.health.connected();
-    this.owner.linkUp();
+  private onLinkUp(): void {
+    this.health.onConnected();
+    this.owner.onLinkUp();
   }
 
-  private linkDown(loss: ConnectionLoss | undefined): void {
-    if (loss !== undefined) this.health.failed(loss.reason);
-    const isExplained = this.outbox.linkDown();
+  private onLinkDown(loss: ConnectionLoss | undefined): void {
+    if (loss !== undefined) this.health.onFailure(loss.reason);
+    const hasKnownCause = this.outbox.onLinkDown();
     this.stopPublishing();
-    this.owner.linkDown();
-    this.clientId.lost(isExplained || loss?.isTimeout === true);
-    if (isExplained) this.link.reconnect();
+    this.owner.onLinkDown();
+    this.clientId.onDisconnect(hasKnownCause || loss?.isTimeout === true);
+    if (hasKnownCause) this.link.reconnect();
   }
 
   /** The broker may accept only the default client id, or be restarting with different limits. */
-  private unreachable(reason: string): void {
-    this.health.failed(reason);
+  private onUnreachable(reason: string): void {
+    this.health.onFailure(reason);
     this.chooseClientId();
-    this.refusedPackets.forget();
+    this.refusedPackets.reset();
   }
 
   private stopPublishing(): void {
     this.publisher?.end();
     this.publisher = undefined;
-    this.former = undefined;
+    this.previousPublisher = undefined;
     this.boardTopics.pause();
   }
 
@@ -301,23 +301,23 @@ export class MqttBridge {
     if (topic === cursorTopic(this.base)) this.onCursor(payload);
     if (topic === this.boardTopics.ownTopic) this.boardTopics.onMessage(payload);
     else if (topic !== this.stateTopic) {
-      this.former?.onMessage(topic, payload, isRetained);
+      this.previousPublisher?.onMessage(topic, payload, isRetained);
       this.publisher?.onMessage(topic, payload, isRetained);
-    } else if ((stateOfPeer(payload) ?? 'offline') === 'offline') this.publishRole();
+    } else if ((parsePeerState(payload) ?? 'offline') === 'offline') this.publishRole();
   }
 
   private onCursor(payload: Uint8Array): void {
     this.owner.onMessage(payload);
-    if (this.mayPublish) this.health.onCursor(this.owner.cursor);
+    if (this.canPublish) this.health.onCursor(this.owner.cursor);
   }
 
   private publishRole(): void {
-    if (!this.mayPublish) return;
+    if (!this.canPublish) return;
     this.outbox.publish(this.stateTopic, encodePeerState(this.role, this.sid), true);
   }
 
   private publish(): void {
-    if (this.leadership === undefined || !this.mayPublish) return;
+    if (this.leadership === undefined || !this.canPublish) return;
     this.publisher = new Publisher({
       base: this.base,
       sid: this.sid,
@@ -345,7 +345,7 @@ export class MqttBridge {
   }
 
   /** Prepares a change for the ring: drops oversized data and avoids pinning a larger buffer. */
-  private kept(change: CommittedChange): CommittedChange {
+  private trimForRing(change: CommittedChange): CommittedChange {
     const { data } = change;
     if (data === null) return change;
     const isOmitted = this.appliesAcls && change.isPrivate;

@@ -13,8 +13,8 @@ export interface BrokerLink {
   drop(reason: string): void;
   /** Reconnects without backoff. An open connection is closed without triggering its last will. */
   reconnect(): void;
-  /** Publishes the retained message `last`, if given, then disconnects cleanly. */
-  stop(last?: Retained): Promise<void>;
+  /** Publishes the retained message `finalMessage`, if given, then disconnects cleanly. */
+  stop(finalMessage?: Retained): Promise<void>;
 }
 
 export interface Retained {

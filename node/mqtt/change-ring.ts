@@ -21,7 +21,7 @@ export class ChangeRing {
   private firstSeq = 0;
   private endSeq = 0;
   private bytes = 0;
-  private covered: Zxid | undefined;
+  private coveredZxid: Zxid | undefined;
   private last: Zxid | undefined;
 
   constructor(countMax: number, bytesMax: number) {
@@ -46,7 +46,7 @@ export class ChangeRing {
 
   /** The ring contains every change after this zxid. Undefined before the first push or reset. */
   get coveredAfter(): Zxid | undefined {
-    return this.covered;
+    return this.coveredZxid;
   }
 
   /** The zxid of the middle entry; undefined if the ring is empty. */
@@ -62,7 +62,7 @@ export class ChangeRing {
   /** Clears the ring, because the tree reached `zxid` without its changes being pushed. */
   reset(zxid: Zxid): void {
     while (this.firstSeq < this.endSeq) this.dropFirst();
-    this.covered = zxid;
+    this.coveredZxid = zxid;
     this.last = zxid;
   }
 
@@ -71,8 +71,8 @@ export class ChangeRing {
    * or belongs to a transaction too large for the ring. An out-of-order change clears the ring.
    */
   push(change: CommittedChange): void {
-    if (this.covered === undefined) this.reset(change.zxid - 1);
-    else if (change.zxid <= this.covered) return;
+    if (this.coveredZxid === undefined) this.reset(change.zxid - 1);
+    else if (change.zxid <= this.coveredZxid) return;
     const newest = this.at(this.endSeq - 1);
     if (newest !== undefined && !isAfter(change, newest)) {
       this.reset(newest.zxid);
@@ -138,7 +138,7 @@ export class ChangeRing {
   private dropFirstTransaction(): void {
     const zxid = this.at(this.firstSeq)?.zxid;
     while (this.firstSeq < this.endSeq && this.at(this.firstSeq)?.zxid === zxid) this.dropFirst();
-    if (zxid !== undefined) this.covered = zxid;
+    if (zxid !== undefined) this.coveredZxid = zxid;
   }
 
   private dropFirst(): void {

@@ -8,7 +8,7 @@ import type { Timers } from '../core/clock.ts';
 import type { Log } from '../core/log-sink.ts';
 import type { BridgeLimits } from './limits.ts';
 
-const LOSSES_MAX = 3;
+const DISCONNECTS_MAX = 3;
 
 export class ClientId {
   private readonly defaultId: string;
@@ -16,8 +16,8 @@ export class ClientId {
   private readonly limits: BridgeLimits;
   private readonly log: Log;
   private suffix = '';
-  private losses = 0;
-  private lostAtMs = 0;
+  private disconnects = 0;
+  private disconnectedAtMs = 0;
 
   constructor(base: string, sid: number, timers: Timers, limits: BridgeLimits, log: Log) {
     this.defaultId = `${base.replaceAll('/', '-')}-${sid}`;
@@ -36,17 +36,17 @@ export class ClientId {
 
   useDefault(): void {
     this.suffix = '';
-    this.losses = 0;
+    this.disconnects = 0;
   }
 
-  /** Call on disconnect. `isExplained` is true if an id conflict is not the likely cause. */
-  lost(isExplained: boolean): void {
+  /** Call on disconnect. `hasKnownCause` is true if an id conflict is not the likely cause. */
+  onDisconnect(hasKnownCause: boolean): void {
     const nowMs = this.timers.nowMs();
     // A competing client with this id would have reconnected sooner.
-    if (nowMs - this.lostAtMs > 2 * this.limits.backoffMaxMs) this.losses = 0;
-    this.lostAtMs = nowMs;
-    this.losses = isExplained ? 0 : this.losses + 1;
-    if (this.losses < LOSSES_MAX || this.suffix !== '') return;
+    if (nowMs - this.disconnectedAtMs > 2 * this.limits.backoffMaxMs) this.disconnects = 0;
+    this.disconnectedAtMs = nowMs;
+    this.disconnects = hasKnownCause ? 0 : this.disconnects + 1;
+    if (this.disconnects < DISCONNECTS_MAX || this.suffix !== '') return;
     this.makeUnique();
     this.log.warn(
       'MQTT bridge: another client seems to use this client id; switching to a new one',

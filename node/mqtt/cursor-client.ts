@@ -33,10 +33,10 @@ export class CursorClient {
     const client = new CursorClient(config, password);
     try {
       client.link.start();
-      if (!(await client.until(() => client.isSubscribed, BRIDGE_LIMITS.connectTimeoutMs))) {
+      if (!(await client.waitUntil(() => client.isSubscribed, BRIDGE_LIMITS.connectTimeoutMs))) {
         throw client.error('no response');
       }
-      await client.until(() => client.cursor !== undefined, BRIDGE_LIMITS.cursorWaitMs);
+      await client.waitUntil(() => client.cursor !== undefined, BRIDGE_LIMITS.cursorWaitMs);
       return client;
     } catch (error) {
       await client.close();
@@ -78,8 +78,8 @@ export class CursorClient {
     const isAssigned = (): boolean => this.cursor?.ensemble === ensemble;
     for (let attempt = 0; attempt < TAKE_OVER_ATTEMPTS; attempt += 1) {
       this.link.publish(this.topic, encodeCursor(takeOverCursor(ensemble)), true, () => {});
-      await this.until(isAssigned, cursorWaitMs);
-      if (!(await this.until(() => !isAssigned(), cursorWaitMs))) return;
+      await this.waitUntil(isAssigned, cursorWaitMs);
+      if (!(await this.waitUntil(() => !isAssigned(), cursorWaitMs))) return;
     }
     throw new BrokerError(
       `${this.topic} at ${this.url} did not keep the new owner; give this user write access, ` +
@@ -100,8 +100,8 @@ export class CursorClient {
     };
     for (let attempt = 0; attempt < RESYNC_ATTEMPTS; attempt += 1) {
       this.link.publish(this.topic, encodeCursor(takeOverCursor(ensemble)), false, () => {});
-      if (await this.until(() => hasStarted, BRIDGE_LIMITS.cursorWaitMs)) {
-        return await this.until(() => this.cursor?.isResyncing === false, RESYNC_WAIT_MS);
+      if (await this.waitUntil(() => hasStarted, BRIDGE_LIMITS.cursorWaitMs)) {
+        return await this.waitUntil(() => this.cursor?.isResyncing === false, RESYNC_WAIT_MS);
       }
     }
     throw new BrokerError(
@@ -117,7 +117,7 @@ export class CursorClient {
   }
 
   /** Resolves to false on timeout. */
-  private async until(condition: () => boolean, timeoutMs: number): Promise<boolean> {
+  private async waitUntil(condition: () => boolean, timeoutMs: number): Promise<boolean> {
     for (let waitedMs = 0; waitedMs < timeoutMs; waitedMs += POLL_MS) {
       if (this.failure !== undefined) throw this.error(this.failure);
       if (condition()) return true;

@@ -21,7 +21,7 @@ export function newEnsembleIdData(): Uint8Array {
  * Undefined while the znode is empty. Data that a client wrote there is not overwritten: the id is
  * then derived from that data and its mtime.
  */
-export function ensembleIdOf(data: Uint8Array | null, mtime: number): string | undefined {
+export function parseEnsembleId(data: Uint8Array | null, mtime: number): string | undefined {
   if (data === null || data.length === 0) return undefined;
   const text = Buffer.from(data).toString('latin1');
   const id = text.slice(PREFIX.length);

@@ -57,7 +57,7 @@ export function encodeState(node: ZnodeState, dataBytesMax: number): string {
 
 export function encodeEvent(change: CommittedChange, dataBytesMax: number): string {
   const { kind, path, zxid, index, timeMs, session, stat } = change;
-  const head = {
+  const header = {
     event: kind,
     path,
     zxid: formatZxid(zxid),
@@ -65,9 +65,9 @@ export function encodeEvent(change: CommittedChange, dataBytesMax: number): stri
     time: timeMs,
     session: session.toString(),
   };
-  if (kind === 'deleted' || stat === null) return JSON.stringify(head);
+  if (kind === 'deleted' || stat === null) return JSON.stringify(header);
   const data = change.isPrivate ? PRIVATE : dataFields(change.data, stat.dataLength, dataBytesMax);
-  return JSON.stringify({ ...head, version: stat.version, ...data });
+  return JSON.stringify({ ...header, version: stat.version, ...data });
 }
 
 /**
@@ -147,13 +147,13 @@ export function decodeCursor(payload: Uint8Array): Cursor | undefined {
 }
 
 /** The `path` of a znode state payload. Undefined for other payloads, even with a `path`. */
-export function pathOfEnvelope(payload: Uint8Array): string | undefined {
+export function parseStatePath(payload: Uint8Array): string | undefined {
   const { path, czxid } = parseObject(payload) ?? {};
   return typeof path === 'string' && typeof czxid === 'string' ? path : undefined;
 }
 
 /** The `state` of a server status payload; undefined for other payloads. */
-export function stateOfPeer(payload: Uint8Array): string | undefined {
+export function parsePeerState(payload: Uint8Array): string | undefined {
   const { state } = parseObject(payload) ?? {};
   return typeof state === 'string' ? state : undefined;
 }

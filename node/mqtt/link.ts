@@ -44,12 +44,12 @@ export class MqttLink implements BrokerLink {
   private isStopped = false;
   private readonly loggedReasons = new Set<string>();
   private usesVerbatim = false;
-  private packets = 0;
+  private inFlightCount = 0;
   private bytes = 0;
-  private delayMs: number;
+  private backoffMs: number;
   private upSinceMs = 0;
   /** Watchdog ticks since the last PUBACK, while packets are in flight. */
-  private publishWait = 0;
+  private publishWaitTicks = 0;
   /** Pending SUBSCRIBE and UNSUBSCRIBE packets, oldest first, with their age in ticks. */
   private readonly requests = new Set<{ wait: number }>();
   private retryTimer: NodeJS.Timeout | undefined;
@@ -57,7 +57,7 @@ export class MqttLink implements BrokerLink {
 
   constructor(options: LinkOptions) {
     this.options = options;
-    this.delayMs = options.limits.backoffMinMs;
+    this.backoffMs = options.limits.backoffMinMs;
   }
 
   get isUp(): boolean {
@@ -66,7 +66,7 @@ export class MqttLink implements BrokerLink {
 
   get hasCapacity(): boolean {
     const { inFlightMax, inFlightBytesMax } = this.options.limits;
-    return this.isConnected && this.packets < inFlightMax && this.bytes < inFlightBytesMax;
+    return this.isConnected && this.inFlightCount < inFlightMax && this.bytes < inFlightBytesMax;
   }
 
   start(): void {
@@ -87,16 +87,16 @@ export class MqttLink implements BrokerLink {
     const { client } = this;
     if (client === undefined || !this.isConnected) return;
     const bytes = topic.length + payload.length;
-    this.packets += 1;
+    this.inFlightCount += 1;
     this.bytes += bytes;
-    if (this.packets === 1) this.publishWait = 0;
-    this.guarded(() => {
+    if (this.inFlightCount === 1) this.publishWaitTicks = 0;
+    this.runGuarded(() => {
       client.publish(topic, payload, { qos: 1, retain: isRetained }, (error) => {
         if (error || this.client !== client) return;
-        this.packets -= 1;
+        this.inFlightCount -= 1;
         this.bytes -= bytes;
-        this.publishWait = 0;
-        this.guarded(onAck);
+        this.publishWaitTicks = 0;
+        this.runGuarded(onAck);
       });
     });
   }
@@ -107,7 +107,7 @@ export class MqttLink implements BrokerLink {
     if (client === undefined || !this.isConnected) return;
     const request = { wait: 0 };
     this.requests.add(request);
-    this.guarded(() => {
+    this.runGuarded(() => {
       client.subscribe(filter, { qos }, (error) => {
         // The library fails pending requests before it reports that the connection closed.
         if (this.client !== client || !client.connected) return;
@@ -118,7 +118,7 @@ export class MqttLink implements BrokerLink {
             reason: error.message,
           });
         }
-        this.guarded(onDone);
+        this.runGuarded(onDone);
       });
     });
   }
@@ -128,23 +128,23 @@ export class MqttLink implements BrokerLink {
     if (client === undefined || !this.isConnected) return;
     // The UNSUBACK also settles earlier requests, whose acks a broker with a full queue drops.
     const settled = [...this.requests.add({ wait: 0 })];
-    this.guarded(() => {
+    this.runGuarded(() => {
       client.unsubscribe(filter, () => {
         if (this.client !== client || !client.connected) return;
         for (const request of settled) this.requests.delete(request);
-        this.guarded(onDone);
+        this.runGuarded(onDone);
       });
     });
   }
 
-  drop(why: string): void {
+  drop(reason: string): void {
     const { client } = this;
-    if (client !== undefined) this.lost(client, why);
+    if (client !== undefined) this.onConnectionLost(client, reason);
   }
 
   reconnect(): void {
     const { client } = this;
-    this.delayMs = this.options.limits.backoffMinMs;
+    this.backoffMs = this.options.limits.backoffMinMs;
     if (client === undefined) this.connectAfter(RECONNECT_MS);
     else if (this.isConnected) {
       void this.close(client).then(() => this.connectAfter(RECONNECT_MS));
@@ -153,13 +153,13 @@ export class MqttLink implements BrokerLink {
   }
 
   /** Finishes within twice `closeTimeoutMs`. */
-  async stop(last?: Retained): Promise<void> {
+  async stop(finalMessage?: Retained): Promise<void> {
     this.isStopped = true;
     clearTimeout(this.retryTimer);
     const { client } = this;
     if (client === undefined) return;
-    if (this.isConnected && last !== undefined) {
-      await this.within((done) => this.publish(last.topic, last.payload, true, done));
+    if (this.isConnected && finalMessage !== undefined) {
+      await this.withCloseTimeout((done) => this.publish(finalMessage.topic, finalMessage.payload, true, done));
     }
     await this.close(client);
   }
@@ -167,8 +167,8 @@ export class MqttLink implements BrokerLink {
   /** Sends DISCONNECT, which makes the broker discard the last will. */
   private async close(client: MqttClient): Promise<void> {
     const wasUp = this.isConnected;
-    this.forget();
-    await this.within((done) => {
+    this.resetConnection();
+    await this.withCloseTimeout((done) => {
       // Otherwise the library would wait for all acks, including those that the broker dropped.
       for (const id of Object.keys(client.outgoing)) client.removeOutgoingMessage(Number(id));
       client.end(!wasUp, {}, () => done());
@@ -176,9 +176,9 @@ export class MqttLink implements BrokerLink {
     client.stream.destroy();
   }
 
-  private connectAfter(delayMs: number): void {
+  private connectAfter(backoffMs: number): void {
     clearTimeout(this.retryTimer);
-    if (!this.isStopped) this.retryTimer = setTimeout(() => this.connect(), delayMs);
+    if (!this.isStopped) this.retryTimer = setTimeout(() => this.connect(), backoffMs);
   }
 
   private connect(): void {
@@ -215,54 +215,54 @@ export class MqttLink implements BrokerLink {
       if (isLoginRefused && verbatimPassword !== undefined) this.usesVerbatim = !this.usesVerbatim;
       const reason = errorMessage(error);
       if (isLoginRefused) {
-        this.lost(client, `${reason}; check picket.mqtt.username and picket.mqtt.passwordFile`);
-      } else this.lost(client, reason, /timeout|ETIMEDOUT/i.test(reason));
+        this.onConnectionLost(client, `${reason}; check picket.mqtt.username and picket.mqtt.passwordFile`);
+      } else this.onConnectionLost(client, reason, /timeout|ETIMEDOUT/i.test(reason));
     });
     client.on('close', () => {
-      this.lost(client, this.isConnected ? 'connection closed' : CLOSED_EARLY);
+      this.onConnectionLost(client, this.isConnected ? 'connection closed' : CLOSED_EARLY);
     });
-    client.on('connect', () => this.guarded(() => this.connected(client)));
+    client.on('connect', () => this.runGuarded(() => this.onConnected(client)));
     client.on('message', (topic, payload, packet) => {
       if (this.client !== client) return;
       // The SUBACK can arrive after a long listing.
       if (packet.retain) for (const request of this.requests) request.wait = 0;
-      this.guarded(() => this.options.onMessage(topic, payload, packet.retain));
+      this.runGuarded(() => this.options.onMessage(topic, payload, packet.retain));
     });
     // In case neither `error` nor `close` fires, as when a TLS handshake hangs.
     this.watchdogTimer = setTimeout(
-      () => this.lost(client, 'no response from the broker'),
+      () => this.onConnectionLost(client, 'no response from the broker'),
       limits.connectTimeoutMs + limits.closeTimeoutMs,
     );
   }
 
-  private connected(client: MqttClient): void {
+  private onConnected(client: MqttClient): void {
     if (this.client !== client || this.isStopped) return;
     clearTimeout(this.watchdogTimer);
     this.isConnected = true;
     this.loggedReasons.clear();
     this.upSinceMs = performance.now();
     const stepMs = this.options.limits.ackTimeoutMs / WATCHDOG_TICKS;
-    this.watchdogTimer = setInterval(() => this.watchdog(client), stepMs);
+    this.watchdogTimer = setInterval(() => this.checkAckTimeouts(client), stepMs);
     this.options.log.info('MQTT broker connected', { url: this.options.url });
     this.options.onUp();
   }
 
   /** The library's keepalive covers idle connections, but not a broker that answers only pings. */
-  private watchdog(client: MqttClient): void {
-    if (this.packets > 0) this.publishWait += 1;
+  private checkAckTimeouts(client: MqttClient): void {
+    if (this.inFlightCount > 0) this.publishWaitTicks += 1;
     for (const request of this.requests) request.wait += 1;
     const [oldest] = this.requests;
-    if (this.publishWait >= WATCHDOG_TICKS) this.lost(client, 'no PUBACK from the broker', true);
+    if (this.publishWaitTicks >= WATCHDOG_TICKS) this.onConnectionLost(client, 'no PUBACK from the broker', true);
     else if (oldest !== undefined && oldest.wait >= WATCHDOG_TICKS) {
-      this.lost(client, 'no SUBACK from the broker', true);
+      this.onConnectionLost(client, 'no SUBACK from the broker', true);
     }
   }
 
-  private lost(client: MqttClient, reason: string, isTimeout = false): void {
+  private onConnectionLost(client: MqttClient, reason: string, isTimeout = false): void {
     if (this.client !== client) return;
     const wasUp = this.isConnected;
-    this.forget();
-    this.guarded(() => client.end(true));
+    this.resetConnection();
+    this.runGuarded(() => client.end(true));
     this.retry(wasUp, { reason, isTimeout });
   }
 
@@ -271,20 +271,20 @@ export class MqttLink implements BrokerLink {
     const { reason } = loss;
     const { limits, log, url } = this.options;
     if (wasUp && performance.now() - this.upSinceMs > limits.stableAfterMs) {
-      this.delayMs = limits.backoffMinMs;
+      this.backoffMs = limits.backoffMinMs;
     }
     if (!this.loggedReasons.has(reason)) {
       if (this.loggedReasons.size === REASONS_MAX) this.loggedReasons.clear();
       this.loggedReasons.add(reason);
       log.warn('MQTT broker not reachable; continuing without it', { url, reason });
     }
-    this.connectAfter(this.delayMs * (0.5 + Math.random() / 2));
-    this.delayMs = Math.min(this.delayMs * 2, limits.backoffMaxMs);
+    this.connectAfter(this.backoffMs * (0.5 + Math.random() / 2));
+    this.backoffMs = Math.min(this.backoffMs * 2, limits.backoffMaxMs);
     if (wasUp) this.options.onDown(loss);
     else this.options.onUnreachable(reason);
   }
 
-  private guarded(action: () => void): void {
+  private runGuarded(action: () => void): void {
     try {
       action();
     } catch (error) {
@@ -292,24 +292,24 @@ export class MqttLink implements BrokerLink {
     }
   }
 
-  private forget(): void {
+  private resetConnection(): void {
     this.client = undefined;
     this.isConnected = false;
-    this.packets = 0;
+    this.inFlightCount = 0;
     this.bytes = 0;
-    this.publishWait = 0;
+    this.publishWaitTicks = 0;
     this.requests.clear();
     clearTimeout(this.watchdogTimer);
   }
 
-  private within(run: (done: () => void) => void): Promise<void> {
+  private withCloseTimeout(run: (done: () => void) => void): Promise<void> {
     return new Promise((resolve) => {
       const timer = setTimeout(resolve, this.options.limits.closeTimeoutMs);
       const done = (): void => {
         clearTimeout(timer);
         resolve();
       };
-      this.guarded(() => run(done));
+      this.runGuarded(() => run(done));
     });
   }
 }

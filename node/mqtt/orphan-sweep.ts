@@ -9,7 +9,7 @@ import type { Clock } from '../core/clock.ts';
 import type { Log } from '../core/log-sink.ts';
 import { isPublishedPath, type TreeSource } from './committed-change.ts';
 import type { DeletedPaths } from './deleted-paths.ts';
-import { pathOfEnvelope } from './envelope.ts';
+import { parseStatePath } from './envelope.ts';
 import type { BridgeLimits } from './limits.ts';
 import { type ListingOptions, RetainedListing } from './retained-listing.ts';
 import { eventTopic, stateFilter, stateTopic, topicToPath } from './topics.ts';
@@ -51,8 +51,8 @@ export class OrphanSweep {
   /** Paths whose topics need clearing. */
   private orphans: string[] = [];
   /** A topic with more children than one listing is guaranteed to return. */
-  private crowded: string | undefined;
-  private hasSeenClearing = false;
+  private truncatedTopic: string | undefined;
+  private sawExternalClear = false;
 
   /** `onChange` runs when the sweep has work for the publisher or unblocks it. */
   constructor(options: OrphanSweepOptions, onChange: () => void) {
@@ -65,7 +65,7 @@ export class OrphanSweep {
   }
 
   /** True if `listNext` should be called once nothing is in flight. */
-  get wantsToList(): boolean {
+  get hasPendingListing(): boolean {
     return this.nextFilter !== undefined && this.orphans.length === 0 && !this.isListing;
   }
 
@@ -75,14 +75,14 @@ export class OrphanSweep {
   }
 
   /** Another client cleared retained state during the sweep, and has stopped. */
-  get wasDisturbed(): boolean {
-    return this.hasSeenClearing && this.listing === undefined;
+  get wasClearedExternally(): boolean {
+    return this.sawExternalClear && this.listing === undefined;
   }
 
   start(): void {
-    this.hasSeenClearing = false;
+    this.sawExternalClear = false;
     this.orphans = [];
-    this.crowded = undefined;
+    this.truncatedTopic = undefined;
     this.plan = this.sweepAll();
     this.advance();
   }
@@ -131,10 +131,10 @@ export class OrphanSweep {
     result.count += 1;
     if (result.topics.length < limits.sweepOrphansMax) result.topics.push(topic);
     // For a hashed topic, the path is only in the payload.
-    const path = topicToPath(base, topic) ?? pathOfEnvelope(payload);
+    const path = topicToPath(base, topic) ?? parseStatePath(payload);
     if (path === undefined) return;
     if (this.exists(path)) result.existing += 1;
-    else if (pathOfEnvelope(payload) === path && stateTopic(base, path) === topic) {
+    else if (parseStatePath(payload) === path && stateTopic(base, path) === topic) {
       result.orphans += 1;
       if (this.orphans.length < limits.sweepOrphansMax) this.orphans.push(path);
       this.onChange();
@@ -154,7 +154,7 @@ export class OrphanSweep {
   private onCleared(topic: string): void {
     const path = topicToPath(this.options.base, topic);
     if (path === undefined || !this.exists(path) || this.options.deleted.has(path)) return;
-    this.hasSeenClearing = true;
+    this.sawExternalClear = true;
     this.listing?.onMessage();
   }
 
@@ -170,19 +170,19 @@ export class OrphanSweep {
     const all = yield* this.list(stateFilter(base));
     if (!this.mayBeTruncated(all) || all.existing >= znodes) return;
     yield* this.sweepBelow(stateTopic(base, '/'));
-    if (this.crowded === undefined) return;
+    if (this.truncatedTopic === undefined) return;
     // No filter can select a subset of a topic's children.
     this.orphans = this.orphans.concat(deleted.all());
     log.info(
       "MQTT bridge: the broker's listing of this topic may be incomplete. If deleted znodes " +
         'stay retained there, raise its queue limit (mosquitto: max_queued_messages)',
-      { topic: this.crowded },
+      { topic: this.truncatedTopic },
     );
   }
 
   private *sweepBelow(topic: string): Plan {
     const children = yield* this.list(`${topic}/+`);
-    if (this.mayBeTruncated(children)) this.crowded = topic;
+    if (this.mayBeTruncated(children)) this.truncatedTopic = topic;
     if (children.count > FEW_CHILDREN && !this.mayBeTruncated(yield* this.list(`${topic}/+/+/#`)))
       return;
     for (const child of children.topics) {
@@ -197,9 +197,9 @@ export class OrphanSweep {
     for (let repeats = 0; ; repeats += 1) {
       const result = yield filter;
       const { orphans } = result;
-      const hidesMore =
+      const mayHaveMore =
         this.mayBeTruncated(result) || orphans > this.options.limits.sweepOrphansMax;
-      if (orphans === 0 || !hidesMore || repeats === REPEATS_MAX) return result;
+      if (orphans === 0 || !mayHaveMore || repeats === REPEATS_MAX) return result;
     }
   }
 

@@ -18,7 +18,7 @@ export class Outbox {
   private readonly refusedPackets: RefusedPackets;
   private readonly timers: Timers;
   /** Stays short, because the publisher stops adding packets while `hasCapacity` is false. */
-  private waiting: Packet[] = [];
+  private queue: Packet[] = [];
   private inFlight = new Set<Packet>();
   private suspect: Packet | undefined;
   /** The broker has acknowledged a PUBLISH on this connection. */
@@ -40,7 +40,7 @@ export class Outbox {
   }
 
   get hasCapacity(): boolean {
-    return this.link.hasCapacity && this.waiting.length === 0 && this.suspect === undefined;
+    return this.link.hasCapacity && this.queue.length === 0 && this.suspect === undefined;
   }
 
   /**
@@ -55,7 +55,7 @@ export class Outbox {
     withoutData?: () => string,
     redacted?: () => string | undefined,
   ): void {
-    const packetOf = (text: string): Packet => ({
+    const createPacket = (text: string): Packet => ({
       kind: withoutData === undefined ? 'status' : 'znode',
       topic,
       bytes: Buffer.byteLength(topic) + Buffer.byteLength(text),
@@ -63,9 +63,9 @@ export class Outbox {
       send: (onAck) => this.link.publish(topic, redacted?.() ?? text, isRetained, onAck),
       onDone,
     });
-    const whole = packetOf(payload);
-    const mustShrink = withoutData !== undefined && this.refusedPackets.isRefused(whole);
-    this.add(mustShrink ? packetOf(withoutData()) : whole);
+    const fullPacket = createPacket(payload);
+    const mustShrink = withoutData !== undefined && this.refusedPackets.isRefused(fullPacket);
+    this.add(mustShrink ? createPacket(withoutData()) : fullPacket);
   }
 
   subscribe(filter: string, qos: 0 | 1, onDone: () => void = () => {}): void {
@@ -81,24 +81,24 @@ export class Outbox {
 
   /** Drops unsent packets without marking any packet as suspect. */
   clear(): void {
-    this.waiting = [];
+    this.queue = [];
     this.inFlight = new Set();
     this.suspect = undefined;
     this.hasPublished = false;
   }
 
   /** Call on disconnect. Returns true if a single packet is the likely cause. */
-  linkDown(): boolean {
+  onLinkDown(): boolean {
     const { suspect, inFlight, hasPublished } = this;
     this.clear();
     if (suspect === undefined) {
-      for (const packet of inFlight) this.refusedPackets.suspect(packet);
+      for (const packet of inFlight) this.refusedPackets.markSuspect(packet);
       return false;
     }
     if (suspect.kind === 'znode' && !hasPublished) {
       // The broker accepts nothing. Treat that as an outage and drop no change.
       this.isOutage = true;
-      this.refusedPackets.forget();
+      this.refusedPackets.reset();
       return false;
     }
     this.refusedPackets.strike(suspect);
@@ -112,16 +112,16 @@ export class Outbox {
       this.timers.afterIteration(() => inFlight === this.inFlight && packet.onDone());
       return;
     }
-    this.waiting.push(packet);
-    this.sendWaiting();
+    this.queue.push(packet);
+    this.sendQueued();
   }
 
-  private sendWaiting(): void {
-    for (let packet = this.waiting[0]; packet !== undefined; packet = this.waiting[0]) {
+  private sendQueued(): void {
+    for (let packet = this.queue[0]; packet !== undefined; packet = this.queue[0]) {
       const isSuspect = this.refusedPackets.isSuspect(packet);
       const mustWait = this.suspect !== undefined || (isSuspect && this.inFlight.size > 0);
       if (mustWait && packet.kind !== 'unsubscribe') return;
-      this.waiting.shift();
+      this.queue.shift();
       if (isSuspect) this.suspect = packet;
       if (packet.kind === 'unsubscribe') this.sendUnsubscribe(packet);
       else this.send(packet);
@@ -131,35 +131,35 @@ export class Outbox {
   private send(packet: Packet): void {
     this.inFlight.add(packet);
     packet.send(() => {
-      this.acknowledged(packet);
+      this.onAcknowledged(packet);
       packet.onDone();
     });
   }
 
   /** The UNSUBACK also settles earlier subscriptions, whose SUBACK a full broker drops. */
   private sendUnsubscribe(packet: Packet): void {
-    const earlier = [...this.inFlight].filter(({ kind }) => kind === 'subscribe');
+    const pendingSubscriptions = [...this.inFlight].filter(({ kind }) => kind === 'subscribe');
     packet.send(() => {
-      for (const subscription of earlier) this.acknowledged(subscription);
+      for (const subscription of pendingSubscriptions) this.onAcknowledged(subscription);
       packet.onDone();
     });
   }
 
-  private published(): void {
+  private onPublished(): void {
     this.hasPublished = true;
     if (!this.isOutage) return;
     this.isOutage = false;
-    this.refusedPackets.forget();
+    this.refusedPackets.reset();
     // Reconnect to publish the status and cursor that were skipped during the outage.
     this.timers.afterIteration(() => this.link.reconnect());
   }
 
-  private acknowledged(packet: Packet): void {
+  private onAcknowledged(packet: Packet): void {
     if (!this.inFlight.delete(packet)) return;
     if (packet === this.suspect) this.suspect = undefined;
-    if (packet.kind !== 'subscribe') this.published();
-    this.refusedPackets.acknowledged(packet);
-    this.sendWaiting();
+    if (packet.kind !== 'subscribe') this.onPublished();
+    this.refusedPackets.onAcknowledged(packet);
+    this.sendQueued();
     if (packet.kind !== 'znode') this.onCapacity();
   }
 }

@@ -14,7 +14,7 @@ import type { Zxid } from '../core/zxid.ts';
 import type { LeaderService } from '../proposals/leader-service.ts';
 import type { ChangeKind } from '../replica/replica.ts';
 import type { CommittedChange, TreeSource } from './committed-change.ts';
-import { ENSEMBLE_ID_PATH, ensembleIdOf, newEnsembleIdData } from './ensemble-id.ts';
+import { ENSEMBLE_ID_PATH, parseEnsembleId, newEnsembleIdData } from './ensemble-id.ts';
 
 /** No identities, not even an address: the bridge cannot know who subscribes. */
 const ANYONE: Ids = [];
@@ -57,7 +57,7 @@ export function treeSource(tree: () => DataTree): TreeSource {
     count: () => tree().nodeCount - SPECIAL_PATHS.length,
     ensembleId: () => {
       const node = tree().get(ENSEMBLE_ID_PATH);
-      return node === undefined ? undefined : ensembleIdOf(node.data, node.mtime);
+      return node === undefined ? undefined : parseEnsembleId(node.data, node.mtime);
     },
   };
 }

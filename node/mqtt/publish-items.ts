@@ -14,7 +14,7 @@ import { type Cursor, encodeCursor, encodeEvent, encodeResync, encodeState } fro
 import type { BridgeLimits } from './limits.ts';
 import { cursorTopic, eventTopic, stateTopic } from './topics.ts';
 
-export interface Item {
+export interface PublishItem {
   /** Empty for a marker, which is not published and only carries `completes`. */
   readonly topic: string;
   readonly payload: string;
@@ -41,9 +41,9 @@ export class PublishItems {
   /** The ring sequence number of the next change to publish. */
   private next = 0;
   private isStateTaken = false;
-  private resyncEvent: Item | undefined;
+  private resyncEvent: PublishItem | undefined;
   private walk: Iterator<ZnodeState> | undefined;
-  private marker: Item | undefined;
+  private marker: PublishItem | undefined;
   private isWalkTurn = false;
   /** The walk publishes state at least this new, so older changes need only an event. */
   private walkCoversTo: Zxid = 0;
@@ -62,7 +62,7 @@ export class PublishItems {
   }
 
   /** Starts a tree walk, interleaved with the changes after `zxid`. Returns its end marker. */
-  walkAndStreamAfter(zxid: Zxid, reason: string, from: Zxid | undefined): Item {
+  walkAndStreamAfter(zxid: Zxid, reason: string, from: Zxid | undefined): PublishItem {
     const { base, ring, source } = this.options;
     this.end();
     this.streamAfter(zxid);
@@ -72,27 +72,27 @@ export class PublishItems {
       isRetained: false,
     };
     this.walk = source.nodes()[Symbol.iterator]();
-    this.marker = markerOf(zxid);
+    this.marker = createMarker(zxid);
     this.walkCoversTo = Math.max(zxid, ring.lastZxid ?? 0);
     return this.marker;
   }
 
   /** The next item of the resync or the stream; undefined if there is none. */
-  take(): Item | undefined {
+  take(): PublishItem | undefined {
     const { resyncEvent } = this;
     this.resyncEvent = undefined;
     if (resyncEvent !== undefined) return resyncEvent;
     // Alternate, so that the ring does not overrun the stream during a long walk.
     this.isWalkTurn = !this.isWalkTurn;
-    if (this.isWalkTurn) return this.takeWalked() ?? this.takeStreamed();
-    return this.takeStreamed() ?? this.takeWalked();
+    if (this.isWalkTurn) return this.takeFromWalk() ?? this.takeFromStream();
+    return this.takeFromStream() ?? this.takeFromWalk();
   }
 
-  clear(topic: string): Item {
+  clear(topic: string): PublishItem {
     return { topic, payload: '', isRetained: true, withoutData: () => '' };
   }
 
-  cursor(cursor: Cursor): Item {
+  cursor(cursor: Cursor): PublishItem {
     const topic = cursorTopic(this.options.base);
     const { source, appliesAcls } = this.options;
     const payload = encodeCursor({ ...cursor, ensemble: source.ensembleId(), appliesAcls });
@@ -104,7 +104,7 @@ export class PublishItems {
     this.walk = undefined;
   }
 
-  private takeWalked(): Item | undefined {
+  private takeFromWalk(): PublishItem | undefined {
     const { base, ring } = this.options;
     while (this.walk !== undefined) {
       const step = this.walk.next();
@@ -115,14 +115,14 @@ export class PublishItems {
       const node = step.value;
       const { path } = node;
       if (!isPublishedPath(path)) continue;
-      const now = { path, zxid: (ring.lastZxid ?? 0) + 1, index: 0 };
-      const payloads = this.payloadsOf(node, now, encodeState);
+      const currentPosition = { path, zxid: (ring.lastZxid ?? 0) + 1, index: 0 };
+      const payloads = this.buildPayloads(node, currentPosition, encodeState);
       return { topic: stateTopic(base, path), isRetained: true, ...payloads };
     }
     return undefined;
   }
 
-  private takeStreamed(): Item | undefined {
+  private takeFromStream(): PublishItem | undefined {
     const { ring } = this.options;
     const isFirst = ring.at(this.next - 1)?.zxid !== ring.at(this.next)?.zxid;
     if (isFirst && !this.isStateTaken) ring.orderTransaction(this.next);
@@ -130,12 +130,12 @@ export class PublishItems {
     if (change === undefined) return undefined;
     if (!this.isStateTaken && !this.isCoveredByWalk(change)) {
       this.isStateTaken = true;
-      return this.stateOf(change);
+      return this.buildStateItem(change);
     }
     this.isStateTaken = false;
     this.next += 1;
-    if (change.kind === 'acl') return markerOf(change.zxid);
-    return this.eventOf(change, ring.at(this.next)?.zxid !== change.zxid);
+    if (change.kind === 'acl') return createMarker(change.zxid);
+    return this.buildEventItem(change, ring.at(this.next)?.zxid !== change.zxid);
   }
 
   /** The walk does not visit a deleted znode, and the broker's listing may omit it. */
@@ -143,26 +143,26 @@ export class PublishItems {
     return zxid <= this.walkCoversTo && (kind !== 'deleted' || this.options.source.has(path));
   }
 
-  private stateOf(change: CommittedChange): Item {
+  private buildStateItem(change: CommittedChange): PublishItem {
     const { path, stat } = change;
     const topic = stateTopic(this.options.base, path);
     if (change.kind === 'deleted' || stat === null) return this.clear(topic);
-    const payloads = this.payloadsOf({ ...change, stat }, change, encodeState);
+    const payloads = this.buildPayloads({ ...change, stat }, change, encodeState);
     return { topic, isRetained: true, ...payloads };
   }
 
-  private eventOf(change: CommittedChange, isLastOfTransaction: boolean): Item {
+  private buildEventItem(change: CommittedChange, isLastOfTransaction: boolean): PublishItem {
     const topic = eventTopic(this.options.base, change.path);
-    const item = { topic, isRetained: false, ...this.payloadsOf(change, change, encodeEvent) };
+    const item = { topic, isRetained: false, ...this.buildPayloads(change, change, encodeEvent) };
     return isLastOfTransaction ? { ...item, completes: change.zxid } : item;
   }
 
   /** The only place where znode data enters a message. `at` is the position of `value`. */
-  private payloadsOf<T extends { readonly isPrivate?: boolean }>(
+  private buildPayloads<T extends { readonly isPrivate?: boolean }>(
     value: T,
     at: ChangePosition,
     encode: (value: T, dataBytesMax: number) => string,
-  ): Pick<Item, 'payload' | 'withoutData' | 'redacted'> {
+  ): Pick<PublishItem, 'payload' | 'withoutData' | 'redacted'> {
     const { ring, limits, appliesAcls } = this.options;
     const isPrivate = (): boolean =>
       appliesAcls && (value.isPrivate === true || ring.wasPrivateSince(at));
@@ -176,6 +176,6 @@ export class PublishItems {
   }
 }
 
-function markerOf(completes: Zxid): Item {
+function createMarker(completes: Zxid): PublishItem {
   return { topic: '', payload: '', isRetained: false, completes };
 }

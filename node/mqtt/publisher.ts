@@ -13,7 +13,7 @@ import type { DeletedPaths } from './deleted-paths.ts';
 import { type Cursor, decodeCursor, isTakeOver } from './envelope.ts';
 import { OrphanSweep } from './orphan-sweep.ts';
 import type { Outbox } from './outbox.ts';
-import { type Item, PublishItems, type PublishItemsOptions } from './publish-items.ts';
+import { type PublishItem, PublishItems, type PublishItemsOptions } from './publish-items.ts';
 import { cursorTopic } from './topics.ts';
 import { Window } from './window.ts';
 
@@ -49,11 +49,11 @@ export interface PublisherOptions extends PublishItemsOptions {
 export class Publisher {
   private readonly options: PublisherOptions;
   private readonly items: PublishItems;
-  private readonly window: Window<Item>;
+  private readonly window: Window<PublishItem>;
   private readonly sweep: OrphanSweep;
   private readonly cursorTopic: string;
   private cancelCursorWait: (() => void) | undefined;
-  private isWoken = false;
+  private isScheduled = false;
   private isStopped = false;
   /** False until the cursor is read or the wait for it times out. */
   private isPositioned = false;
@@ -64,31 +64,31 @@ export class Publisher {
   private cursorSent: Zxid = -1;
   private isCursorInFlight = false;
   /** A cursor with this leader's epoch is due immediately, so that an older leader stops. */
-  private hasToClaim = false;
+  private mustClaim = false;
   private isCursorSentComplete = false;
   /** Packets without a PUBACK. Still updated after `end`. */
-  private unanswered = 0;
-  private hasWarned = false;
+  private unackedCount = 0;
+  private hasNotifiedSuccessor = false;
   /** Set while paused because of a cursor from a later leader. */
-  private displaced:
+  private displacement:
     | { readonly by: Cursor; isWaitOver: boolean; hasCommitted: boolean }
     | undefined;
   private cancelReclaimWait: (() => void) | undefined;
   private cancelEchoWait: (() => void) | undefined;
   private isEchoMissing = false;
   /** The end marker of the running walk; undefined once the broker has the whole tree. */
-  private awaitedMarker: Item | undefined;
+  private awaitedMarker: PublishItem | undefined;
 
   constructor(options: PublisherOptions) {
     this.options = options;
     this.items = new PublishItems(options);
     this.cursorTopic = cursorTopic(options.base);
-    this.window = new Window((item) => this.settled(item));
-    this.sweep = new OrphanSweep(options, () => this.wake());
+    this.window = new Window((item) => this.onSettled(item));
+    this.sweep = new OrphanSweep(options, () => this.schedule());
   }
 
   get isPublishing(): boolean {
-    return !this.isStopped && this.displaced === undefined;
+    return !this.isStopped && this.displacement === undefined;
   }
 
   get isResyncing(): boolean {
@@ -97,8 +97,8 @@ export class Publisher {
 
   /** Why changes may not reach subscribers although the link is up; empty if they do. */
   get problem(): string {
-    if (this.displaced === undefined) return this.isEchoMissing ? NO_ECHO : '';
-    const { sid, epoch } = this.displaced.by;
+    if (this.displacement === undefined) return this.isEchoMissing ? NO_ECHO : '';
+    const { sid, epoch } = this.displacement.by;
     const remedy = 'this leader reclaims the topic after its next write';
     return `the cursor names server ${sid} in epoch ${epoch}; ${remedy}`;
   }
@@ -115,8 +115,8 @@ export class Publisher {
 
   /** Republishes the cursor even though it has not moved. */
   claim(): void {
-    this.hasToClaim = true;
-    this.wake();
+    this.mustClaim = true;
+    this.schedule();
   }
 
   end(): void {
@@ -126,19 +126,19 @@ export class Publisher {
     this.stopPublishing();
   }
 
-  committed(zxid: Zxid): void {
-    if (this.displaced !== undefined && epochOf(zxid) === this.options.leadership.epoch) {
-      this.displaced.hasCommitted = true;
+  onCommitted(zxid: Zxid): void {
+    if (this.displacement !== undefined && epochOf(zxid) === this.options.leadership.epoch) {
+      this.displacement.hasCommitted = true;
     }
-    this.wake();
+    this.schedule();
   }
 
   /** Schedules publishing for a later event-loop iteration. */
-  wake(): void {
-    if (this.isWoken || this.isStopped) return;
-    this.isWoken = true;
+  schedule(): void {
+    if (this.isScheduled || this.isStopped) return;
+    this.isScheduled = true;
     this.options.clock.afterIteration(() => {
-      this.isWoken = false;
+      this.isScheduled = false;
       this.pump();
     });
   }
@@ -147,7 +147,7 @@ export class Publisher {
     if (this.isStopped) {
       const isLiveCursor = topic === this.cursorTopic && !isRetained;
       const epoch = isLiveCursor ? (decodeCursor(payload)?.epoch ?? 0) : 0;
-      if (epoch > this.options.leadership.epoch) this.warnSuccessor();
+      if (epoch > this.options.leadership.epoch) this.notifySuccessor();
       return;
     }
     if (topic !== this.cursorTopic) {
@@ -167,14 +167,14 @@ export class Publisher {
     if (isTakeOver(cursor)) this.resyncNow('requested by a command');
     else if (cursor.sid === sid && cursor.epoch === leadership.epoch) this.onEcho(cursor);
     else if (cursor.epoch >= leadership.epoch) this.yieldTo(cursor);
-    else if (cursor.sid !== sid && this.displaced === undefined) {
+    else if (cursor.sid !== sid && this.displacement === undefined) {
       // The previous leader may have overwritten newer state with older state.
       this.resync('an earlier leader was still publishing', cursor.zxid, this.ackedTo);
     }
   }
 
   private onEcho(cursor: Cursor): void {
-    if (this.displaced !== undefined) return;
+    if (this.displacement !== undefined) return;
     this.endEchoWait();
     if (this.isEchoMissing) this.resyncNow('the broker has discarded messages');
     // Not an echo: the next leader would skip the changes up to this cursor.
@@ -185,7 +185,7 @@ export class Publisher {
   /** A PUBACK does not prove delivery: mosquitto also acknowledges messages that its ACL drops. */
   private awaitEcho(): void {
     const { clock, limits, log } = this.options;
-    const missed = (): void => {
+    const onEchoTimeout = (): void => {
       // The echo may have arrived since: after a process pause, it can sit unread in the socket.
       if (this.cancelEchoWait !== cancel) return;
       this.cancelEchoWait = undefined;
@@ -194,7 +194,7 @@ export class Publisher {
       this.claim();
     };
     // Twice the link's timeout, so that a dead connection is reported as such.
-    const cancel = clock.after(2 * limits.ackTimeoutMs, () => clock.afterIteration(missed));
+    const cancel = clock.after(2 * limits.ackTimeoutMs, () => clock.afterIteration(onEchoTimeout));
     this.cancelEchoWait = cancel;
   }
 
@@ -209,21 +209,21 @@ export class Publisher {
    * the topic.
    */
   private yieldTo(by: Cursor): void {
-    if (this.displaced !== undefined) return;
+    if (this.displacement !== undefined) return;
     const { leadership, log, clock, limits } = this.options;
     log.warn('MQTT bridge: the cursor names another leader; paused until this one commits again', {
       otherSid: by.sid,
       otherEpoch: by.epoch,
       epoch: leadership.epoch,
     });
-    const displaced = { by, isWaitOver: false, hasCommitted: false };
-    this.displaced = displaced;
+    const displacement = { by, isWaitOver: false, hasCommitted: false };
+    this.displacement = displacement;
     this.cancelReclaimWait = clock.after(limits.reclaimWaitMs, () => {
-      displaced.isWaitOver = true;
-      this.wake();
+      displacement.isWaitOver = true;
+      this.schedule();
     });
     this.stopPublishing();
-    this.warnSuccessor();
+    this.notifySuccessor();
   }
 
   private stopPublishing(): void {
@@ -235,8 +235,8 @@ export class Publisher {
   /** Republishes all retained state, even while paused. No event is lost. */
   private resyncNow(reason: string): void {
     this.cancelReclaimWait?.();
-    this.displaced = undefined;
-    this.hasWarned = false;
+    this.displacement = undefined;
+    this.hasNotifiedSuccessor = false;
     // List first, so that the sweep detects state that is cleared behind the walk.
     this.sentSinceListing = ITEMS_BETWEEN_LISTINGS;
     this.resync(reason, this.ackedTo, this.ackedTo);
@@ -246,9 +246,9 @@ export class Publisher {
    * After a hang, this server's in-flight packets can overwrite the newer state of a later leader.
    * Sending a final cursor after them makes that leader resync.
    */
-  private warnSuccessor(): void {
-    if (this.unanswered === 0 || this.hasWarned) return;
-    this.hasWarned = true;
+  private notifySuccessor(): void {
+    if (this.unackedCount === 0 || this.hasNotifiedSuccessor) return;
+    this.hasNotifiedSuccessor = true;
     const { leadership, sid, outbox } = this.options;
     const cursor = { zxid: this.ackedTo, epoch: leadership.epoch, sid, isResyncing: false };
     const { topic, payload } = this.items.cursor(cursor);
@@ -259,7 +259,7 @@ export class Publisher {
     this.cancelCursorWait?.();
     this.isPositioned = true;
     const { ring, leadership, publishedTo, appliesAcls, log } = this.options;
-    const covered = ring.coveredAfter ?? leadership.zxid;
+    const coveredZxid = ring.coveredAfter ?? leadership.zxid;
     // No cursor of this history can be newer, but one from before a restore can.
     const newest = Math.max(leadership.zxid, publishedTo);
     if (cursor !== undefined && isTakeOver(cursor))
@@ -268,18 +268,18 @@ export class Publisher {
     const isKnown = from !== undefined && from <= newest;
     // If the ACL rule changed, the broker may retain private data or lack data that is now public.
     const isSameRule = (cursor?.appliesAcls ?? false) === appliesAcls;
-    if (isKnown && from >= covered && !cursor?.isResyncing && isSameRule) {
+    if (isKnown && from >= coveredZxid && !cursor?.isResyncing && isSameRule) {
       log.info('MQTT bridge: resuming from the cursor', { zxid: formatZxid(from) });
       this.ackedTo = from;
-      this.hasToClaim = true;
+      this.mustClaim = true;
       this.items.streamAfter(from);
-      this.wake();
+      this.schedule();
       return;
     }
     const start = Math.max(publishedTo, isKnown ? from : leadership.zxid);
     if (from === undefined) this.resync('no cursor at the broker', from, start);
     else if (!isKnown) this.resync('the cursor belongs to another history', from, start);
-    else if (from < covered) {
+    else if (from < coveredZxid) {
       this.resync('the changes after the cursor are no longer kept', from, start);
     } else if (!isSameRule) this.resync('the last leader applied ACLs differently', from, start);
     else this.resync('the previous resync did not finish', from, start);
@@ -296,10 +296,10 @@ export class Publisher {
     });
     onResync();
     this.ackedTo = start;
-    this.hasToClaim = true;
+    this.mustClaim = true;
     this.awaitedMarker = this.items.walkAndStreamAfter(start, reason, from);
     this.sweep.start();
-    this.wake();
+    this.schedule();
   }
 
   private pump(): void {
@@ -313,8 +313,8 @@ export class Publisher {
   }
 
   private fillWindow(): void {
-    const { sweep, displaced } = this;
-    if (!this.isStopped && displaced?.isWaitOver && displaced.hasCommitted) {
+    const { sweep, displacement } = this;
+    if (!this.isStopped && displacement?.isWaitOver && displacement.hasCommitted) {
       this.resyncNow('the leader has reclaimed the topic');
     }
     while (
@@ -323,26 +323,26 @@ export class Publisher {
       this.options.outbox.hasCapacity &&
       !sweep.isListing
     ) {
-      const isListingDue = sweep.wantsToList && this.sentSinceListing >= ITEMS_BETWEEN_LISTINGS;
-      const item = isListingDue && !this.hasToClaim ? undefined : this.nextItem();
+      const isListingDue = sweep.hasPendingListing && this.sentSinceListing >= ITEMS_BETWEEN_LISTINGS;
+      const item = isListingDue && !this.mustClaim ? undefined : this.nextItem();
       if (item !== undefined) this.send(item);
-      else if (sweep.wantsToList && this.window.size === 0) {
+      else if (sweep.hasPendingListing && this.window.size === 0) {
         this.sentSinceListing = 0;
         sweep.listNext();
       } else return;
     }
   }
 
-  private send(item: Item): void {
+  private send(item: PublishItem): void {
     const acknowledge = this.window.add(item);
     if (item.topic === '') {
       acknowledge();
       return;
     }
-    this.unanswered += 1;
+    this.unackedCount += 1;
     this.sentSinceListing += 1;
     const onAck = (): void => {
-      this.unanswered -= 1;
+      this.unackedCount -= 1;
       if (this.isStopped) return;
       acknowledge();
       this.pump();
@@ -351,20 +351,20 @@ export class Publisher {
     this.options.outbox.publish(topic, payload, isRetained, onAck, withoutData, redacted);
   }
 
-  private nextItem(): Item | undefined {
+  private nextItem(): PublishItem | undefined {
     const { limits, ring } = this.options;
-    if (this.sweep.wasDisturbed) this.resyncNow('retained state was cleared');
+    if (this.sweep.wasClearedExternally) this.resyncNow('retained state was cleared');
     const { isResyncing } = this;
     const hasCursorChanged =
       this.ackedTo > this.cursorSent || (!this.isCursorSentComplete && !isResyncing);
     const isCursorDue = hasCursorChanged && !this.isCursorInFlight;
-    if (this.hasToClaim || (isCursorDue && this.ackedSinceCursor >= limits.cursorEveryChanges)) {
+    if (this.mustClaim || (isCursorDue && this.ackedSinceCursor >= limits.cursorEveryChanges)) {
       return this.cursor(isResyncing);
     }
     const orphan = this.sweep.takeOrphan();
     if (orphan !== undefined) return this.items.clear(orphan);
     // The remaining orphans were recreated in the meantime, which ended the sweep.
-    if (isResyncing && !this.isResyncing) this.wake();
+    if (isResyncing && !this.isResyncing) this.schedule();
     if (this.items.position < ring.first) {
       // Skip to the middle: starting from the oldest entry, the next change would overrun it again.
       const start = Math.max(this.ackedTo, ring.middleZxid ?? 0);
@@ -375,9 +375,9 @@ export class Publisher {
     return isCursorDue && this.window.size === 0 ? this.cursor(isResyncing) : undefined;
   }
 
-  private cursor(isResyncing: boolean): Item {
+  private cursor(isResyncing: boolean): PublishItem {
     const { leadership, sid } = this.options;
-    this.hasToClaim = false;
+    this.mustClaim = false;
     this.cursorSent = this.ackedTo;
     this.isCursorSentComplete = !isResyncing;
     this.ackedSinceCursor = 0;
@@ -387,7 +387,7 @@ export class Publisher {
     return this.items.cursor({ zxid: this.ackedTo, epoch, sid, isResyncing });
   }
 
-  private settled(item: Item): void {
+  private onSettled(item: PublishItem): void {
     if (item.topic === this.cursorTopic) this.isCursorInFlight = false;
     if (item === this.awaitedMarker) this.awaitedMarker = undefined;
     if (item.completes === undefined) return;

@@ -11,7 +11,7 @@ const STRIKES_MAX = 3;
 const SUSPECTS_MAX = 256;
 const TOPICS_MAX = 1024;
 /** Everything is retried this long after the last refusal, in case the broker was reconfigured. */
-const REMEMBER_MS = 10 * 60_000;
+const RETRY_AFTER_MS = 10 * 60_000;
 
 export interface Attempt {
   /** The topic of a PUBLISH, or a label for another packet type. */
@@ -41,7 +41,7 @@ export class RefusedPackets {
 
   isRefused({ topic, bytes }: Attempt): boolean {
     if (this.topics.size === 0 && !this.hasSizeLimit) return false;
-    if (this.timers.nowMs() - this.refusedAtMs > REMEMBER_MS) this.forget();
+    if (this.timers.nowMs() - this.refusedAtMs > RETRY_AFTER_MS) this.reset();
     return bytes >= Math.min(this.refusedBytes, this.topics.get(topic) ?? this.refusedBytes);
   }
 
@@ -51,7 +51,7 @@ export class RefusedPackets {
     return this.strikes.size > 0 && this.strikes.has(keyOf(attempt));
   }
 
-  acknowledged(attempt: Attempt): void {
+  onAcknowledged(attempt: Attempt): void {
     const { topic, bytes } = attempt;
     if (this.strikes.size > 0) this.strikes.delete(keyOf(attempt));
     const refusedBytes = this.topics.get(topic);
@@ -68,7 +68,7 @@ export class RefusedPackets {
   }
 
   /** The connection closed with this packet in flight, possibly among others. */
-  suspect(attempt: Attempt): void {
+  markSuspect(attempt: Attempt): void {
     const key = keyOf(attempt);
     if (!this.strikes.has(key)) setBounded(this.strikes, key, 0, SUSPECTS_MAX);
   }
@@ -94,7 +94,7 @@ export class RefusedPackets {
     });
   }
 
-  forget(): void {
+  reset(): void {
     this.topics.clear();
     this.refusedBytes = Number.POSITIVE_INFINITY;
     this.acceptedBytes = 0;

@@ -51,28 +51,28 @@ export class RetainedListing {
     this.options.outbox.unsubscribe(this.options.filter);
   }
 
-  private probe(againMs: number): void {
+  private probe(retryMs: number): void {
     const { outbox, timers, unusedTopic, onDrained } = this.options;
     if (this.isDrained || this.isStopped) return;
     this.cancel?.();
-    this.cancel = timers.after(againMs, () => this.probe(Math.min(2 * againMs, PROBE_MS_MAX)));
+    this.cancel = timers.after(retryMs, () => this.probe(Math.min(2 * retryMs, PROBE_MS_MAX)));
     outbox.unsubscribe(unusedTopic, () => {
       if (this.isDrained || this.isStopped) return;
       this.isDrained = true;
       this.cancel?.();
       this.onMessage();
       onDrained();
-      this.endWhenQuiet();
+      this.endWhenIdle();
     });
   }
 
-  private endWhenQuiet(): void {
+  private endWhenIdle(): void {
     const { timers, quietMs, onEnd } = this.options;
     if (this.isStopped) return;
-    const leftMs = Math.round(this.lastMessageAtMs + quietMs - timers.nowMs());
-    if (leftMs > 0) {
+    const remainingMs = Math.round(this.lastMessageAtMs + quietMs - timers.nowMs());
+    if (remainingMs > 0) {
       // After a process pause, messages can sit unread in the socket.
-      this.cancel = timers.after(leftMs, () => timers.afterIteration(() => this.endWhenQuiet()));
+      this.cancel = timers.after(remainingMs, () => timers.afterIteration(() => this.endWhenIdle()));
       return;
     }
     this.end();

@@ -41,14 +41,14 @@ export class TopicOwner {
     this.options = options;
   }
 
-  linkUp(): void {
+  onLinkUp(): void {
     const { link, base, limits } = this.options;
     link.subscribe(cursorTopic(base), 0, () => {
       if (!this.isRead) this.wait(limits.cursorWaitMs, () => this.read(undefined));
     });
   }
 
-  linkDown(): void {
+  onLinkDown(): void {
     this.cancelWait?.();
     this.isRead = false;
     this.cursor = undefined;
@@ -60,33 +60,33 @@ export class TopicOwner {
   }
 
   /** Also call this when the id in the tree may have changed. */
-  decide(): void {
+  updateOwnership(): void {
     if (!this.isRead) return;
     const { source, limits } = this.options;
-    const named = this.cursor?.ensemble;
-    const own = source.ensembleId();
-    if (named !== undefined && named !== own) {
+    const cursorEnsembleId = this.cursor?.ensemble;
+    const localEnsembleId = source.ensembleId();
+    if (cursorEnsembleId !== undefined && cursorEnsembleId !== localEnsembleId) {
       this.cancelWait?.();
-      if (own !== undefined) this.logForeign(named, own);
-      this.become(own === undefined ? 'undecided' : 'foreign');
-    } else if (this.foreignId === undefined) this.become('own');
-    else if (named !== undefined) {
+      if (localEnsembleId !== undefined) this.logForeign(cursorEnsembleId, localEnsembleId);
+      this.setOwnership(localEnsembleId === undefined ? 'undecided' : 'foreign');
+    } else if (this.foreignId === undefined) this.setOwnership('own');
+    else if (cursorEnsembleId !== undefined) {
       // Wait first: two ensembles whose cursors cross would pass the topic back and forth.
-      this.wait(limits.cursorWaitMs, () => this.regain());
+      this.wait(limits.cursorWaitMs, () => this.reclaim());
     } else if (this.cursor === undefined) {
       // The broker lost its retained messages. Give the owner time to reconnect.
-      this.wait(2 * limits.backoffMaxMs, () => this.regain());
+      this.wait(2 * limits.backoffMaxMs, () => this.reclaim());
     }
     // Otherwise the cursor has no id: it comes from a leader of the owner that is not yet upgraded.
   }
 
   private read(cursor: Cursor | undefined): void {
-    const isSameName = cursor?.ensemble !== undefined && cursor.ensemble === this.cursor?.ensemble;
+    const isSameEnsemble = cursor?.ensemble !== undefined && cursor.ensemble === this.cursor?.ensemble;
     this.isRead = true;
     this.cursor = cursor;
-    if (isSameName) return;
+    if (isSameEnsemble) return;
     this.cancelWait?.();
-    this.decide();
+    this.updateOwnership();
   }
 
   private logForeign(owner: string, ensemble: string): void {
@@ -100,14 +100,14 @@ export class TopicOwner {
     );
   }
 
-  private regain(): void {
+  private reclaim(): void {
     const { log, base } = this.options;
     this.foreignId = undefined;
     log.info('MQTT bridge: the topic no longer belongs to another ensemble', { topic: base });
-    this.become('own');
+    this.setOwnership('own');
   }
 
-  private become(ownership: Ownership): void {
+  private setOwnership(ownership: Ownership): void {
     if (ownership === this.ownership) return;
     this.ownership = ownership;
     this.options.onChange(ownership);

@@ -6,7 +6,7 @@
  * path's UTF-8>`, and its payload still contains the path.
  */
 import { createHash } from 'node:crypto';
-import { BASE_RULE, isUsableBase, UNUSABLE } from '../config/keys/mqtt-base.ts';
+import { BASE_RULE, isValidBaseTopic, INVALID_TOPIC_CHARS } from '../config/keys/mqtt-base.ts';
 
 /** MQTT 3.1.1, 1.5.3: a string is at most 65,535 bytes. */
 export const TOPIC_BYTES_MAX = 65_535;
@@ -16,8 +16,8 @@ export const TOPIC_LEVELS_MAX = 100;
 export type TopicKind = 'state' | 'event';
 
 const HASH_LEVEL = '@sha256';
-const NEEDS_ESCAPE = new RegExp(`[%${UNUSABLE}]`, 'u');
-const ESCAPE_EACH = new RegExp(`[%${UNUSABLE}]`, 'gu');
+const NEEDS_ESCAPE = new RegExp(`[%${INVALID_TOPIC_CHARS}]`, 'u');
+const ESCAPE_EACH = new RegExp(`[%${INVALID_TOPIC_CHARS}]`, 'gu');
 const ILL_FORMED = /\p{Surrogate}/u;
 
 export function stateTopic(base: string, path: string): string {
@@ -68,7 +68,7 @@ export function topicToPath(base: string, topic: string): string | undefined {
 }
 
 export function checkBase(base: string): void {
-  if (isUsableBase(base)) return;
+  if (isValidBaseTopic(base)) return;
   throw new Error(`picket.mqtt.topic is ${JSON.stringify(base)}: it ${BASE_RULE}`);
 }
 

@@ -8,25 +8,25 @@ const GROUPS = 8;
  * IPv4.
  */
 export function formatJavaAddress(address: string, port: number): string {
-  const plain = plainAddress(address);
-  return net.isIPv6(plain) ? `/[${expand(plain)}]:${port}` : `/${plain}:${port}`;
+  const unmapped = unmapIpv4(address);
+  return net.isIPv6(unmapped) ? `/[${expandIpv6(unmapped)}]:${port}` : `/${unmapped}:${port}`;
 }
 
 /** Converts an IPv4-mapped IPv6 address, as reported by a dual-stack socket, to plain IPv4. */
-export function plainAddress(address: string): string {
+export function unmapIpv4(address: string): string {
   return address.replace(/^::ffff:(?=\d+\.)/i, '');
 }
 
 /** Extracts the address from the output of `formatJavaAddress`. */
-export function addressOfRemote(remote: string): string {
+export function parseRemoteAddress(remote: string): string {
   const text = remote.startsWith('/') ? remote.slice(1) : remote;
   const address = text.slice(0, text.lastIndexOf(':'));
   return address.startsWith('[') ? address.slice(1, -1) : address;
 }
 
-function expand(address: string): string {
-  const [bare = '', zone] = address.split('%');
-  const [left = '', right] = bare.split('::');
+function expandIpv6(address: string): string {
+  const [withoutZone = '', zone] = address.split('%');
+  const [left = '', right] = withoutZone.split('::');
   const groups = left === '' ? [] : left.split(':');
   if (right !== undefined) {
     const tail = right === '' ? [] : right.split(':');

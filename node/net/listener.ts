@@ -7,15 +7,15 @@ import type { Cancel, Timers } from '../core/clock.ts';
 import type { Log } from '../core/log-sink.ts';
 import { errorCode, errorMessage } from '../core/system-error.ts';
 import { findListenAddress, isName } from './listen-address.ts';
-import { type Names, RESOLVE_INTERVAL_MS } from './names.ts';
-import type { ListenAt, Server } from './network.ts';
+import { type NameResolver, RESOLVE_INTERVAL_MS } from './names.ts';
+import type { ListenEndpoint, Server } from './network.ts';
 import { closeServer } from './sockets.ts';
 import { systemTimers } from './system-clock.ts';
 
 /** Listening options that the owner of a port can set. */
 export interface ListenPolicy {
   /** The hosts of the servers that must reach this port: see `findListenAddress`. */
-  readonly others?: readonly string[];
+  readonly peerHosts?: readonly string[];
   /**
    * Maximum bind attempts, one second apart, for a missing address or a port in use; 0 for no
    * limit. By default, a missing address is retried forever and a port in use fails immediately.
@@ -27,7 +27,7 @@ export interface ListenPolicy {
   readonly onFailed?: (error: Error) => void;
 }
 
-export interface ListenerOptions extends ListenAt, ListenPolicy {
+export interface ListenerOptions extends ListenEndpoint, ListenPolicy {
   /**
    * The port's name and its configuration key, for messages such as "the client port is in use".
    */
@@ -35,19 +35,19 @@ export interface ListenerOptions extends ListenAt, ListenPolicy {
   readonly setting: string;
   readonly log: Log;
   readonly timers?: Timers | undefined;
-  readonly names?: Names | undefined;
+  readonly names?: NameResolver | undefined;
 }
 
 /** A port that is not a TCP server, such as a UDP port. It can be reopened right after `close`. */
 export interface Bindable {
   /** Resolves to the port number. */
-  open(at: ListenAt): Promise<number>;
+  open(at: ListenEndpoint): Promise<number>;
   close(): Promise<void>;
 }
 
 const RETRY_MS = 1000;
 /** How long `start` waits for a name server. */
-const START_MS = 2000;
+const START_LOOKUP_TIMEOUT_MS = 2000;
 
 /** The last warning per logger and host, so that ports that share a host warn only once. */
 const lastWarnings = new WeakMap<Log, Map<string, string>>();
@@ -58,14 +58,14 @@ export class Listener {
   private readonly timers: Timers;
   private address: string | null = null;
   private boundPort = 0;
-  private lastFailure: string | null = null;
+  private lastFailureReason: string | null = null;
   private attempts = 0;
-  private cancel: Cancel = () => undefined;
+  private cancelTimer: Cancel = () => undefined;
   private isClosed = false;
 
   /** `server` may be any `net.Server` or `http.Server`. An empty host means all addresses. */
   constructor(server: Server | Bindable, options: ListenerOptions) {
-    this.target = 'listen' in server ? bindableOf(server, options) : server;
+    this.target = 'listen' in server ? toBindable(server, options) : server;
     this.options = options;
     this.timers = options.timers ?? systemTimers;
   }
@@ -81,7 +81,7 @@ export class Listener {
 
   /** A human-readable reason why binding is pending, or null. */
   get pendingReason(): string | null {
-    return this.lastFailure;
+    return this.lastFailureReason;
   }
 
   /**
@@ -93,42 +93,42 @@ export class Listener {
       const { host } = this.options;
       let onError: (error: Error) => void = reject;
       if (isName(host)) {
-        this.cancel = this.timers.after(START_MS, () => {
-          this.wait(`the name server has not responded for ${host}`);
+        this.cancelTimer = this.timers.after(START_LOOKUP_TIMEOUT_MS, () => {
+          this.setPending(`the name server has not responded for ${host}`);
           onError = (error) => this.fail(error);
           resolve();
         });
       }
-      this.attempt().then(resolve, (error: Error) => onError(error));
+      this.tryBind().then(resolve, (error: Error) => onError(error));
     });
   }
 
   /** Closes the port and stops retrying. Resolves once the caller has closed all connections. */
   close(): Promise<void> {
     this.isClosed = true;
-    this.cancel();
+    this.cancelTimer();
     return this.target.close();
   }
 
-  private async attempt(): Promise<void> {
-    const { host, others, names } = this.options;
-    const found = await findListenAddress(host, others, names, this.address);
-    this.cancel();
+  private async tryBind(): Promise<void> {
+    const { host, peerHosts, names } = this.options;
+    const listenAddress = await findListenAddress(host, peerHosts, names, this.address);
+    this.cancelTimer();
     if (this.isClosed) return;
-    if (found.isAvailable && found.address !== this.address) {
-      await this.open(found.address, found.warning);
-    } else if (!found.isAvailable && !this.isOpen) {
-      this.attemptFailed(found.reason);
+    if (listenAddress.isAvailable && listenAddress.address !== this.address) {
+      await this.open(listenAddress.address, listenAddress.warning);
+    } else if (!listenAddress.isAvailable && !this.isOpen) {
+      this.recordFailedAttempt(listenAddress.reason);
     }
     if (this.isClosed || (this.isOpen && !isName(host))) return;
-    this.cancel = this.timers.after(this.isOpen ? RESOLVE_INTERVAL_MS : RETRY_MS, () => {
-      this.attempt().catch((error: Error) => this.fail(error));
+    this.cancelTimer = this.timers.after(this.isOpen ? RESOLVE_INTERVAL_MS : RETRY_MS, () => {
+      this.tryBind().catch((error: Error) => this.fail(error));
     });
   }
 
   private async open(address: string, warning: string | undefined): Promise<void> {
     const { port, backlog = 0, purpose, attemptsMax, log, onChange } = this.options;
-    const shouldLog = this.isOpen || this.lastFailure !== null;
+    const shouldLog = this.isOpen || this.lastFailureReason !== null;
     if (this.isOpen) void this.target.close();
     this.address = null;
     try {
@@ -137,15 +137,15 @@ export class Listener {
     } catch (error) {
       const code = errorCode(error);
       if (code === 'EADDRNOTAVAIL')
-        return this.attemptFailed(`the address ${address} is no longer available`);
+        return this.recordFailedAttempt(`the address ${address} is no longer available`);
       if (code === 'EADDRINUSE' && attemptsMax !== undefined) {
-        return this.attemptFailed(`port ${port} is in use`);
+        return this.recordFailedAttempt(`port ${port} is in use`);
       }
-      throw new Error(explain(error, this.options), { cause: error });
+      throw new Error(describeBindError(error, this.options), { cause: error });
     }
     if (this.isClosed) return await this.target.close();
     this.address = address;
-    this.lastFailure = null;
+    this.lastFailureReason = null;
     this.attempts = 0;
     if (warning !== undefined) this.warnOnce(warning, warning);
     if (shouldLog)
@@ -153,24 +153,24 @@ export class Listener {
     onChange?.();
   }
 
-  private attemptFailed(reason: string): void {
+  private recordFailedAttempt(reason: string): void {
     const { attemptsMax, setting } = this.options;
     this.attempts += 1;
     if (this.attempts === attemptsMax) {
-      const what = `cannot open ${nameOf(this.options)}, giving up after attempt ${attemptsMax}`;
-      throw new Error(`${what}: ${reason}; check ${setting}`);
+      const summary = `cannot open ${describePort(this.options)}, giving up after attempt ${attemptsMax}`;
+      throw new Error(`${summary}: ${reason}; check ${setting}`);
     }
-    this.wait(reason);
+    this.setPending(reason);
   }
 
-  private wait(reason: string): void {
+  private setPending(reason: string): void {
     const { port, purpose, setting, onChange } = this.options;
-    if (reason === this.lastFailure) return;
-    if (this.lastFailure === null) {
+    if (reason === this.lastFailureReason) return;
+    if (this.lastFailureReason === null) {
       const remedy = `retrying every second; if this persists, check ${setting}`;
       this.warnOnce(reason, `the ${purpose} port ${port} is waiting: ${reason}; ${remedy}`);
     }
-    this.lastFailure = reason;
+    this.lastFailureReason = reason;
     onChange?.();
   }
 
@@ -188,45 +188,45 @@ export class Listener {
   }
 }
 
-function bindableOf(server: Server, { purpose, log }: ListenerOptions): Bindable {
-  let refuse: ((error: Error) => void) | null = null;
+function toBindable(server: Server, { purpose, log }: ListenerOptions): Bindable {
+  let rejectOpen: ((error: Error) => void) | null = null;
   server.on('error', (error) => {
-    if (refuse !== null) refuse(error);
+    if (rejectOpen !== null) rejectOpen(error);
     else log.error(`error on the ${purpose} port`, { error: error.message });
   });
   return {
     open: (at) =>
       new Promise((resolve, reject) => {
-        const ready = (): void => {
-          refuse = null;
+        const onListening = (): void => {
+          rejectOpen = null;
           const address = server.address();
           resolve(address !== null && typeof address === 'object' ? address.port : at.port);
         };
-        refuse = (error) => {
+        rejectOpen = (error) => {
           // Node.js would keep the callback of a failed attempt, so remove it.
-          server.off('listening', ready);
+          server.off('listening', onListening);
           reject(error);
         };
-        server.listen(at, ready);
+        server.listen(at, onListening);
       }),
     close: () => closeServer(server),
   };
 }
 
-function explain(error: unknown, options: ListenerOptions): string {
+function describeBindError(error: unknown, options: ListenerOptions): string {
   const { setting } = options;
-  const where = nameOf(options);
+  const portName = describePort(options);
   switch (errorCode(error)) {
     case 'EADDRINUSE':
-      return `${where} is in use: stop the process that listens on it, or change ${setting}`;
+      return `${portName} is in use: stop the process that listens on it, or change ${setting}`;
     case 'EACCES':
-      return `${where} is not permitted: use a port above 1023, or change ${setting}`;
+      return `${portName} is not permitted: use a port above 1023, or change ${setting}`;
     default:
-      return `${where} cannot be opened (${errorMessage(error)}); check ${setting}`;
+      return `${portName} cannot be opened (${errorMessage(error)}); check ${setting}`;
   }
 }
 
-function nameOf({ purpose, port, host }: ListenerOptions): string {
+function describePort({ purpose, port, host }: ListenerOptions): string {
   return `the ${purpose} port ${port} on ${formatHost(host)}`;
 }
 

@@ -6,7 +6,7 @@
 import type { Timers } from '../core/clock.ts';
 import type { Log } from '../core/log-sink.ts';
 
-const QUIET_MS = 10_000;
+const BURST_GAP_MS = 10_000;
 const KEYS_MAX = 1000;
 
 export class LogBurst {
@@ -24,7 +24,7 @@ export class LogBurst {
   open(key: string): number | null {
     const nowMs = this.timers.nowMs();
     const burst = this.bursts.get(key);
-    if (burst !== undefined && nowMs - burst.lastMs < QUIET_MS) {
+    if (burst !== undefined && nowMs - burst.lastMs < BURST_GAP_MS) {
       burst.lastMs = nowMs;
       burst.hidden += 1;
       return null;

@@ -7,14 +7,14 @@ import net from 'node:net';
 import { setTimeout } from 'node:timers/promises';
 import { fillMessage } from '../core/system-error.ts';
 
-export interface Names {
+export interface NameResolver {
   /** All addresses of a name, IPv4 first; an IP address resolves to itself. Rejects if none. */
   lookUp(host: string): Promise<readonly string[]>;
   /** Whether this machine can listen on the address now. */
   isOwn(address: string): Promise<boolean>;
 }
 
-export const systemNames: Names = { lookUp, isOwn };
+export const systemResolver: NameResolver = { lookUp, isOwn };
 
 /** How often a name in use is re-resolved, since DHCP may change its address. */
 export const RESOLVE_INTERVAL_MS = 10_000;
@@ -31,10 +31,10 @@ export function dial({ host, port }: { readonly host: string; readonly port: num
     port,
     autoSelectFamily: true,
     autoSelectFamilyAttemptTimeout: NEXT_ADDRESS_AFTER_MS,
-    lookup: (name, _options, answer) => {
+    lookup: (name, _options, result) => {
       lookUpOrUseCache(name).then(
-        (found) => answer(null, found.map(withFamily)),
-        (error: Error) => answer(error, []),
+        (resolved) => result(null, resolved.map(withFamily)),
+        (error: Error) => result(error, []),
       );
     },
   });
@@ -47,31 +47,31 @@ export function isLoopback(address: string): boolean {
 
 /** Lookups in progress. Callers share them, so an unresponsive name server causes no pile-up. */
 const pending = new Map<string, Promise<readonly string[]>>();
-const lastKnown = new Map<string, readonly string[]>();
+const addressCache = new Map<string, readonly string[]>();
 
 /**
  * Falls back to cached addresses. An election must not wait for a router that is off, or behind
  * lookups of offline boards' names: Node runs only two lookups at a time.
  */
 function lookUpOrUseCache(name: string): Promise<readonly string[]> {
-  const known = lastKnown.get(name);
-  if (known === undefined) return lookUp(name);
-  const late = setTimeout(USE_CACHE_AFTER_MS, known, { ref: false });
-  return Promise.race([lookUp(name).catch(() => known), late]);
+  const cached = addressCache.get(name);
+  if (cached === undefined) return lookUp(name);
+  const cacheFallback = setTimeout(USE_CACHE_AFTER_MS, cached, { ref: false });
+  return Promise.race([lookUp(name).catch(() => cached), cacheFallback]);
 }
 
 function lookUp(host: string): Promise<readonly string[]> {
   if (net.isIP(host) !== 0) return Promise.resolve([host]);
-  const answer = pending.get(host) ?? systemLookup(host).finally(() => pending.delete(host));
-  pending.set(host, answer);
-  return answer;
+  const result = pending.get(host) ?? systemLookup(host).finally(() => pending.delete(host));
+  pending.set(host, result);
+  return result;
 }
 
 async function systemLookup(name: string): Promise<readonly string[]> {
-  const found = await dns.lookup(name, { all: true });
-  found.sort((a, b) => a.family - b.family);
-  const addresses = [...new Set(found.map(({ address }) => address))];
-  lastKnown.set(name, addresses);
+  const resolved = await dns.lookup(name, { all: true });
+  resolved.sort((a, b) => a.family - b.family);
+  const addresses = [...new Set(resolved.map(({ address }) => address))];
+  addressCache.set(name, addresses);
   return addresses;
 }
 

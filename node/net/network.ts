@@ -7,7 +7,7 @@
  * interfaces and both pass the same contract tests, so simulator results for broken and stalled
  * connections apply to the production code.
  */
-import type { Names } from './names.ts';
+import type { NameResolver } from './names.ts';
 
 /** One connection: a `net.Socket`, or one end of an in-process pair (socket-pair.ts). */
 export interface Socket {
@@ -34,7 +34,7 @@ export interface Socket {
   setKeepAlive(isOn: boolean, initialDelayMs?: number): unknown;
 }
 
-export interface ListenAt {
+export interface ListenEndpoint {
   readonly host: string;
   readonly port: number;
   readonly backlog?: number;
@@ -43,7 +43,7 @@ export interface ListenAt {
 /** A listening port, such as a `net.Server`. */
 export interface Server {
   readonly listening: boolean;
-  listen(at: ListenAt, ready: () => void): unknown;
+  listen(at: ListenEndpoint, ready: () => void): unknown;
   address(): { readonly port: number } | string | null;
   close(done: () => void): unknown;
   on(event: 'error', listener: (error: Error) => void): unknown;
@@ -60,7 +60,7 @@ export interface DatagramPort {
   close(): void;
 }
 
-export interface Network extends Names {
+export interface Network extends NameResolver {
   /** `allowHalfOpen`: the server can still write after a client has half-closed. */
   createServer(
     options: { readonly allowHalfOpen: boolean },

@@ -14,7 +14,7 @@ export function openFilesMax(): number | null {
 }
 
 /** Maximum connections after reserving `reserved` files (at most three quarters of `limit`). */
-export function connectionsWithin(limit: number | null, reserved: number): number {
+export function computeConnectionLimit(limit: number | null, reserved: number): number {
   if (limit === null) return Number.POSITIVE_INFINITY;
   return limit - Math.min(reserved, Math.floor((limit * 3) / 4));
 }

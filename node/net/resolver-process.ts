@@ -26,24 +26,24 @@ process.on('disconnect', end).on('error', end).on('message', ({ id, host, option
 const THREADS = 16;
 const IDLE_MS = 30_000;
 
-type Found = LookupAddress | LookupAddress[];
-type Lookup = (host: string, options: LookupOptions) => Promise<Found>;
+type LookupResult = LookupAddress | LookupAddress[];
+type Lookup = (host: string, options: LookupOptions) => Promise<LookupResult>;
 type Callback = (error: Error | null, found?: string | LookupAddress[], family?: number) => void;
-type Reply = { id: number } & ({ found: Found } | { error: { message: string } });
+type Reply = { id: number } & ({ found: LookupResult } | { error: { message: string } });
 
 /** Replaces Node's two lookup functions, because libraries and `fetch` call them too. */
 export function moveLookupsToChild(idleMs = IDLE_MS): void {
-  const inProcess: Lookup = dns.promises.lookup;
-  const withCallback = dns.lookup;
-  const resolver = new Resolver(inProcess, idleMs);
+  const inProcessLookup: Lookup = dns.promises.lookup;
+  const callbackLookup = dns.lookup;
+  const resolver = new Resolver(inProcessLookup, idleMs);
   const lookup: Lookup = async (host, options = {}) => {
     const isLocal = net.isIP(host) !== 0 || host === 'localhost' || (await isInHostsFile(host));
-    return await (isLocal ? inProcess(host, options) : resolver.lookup(host, options));
+    return await (isLocal ? inProcessLookup(host, options) : resolver.lookup(host, options));
   };
   Object.assign(dns.promises, { lookup });
   Object.assign(dns, {
     lookup: (host: string, ...rest: [Callback] | [LookupOptions | number, Callback]): void => {
-      if (!host || net.isIP(host) !== 0) return Reflect.apply(withCallback, dns, [host, ...rest]);
+      if (!host || net.isIP(host) !== 0) return Reflect.apply(callbackLookup, dns, [host, ...rest]);
       const [options, callback] = rest.length === 1 ? [{}, rest[0]] : rest;
       lookup(host, typeof options === 'number' ? { family: options } : options).then((found) => {
         if (Array.isArray(found)) callback(null, found);
@@ -72,7 +72,7 @@ class Resolver {
     this.idleTimer = setTimeout(() => this.stopIfIdle(), idleMs).unref();
   }
 
-  async lookup(host: string, options: LookupOptions): Promise<Found> {
+  async lookup(host: string, options: LookupOptions): Promise<LookupResult> {
     const reply = await this.request(host, options).catch(() => null);
     // A slow exit is better than a server that cannot find its peers.
     if (reply === null) return await this.fallback(host, options);

@@ -19,7 +19,7 @@ export function closeServer(server: Server): Promise<void> {
 }
 
 /** Disables Nagle's algorithm and enables TCP keepalive. */
-export function tune(socket: Socket): void {
+export function configureSocket(socket: Socket): void {
   socket.setNoDelay(true);
   socket.setKeepAlive(true, KEEPALIVE_MS);
 }
@@ -30,7 +30,7 @@ export function formatAddress(host: string, port: number): string {
 }
 
 /** The address of the other end, or a placeholder if the socket is closed. */
-export function remoteOf(socket: Socket): string {
+export function formatRemote(socket: Socket): string {
   const { remoteAddress, remotePort = 0 } = socket;
   if (remoteAddress === undefined) return 'a closed connection';
   return formatAddress(remoteAddress, remotePort);

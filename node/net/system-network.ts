@@ -8,13 +8,13 @@ import dgram from 'node:dgram';
 import net from 'node:net';
 import type { Cancel, Timers } from '../core/clock.ts';
 import { isName } from './listen-address.ts';
-import { dial, type Names, RESOLVE_INTERVAL_MS, systemNames } from './names.ts';
+import { dial, type NameResolver, RESOLVE_INTERVAL_MS, systemResolver } from './names.ts';
 import type { DatagramPort, Network } from './network.ts';
 import type { NetAddress } from './sockets.ts';
 import { systemTimers } from './system-clock.ts';
 
 export const systemNetwork: Network = {
-  ...systemNames,
+  ...systemResolver,
   createServer: (options, onConnection) => net.createServer(options, onConnection),
   connect: dial,
   bindDatagrams: bindUdp,
@@ -29,7 +29,7 @@ export async function bindUdp(
   at: NetAddress,
   peers: readonly NetAddress[],
   onDatagram: (bytes: Uint8Array, from: string) => void,
-  names: Names = systemNames,
+  names: NameResolver = systemResolver,
   timers: Timers = systemTimers,
 ): Promise<DatagramPort> {
   // A kernel without IPv6 has no dual-stack sockets.
@@ -47,14 +47,14 @@ export async function bindUdp(
 function bind(address: string, port: number): Promise<dgram.Socket> {
   const socket = dgram.createSocket({ type: net.isIPv6(address) ? 'udp6' : 'udp4', lookup });
   return new Promise((resolve, reject) => {
-    const refuse = (error: Error): void => {
+    const onBindError = (error: Error): void => {
       socket.close();
       reject(error);
     };
-    socket.once('error', refuse);
+    socket.once('error', onBindError);
     socket.bind({ port, address }, () => {
       // No response is expected, so a missing receiver is not an error.
-      resolve(socket.off('error', refuse).on('error', () => undefined));
+      resolve(socket.off('error', onBindError).on('error', () => undefined));
     });
   });
 }
@@ -64,8 +64,8 @@ function bind(address: string, port: number): Promise<dgram.Socket> {
  * in which a stopping server does a lot of work, so its datagrams would arrive after its links
  * close.
  */
-const lookup: NonNullable<dgram.SocketOptions['lookup']> = (address, _options, answer) => {
-  answer(null, address, net.isIP(address));
+const lookup: NonNullable<dgram.SocketOptions['lookup']> = (address, _options, callback) => {
+  callback(null, address, net.isIP(address));
 };
 
 interface Route {
@@ -76,7 +76,7 @@ interface Route {
 class UdpPort implements DatagramPort {
   private readonly socket: dgram.Socket;
   private readonly address: string;
-  private readonly names: Names;
+  private readonly names: NameResolver;
   private readonly timers: Timers;
   private readonly routes = new Map<string, readonly Route[]>();
   private readonly lookups = new Map<string, Cancel>();
@@ -85,7 +85,7 @@ class UdpPort implements DatagramPort {
   private inFlight = 0;
   private isClosing = false;
 
-  constructor(socket: dgram.Socket, address: string, names: Names, timers: Timers) {
+  constructor(socket: dgram.Socket, address: string, names: NameResolver, timers: Timers) {
     this.socket = socket;
     this.address = address;
     this.names = names;
@@ -115,18 +115,18 @@ class UdpPort implements DatagramPort {
     const addresses = await this.names.lookUp(name).catch(() => null);
     if (addresses !== null && !this.isClosing) await this.setAddresses(name, addresses);
     if (this.isClosing) return;
-    const pauseMs = this.routes.has(name) ? RESOLVE_INTERVAL_MS : UNRESOLVED_RETRY_MS;
-    const cancel = this.timers.after(pauseMs, () => void this.track(name));
+    const delayMs = this.routes.has(name) ? RESOLVE_INTERVAL_MS : UNRESOLVED_RETRY_MS;
+    const cancel = this.timers.after(delayMs, () => void this.track(name));
     this.lookups.set(name, cancel);
   }
 
   async setAddresses(host: string, addresses: readonly string[]): Promise<void> {
-    const routes = addresses.slice(0, ADDRESSES_MAX).map((address) => this.routeTo(address));
+    const routes = addresses.slice(0, ADDRESSES_MAX).map((address) => this.createRoute(address));
     const usable = (await Promise.all(routes)).filter((route) => route !== null);
     this.routes.set(host, usable);
   }
 
-  private async routeTo(address: string): Promise<Route | null> {
+  private async createRoute(address: string): Promise<Route | null> {
     if (net.isIP(address) === net.isIP(this.address)) return { socket: this.socket, address };
     // A dual-stack socket needs IPv4 addresses in their mapped form.
     if (this.address === '::') return { socket: this.socket, address: `::ffff:${address}` };

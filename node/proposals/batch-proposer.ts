@@ -5,7 +5,7 @@
  */
 import type { Timers } from '../core/clock.ts';
 import type { Input } from '../core/zab/inputs.ts';
-import { type TxnRecord, txnOf } from '../core/zab/journal-record.ts';
+import { type TxnRecord, toTxnRecord } from '../core/zab/journal-record.ts';
 import type { ZabMessage } from '../core/zab/messages.ts';
 import type { ZabPeer } from '../core/zab/peer.ts';
 import { COUNTER_MAX, counterOf, type Zxid } from '../core/zxid.ts';
@@ -36,7 +36,7 @@ export class BatchProposer implements Proposer {
   private readonly options: BatchProposerOptions;
   private batch: TxnRecord[] = [];
   private bytes = 0;
-  private isFlushDue = false;
+  private isFlushScheduled = false;
 
   constructor(options: BatchProposerOptions) {
     this.options = options;
@@ -54,10 +54,10 @@ export class BatchProposer implements Proposer {
 
   propose(zxid: Zxid, txn: Uint8Array): void {
     if (this.bytes + txn.length > BATCH_BYTES_MAX) this.submitBatch();
-    this.batch.push(txnOf({ zxid, txn }));
+    this.batch.push(toTxnRecord({ zxid, txn }));
     this.bytes += txn.length;
-    if (this.isFlushDue) return;
-    this.isFlushDue = true;
+    if (this.isFlushScheduled) return;
+    this.isFlushScheduled = true;
     this.options.timers.afterIteration(this.flush);
   }
 
@@ -80,13 +80,13 @@ export class BatchProposer implements Proposer {
   }
 
   /** Discards the transactions not yet submitted to the core, for example on losing leadership. */
-  end(): void {
+  discardBatch(): void {
     this.batch = [];
     this.bytes = 0;
   }
 
   private readonly flush = (): void => {
-    this.isFlushDue = false;
+    this.isFlushScheduled = false;
     if (this.batch.length === 0) return;
     this.submitBatch();
     this.options.store.flush();
@@ -97,7 +97,7 @@ export class BatchProposer implements Proposer {
     const { batch } = this;
     const [first] = batch;
     if (first === undefined) return;
-    this.end();
+    this.discardBatch();
     const { zxid, txn } = first;
     this.options.step({ type: 'propose', zxid, txn, ...(batch.length > 1 && { batch }) });
   }

@@ -16,7 +16,7 @@ export interface ExpiryPacerOptions {
   readonly deleteNode: (path: string) => Zxid | null;
 }
 
-type Expired =
+type ExpiredItem =
   | { readonly session: SessionId }
   /** A znode and its mzxid at the time it expired. */
   | { readonly path: string; readonly mzxid: Zxid };
@@ -28,7 +28,7 @@ const TXN_WEIGHT = 4;
 
 export class ExpiryPacer {
   private readonly options: ExpiryPacerOptions;
-  private readonly waiting = new PendingQueue<Expired>();
+  private readonly queue = new PendingQueue<ExpiredItem>();
   /** The last transaction of the batch in flight. */
   private lastZxid: Zxid = 0;
   private appliedZxid: Zxid = 0;
@@ -38,28 +38,28 @@ export class ExpiryPacer {
   }
 
   addSessions(sessions: readonly SessionId[]): void {
-    for (const session of sessions) this.waiting.push({ session });
+    for (const session of sessions) this.queue.push({ session });
   }
 
   addNodes(paths: readonly string[]): void {
     const tree = this.options.tree();
     for (const path of paths) {
       const node = tree.get(path);
-      if (node !== undefined) this.waiting.push({ path, mzxid: node.mzxid });
+      if (node !== undefined) this.queue.push({ path, mzxid: node.mzxid });
     }
   }
 
   /** True if the next batch can be proposed, which must happen after the current core step. */
-  applied(zxid: Zxid): boolean {
+  onApplied(zxid: Zxid): boolean {
     this.appliedZxid = zxid;
-    return this.waiting.length > 0 && zxid >= this.lastZxid;
+    return this.queue.length > 0 && zxid >= this.lastZxid;
   }
 
   /** Proposes a batch, unless one is in flight. */
   propose(): void {
     if (this.lastZxid > this.appliedZxid) return;
     for (let weight = 0; weight < BATCH_WEIGHT; weight += TXN_WEIGHT) {
-      const next = this.waiting.shift();
+      const next = this.queue.shift();
       if (next === undefined) return;
       if ('session' in next) weight += this.options.tree().ephemeralsCountOf(next.session);
       const zxid = 'session' in next ? this.options.closeSession(next.session) : this.delete(next);

@@ -28,15 +28,15 @@ import { JuteReader } from '../jute/reader.ts';
 import { decodeRequest } from '../jute/requests.ts';
 import { SizeStats } from '../metrics/summary.ts';
 import type { Replica } from '../replica/replica.ts';
-import { type LocalSessions, type SessionSet, setsOf } from '../sessions/local-sessions.ts';
+import { type LocalSessions, type SessionSet, buildSessionSets } from '../sessions/local-sessions.ts';
 import type { Downstream, Upstream } from '../sessions/upstream.ts';
 import { ExpiryPacer } from './expiry-pacer.ts';
 import { PrepMeter } from './prep-meter.ts';
 import { ProposalWindow, type RequestOrigin, type WindowLimits } from './proposal-window.ts';
-import { quotaWarner } from './quota-warnings.ts';
+import { createQuotaWarner } from './quota-warnings.ts';
 import { SessionGate, type SessionVerdict, UNCHECKED } from './session-gate.ts';
 import { type ContainerRules, TransientExpiry } from './transient-expiry.ts';
-import { TxnMaker } from './txn-maker.ts';
+import { TxnBuilder } from './txn-maker.ts';
 
 /** The operations that the service needs from the Zab peer. */
 export interface Proposer {
@@ -80,8 +80,8 @@ export class LeaderService implements Upstream {
   private readonly gate: SessionGate;
   private readonly meter: PrepMeter;
   private readonly window: ProposalWindow;
-  private isPumpDue = false;
-  private readonly maker: TxnMaker;
+  private isPumpScheduled = false;
+  private readonly txnBuilder: TxnBuilder;
   private readonly syncs = new Map<number, RequestOrigin>();
   private lastSync = 0;
   /** Revalidation callbacks that wait for a closing session's closeSession to be applied. */
@@ -99,7 +99,7 @@ export class LeaderService implements Upstream {
       skipAcl: options.skipAcl,
       hasTtlNodes: options.hasTtlNodes,
       hasQuotas: options.hasQuotas,
-      onQuotaExcess: quotaWarner(options.clock, options.log),
+      onQuotaExcess: createQuotaWarner(options.clock, options.log),
       isTreeFull: options.isTreeFull,
       sizes: options.sizes,
     });
@@ -118,7 +118,7 @@ export class LeaderService implements Upstream {
       },
     });
     const { txnBytesMax } = sizes;
-    this.maker = new TxnMaker({ preparer: this.preparer, txnBytesMax, log, timers: clock });
+    this.txnBuilder = new TxnBuilder({ preparer: this.preparer, txnBytesMax, log, timers: clock });
     this.meter = new PrepMeter(options.replica.metrics, clock, this.preparer);
     this.window = new ProposalWindow(options.window, this.meter);
     this.tracker = new SessionTracker(options.tickTimeMs);
@@ -140,11 +140,11 @@ export class LeaderService implements Upstream {
 
   /** For `dump`: the sessions that expire together, and when, in milliseconds since 1970. */
   sessionSets(): readonly SessionSet[] {
-    return setsOf(this.tracker, this.options.clock);
+    return buildSessionSets(this.tracker, this.options.clock);
   }
 
   /** Stops proposing, because leadership is lost or about to be transferred. */
-  end(): void {
+  stop(): void {
     this.isStopped = true;
     this.cancelExpiry?.();
   }
@@ -199,11 +199,11 @@ export class LeaderService implements Upstream {
       }
       case 'request': {
         const { session, cxid, opCode, body, ids } = message;
-        const act =
+        const action =
           opCode === OpCode.sync
             ? () => this.awaitSync(link)
             : () => this.propose(session, cxid, opCode, body, ids, sid);
-        return this.enqueue(link, body.length, act);
+        return this.enqueue(link, body.length, action);
       }
       default:
         return;
@@ -220,10 +220,10 @@ export class LeaderService implements Upstream {
 
   applied(header: TxnHeader, txn: Txn): void {
     this.preparer.applied(header.zxid);
-    this.meter.applied();
-    this.window.applied(header.zxid);
+    this.meter.recordApplied();
+    this.window.recordApplied(header.zxid);
     this.schedulePump();
-    if (this.expiry.applied(header.zxid)) {
+    if (this.expiry.onApplied(header.zxid)) {
       this.options.clock.afterIteration(() => this.expiry.propose());
     }
     if (txn.type !== OpCode.closeSession) return;
@@ -231,15 +231,15 @@ export class LeaderService implements Upstream {
     this.gate.recordClosed(header.session);
     const waiters = this.awaitingClose.get(header.session) ?? [];
     this.awaitingClose.delete(header.session);
-    for (const answer of waiters) answer(false);
+    for (const respond of waiters) respond(false);
   }
 
-  /** Runs `act` now, or after all earlier requests once the proposal window has space. */
-  private enqueue(origin: RequestOrigin, bytes: number, act: () => void): void {
+  /** Runs `action` now, or after all earlier requests once the proposal window has space. */
+  private enqueue(origin: RequestOrigin, bytes: number, action: () => void): void {
     // A sync that follows a dropped write would be answered out of order.
     if (this.isStopped) return;
-    if (this.window.admit(origin, bytes, act)) {
-      act();
+    if (this.window.admit(origin, bytes, action)) {
+      action();
       return;
     }
     if (this.window.isOverfull) this.disconnectHeaviestLearner();
@@ -256,14 +256,14 @@ export class LeaderService implements Upstream {
 
   /** Deferred, because the next zxid is known only after the current core step. */
   private schedulePump(): void {
-    if (this.isPumpDue || this.window.waitingCount === 0 || !this.window.isOpen) return;
-    this.isPumpDue = true;
+    if (this.isPumpScheduled || this.window.queuedCount === 0 || !this.window.isOpen) return;
+    this.isPumpScheduled = true;
     this.options.clock.afterIteration(() => {
-      this.isPumpDue = false;
+      this.isPumpScheduled = false;
       while (!this.isStopped) {
-        const act = this.window.next();
-        if (act === null) return;
-        act();
+        const action = this.window.next();
+        if (action === null) return;
+        action();
       }
     });
   }
@@ -300,18 +300,18 @@ export class LeaderService implements Upstream {
       proposer.resign('the zxid counter is exhausted; a new epoch is needed');
       return null;
     }
-    const endsSession = typeof request !== 'number' && request.type === OpCode.closeSession;
+    const closesSession = typeof request !== 'number' && request.type === OpCode.closeSession;
     const startMs = this.meter.nowMs();
     const timeMs = clock.wallMs();
     const context = { session, cxid, zxid, timeMs, ids, sessionError, ephemeralError };
-    const bytes = this.maker.make(request, context);
-    const madeMs = this.meter.made(startMs, endsSession);
+    const bytes = this.txnBuilder.build(request, context);
+    const builtAtMs = this.meter.recordBuilt(startMs, closesSession);
     this.proposalBytes.record(bytes.length);
     this.options.replica.metrics.counters.proposal_count += 1;
-    this.window.proposed(zxid, bytes.length);
+    this.window.recordProposed(zxid, bytes.length);
     proposer.propose(zxid, bytes);
-    this.meter.proposed(madeMs);
-    if (endsSession) this.tracker.setClosing(session);
+    this.meter.recordProposed(builtAtMs);
+    if (closesSession) this.tracker.setClosing(session);
     return zxid;
   }
 
@@ -339,16 +339,16 @@ export class LeaderService implements Upstream {
     session: SessionId,
     timeoutMs: number,
     sid: number,
-    answer: (isValid: boolean) => void,
+    respond: (isValid: boolean) => void,
   ): void {
     if (this.tracker.touch(session, timeoutMs, this.nowMs())) {
-      answer(this.tracker.setOwner(session, sid));
+      respond(this.tracker.setOwner(session, sid));
       return;
     }
-    if (!this.tracker.has(session)) return answer(false);
+    if (!this.tracker.has(session)) return respond(false);
     const waiters = this.awaitingClose.get(session);
-    if (waiters === undefined) this.awaitingClose.set(session, [answer]);
-    else waiters.push(answer);
+    if (waiters === undefined) this.awaitingClose.set(session, [respond]);
+    else waiters.push(respond);
   }
 
   private awaitSync(waiter: RequestOrigin): void {
@@ -360,21 +360,21 @@ export class LeaderService implements Upstream {
   private scheduleExpiry(): void {
     const { clock, tickTimeMs } = this.options;
     const delayMs = Math.floor(tickTimeMs / 2);
-    const dueMs = this.nowMs() + delayMs;
+    const scheduledAtMs = this.nowMs() + delayMs;
     // Read any pings that arrived during a process pause before expiring sessions.
-    this.cancelExpiry = clock.after(delayMs, () => clock.afterIteration(() => this.expire(dueMs)));
+    this.cancelExpiry = clock.after(delayMs, () => clock.afterIteration(() => this.expire(scheduledAtMs)));
   }
 
-  private expire(dueMs: number): void {
+  private expire(scheduledAtMs: number): void {
     if (this.isStopped) return;
     // Learners report active sessions in response to pings, and a paused leader sent none.
-    const pausedMs = this.nowMs() - dueMs;
+    const pausedMs = this.nowMs() - scheduledAtMs;
     if (pausedMs > this.options.tickTimeMs) this.tracker.postpone(pausedMs);
-    const expired = this.tracker.expired(this.nowMs());
+    const expired = this.tracker.takeExpired(this.nowMs());
     this.logExpired(expired);
     this.options.replica.metrics.counters.stale_sessions_expired += expired.length;
     this.expiry.addSessions(expired);
-    this.expiry.addNodes(this.transients.due(this.nowMs()));
+    this.expiry.addNodes(this.transients.collectExpired(this.nowMs()));
     this.expiry.propose();
     if (!this.isStopped) this.scheduleExpiry();
   }
@@ -385,9 +385,9 @@ export class LeaderService implements Upstream {
     for (const session of expired) log.debug(`session ${session} has expired`);
     if (expired.length === 1) log.info(`session ${expired[0]} has expired`);
     else if (expired.length > 1) {
-      const named = expired.slice(0, EXPIRED_LOGGED_MAX).join(', ');
-      const more = expired.length > EXPIRED_LOGGED_MAX ? ' and others' : '';
-      log.info(`${expired.length} sessions have expired: ${named}${more}`);
+      const listedIds = expired.slice(0, EXPIRED_LOGGED_MAX).join(', ');
+      const suffix = expired.length > EXPIRED_LOGGED_MAX ? ' and others' : '';
+      log.info(`${expired.length} sessions have expired: ${listedIds}${suffix}`);
     }
   }
 

@@ -48,7 +48,7 @@ export class LearnerService implements Upstream {
    * server without a vote waits for a transaction (see amnesia.ts), and its clients may never
    * write.
    */
-  provokeTxn(): void {
+  requestNoOpTxn(): void {
     const body = new JuteWriter();
     encodeRequest(body, { type: OpCode.delete, path: '/', version: -1 });
     this.request(NO_SESSION, 0, OpCode.delete, body.take(), []);
@@ -56,11 +56,11 @@ export class LearnerService implements Upstream {
 
   /** Returns and clears the active sessions, for the response to the leader's ping. */
   takeTouched(): SessionTouch[] {
-    const out = Array.from(this.touched.entries(), ([session, timeoutMs]) => ({
+    const touches = Array.from(this.touched.entries(), ([session, timeoutMs]) => ({
       session,
       timeoutMs,
     }));
     this.touched.clear();
-    return out;
+    return touches;
   }
 }

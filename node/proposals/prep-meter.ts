@@ -27,17 +27,17 @@ export class PrepMeter implements WindowMeter {
     return this.clock.monotonicMs();
   }
 
-  queued(before: number): void {
+  recordQueued(queueLength: number): void {
     this.metrics.counters.prep_processor_request_queued += 1;
-    this.metrics.summaries.prep_processor_queue_size.record(before);
+    this.metrics.summaries.prep_processor_queue_size.record(queueLength);
   }
 
-  dequeued(waitedMs: number): void {
+  recordDequeued(waitedMs: number): void {
     this.metrics.detailed.prep_processor_queue_time_ms.record(waitedMs);
   }
 
   /** Records that a transaction was built; returns the current time. */
-  made(startMs: number, closesSession: boolean): number {
+  recordBuilt(startMs: number, closesSession: boolean): number {
     const { counters, summaries, detailed } = this.metrics;
     const nowMs = this.nowMs();
     summaries.prep_process_time.record(nowMs - startMs);
@@ -49,11 +49,11 @@ export class PrepMeter implements WindowMeter {
   }
 
   /** Records that the transaction was passed to the journal and the followers. */
-  proposed(madeMs: number): void {
-    this.metrics.summaries.proposal_process_time.record(this.nowMs() - madeMs);
+  recordProposed(builtAtMs: number): void {
+    this.metrics.summaries.proposal_process_time.record(this.nowMs() - builtAtMs);
   }
 
-  applied(): void {
+  recordApplied(): void {
     const changes = this.preparer.pendingChanges;
     this.metrics.counters.outstanding_changes_removed += this.changes - changes;
     this.changes = changes;

@@ -15,15 +15,15 @@ export interface WindowLimits {
 /** Measures how long requests are queued. */
 export interface WindowMeter {
   nowMs(): number;
-  /** A request arrived with `before` requests ahead of it. */
-  queued(before: number): void;
-  dequeued(waitedMs: number): void;
+  /** A request arrived with `queueLength` requests ahead of it. */
+  recordQueued(queueLength: number): void;
+  recordDequeued(waitedMs: number): void;
 }
 
 /** The origin of a request: a learner's link, or null for local clients. */
 export type RequestOrigin = number | null;
 
-interface Waiting {
+interface QueuedRequest {
   readonly origin: RequestOrigin;
   readonly bytes: number;
   readonly propose: () => void;
@@ -32,8 +32,8 @@ interface Waiting {
 
 const NO_METER: WindowMeter = {
   nowMs: () => 0,
-  queued: () => undefined,
-  dequeued: () => undefined,
+  recordQueued: () => undefined,
+  recordDequeued: () => undefined,
 };
 
 export class ProposalWindow {
@@ -41,9 +41,9 @@ export class ProposalWindow {
   private readonly meter: WindowMeter;
   private readonly inFlight = new PendingQueue<{ readonly zxid: Zxid; readonly bytes: number }>();
   private inFlightBytes = 0;
-  private waiting = new PendingQueue<Waiting>();
-  private waitingBytes = 0;
-  private readonly bytesOf = new Map<RequestOrigin, number>();
+  private queue = new PendingQueue<QueuedRequest>();
+  private queuedBytes = 0;
+  private readonly bytesByOrigin = new Map<RequestOrigin, number>();
 
   constructor(limits: WindowLimits, meter = NO_METER) {
     this.limits = limits;
@@ -54,45 +54,45 @@ export class ProposalWindow {
     return this.inFlightBytes < this.limits.proposalBytesMax;
   }
 
-  get waitingCount(): number {
-    return this.waiting.length;
+  get queuedCount(): number {
+    return this.queue.length;
   }
 
   /** The queue exceeds its limit, so a learner must be disconnected. */
   get isOverfull(): boolean {
-    return this.waitingBytes > this.limits.unproposedBytesMax;
+    return this.queuedBytes > this.limits.unproposedBytesMax;
   }
 
   /** True if the caller must call `propose` now; otherwise `next` returns it later. */
   admit(origin: RequestOrigin, bytes: number, propose: () => void): boolean {
-    this.meter.queued(this.waiting.length);
-    if (this.waiting.length === 0 && this.isOpen) {
-      this.meter.dequeued(0);
+    this.meter.recordQueued(this.queue.length);
+    if (this.queue.length === 0 && this.isOpen) {
+      this.meter.recordDequeued(0);
       return true;
     }
-    this.waiting.push({ origin, bytes, propose, sinceMs: this.meter.nowMs() });
-    this.waitingBytes += bytes;
-    this.bytesOf.set(origin, (this.bytesOf.get(origin) ?? 0) + bytes);
+    this.queue.push({ origin, bytes, propose, sinceMs: this.meter.nowMs() });
+    this.queuedBytes += bytes;
+    this.bytesByOrigin.set(origin, (this.bytesByOrigin.get(origin) ?? 0) + bytes);
     return false;
   }
 
   /** The oldest queued request, if the window has space. */
   next(): (() => void) | null {
-    const { head } = this.waiting;
+    const { head } = this.queue;
     if (head === undefined || !this.isOpen) return null;
-    this.waiting.shift();
-    this.left(head);
-    this.meter.dequeued(this.meter.nowMs() - head.sinceMs);
+    this.queue.shift();
+    this.subtractBytes(head);
+    this.meter.recordDequeued(this.meter.nowMs() - head.sinceMs);
     return head.propose;
   }
 
-  proposed(zxid: Zxid, bytes: number): void {
+  recordProposed(zxid: Zxid, bytes: number): void {
     this.inFlight.push({ zxid, bytes });
     this.inFlightBytes += bytes;
   }
 
   /** Everything up to `zxid` is committed. */
-  applied(zxid: Zxid): void {
+  recordApplied(zxid: Zxid): void {
     for (
       let at = this.inFlight.head;
       at !== undefined && at.zxid <= zxid;
@@ -106,10 +106,10 @@ export class ProposalWindow {
   /** The learner with the most queued bytes; undefined if only local requests are queued. */
   heaviestLearner(): number | undefined {
     let heaviestLearner: number | undefined;
-    let most = 0;
-    for (const [origin, bytes] of this.bytesOf) {
-      if (origin === null || bytes <= most) continue;
-      most = bytes;
+    let largestBytes = 0;
+    for (const [origin, bytes] of this.bytesByOrigin) {
+      if (origin === null || bytes <= largestBytes) continue;
+      largestBytes = bytes;
       heaviestLearner = origin;
     }
     return heaviestLearner;
@@ -117,18 +117,18 @@ export class ProposalWindow {
 
   /** Drops the queued requests of this learner. */
   drop(origin: RequestOrigin): void {
-    const rest = new PendingQueue<Waiting>();
-    for (let next = this.waiting.shift(); next !== undefined; next = this.waiting.shift()) {
-      if (next.origin === origin) this.left(next);
-      else rest.push(next);
+    const remaining = new PendingQueue<QueuedRequest>();
+    for (let next = this.queue.shift(); next !== undefined; next = this.queue.shift()) {
+      if (next.origin === origin) this.subtractBytes(next);
+      else remaining.push(next);
     }
-    this.waiting = rest;
+    this.queue = remaining;
   }
 
-  private left({ origin, bytes }: Waiting): void {
-    this.waitingBytes -= bytes;
-    const rest = (this.bytesOf.get(origin) ?? 0) - bytes;
-    if (rest > 0) this.bytesOf.set(origin, rest);
-    else this.bytesOf.delete(origin);
+  private subtractBytes({ origin, bytes }: QueuedRequest): void {
+    this.queuedBytes -= bytes;
+    const remaining = (this.bytesByOrigin.get(origin) ?? 0) - bytes;
+    if (remaining > 0) this.bytesByOrigin.set(origin, remaining);
+    else this.bytesByOrigin.delete(origin);
   }
 }

@@ -7,17 +7,17 @@ import type { QuotaExcess } from '../core/tree/quota.ts';
 const PERIOD_MS = 60_000;
 const WARNINGS_MAX = 20;
 
-export function quotaWarner(timers: Timers, log: Log): (excess: QuotaExcess) => void {
-  const warned = new Set<string>();
+export function createQuotaWarner(timers: Timers, log: Log): (excess: QuotaExcess) => void {
+  const loggedQuotas = new Set<string>();
   let periodEndsMs = Number.NEGATIVE_INFINITY;
   return ({ path, unit, value, limit, isHard }) => {
     if (timers.nowMs() >= periodEndsMs) {
-      warned.clear();
+      loggedQuotas.clear();
       periodEndsMs = timers.nowMs() + PERIOD_MS;
     }
     const name = `${isHard ? 'hard' : 'soft'}${unit === 'count' ? 'Count' : 'Byte'}Limit`;
-    if (warned.size >= WARNINGS_MAX || warned.has(name + path)) return;
-    warned.add(name + path);
+    if (loggedQuotas.size >= WARNINGS_MAX || loggedQuotas.has(name + path)) return;
+    loggedQuotas.add(name + path);
     log.warn(`Quota exceeded: ${path} [current ${unit}=${value}, ${name}=${limit}]`, { path });
   };
 }

@@ -18,17 +18,17 @@ export interface SessionVerdict {
   readonly ephemeralError: ErrorCode;
 }
 
-const EXPIRED = verdict(ErrorCode.sessionExpired, ErrorCode.sessionExpired);
-const LOCAL = verdict(ErrorCode.ok, ErrorCode.sessionExpired);
+const EXPIRED = createVerdict(ErrorCode.sessionExpired, ErrorCode.sessionExpired);
+const LOCAL = createVerdict(ErrorCode.ok, ErrorCode.sessionExpired);
 /** For the leader's internal requests. */
-export const UNCHECKED = verdict(ErrorCode.ok, ErrorCode.ok);
+export const UNCHECKED = createVerdict(ErrorCode.ok, ErrorCode.ok);
 
 export class SessionGate {
   private readonly tracker: SessionTracker;
   private readonly sid: number;
   private readonly local: LocalSessions | null;
-  private readonly ended = new SessionMap<true>();
-  private readonly endedInOrder = new PendingQueue<SessionId>();
+  private readonly closedSessions = new SessionMap<true>();
+  private readonly closeOrder = new PendingQueue<SessionId>();
 
   constructor(tracker: SessionTracker, sid: number, local: LocalSessions | null) {
     this.tracker = tracker;
@@ -40,9 +40,9 @@ export class SessionGate {
   check(session: SessionId, owner: number): SessionVerdict {
     if (this.tracker.has(session)) {
       const code = this.tracker.check(session, owner);
-      return verdict(code, code);
+      return createVerdict(code, code);
     }
-    if (this.local === null || this.ended.has(session)) return EXPIRED;
+    if (this.local === null || this.closedSessions.has(session)) return EXPIRED;
     const isOwn = owner === this.sid;
     // The leader knows its own local sessions, whose ids begin with its sid.
     if (isOwn || session.hi >>> 24 === (this.sid & 0xff)) {
@@ -53,15 +53,15 @@ export class SessionGate {
 
   /** Records that the closeSession of a global session was applied. */
   recordClosed(session: SessionId): void {
-    if (this.local === null || this.ended.has(session)) return;
-    this.ended.set(session, true);
-    this.endedInOrder.push(session);
-    if (this.endedInOrder.length <= LIMITS.closedSessionsMax) return;
-    const oldest = this.endedInOrder.shift();
-    if (oldest !== undefined) this.ended.delete(oldest);
+    if (this.local === null || this.closedSessions.has(session)) return;
+    this.closedSessions.set(session, true);
+    this.closeOrder.push(session);
+    if (this.closeOrder.length <= LIMITS.closedSessionsMax) return;
+    const oldest = this.closeOrder.shift();
+    if (oldest !== undefined) this.closedSessions.delete(oldest);
   }
 }
 
-function verdict(sessionError: ErrorCode, ephemeralError: ErrorCode): SessionVerdict {
+function createVerdict(sessionError: ErrorCode, ephemeralError: ErrorCode): SessionVerdict {
   return { sessionError, ephemeralError };
 }

@@ -29,11 +29,11 @@ export class TransientExpiry {
   }
 
   /** Paths to delete; none until the next check is due. `nowMs` is monotonic. */
-  due(nowMs: number): readonly string[] {
+  collectExpired(nowMs: number): readonly string[] {
     if (nowMs < this.nextCheckMs) return [];
     const { checkIntervalMs, maxPerMinute } = this.rules;
     this.nextCheckMs = nowMs + checkIntervalMs;
-    const dueMax = Math.max(1, Math.floor((maxPerMinute * checkIntervalMs) / MINUTE_MS));
-    return this.scan.next(this.ageOf, dueMax, SCANNED_MAX);
+    const expiredMax = Math.max(1, Math.floor((maxPerMinute * checkIntervalMs) / MINUTE_MS));
+    return this.scan.next(this.ageOf, expiredMax, SCANNED_MAX);
   }
 }

@@ -6,7 +6,7 @@ import type { Timers } from '../core/clock.ts';
 import type { Log } from '../core/log-sink.ts';
 import type { DataTree } from '../core/tree/data-tree.ts';
 
-const WARNING_EVERY_MS = 60_000;
+const WARNING_INTERVAL_MS = 60_000;
 
 export class TreeLimit {
   private readonly bytesMax: number;
@@ -25,7 +25,7 @@ export class TreeLimit {
     const { memoryBytes } = tree;
     if (memoryBytes < this.bytesMax) return false;
     const nowMs = this.timers.nowMs();
-    if (nowMs - this.warnedAtMs >= WARNING_EVERY_MS) {
+    if (nowMs - this.warnedAtMs >= WARNING_INTERVAL_MS) {
       this.warnedAtMs = nowMs;
       const facts = { treeBytes: memoryBytes, znodes: tree.nodeCount, bytesMax: this.bytesMax };
       this.log.warn(

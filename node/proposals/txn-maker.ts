@@ -13,7 +13,7 @@ import { encodeTxn } from '../jute/txns.ts';
 import { JuteWriter } from '../jute/writer.ts';
 import { LogBurst } from '../net/log-burst.ts';
 
-export interface TxnMakerOptions {
+export interface TxnBuilderOptions {
   readonly preparer: Preparer;
   readonly txnBytesMax: number;
   readonly log: Log;
@@ -23,24 +23,24 @@ export interface TxnMakerOptions {
 /** The size of the buffer that consecutive transactions share. */
 const WRITER_BYTES = 16 * 1024;
 
-export class TxnMaker {
-  private readonly options: TxnMakerOptions;
+export class TxnBuilder {
+  private readonly options: TxnBuilderOptions;
   private readonly bursts: LogBurst;
   private writer = new JuteWriter(WRITER_BYTES);
 
-  constructor(options: TxnMakerOptions) {
+  constructor(options: TxnBuilderOptions) {
     this.options = options;
     this.bursts = new LogBurst(options.timers);
   }
 
   /** Encodes the transaction for `request`, or an error transaction for an error code. */
-  make(request: WriteRequest | ErrorCode, header: TxnHeader & PrepareContext): Buffer {
+  build(request: WriteRequest | ErrorCode, header: TxnHeader & PrepareContext): Buffer {
     const { preparer, txnBytesMax } = this.options;
     const mark = preparer.mark();
     const txn = typeof request === 'number' ? errorTxn(request) : preparer.prepare(request, header);
     const bytes = encodeTxn(this.writer, header, txn);
     if (bytes.length <= txnBytesMax) return bytes;
-    preparer.withdraw(mark);
+    preparer.rollback(mark);
     this.writer = new JuteWriter(WRITER_BYTES);
     this.warn(header, bytes.length);
     // Same code as for an oversized reply: every client knows it, and none retries.

@@ -19,7 +19,7 @@ export interface AppendBatcherOptions {
 }
 
 /** The journal never splits an append, so a batched one must stay small. */
-const GATHERED_BYTES_MAX = 64 * 1024;
+const BATCH_BYTES_MAX = 64 * 1024;
 
 export class AppendBatcher {
   private readonly options: AppendBatcherOptions;
@@ -29,7 +29,7 @@ export class AppendBatcher {
   private endsWithTxn = false;
   private bytes = 0;
   private committed: Zxid = 0;
-  private isFlushDue = false;
+  private isFlushScheduled = false;
 
   constructor(options: AppendBatcherOptions) {
     this.options = options;
@@ -40,14 +40,14 @@ export class AppendBatcher {
     if (isTxn && this.endsWithTxn) this.tokens.pop();
     this.endsWithTxn = isTxn;
     this.tokens.push(token);
-    for (const each of records) {
-      this.records.push(each);
-      if (each.type === 'txn') this.bytes += each.txn.length;
+    for (const record of records) {
+      this.records.push(record);
+      if (record.type === 'txn') this.bytes += record.txn.length;
     }
     this.committed = committed;
-    if (this.bytes >= GATHERED_BYTES_MAX) this.flush();
-    else if (!this.isFlushDue) {
-      this.isFlushDue = true;
+    if (this.bytes >= BATCH_BYTES_MAX) this.flush();
+    else if (!this.isFlushScheduled) {
+      this.isFlushScheduled = true;
       this.options.defer(this.deferredFlush);
     }
   }
@@ -67,7 +67,7 @@ export class AppendBatcher {
   }
 
   private readonly deferredFlush = (): void => {
-    this.isFlushDue = false;
+    this.isFlushScheduled = false;
     this.flush();
   };
 }

@@ -4,7 +4,7 @@
  * marker, the file `initialize`, or if the server is the only voter.
  */
 import path from 'node:path';
-import { quorumVerifierOf } from '../config/config-text.ts';
+import { buildQuorumVerifier } from '../config/config-text.ts';
 import type { PeerConfig } from '../config/peer-config.ts';
 import type { HistoryState } from '../core/zab/history.ts';
 import type { Disk } from '../log/disk.ts';
@@ -30,7 +30,7 @@ export function withBootstrapVote(
   { store, history }: { readonly store: Pick<Store, 'log'>; readonly history: HistoryState },
 ): HistoryState {
   const { dataDir, sid } = config;
-  const { participants } = quorumVerifierOf(config);
+  const { participants } = buildQuorumVerifier(config);
   const isOnlyVoter = participants.size === 1 && participants.has(sid);
   if (history.hasVote || !(isOnlyVoter || hasBootstrapMarker(disk, dataDir))) return history;
   // All of this server's later promises follow this record in the journal.

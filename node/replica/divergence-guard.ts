@@ -19,7 +19,7 @@ import type { Replica } from './replica.ts';
 /** The actions that the guard needs from the runtime. */
 export interface DivergenceActions {
   /** Sends nothing to a leader that does not compare digests. */
-  readonly toLeader: (message: ZabMessage) => void;
+  readonly sendToLeader: (message: ZabMessage) => void;
   readonly send: (link: number, message: ZabMessage) => void;
   readonly halt: (reason: string) => void;
 }
@@ -41,7 +41,7 @@ export class DivergenceGuard {
   private readonly scrub = new TreeScrub();
   private cancelPoll: Cancel | null = null;
   /** The tree's zxid at the last poll, and the last zxid reported. */
-  private seenZxid: Zxid = 0;
+  private lastPolledZxid: Zxid = 0;
   private reportedZxid: Zxid = 0;
   private isSuspect: boolean;
   private role: Role = 'looking';
@@ -59,7 +59,7 @@ export class DivergenceGuard {
     });
   }
 
-  entered(role: Role): void {
+  onRoleChanged(role: Role): void {
     this.stop();
     this.role = role;
     if (role === 'looking') return;
@@ -72,34 +72,34 @@ export class DivergenceGuard {
       this.options.quarantine.markResynchronized();
       this.options.log.info('resynchronized after a divergence');
     }
-    this.reportAt(this.options.replica.tree.lastZxid);
+    this.reportDigest(this.options.replica.tree.lastZxid);
   }
 
-  applied(zxid: Zxid): void {
-    if (this.role !== 'looking' && isCheckpoint(zxid)) this.reportAt(zxid);
+  onApplied(zxid: Zxid): void {
+    if (this.role !== 'looking' && isCheckpoint(zxid)) this.reportDigest(zxid);
   }
 
   /** On the leader: handles a learner's digest. */
-  fromLearner(link: number, sid: number, message: ZabMessage): void {
+  onLearnerMessage(link: number, sid: number, message: ZabMessage): void {
     if (message.type !== 'digest' || this.role !== 'leading') return;
     const { zxid, digest } = message;
-    const own = this.options.replica.digests.at(zxid);
+    const localDigest = this.options.replica.digests.at(zxid);
     // The zxid is too old: the leader no longer has its own digest to compare with.
-    if (own === undefined) return;
+    if (localDigest === undefined) return;
     this.links.set(sid, link);
-    this.handleVerdicts(this.digestQuorum.report(this.options.sid, zxid, own));
+    this.handleVerdicts(this.digestQuorum.report(this.options.sid, zxid, localDigest));
     this.handleVerdicts(this.digestQuorum.report(sid, zxid, digest));
   }
 
   /** On a learner: handles the leader's verdict. */
-  fromLeader(message: ZabMessage): void {
+  onLeaderMessage(message: ZabMessage): void {
     if (message.type !== 'diverged') return;
     const { zxid, digest } = message;
-    const own = this.options.replica.digests.at(zxid);
-    if (own !== undefined && own !== digest) return this.diverged(zxid, own, digest);
+    const localDigest = this.options.replica.digests.at(zxid);
+    if (localDigest !== undefined && localDigest !== digest) return this.haltAsDiverged(zxid, localDigest, digest);
     this.options.log.warn('the leader reports a divergence that this server cannot confirm', {
       zxid: formatZxid(zxid),
-      own: own ?? 'forgotten',
+      own: localDigest ?? 'forgotten',
       quorum: digest,
     });
   }
@@ -109,19 +109,19 @@ export class DivergenceGuard {
     this.cancelPoll = null;
   }
 
-  private reportAt(zxid: Zxid): void {
-    const { replica, sid, toLeader } = this.options;
+  private reportDigest(zxid: Zxid): void {
+    const { replica, sid, sendToLeader } = this.options;
     const digest = replica.digests.at(zxid);
     if (digest === undefined) return;
     this.reportedZxid = zxid;
     if (this.role === 'leading') this.handleVerdicts(this.digestQuorum.report(sid, zxid, digest));
-    else toLeader({ type: 'digest', zxid, digest });
+    else sendToLeader({ type: 'digest', zxid, digest });
   }
 
   private handleVerdicts(verdicts: readonly DigestVerdict[]): void {
     for (const verdict of verdicts) {
       this.options.replica.metrics.counters.digest_mismatches_count += 1;
-      if (verdict.type === 'undecided') this.undecided(verdict);
+      if (verdict.type === 'undecided') this.logUndecided(verdict);
       else for (const sid of verdict.sids) this.reportDiverged(sid, verdict.zxid, verdict.digest);
     }
   }
@@ -129,7 +129,7 @@ export class DivergenceGuard {
   private reportDiverged(sid: number, zxid: Zxid, digest: string): void {
     const { log, replica, send } = this.options;
     if (sid === this.options.sid) {
-      return this.diverged(zxid, replica.digests.at(zxid) ?? 'forgotten', digest);
+      return this.haltAsDiverged(zxid, replica.digests.at(zxid) ?? 'forgotten', digest);
     }
     const link = this.links.get(sid);
     log.error(`the tree of server ${sid} differs from that of a quorum`, {
@@ -139,36 +139,36 @@ export class DivergenceGuard {
     if (link !== undefined) send(link, { type: 'diverged', zxid, digest });
   }
 
-  private undecided({
+  private logUndecided({
     zxid,
     digests,
   }: Extract<DigestVerdict, { readonly type: 'undecided' }>): void {
-    const each = [...digests].map(([sid, digest]) => `${sid}: ${digest}`).join(', ');
+    const digestList = [...digests].map(([sid, digest]) => `${sid}: ${digest}`).join(', ');
     this.options.log.error('trees differ, and no quorum agrees on one of them', {
       zxid: formatZxid(zxid),
-      digests: each,
+      digests: digestList,
     });
   }
 
-  private diverged(zxid: Zxid, own: string, quorum: string): void {
-    const at = formatZxid(zxid);
+  private haltAsDiverged(zxid: Zxid, localDigest: string, quorumDigest: string): void {
+    const zxidText = formatZxid(zxid);
     this.markAndHalt(
-      `the tree differs from that of a quorum at ${at}: ${own} here, ${quorum} there`,
+      `the tree differs from that of a quorum at ${zxidText}: ${localDigest} here, ${quorumDigest} there`,
     );
   }
 
   private schedulePoll(): void {
     this.cancelPoll = this.options.timers.after(POLL_INTERVAL_MS, () => {
       const { tree } = this.options.replica;
-      const damaged = this.scrub.next(tree);
-      if (damaged !== null) {
-        return this.markAndHalt(`${damaged.path} changed in memory without a transaction`);
+      const corruptNode = this.scrub.next(tree);
+      if (corruptNode !== null) {
+        return this.markAndHalt(`${corruptNode.path} changed in memory without a transaction`);
       }
       this.schedulePoll();
-      const isIdle = tree.lastZxid === this.seenZxid;
-      this.seenZxid = tree.lastZxid;
+      const isIdle = tree.lastZxid === this.lastPolledZxid;
+      this.lastPolledZxid = tree.lastZxid;
       // With few writes, the next 128th zxid may be days away.
-      if (isIdle && tree.lastZxid !== this.reportedZxid) this.reportAt(tree.lastZxid);
+      if (isIdle && tree.lastZxid !== this.reportedZxid) this.reportDigest(tree.lastZxid);
     });
   }
 

@@ -14,18 +14,18 @@ import type { Disk } from '../log/disk.ts';
 import { segmentSeq } from '../log/journal/segment-header.ts';
 import { readStateLines } from './state-file.ts';
 
-export const ENSEMBLE_NAME = 'ensemble';
+export const ENSEMBLE_FILE_NAME = 'ensemble';
 
-const MARKER = /^[0-9a-f]{32}\.id$/;
+const JOURNAL_ID_MARKER = /^[0-9a-f]{32}\.id$/;
 
 /**
  * Returns the journal id, or null after removing any stale markers. Call this before recovery, so
  * that a newly created journal does not inherit an old id.
  */
-export function journalName(disk: Disk, { dataLogDir }: DataDirs): string | null {
+export function readJournalId(disk: Disk, { dataLogDir }: DataDirs): string | null {
   const directory = path.join(dataLogDir, 'journal');
   const names = disk.listSync(directory);
-  const markers = names.filter((name) => MARKER.test(name));
+  const markers = names.filter((name) => JOURNAL_ID_MARKER.test(name));
   const hasJournal = names.some((name) => segmentSeq(name) !== null);
   // Two markers mean that one journal was copied over another.
   if (hasJournal && markers.length === 1) return path.basename(markers[0] ?? '', '.id');
@@ -35,7 +35,7 @@ export function journalName(disk: Disk, { dataLogDir }: DataDirs): string | null
 }
 
 /** Durably creates the marker for a new journal id, which is 32 random hexadecimal digits. */
-export function nameJournal(disk: Disk, { dataLogDir }: DataDirs, id: string): string {
+export function writeJournalId(disk: Disk, { dataLogDir }: DataDirs, id: string): string {
   const directory = path.join(dataLogDir, 'journal');
   disk.openSync(path.join(directory, `${id}.id`), 'create').closeSync();
   disk.syncDirectorySync(directory);
@@ -46,20 +46,20 @@ export function nameJournal(disk: Disk, { dataLogDir }: DataDirs, id: string): s
 export function readEnsembleId(
   disk: Disk,
   dataDir: string,
-  journal: string,
+  journalId: string,
   log: Log,
 ): EnsembleId | null {
-  const lines = readStateLines(disk, dataDir, ENSEMBLE_NAME);
+  const lines = readStateLines(disk, dataDir, ENSEMBLE_FILE_NAME);
   if (lines === null) return null;
-  const value = (key: string): string =>
+  const readField = (key: string): string =>
     lines.find((line) => line.startsWith(`${key}=`))?.slice(key.length + 1) ?? '';
-  const [id, state, epoch] = [value('id'), value('state'), value('epoch')];
-  const file = path.join(dataDir, ENSEMBLE_NAME);
+  const [id, state, epoch] = [readField('id'), readField('state'), readField('epoch')];
+  const file = path.join(dataDir, ENSEMBLE_FILE_NAME);
   if (!isIdText(id) || !/^(settled|provisional)$/.test(state) || !/^\d{1,9}$/.test(epoch)) {
     log.warn(`ignoring ${file}, which is damaged; this server takes the id of its next leader`);
     return null;
   }
-  if (value('journal') !== journal) {
+  if (readField('journal') !== journalId) {
     log.info(`ignoring ${file}, which belongs to another journal`);
     return null;
   }
@@ -68,12 +68,12 @@ export function readEnsembleId(
   return { id, isSettled: state === 'settled', epoch: Number(epoch) };
 }
 
-export function ensembleText({ id, isSettled, epoch }: EnsembleId, journal: string): string {
+export function formatEnsembleFile({ id, isSettled, epoch }: EnsembleId, journalId: string): string {
   return [
     '# The ensemble to which this data belongs. To join another one: picket set-aside',
     `id=${id}`,
     `state=${isSettled ? 'settled' : 'provisional'}`,
     `epoch=${epoch}`,
-    `journal=${journal}\n`,
+    `journal=${journalId}\n`,
   ].join('\n');
 }

@@ -28,10 +28,10 @@ export class LeaderSnapshot {
   ): void {
     const { token, replay } = output;
     const tree = output.image as DataTree;
-    const fuzzy = new FuzzyReplay(tree);
+    const fuzzyReplay = new FuzzyReplay(tree);
     for (const entry of replay) {
       const { header, txn } = decodeTxn(entry.txn);
-      fuzzy.apply(header, txn);
+      fuzzyReplay.apply(header, txn);
     }
     if (replay.length > 0) tree.quotas.rebuild();
     if (this.config.mode === 'replicated') {

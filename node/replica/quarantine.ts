@@ -41,8 +41,8 @@ export class Quarantine {
 
   /** Whether the tree on disk still has to be replaced by a leader's. */
   get isMarked(): boolean {
-    const marks = this.options.disk.listSync(this.directory);
-    return marks.includes('found') || marks.includes('copied');
+    const markers = this.options.disk.listSync(this.directory);
+    return markers.includes('found') || markers.includes('copied');
   }
 
   /**
@@ -50,15 +50,15 @@ export class Quarantine {
    * opening the journal, which may truncate it. Throws if there is no space for the copy.
    */
   open(): boolean {
-    const marks = this.options.disk.listSync(this.directory);
-    if (marks.includes('found')) {
+    const markers = this.options.disk.listSync(this.directory);
+    if (markers.includes('found')) {
       const { dataDir, dataLogDir } = this.options;
       this.copy(path.join(dataLogDir, 'journal'), path.join(this.directory, 'journal'));
       this.copy(path.join(dataDir, 'snapshots'), path.join(this.directory, 'snapshots'));
       this.rename('found', 'copied');
       return true;
     }
-    return marks.includes('copied');
+    return markers.includes('copied');
   }
 
   /** Records that the tree has been replaced by that of an established leader. */
@@ -80,11 +80,11 @@ export class Quarantine {
       const source = disk.openSync(path.join(from, name), 'read');
       const target = disk.openSync(path.join(to, name), 'create');
       const chunk = new Uint8Array(CHUNK_BYTES);
-      for (let at = 0; ; ) {
-        const bytes = source.readSync(chunk, at);
+      for (let offset = 0; ; ) {
+        const bytes = source.readSync(chunk, offset);
         if (bytes === 0) break;
-        target.writeSync([chunk.subarray(0, bytes)], at);
-        at += bytes;
+        target.writeSync([chunk.subarray(0, bytes)], offset);
+        offset += bytes;
       }
       target.syncSync();
       target.closeSync();

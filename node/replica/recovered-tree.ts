@@ -5,7 +5,7 @@
 import { performance } from 'node:perf_hooks';
 import { DataTree } from '../core/tree/data-tree.ts';
 import { TreeImage } from '../core/tree/tree-image.ts';
-import { WINDOW } from '../core/zab/history.ts';
+import { DEFAULT_WINDOW_LIMITS } from '../core/zab/history.ts';
 import { TxnWindow } from '../core/zab/txn-window.ts';
 import type { Zxid } from '../core/zxid.ts';
 import { decodeTxn } from '../jute/txns.ts';
@@ -23,8 +23,8 @@ export class RecoveredTree implements CommittedSink {
   private readonly disk: Disk;
   private readonly snapshotDirectory: string;
   private loadMs = 0;
-  private loadedMs = performance.now();
-  private applied = 0;
+  private loadedAtMs = performance.now();
+  private appliedCount = 0;
 
   constructor(disk: Disk, snapshotDirectory: string) {
     this.disk = disk;
@@ -39,16 +39,16 @@ export class RecoveredTree implements CommittedSink {
       loadSnapshot(this.disk, this.snapshotDirectory, snapshotZxid, image);
       this.tree = image.finish(snapshotZxid);
     }
-    this.loadedMs = performance.now();
-    this.loadMs = this.loadedMs - startMs;
+    this.loadedAtMs = performance.now();
+    this.loadMs = this.loadedAtMs - startMs;
   }
 
   apply({ zxid, txn }: HistoryTxn): void {
     const decoded = decodeTxn(txn);
     this.tree.apply(decoded.header, decoded.txn);
-    this.applied += 1;
+    this.appliedCount += 1;
     this.window.push(zxid, txn);
-    this.base = this.window.trim(WINDOW) ?? this.base;
+    this.base = this.window.trim(DEFAULT_WINDOW_LIMITS) ?? this.base;
   }
 
   /** The transactions of the window, oldest first. */
@@ -59,9 +59,9 @@ export class RecoveredTree implements CommittedSink {
   /**
    * Records startup metrics. As in ZooKeeper, the transaction time includes reading the journal.
    */
-  note({ summaries }: MetricsRegistry): void {
+  recordMetrics({ summaries }: MetricsRegistry): void {
     summaries.startup_snap_load_time.record(Math.floor(this.loadMs));
-    summaries.startup_txns_load_time.record(Math.floor(performance.now() - this.loadedMs));
-    summaries.startup_txns_loaded.record(this.applied);
+    summaries.startup_txns_load_time.record(Math.floor(performance.now() - this.loadedAtMs));
+    summaries.startup_txns_loaded.record(this.appliedCount);
   }
 }

@@ -30,7 +30,7 @@ export interface ChangeRecorder {
   clear(): void;
 }
 
-export interface Applied {
+export interface AppliedTxn {
   readonly header: TxnHeader;
   readonly txn: Txn;
   readonly result: TxnResult;
@@ -57,7 +57,7 @@ export class Replica implements TreeListener {
     this.dataTree = tree;
     this.dataTree.listener = this;
     this.onChange = onChange;
-    this.digests.note(tree.lastZxid, tree.digest);
+    this.digests.record(tree.lastZxid, tree.digest);
   }
 
   get tree(): DataTree {
@@ -68,10 +68,10 @@ export class Replica implements TreeListener {
     return this.watchTable;
   }
 
-  apply(entry: HistoryEntry): Applied {
+  apply(entry: HistoryEntry): AppliedTxn {
     const { header, txn } = decodeTxn(entry.txn);
     const result = this.dataTree.apply(header, txn);
-    this.digests.note(header.zxid, this.dataTree.digest);
+    this.digests.record(header.zxid, this.dataTree.digest);
     return { header, txn, result };
   }
 
@@ -83,7 +83,7 @@ export class Replica implements TreeListener {
     this.watchTable = this.newWatchTable();
     for (const recorder of this.recorders) recorder.clear();
     this.digests.clear();
-    this.digests.note(tree.lastZxid, tree.digest);
+    this.digests.record(tree.lastZxid, tree.digest);
   }
 
   created(path: string, node: Znode, header: TxnHeader, parent: Znode): void {
@@ -106,8 +106,8 @@ export class Replica implements TreeListener {
     this.onChange?.('changed', node, header);
   }
 
-  replacing(what: 'data' | 'acl', node: Znode, header: TxnHeader): void {
-    for (const recorder of this.recorders) recorder.record(what, node, header);
+  replacing(kind: 'data' | 'acl', node: Znode, header: TxnHeader): void {
+    for (const recorder of this.recorders) recorder.record(kind, node, header);
   }
 
   aclChanged(_path: string, node: Znode, header: TxnHeader): void {
@@ -117,13 +117,13 @@ export class Replica implements TreeListener {
 
   private newWatchTable(): WatchTable {
     const { summaries } = this.metrics;
-    const fired = {
+    const summaryByType = {
       [WatchEventType.created]: summaries.node_created_watch_count,
       [WatchEventType.deleted]: summaries.node_deleted_watch_count,
       [WatchEventType.dataChanged]: summaries.node_changed_watch_count,
       [WatchEventType.childrenChanged]: summaries.node_children_watch_count,
     };
-    const onFired = (type: WatchEventType, watchers: number) => fired[type].record(watchers);
+    const onFired = (type: WatchEventType, watchers: number) => summaryByType[type].record(watchers);
     return new WatchTable(onFired, this.watchLimits);
   }
 }

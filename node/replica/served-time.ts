@@ -9,16 +9,16 @@ export interface ServedTimeOptions {
   /** The time served by earlier incarnations. */
   readonly servedMs: number;
   /** The sampling interval. A process pause counts as at most two intervals. */
-  readonly beatMs: number;
-  readonly onBeat: () => void;
+  readonly intervalMs: number;
+  readonly onSample: () => void;
 }
 
 export class ServedTime {
   private readonly options: ServedTimeOptions;
   private servedMs: number;
   /** The time of the last sample; null while not serving. */
-  private countedAtMs: number | null = null;
-  private cancelBeat: Cancel | null = null;
+  private sampledAtMs: number | null = null;
+  private cancelSample: Cancel | null = null;
 
   constructor(options: ServedTimeOptions) {
     this.options = options;
@@ -27,36 +27,36 @@ export class ServedTime {
 
   /** In whole milliseconds. */
   get nowMs(): number {
-    this.count();
+    this.sample();
     return Math.floor(this.servedMs);
   }
 
   begin(): void {
-    if (this.countedAtMs !== null) return;
-    this.countedAtMs = this.options.clock.monotonicMs();
-    this.scheduleBeat();
+    if (this.sampledAtMs !== null) return;
+    this.sampledAtMs = this.options.clock.monotonicMs();
+    this.scheduleSample();
   }
 
   end(): void {
-    this.count();
-    this.countedAtMs = null;
-    this.cancelBeat?.();
+    this.sample();
+    this.sampledAtMs = null;
+    this.cancelSample?.();
   }
 
-  private count(): void {
-    if (this.countedAtMs === null) return;
-    const { clock, beatMs } = this.options;
+  private sample(): void {
+    if (this.sampledAtMs === null) return;
+    const { clock, intervalMs } = this.options;
     const nowMs = clock.monotonicMs();
-    this.servedMs += Math.min(nowMs - this.countedAtMs, 2 * beatMs);
-    this.countedAtMs = nowMs;
+    this.servedMs += Math.min(nowMs - this.sampledAtMs, 2 * intervalMs);
+    this.sampledAtMs = nowMs;
   }
 
-  private scheduleBeat(): void {
-    const { clock, beatMs, onBeat } = this.options;
-    this.cancelBeat = clock.after(beatMs, () => {
-      this.count();
-      this.scheduleBeat();
-      onBeat();
+  private scheduleSample(): void {
+    const { clock, intervalMs, onSample } = this.options;
+    this.cancelSample = clock.after(intervalMs, () => {
+      this.sample();
+      this.scheduleSample();
+      onSample();
     });
   }
 }

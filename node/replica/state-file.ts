@@ -35,8 +35,8 @@ export class StateFile {
     this.onStored = onStored;
     this.onFailed = onFailed;
     disk.makeDirectorySync(path.dirname(file));
-    const left = `${file}${TEMPORARY_SUFFIX}`;
-    if (disk.listSync(path.dirname(file)).includes(path.basename(left))) disk.removeSync(left);
+    const temporaryFile = `${file}${TEMPORARY_SUFFIX}`;
+    if (disk.listSync(path.dirname(file)).includes(path.basename(temporaryFile))) disk.removeSync(temporaryFile);
   }
 
   store(text: string, token: number): void {

@@ -18,7 +18,7 @@ import { formatZxid, type Zxid } from '../core/zxid.ts';
 import type { Disk } from '../log/disk.ts';
 import type { BatchReport, Journal, JournalOptions } from '../log/journal/journal.ts';
 import { recoverJournal } from '../log/journal/recovery.ts';
-import { snapshotIsDue } from '../log/snapshots/retention.ts';
+import { isSnapshotDue } from '../log/snapshots/retention.ts';
 import type { SnapshotSource } from '../log/snapshots/snapshot-format.ts';
 import { writeSnapshot } from '../log/snapshots/snapshot-writer.ts';
 import type { MetricsRegistry } from '../metrics/metrics.ts';
@@ -57,7 +57,7 @@ export interface OpenedStore {
   readonly history: HistoryState;
 }
 
-const CLOSED = new SnapshotHeldError('the server is stopping');
+const CLOSED_ERROR = new SnapshotHeldError('the server is stopping');
 
 /** Snapshots become urgent when there is only space for this many more segments. */
 const SPARE_SEGMENTS = 8;
@@ -86,7 +86,7 @@ export class Store {
   static open(options: StoreOptions): OpenedStore {
     const { summaries } = options.metrics;
     const startMs = performance.now();
-    const rebuilt = new RecoveredTree(options.disk, snapshotDirectory(options));
+    const recoveredTree = new RecoveredTree(options.disk, snapshotDirectory(options));
     const journalOptions: JournalOptions = {
       disk: options.disk,
       directory: path.join(options.dataLogDir, 'journal'),
@@ -100,13 +100,13 @@ export class Store {
       onFailed: options.onFailed,
       onFull: options.onFull,
       onBatch: (report) => {
-        noteBatch(options.metrics, report);
+        recordBatchMetrics(options.metrics, report);
         options.onFlushed?.(report.flushMs);
       },
     };
-    const recovered = recoverJournal(journalOptions, rebuilt);
-    const { tree } = rebuilt;
-    rebuilt.note(options.metrics);
+    const recovered = recoverJournal(journalOptions, recoveredTree);
+    const { tree } = recoveredTree;
+    recoveredTree.recordMetrics(options.metrics);
     for (const damage of recovered.damagedSnapshots) options.log.warn(damage);
     if (recovered.tornBytesDropped > 0) {
       options.log.warn('truncated a torn journal tail after the last valid record', {
@@ -120,8 +120,8 @@ export class Store {
       ancestry: recovered.epochs,
       committed: recovered.committed,
       confirmed: recovered.confirmed,
-      base: rebuilt.base,
-      entries: [...rebuilt.txns, ...recovered.txns],
+      base: recoveredTree.base,
+      entries: [...recoveredTree.txns, ...recovered.txns],
       hasVote: recovered.hasVote,
     };
     options.log.info('recovered', {
@@ -137,7 +137,7 @@ export class Store {
   append(append: Append): void {
     if (this.isClosed) return;
     this.options.metrics.counters.sync_processor_request_queued += append.records.length;
-    noteTxns(this.options.metrics, append.records);
+    recordTxnMetrics(this.options.metrics, append.records);
     this.appends.add(append);
   }
 
@@ -151,7 +151,7 @@ export class Store {
     if (this.isSnapshotting || this.isClosed || this.throttle.isHeld) return;
     const { snapshotLogBytesMin } = this.options;
     const { sinceSnapshot } = this.journal;
-    if (!snapshotIsDue(sinceSnapshot, this.snapshotBytes, snapshotLogBytesMin)) return;
+    if (!isSnapshotDue(sinceSnapshot, this.snapshotBytes, snapshotLogBytesMin)) return;
     this.isSnapshotting = true;
     const walk = tree.startWalk();
     const { zxid } = walk;
@@ -215,7 +215,7 @@ export class Store {
       disk,
       snapshotDirectory(this.options),
       sid,
-      { ...this.sourceOf(walk), ...throttle, journal: this.journal.end },
+      { ...this.createSnapshotSource(walk), ...throttle, journal: this.journal.end },
       (error, report) => {
         walk.close();
         if (report !== null) {
@@ -247,7 +247,7 @@ export class Store {
    */
   close(done: () => void): void {
     this.isClosed = true;
-    this.throttle.hold(CLOSED.message);
+    this.throttle.hold(CLOSED_ERROR.message);
     this.appends.flush();
     this.journal.close(() => {
       if (this.activeSnapshots === 0 || this.isAbandoned) done();
@@ -255,20 +255,20 @@ export class Store {
     });
   }
 
-  private sourceOf(walk: TreeWalk): SnapshotSource {
+  private createSnapshotSource(walk: TreeWalk): SnapshotSource {
     return {
       zxid: walk.zxid,
       *sessions() {
         for (const { id, timeoutMs } of walk.sessions) yield [id, timeoutMs] as const;
       },
       next: (limit) => walk.next(limit),
-      problem: () => (this.isClosed ? CLOSED : null),
+      problem: () => (this.isClosed ? CLOSED_ERROR : null),
       isAbandoned: () => this.isAbandoned,
     };
   }
 }
 
-function noteTxns({ journal }: MetricsRegistry, records: readonly JournalRecord[]): void {
+function recordTxnMetrics({ journal }: MetricsRegistry, records: readonly JournalRecord[]): void {
   for (const record of records) {
     if (record.type !== 'txn') continue;
     journal.txns += 1;
@@ -277,7 +277,7 @@ function noteTxns({ journal }: MetricsRegistry, records: readonly JournalRecord[
 }
 
 /** Records a batch's metrics under the names of ZooKeeper's SyncRequestProcessor. */
-function noteBatch(metrics: MetricsRegistry, batch: BatchReport): void {
+function recordBatchMetrics(metrics: MetricsRegistry, batch: BatchReport): void {
   const { summaries, detailed, journal } = metrics;
   journal.flushes += 1;
   journal.journalBytes += batch.bytes;

@@ -38,7 +38,7 @@ const SAMPLES_MAX = 1000;
 export class TransientAges {
   private readonly options: TransientAgesOptions;
   private readonly ages: TxnAges;
-  private readonly served: ServedTime;
+  private readonly servedTime: ServedTime;
   private saveIntervalMs = FIRST_SAVE_MS;
   private nextSaveMs: number;
   /** The file was written for another tree, whose zxids may denote other transactions. */
@@ -50,48 +50,48 @@ export class TransientAges {
   /** Loads the saved ages synchronously. */
   constructor(options: TransientAgesOptions) {
     this.options = options;
-    const saved = load(options);
+    const saved = loadSavedAges(options);
     this.ages = new TxnAges(saved?.points);
-    this.served = new ServedTime({
+    this.servedTime = new ServedTime({
       clock: options.clock,
       servedMs: saved?.nowMs ?? 0,
-      beatMs: options.tickTimeMs,
-      onBeat: () => this.saveIfDue(),
+      intervalMs: options.tickTimeMs,
+      onSample: () => this.saveIfDue(),
     });
-    this.nextSaveMs = this.served.nowMs + FIRST_SAVE_MS;
+    this.nextSaveMs = this.servedTime.nowMs + FIRST_SAVE_MS;
     // Transactions after the last save count as new. The file may have later zxids than the tree,
     // which initially has only the transactions known to be committed.
-    this.applied();
+    this.onApplied();
   }
 
   /** A lower bound for the time since the transaction was applied. */
   ageOf(zxid: Zxid): number {
-    return this.ages.ageOf(zxid, this.served.nowMs);
+    return this.ages.ageOf(zxid, this.servedTime.nowMs);
   }
 
   /** Call this after transactions have been applied to the tree. */
-  applied(): void {
-    this.ages.applied(this.options.replica.tree.lastZxid, this.served.nowMs);
+  onApplied(): void {
+    this.ages.applied(this.options.replica.tree.lastZxid, this.servedTime.nowMs);
   }
 
   /** Ages advance only while the server is serving. */
   setServing(isServing: boolean): void {
-    if (isServing) this.served.begin();
-    else this.served.end();
+    if (isServing) this.servedTime.begin();
+    else this.servedTime.end();
   }
 
-  /** Call this after a leader's tree has replaced `before`. */
-  treeReplaced(before: DataTree): void {
+  /** Call this after a leader's tree has replaced `oldTree`. */
+  onTreeReplaced(oldTree: DataTree): void {
     const { tree } = this.options.replica;
-    this.ages.cut(isContinued(before, tree) ? tree.lastZxid : 0);
-    this.applied();
+    this.ages.truncate(sharesHistory(oldTree, tree) ? tree.lastZxid : 0);
+    this.onApplied();
     this.isFileOfOtherTree = true;
     this.nextSaveMs = 0;
   }
 
   /** For a clean shutdown. `done` runs once the ages are saved or the save has failed. */
   close(done: () => void): void {
-    this.served.end();
+    this.servedTime.end();
     if (this.isSaving && !this.isAbandoned) this.onSaved = () => this.save(done);
     else this.save(done);
   }
@@ -99,11 +99,11 @@ export class TransientAges {
   /** For a halted server: stops all writes. */
   abandon(): void {
     this.isAbandoned = true;
-    this.served.end();
+    this.servedTime.end();
   }
 
   private saveIfDue(): void {
-    const { nowMs } = this.served;
+    const { nowMs } = this.servedTime;
     if (nowMs < this.nextSaveMs) return;
     this.nextSaveMs = nowMs + this.saveIntervalMs;
     this.saveIntervalMs = Math.min(2 * this.saveIntervalMs, SAVE_INTERVAL_MAX_MS);
@@ -117,7 +117,7 @@ export class TransientAges {
     if (this.isSaving || this.isAbandoned || !needsSave) return done();
     this.isSaving = true;
     this.isFileOfOtherTree = false;
-    const saved = { nowMs: this.served.nowMs, points: this.ages.points };
+    const saved = { nowMs: this.servedTime.nowMs, points: this.ages.points };
     saveAges(
       disk,
       directory,
@@ -138,7 +138,7 @@ export class TransientAges {
   }
 }
 
-function load({ disk, directory, log }: TransientAgesOptions): SavedAges | null {
+function loadSavedAges({ disk, directory, log }: TransientAgesOptions): SavedAges | null {
   try {
     return loadAges(disk, directory);
   } catch (error) {
@@ -150,15 +150,15 @@ function load({ disk, directory, log }: TransientAgesOptions): SavedAges | null 
 }
 
 /**
- * Whether `before` is an earlier state of `after`, judging by containers and TTL znodes. After a
+ * Whether `oldTree` is an earlier state of `newTree`, judging by containers and TTL znodes. After a
  * server moves to another ensemble, the same zxids denote other transactions.
  */
-function isContinued(before: DataTree, after: DataTree): boolean {
+function sharesHistory(oldTree: DataTree, newTree: DataTree): boolean {
   let samples = 0;
-  for (const { path: name, mzxid, mtime } of after.transientNodes()) {
-    if (mzxid > before.lastZxid) continue;
-    const known = before.get(name);
-    if (known?.mzxid !== mzxid || known.mtime !== mtime) return false;
+  for (const { path: name, mzxid, mtime } of newTree.transientNodes()) {
+    if (mzxid > oldTree.lastZxid) continue;
+    const oldNode = oldTree.get(name);
+    if (oldNode?.mzxid !== mzxid || oldNode.mtime !== mtime) return false;
     samples += 1;
     if (samples === SAMPLES_MAX) break;
   }

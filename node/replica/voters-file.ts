@@ -5,27 +5,27 @@
  * list per line; lines that start with # are comments.
  */
 import path from 'node:path';
-import { type VoterList, verifierOf } from '../core/zab/voter-list.ts';
+import { type VoterList, parseVoterList } from '../core/zab/voter-list.ts';
 import type { Disk } from '../log/disk.ts';
 import { VotersFileError } from '../log/errors.ts';
 import { readStateLines } from './state-file.ts';
 
-export const VOTERS_NAME = 'voters';
+export const VOTERS_FILE_NAME = 'voters';
 
-const EXPLANATION = `# The servers with a vote when this peer last served.
+const FILE_HEADER = `# The servers with a vote when this peer last served.
 # It needs a majority of them even with an old zoo.cfg: see picket members.
 `;
 
 /** Returns no lists if the file does not exist. Throws VotersFileError if it is invalid. */
 export function readVoters(disk: Disk, dataDir: string): readonly VoterList[] {
-  const lists = readStateLines(disk, dataDir, VOTERS_NAME);
+  const lists = readStateLines(disk, dataDir, VOTERS_FILE_NAME);
   if (lists === null) return [];
-  if (lists.length === 0 || lists.some((list) => verifierOf(list) === null)) {
-    throw new VotersFileError(path.join(dataDir, VOTERS_NAME));
+  if (lists.length === 0 || lists.some((list) => parseVoterList(list) === null)) {
+    throw new VotersFileError(path.join(dataDir, VOTERS_FILE_NAME));
   }
   return lists;
 }
 
-export function votersText(lists: readonly VoterList[]): string {
-  return `${EXPLANATION}${lists.join('\n')}\n`;
+export function formatVotersFile(lists: readonly VoterList[]): string {
+  return `${FILE_HEADER}${lists.join('\n')}\n`;
 }

@@ -10,7 +10,7 @@ import { LIMITS, limitsFor, packetBytesMaxOf } from '../core/limits.ts';
 import type { Log } from '../core/log-sink.ts';
 import type { DataTree } from '../core/tree/data-tree.ts';
 import { TreeImage } from '../core/tree/tree-image.ts';
-import { silenceLimitMs } from '../core/zab/heartbeats.ts';
+import { heartbeatTimeoutMs } from '../core/zab/heartbeats.ts';
 import type { Input } from '../core/zab/inputs.ts';
 import type { ZabMessage } from '../core/zab/messages.ts';
 import type { Summary } from '../metrics/summary.ts';
@@ -57,18 +57,18 @@ export class EnsembleNet {
 
   constructor(options: EnsembleNetOptions) {
     const { config, log, timers, network, boot, clusterKey } = options;
-    const own = ownSpec(config);
+    const ownServer = findOwnServer(config);
     const limits = limitsFor(config.juteMaxBufferBytes, config.watchBytesMax, config.memoryBytes);
     this.onInput = options.onInput;
     const others = config.servers.filter((server) => server.sid !== config.sid);
-    const listenHost = config.quorumListenOnAllIps ? '' : own.host;
-    const policy = (exitCode: ExitCode, attemptsMax?: number): ListenPolicy => ({
-      others: others.map(({ host }) => host),
+    const listenHost = config.quorumListenOnAllIps ? '' : ownServer.host;
+    const createPolicy = (exitCode: ExitCode, attemptsMax?: number): ListenPolicy => ({
+      peerHosts: others.map(({ host }) => host),
       attemptsMax,
-      onChange: () => this.portChanged(options),
+      onChange: () => this.onPortChanged(options),
       onFailed: (error) => options.onPortFailed(exitCode, error),
     });
-    const electionPolicy = policy(ExitCode.electionPort, config.electionPortBindRetry);
+    const electionPolicy = createPolicy(ExitCode.electionPort, config.electionPortBindRetry);
     this.keys = new KeyCheck({ ...options, sids: new Set(others.map(({ sid }) => sid)) });
     const { intervalMs: heartbeatMs, limitMs: heartbeatLimitMs } = config.heartbeats;
     this.election = new ElectionPort({
@@ -76,18 +76,18 @@ export class EnsembleNet {
       boot,
       limits: {
         heartbeatMs,
-        silenceMs: silenceLimitMs({ ...config, heartbeatLimitMs }, heartbeatMs),
+        pingTimeoutMs: heartbeatTimeoutMs({ ...config, heartbeatLimitMs }, heartbeatMs),
         syncLimitMs: config.syncLimitTicks * config.tickTimeMs,
       },
       listenHost,
-      listenPort: own.electionPort,
+      listenPort: ownServer.electionPort,
       listenPolicy: electionPolicy,
-      electionAddress: formatAddress(own.host, own.electionPort),
-      peers: addressesOf(others, (server) => server.electionPort),
+      electionAddress: formatAddress(ownServer.host, ownServer.electionPort),
+      peers: buildAddressMap(others, (server) => server.electionPort),
       cnxTimeoutMs: config.cnxTimeoutMs,
       handlers: {
         onNotification: (from, notification) => {
-          if (unlisted.rejects(from, notification)) return;
+          if (unlisted.rejectIfUnlisted(from, notification)) return;
           this.onInput({ type: 'notification', from, notification });
         },
         onLinkUp: (sid) => this.onInput({ type: 'electionLink', sid, isUp: true }),
@@ -101,9 +101,9 @@ export class EnsembleNet {
     this.quorum = new QuorumPort({
       sid: config.sid,
       listenHost,
-      listenPort: own.quorumPort,
-      listenPolicy: policy(ExitCode.quorumPort),
-      peers: addressesOf(others, (server) => server.quorumPort),
+      listenPort: ownServer.quorumPort,
+      listenPolicy: createPolicy(ExitCode.quorumPort),
+      peers: buildAddressMap(others, (server) => server.quorumPort),
       cnxTimeoutMs: config.cnxTimeoutMs,
       packetBytesMax: packetBytesMaxOf(limits, config.juteMaxBufferBytes),
       journaledBytesMax: limits.journaledBytesMax,
@@ -114,12 +114,12 @@ export class EnsembleNet {
         onAccept: (link) => this.onInput({ type: 'linkAccepted', link }),
         onUp: (link) => this.onDialed(link),
         onMessage: (link, message) => {
-          if (this.refusesDuplicate(link, message)) return;
-          this.keys.incoming(link, message);
+          if (this.rejectIfDuplicate(link, message)) return;
+          this.keys.checkIncoming(link, message);
           this.onInput({ type: 'message', link, message });
         },
         onActive: (link) => this.onInput({ type: 'linkActive', link }),
-        onDown: (link, reason) => this.down(link, reason),
+        onDown: (link, reason) => this.onLinkDown(link, reason),
         onClosed: (closingMs) => options.socketClosing.record(closingMs),
       },
       log,
@@ -133,8 +133,8 @@ export class EnsembleNet {
             sid: config.sid,
             boot,
             listenHost,
-            listenPort: own.electionPort,
-            peers: addressesOf(others, (server) => server.electionPort),
+            listenPort: ownServer.electionPort,
+            peers: buildAddressMap(others, (server) => server.electionPort),
             listenPolicy: electionPolicy,
             key: clusterKey,
             network,
@@ -146,7 +146,7 @@ export class EnsembleNet {
 
   /** Sends the dying gasp to all peers. The server must send nothing else afterwards. */
   sendDyingGasp(reason: string): void {
-    this.gasps?.announce(reason);
+    this.gasps?.broadcast(reason);
   }
 
   get isOpen(): boolean {
@@ -164,18 +164,18 @@ export class EnsembleNet {
    */
   async start(): Promise<void> {
     await startPort(ExitCode.electionPort, this.election.start());
-    if (this.election.listener.isOpen) await this.startOthers();
+    if (this.election.listener.isOpen) await this.startRemainingPorts();
     else this.isElectionPortPending = true;
   }
 
   dial(sid: number, attempt: number): void {
     const link = this.quorum.dial(sid);
     this.dials.set(link, attempt);
-    this.keys.dialed(link, sid);
+    this.keys.onDialed(link, sid);
   }
 
   send(link: number, message: ZabMessage): void {
-    this.quorum.send(link, this.keys.outgoing(link, message));
+    this.quorum.send(link, this.keys.annotateOutgoing(link, message));
   }
 
   linkStats(link: number): LinkStats | undefined {
@@ -204,7 +204,7 @@ export class EnsembleNet {
 
   closeLink(link: number, reason: string): void {
     this.dials.delete(link);
-    this.keys.closed(link);
+    this.keys.onClosed(link);
     this.quorum.close(link, reason);
   }
 
@@ -218,23 +218,23 @@ export class EnsembleNet {
   }
 
   /** Runs after the election port is open: a process that holds that port also holds these. */
-  private async startOthers(): Promise<void> {
+  private async startRemainingPorts(): Promise<void> {
     if (this.gasps !== null) await startPort(ExitCode.electionPort, this.gasps.start());
     await startPort(ExitCode.quorumPort, this.quorum.start());
     this.quorum.accepting = true;
   }
 
-  private portChanged({ log, onPortChange, onPortFailed }: EnsembleNetOptions): void {
+  private onPortChanged({ log, onPortChange, onPortFailed }: EnsembleNetOptions): void {
     if (!this.isElectionPortPending || !this.election.listener.isOpen) return onPortChange();
     this.isElectionPortPending = false;
-    this.startOthers().catch((error: HaltError) => {
+    this.startRemainingPorts().catch((error: HaltError) => {
       log.error(error.message);
       onPortFailed(error.exitCode, error);
     });
   }
 
   /** The leader would mistake a clone of a learner for a reconnect of that learner. */
-  private refusesDuplicate(link: number, message: ZabMessage): boolean {
+  private rejectIfDuplicate(link: number, message: ZabMessage): boolean {
     if (message.type !== 'learnerInfo') return false;
     const { sid, boot } = message;
     if (!this.election.isDuplicate(sid, boot, this.quorum.remoteAddress(link))) return false;
@@ -249,8 +249,8 @@ export class EnsembleNet {
     else this.onInput({ type: 'linkUp', attempt, link });
   }
 
-  private down(link: number, reason: string): void {
-    this.keys.closed(link);
+  private onLinkDown(link: number, reason: string): void {
+    this.keys.onClosed(link);
     const attempt = this.dials.get(link);
     this.dials.delete(link);
     if (attempt === undefined) this.onInput({ type: 'linkDown', link, reason });
@@ -258,15 +258,15 @@ export class EnsembleNet {
   }
 }
 
-function ownSpec(config: PeerConfig): ServerSpec {
-  const own = config.servers.find((server) => server.sid === config.sid);
-  if (own === undefined) {
+function findOwnServer(config: PeerConfig): ServerSpec {
+  const ownServer = config.servers.find((server) => server.sid === config.sid);
+  if (ownServer === undefined) {
     throw new HaltError(ExitCode.invalidInvocation, `zoo.cfg has no server.${config.sid} line`);
   }
-  return own;
+  return ownServer;
 }
 
-function addressesOf(
+function buildAddressMap(
   servers: readonly ServerSpec[],
   portOf: (server: ServerSpec) => number,
 ): Map<number, NetAddress> {

@@ -14,9 +14,9 @@ import {
   ForeignFilesError,
   ForeignJournalError,
   JournalDamagedError,
-  JournalElsewhereError,
+  JournalMissingError,
   LockNotAFileError,
-  MediumForgetsError,
+  WritesDroppedError,
   OldJournalError,
   SnapshotDamagedError,
   VotersFileError,
@@ -48,7 +48,7 @@ export function exitCodeOf(error: unknown): ExitCode {
   }
   if (error instanceof InvariantError) return ExitCode.invariantBroken;
   if (error instanceof DataDirLockedError) return ExitCode.dataDirInUse;
-  if (error instanceof DiskFullError || error instanceof MediumForgetsError) {
+  if (error instanceof DiskFullError || error instanceof WritesDroppedError) {
     return ExitCode.journalIo;
   }
   if (
@@ -64,7 +64,7 @@ export function exitCodeOf(error: unknown): ExitCode {
     error instanceof DirectoryNotWritableError ||
     error instanceof FilesDeniedError ||
     error instanceof ForeignFilesError ||
-    error instanceof JournalElsewhereError ||
+    error instanceof JournalMissingError ||
     error instanceof LockNotAFileError ||
     error instanceof VotersFileError
   ) {

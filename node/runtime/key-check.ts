@@ -21,7 +21,7 @@ export interface KeyCheckOptions {
   readonly log: Log;
 }
 
-const PROOF_CHARS = 8;
+const MAC_CHARS = 8;
 const NO_KEY = '';
 
 export class KeyCheck {
@@ -35,50 +35,50 @@ export class KeyCheck {
   }
 
   /** The connected servers whose key differs from this server's. */
-  get differing(): readonly number[] {
+  get mismatchedSids(): readonly number[] {
     const links = [...this.links.values()].filter(({ differs }) => differs);
     return [...new Set(links.map(({ sid }) => sid))].sort((a, b) => a - b);
   }
 
-  dialed(link: number, sid: number): void {
+  onDialed(link: number, sid: number): void {
     this.links.set(link, { sid, differs: false });
   }
 
-  closed(link: number): void {
+  onClosed(link: number): void {
     this.links.delete(link);
   }
 
   /** Adds the key check fields to an outgoing message. */
-  outgoing(link: number, message: ZabMessage): ZabMessage {
-    if (message.type === 'learnerInfo') return { ...message, keyProof: this.proof(message.boot) };
+  annotateOutgoing(link: number, message: ZabMessage): ZabMessage {
+    if (message.type === 'learnerInfo') return { ...message, keyProof: this.computeMac(message.boot) };
     if (message.type !== 'leaderInfo' || this.links.get(link)?.differs !== true) return message;
     return { ...message, keyDiffers: true };
   }
 
-  incoming(link: number, message: ZabMessage): void {
+  checkIncoming(link: number, message: ZabMessage): void {
     if (message.type === 'leaderInfo' && message.keyDiffers === true) {
       const sid = this.links.get(link)?.sid;
       if (sid !== undefined) this.recordMismatch(link, sid, false);
     } else if (message.type === 'learnerInfo' && message.keyProof !== undefined) {
       const { sid, boot, keyProof } = message;
-      if (!this.options.sids.has(sid) || areEqual(keyProof, this.proof(boot))) return;
+      if (!this.options.sids.has(sid) || areEqual(keyProof, this.computeMac(boot))) return;
       this.recordMismatch(link, sid, keyProof === NO_KEY);
     }
   }
 
-  private proof(boot = ''): string {
+  private computeMac(boot = ''): string {
     const { clusterKey } = this.options;
     if (clusterKey === undefined) return NO_KEY;
     const mac = createHmac('sha256', clusterKey).update(`picket key check ${boot}`);
-    return mac.digest('hex').slice(0, PROOF_CHARS);
+    return mac.digest('hex').slice(0, MAC_CHARS);
   }
 
   private recordMismatch(link: number, sid: number, lacksKey: boolean): void {
     const { clusterKey, log } = this.options;
     this.links.set(link, { sid, differs: true });
     if (this.bursts.open(String(sid)) === null) return;
-    const there = lacksKey ? ` (server ${sid} has none)` : '';
-    const detail = clusterKey === undefined ? ' (this server has none)' : there;
+    const peerDetail = lacksKey ? ` (server ${sid} has none)` : '';
+    const detail = clusterKey === undefined ? ' (this server has none)' : peerDetail;
     log.warn(
       `the cluster key differs between this server and server ${sid}${detail}, so they ignore ` +
         "each other's dying gasps and power commands: use the same picket.cluster.keyFile on all " +

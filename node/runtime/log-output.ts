@@ -41,7 +41,7 @@ export class LogOutput {
 
   write(line: string): void {
     const isSent = this.flush() && this.send(Buffer.from(line));
-    if (!isSent) this.keepOrDrop(line);
+    if (!isSent) this.bufferOrDrop(line);
     this.scheduleRetry();
   }
 
@@ -59,7 +59,7 @@ export class LogOutput {
   /** Writes the backlog, then the notice. Returns true if nothing is left to write. */
   private flush(): boolean {
     for (let [head] = this.backlog; head !== undefined; [head] = this.backlog) {
-      const written = this.attempt(head);
+      const written = this.tryWrite(head);
       if (written === 0) return false;
       this.backlogBytes -= written;
       if (written === head.length) this.backlog.shift();
@@ -73,12 +73,12 @@ export class LogOutput {
 
   /** Returns false if nothing was written. A partial line is completed later, so it stays valid. */
   private send(bytes: Buffer): boolean {
-    const written = this.attempt(bytes);
-    if (written > 0 && written < bytes.length) this.keep(bytes.subarray(written));
+    const written = this.tryWrite(bytes);
+    if (written > 0 && written < bytes.length) this.addToBacklog(bytes.subarray(written));
     return written > 0;
   }
 
-  private attempt(bytes: Buffer): number {
+  private tryWrite(bytes: Buffer): number {
     let written = 0;
     try {
       // A short write has no error code; the next attempt reports the cause.
@@ -93,15 +93,15 @@ export class LogOutput {
     return written;
   }
 
-  private keepOrDrop(line: string): void {
+  private bufferOrDrop(line: string): void {
     // After a drop, nothing is kept until the notice is written: it must mark the gap.
     const hasSpace = this.backlogBytes < BACKLOG_BYTES_MAX && this.unreported === 0;
-    if (this.isReaderSlow && hasSpace) return this.keep(Buffer.from(line));
+    if (this.isReaderSlow && hasSpace) return this.addToBacklog(Buffer.from(line));
     this.dropped += 1;
     this.unreported += 1;
   }
 
-  private keep(bytes: Buffer): void {
+  private addToBacklog(bytes: Buffer): void {
     this.backlog.push(bytes);
     this.backlogBytes += bytes.length;
   }

@@ -44,9 +44,9 @@ export function createLogger(options: LoggerOptions = {}): Log {
   const isPretty = options.isPretty ?? isPrettyByDefault(options.destination !== undefined);
   const isJournal = options.destination === undefined && isStderrJournal();
   // JSON does not escape C1 controls or bidirectional overrides, and viewers interpret them.
-  const plain = isPretty ? prettyFormat(isJournal) : printableLines;
-  const format = isJournal ? withPriority(plain) : plain;
-  const sink = options.destination ?? stderrOutput(format);
+  const baseFormat = isPretty ? createPrettyFormat(isJournal) : printableLines;
+  const format = isJournal ? withPriority(baseFormat) : baseFormat;
+  const sink = options.destination ?? getStderrOutput(format);
   const logger = pino(
     {
       level,
@@ -58,10 +58,10 @@ export function createLogger(options: LoggerOptions = {}): Log {
     { write: (json) => sink.write(format(json)) },
   );
   return {
-    debug: writer(logger, 'debug'),
-    info: writer(logger, 'info'),
-    warn: writer(logger, 'warn'),
-    error: writer(logger, 'error'),
+    debug: createLevelWriter(logger, 'debug'),
+    info: createLevelWriter(logger, 'info'),
+    warn: createLevelWriter(logger, 'warn'),
+    error: createLevelWriter(logger, 'error'),
   };
 }
 
@@ -73,7 +73,7 @@ export function parseLogLevel(text: string): LogLevel {
 
 type Write = (message: string, facts?: Readonly<Record<string, unknown>>) => void;
 
-function writer(logger: Logger, level: Exclude<LogLevel, 'silent'>): Write {
+function createLevelWriter(logger: Logger, level: Exclude<LogLevel, 'silent'>): Write {
   return (message, facts) => {
     if (facts === undefined) logger[level](message);
     else logger[level](facts, message);
@@ -81,13 +81,13 @@ function writer(logger: Logger, level: Exclude<LogLevel, 'silent'>): Write {
 }
 
 function isPrettyByDefault(hasDestination: boolean): boolean {
-  const { PICKET_LOG: wanted } = process.env;
-  if (wanted !== undefined) return wanted === 'pretty';
+  const { PICKET_LOG: requestedFormat } = process.env;
+  if (requestedFormat !== undefined) return requestedFormat === 'pretty';
   return !hasDestination && process.stderr.isTTY === true;
 }
 
 /** The notice of dropped lines is written at every log level. */
-function stderrOutput(format: Format): LogOutput {
+function getStderrOutput(format: Format): LogOutput {
   stderr ??= openStderr((dropped, code) => {
     const cause = code === 'EAGAIN' ? 'its reader did not keep up' : code;
     const msg = `log lines were dropped because stderr could not be written (${cause})`;
@@ -114,7 +114,7 @@ function withPriority(format: Format): Format {
 }
 
 /** Loads pino-pretty on demand, since production servers write JSON. */
-function prettyFormat(isJournal: boolean): Format {
+function createPrettyFormat(isJournal: boolean): Format {
   const require = createRequire(import.meta.url);
   // A single-file bundle, built at this relative path for every copy of this code.
   const pretty: typeof import('pino-pretty') = require('../shared/pino-pretty.cjs');

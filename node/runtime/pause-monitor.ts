@@ -8,7 +8,7 @@ import type { Cancel, Timers } from '../core/clock.ts';
 const SLEEP_MS = 500;
 
 /** Reports how late each timer fired, until canceled. */
-export function watchPauses(onPause: (pauseMs: number) => void, timers: Timers): Cancel {
+export function monitorPauses(onPause: (pauseMs: number) => void, timers: Timers): Cancel {
   let cancel: Cancel = () => undefined;
   const sleep = (): void => {
     const startMs = timers.nowMs();

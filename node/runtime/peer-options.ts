@@ -13,8 +13,8 @@ import type { ClientConnection } from '../net/client/client-connection.ts';
 import type { Network } from '../net/network.ts';
 import type { ChangeListener } from '../replica/replica.ts';
 import type { BoardSource } from './board/board-monitor.ts';
-import type { FaultMemory } from './board/fault-memory.ts';
-import type { RejoinTimes } from './board/rejoin-backoff.ts';
+import type { FaultStore } from './board/fault-memory.ts';
+import type { RejoinTimeouts } from './board/rejoin-backoff.ts';
 import type { ExitCode } from './exit-codes.ts';
 
 export interface PeerHooks {
@@ -60,9 +60,9 @@ export interface PeerRuntimeOptions {
   /** Human-readable facts about this board. */
   readonly facts?: () => BoardFacts;
   /** Remembers why the server last stopped. If omitted, there is no rejoin backoff. */
-  readonly faults?: FaultMemory;
-  /** The rejoin backoff after a fail-stop. Default: REJOIN_TIMES. */
-  readonly rejoinTimes?: RejoinTimes;
+  readonly faults?: FaultStore;
+  /** The rejoin backoff after a fail-stop. Default: REJOIN_TIMEOUTS. */
+  readonly rejoinTimes?: RejoinTimeouts;
   readonly log: Log;
   readonly fourLetterWords: ReadonlySet<string>;
   readonly hooks: PeerHooks;

@@ -17,7 +17,7 @@ import { LeaderService, type Proposer } from '../proposals/leader-service.ts';
 import { TreeLimit } from '../proposals/tree-limit.ts';
 import { hasBootstrapMarker, withBootstrapVote } from '../replica/bootstrap-marker.ts';
 import { type DivergenceActions, DivergenceGuard } from '../replica/divergence-guard.ts';
-import { journalName, nameJournal, readEnsembleId } from '../replica/ensemble-file.ts';
+import { readJournalId, writeJournalId, readEnsembleId } from '../replica/ensemble-file.ts';
 import { Quarantine } from '../replica/quarantine.ts';
 import type { Replica } from '../replica/replica.ts';
 import { type OpenedStore, Store } from '../replica/store.ts';
@@ -78,7 +78,7 @@ function recover(
   // Must precede opening the journal, which may truncate records that are needed for diagnosis.
   const quarantine = new Quarantine({ disk, ...config });
   const isSuspect = quarantine.open();
-  const knownName = journalName(disk, config);
+  const knownJournalId = readJournalId(disk, config);
   const opened = Store.open({
     disk,
     dataDir: config.dataDir,
@@ -97,7 +97,7 @@ function recover(
     defer: (run) => clock.afterIteration(run),
     timers: clock,
   });
-  const journal = knownName ?? nameJournal(disk, config, boot);
+  const journal = knownJournalId ?? writeJournalId(disk, config, boot);
   return {
     ...opened,
     ensemble: readEnsembleId(disk, config.dataDir, journal, log),
@@ -106,7 +106,7 @@ function recover(
     history: withBootstrapVote(disk, config, opened),
     quarantine,
     isSuspect,
-    voters: rememberedVoters(disk, config),
+    voters: loadRememberedVoters(disk, config),
   };
 }
 
@@ -115,17 +115,17 @@ function recover(
  * not checked. A single server line, however, may be an outdated zoo.cfg from before the server
  * joined an ensemble.
  */
-function rememberedVoters(disk: Disk, config: PeerConfig): readonly VoterList[] {
+function loadRememberedVoters(disk: Disk, config: PeerConfig): readonly VoterList[] {
   const lists = readVoters(disk, config.dataDir);
   const [server] = config.servers;
   const others = lists.find((list) => list !== String(server?.sid));
   if (config.mode === 'replicated' || server === undefined || others === undefined) return lists;
-  const last = `this server last ran in an ensemble with other servers (${formatVoters(others)})`;
-  const forget = 'if the other servers are permanently lost, run picket members --forget';
-  const remedy = `update zoo.cfg if it is outdated; ${forget}`;
+  const history = `this server last ran in an ensemble with other servers (${formatVoters(others)})`;
+  const forgetAdvice = 'if the other servers are permanently lost, run picket members --forget';
+  const remedy = `update zoo.cfg if it is outdated; ${forgetAdvice}`;
   throw new HaltError(
     ExitCode.invalidInvocation,
-    `${last}, but zoo.cfg lists only this server; ${remedy}`,
+    `${history}, but zoo.cfg lists only this server; ${remedy}`,
   );
 }
 
@@ -175,7 +175,7 @@ export function newClientPort(
   return new ClientPort({
     listenHost: config.clientPortAddress ?? '',
     listenPort: config.clientPort,
-    listenPolicy: { others, onChange: () => hooks.onWaiting?.(), onFailed },
+    listenPolicy: { peerHosts: others, onChange: () => hooks.onWaiting?.(), onFailed },
     backlog: config.clientPortListenBacklog,
     maxClientCnxns: config.maxClientCnxns,
     maxCnxns: config.maxCnxns,
@@ -187,11 +187,11 @@ export function newClientPort(
     handshakeTimeoutMs: config.sessionlessTimeoutMs,
     fourLetterWords,
     handlers: {
-      onOpen: (connection) => clients.opened(connection),
-      onFrame: (connection, frame) => clients.frame(connection, frame),
+      onOpen: (connection) => clients.onOpen(connection),
+      onFrame: (connection, frame) => clients.onFrame(connection, frame),
       onFourLetterWord: (connection, word, argument) =>
         hooks.onFourLetterWord(connection, word, argument),
-      onClose: (connection) => clients.closed(connection),
+      onClose: (connection) => clients.onClose(connection),
     },
     log,
     timers: clock,

@@ -12,7 +12,7 @@ import path from 'node:path';
 import { supplyFact } from '../../firmware-host/signals/signal-format.ts';
 import { configText } from '../config/config-text.ts';
 import type { PeerConfig } from '../config/peer-config.ts';
-import { zabConfigOf } from '../config/zab-config.ts';
+import { buildZabConfig } from '../config/zab-config.ts';
 import type { Cancel } from '../core/clock.ts';
 import { assertNever } from '../core/invariant.ts';
 import { checkLimits, type Limits, limitsFor } from '../core/limits.ts';
@@ -30,21 +30,21 @@ import { systemNetwork } from '../net/system-network.ts';
 import type { LeaderService } from '../proposals/leader-service.ts';
 import { removeBootstrapMarker } from '../replica/bootstrap-marker.ts';
 import type { DivergenceGuard } from '../replica/divergence-guard.ts';
-import { ENSEMBLE_NAME, ensembleText } from '../replica/ensemble-file.ts';
+import { ENSEMBLE_FILE_NAME, formatEnsembleFile } from '../replica/ensemble-file.ts';
 import { LeaderSnapshot } from '../replica/leader-snapshot.ts';
 import { Replica } from '../replica/replica.ts';
 import { StateFile } from '../replica/state-file.ts';
 import type { Store } from '../replica/store.ts';
 import type { TransientAges } from '../replica/transient-ages.ts';
-import { VOTERS_NAME, votersText } from '../replica/voters-file.ts';
+import { VOTERS_FILE_NAME, formatVotersFile } from '../replica/voters-file.ts';
 import { ClientService } from '../sessions/client-service.ts';
-import { clientOptionsOf } from '../sessions/client-service-options.ts';
+import { buildClientOptions } from '../sessions/client-service-options.ts';
 import type { InProcessClients } from '../sessions/in-process-clients.ts';
 import type { ReadOnlyMode } from '../sessions/reads/read-only-mode.ts';
 import { BoardMonitor } from './board/board-monitor.ts';
 import { BoardReports } from './board/board-reports.ts';
 import type { FaultCause } from './board/fault-memory.ts';
-import { REJOIN_TIMES } from './board/rejoin-backoff.ts';
+import { REJOIN_TIMEOUTS } from './board/rejoin-backoff.ts';
 import { lostWritesAdvice } from './data-advice.ts';
 import { EnsembleNet } from './ensemble-net.ts';
 import { ExitCode } from './exit-codes.ts';
@@ -59,7 +59,7 @@ import {
   openStore,
 } from './peer-parts.ts';
 import { RoleService } from './role-service.ts';
-import { SlowFlushes } from './waiting/slow-flushes.ts';
+import { SlowFlushMonitor } from './waiting/slow-flushes.ts';
 import { WaitMonitor } from './waiting/wait-monitor.ts';
 
 export class PeerRuntime {
@@ -77,7 +77,7 @@ export class PeerRuntime {
   private readonly store: Store;
   private readonly votersFile: StateFile;
   private readonly ensembleFile: StateFile;
-  private readonly journalName: string;
+  private readonly journalId: string;
   private hasBootstrapMarker: boolean;
   private readonly zab: ZabPeer;
   private readonly guard: DivergenceGuard;
@@ -87,8 +87,8 @@ export class PeerRuntime {
   private readonly service: RoleService;
   private readonly leaderSnapshot: LeaderSnapshot;
   private readonly ages: TransientAges;
-  private readonly waiting: WaitMonitor;
-  readonly slowFlushes: SlowFlushes;
+  private readonly waitMonitor: WaitMonitor;
+  readonly slowFlushes: SlowFlushMonitor;
   private readonly inbox: Input[] = [];
   private inProcessClients: InProcessClients | null = null;
   private awaitsPorts = false;
@@ -108,23 +108,23 @@ export class PeerRuntime {
     this.options = options;
     this.peerMetrics = new PeerMetrics(this.metrics, clock);
     this.config = config;
-    this.slowFlushes = new SlowFlushes(config.fsyncWarningMs, clock, log);
+    this.slowFlushes = new SlowFlushMonitor(config.fsyncWarningMs, clock, log);
     const boot = newIncarnation(options);
     const opened = openStore(options, boot, this.metrics, {
       onDurable: (token) => this.step({ type: 'durable', token }),
-      onFlushed: (flushMs) => this.slowFlushes.flushed(flushMs),
-      onFailed: (exitCode, error) => this.storageFailed(exitCode, error),
+      onFlushed: (flushMs) => this.slowFlushes.recordFlush(flushMs),
+      onFailed: (exitCode, error) => this.onStorageFailed(exitCode, error),
       stop: () => this.stop(),
     });
     const { store, tree, history, isSuspect, voters, ensemble, isBootstrapping } = opened;
     this.store = store;
-    this.journalName = opened.journal;
+    this.journalId = opened.journal;
     this.hasBootstrapMarker = isBootstrapping;
     this.leaderSnapshot = new LeaderSnapshot(config, store);
     if (config.mode === 'replicated') tree.setConfig(configText(config), config.configVersion);
     this.replica = new Replica(tree, hooks.onChange ?? null, this.metrics, this.limits);
     this.ages = newTransientAges(options, this.replica);
-    const zabConfig = zabConfigOf(config, boot, options.historyWindow);
+    const zabConfig = buildZabConfig(config, boot, options.historyWindow);
     const stored = { mustResync: isSuspect, remembered: voters, ensemble, isBootstrapping };
     this.zab = new ZabPeer(zabConfig, history, stored);
     const stateFile = (name: string, type: 'kept' | 'idStored'): StateFile =>
@@ -132,10 +132,10 @@ export class PeerRuntime {
         options.disk,
         path.join(config.dataDir, name),
         (token) => this.step({ type, token }),
-        (error) => this.storageFailed(ExitCode.journalIo, error),
+        (error) => this.onStorageFailed(ExitCode.journalIo, error),
       );
-    this.votersFile = stateFile(VOTERS_NAME, 'kept');
-    this.ensembleFile = stateFile(ENSEMBLE_NAME, 'idStored');
+    this.votersFile = stateFile(VOTERS_FILE_NAME, 'kept');
+    this.ensembleFile = stateFile(ENSEMBLE_FILE_NAME, 'idStored');
     const boardClock = options.boardClock ?? clock;
     this.boards = new BoardReports({
       config,
@@ -153,7 +153,7 @@ export class PeerRuntime {
       config,
       source: options.board ?? null,
       faults: options.faults,
-      rejoinTimes: options.rejoinTimes ?? REJOIN_TIMES,
+      rejoinTimes: options.rejoinTimes ?? REJOIN_TIMEOUTS,
       server: this,
       store,
       boards: this.boards,
@@ -161,12 +161,12 @@ export class PeerRuntime {
       log,
     });
     this.guard = newDivergenceGuard(options, opened, zabConfig.verifier, this.replica, {
-      toLeader: (message) => this.step({ type: 'toLeader', message }),
+      sendToLeader: (message) => this.step({ type: 'toLeader', message }),
       send: (link, message) => this.net?.send(link, message),
       halt: (reason) => this.halt(ExitCode.diverged, reason),
     });
     this.clients = new ClientService({
-      ...clientOptionsOf(config, zabConfig.verifier.participants.size),
+      ...buildClientOptions(config, zabConfig.verifier.participants.size),
       limits: this.limits,
       replica: this.replica,
       lastLogged: () => this.zab.history.last,
@@ -181,7 +181,7 @@ export class PeerRuntime {
             log,
             onInput: (input) => {
               this.boards.handleInput(input);
-              this.waiting.onInput(input);
+              this.waitMonitor.onInput(input);
               this.step(input);
             },
             timers: clock,
@@ -202,14 +202,14 @@ export class PeerRuntime {
     this.clientPort = newClientPort(options, this.limits, this.clients, (error) => {
       this.halt(ExitCode.clientPort, error.message);
     });
-    this.waiting = new WaitMonitor({
+    this.waitMonitor = new WaitMonitor({
       config,
       clock,
       log,
       peer: zab,
       blockedBy: () => {
         const address = net?.pendingReason ?? null;
-        if (address === null) return this.monitor.waitsFor;
+        if (address === null) return this.monitor.waitReason;
         return `waiting for the address of server ${config.sid} (from myid): ${address}`;
       },
       redial: () => net?.election.redial(zab.verifier.participants),
@@ -217,17 +217,17 @@ export class PeerRuntime {
     });
   }
 
-  get waitsFor(): string | null {
-    return this.waiting.reason;
+  get waitReason(): string | null {
+    return this.waitMonitor.reason;
   }
 
   /** Why a peer or client port is not open yet; null if no bind is pending. */
-  get portWaitsFor(): string | null {
+  get portWaitReason(): string | null {
     return this.net?.pendingReason ?? this.clientPort.listener.pendingReason;
   }
 
-  get otherKeySids(): readonly number[] {
-    return this.net?.keys.differing ?? [];
+  get keyMismatchSids(): readonly number[] {
+    return this.net?.keys.mismatchedSids ?? [];
   }
 
   get idConflicts(): readonly IdConflict[] {
@@ -244,8 +244,8 @@ export class PeerRuntime {
     return this.zab;
   }
 
-  get leaderInfo(): LeaderService | null {
-    return this.service.leading;
+  get leaderService(): LeaderService | null {
+    return this.service.leaderService;
   }
 
   get roleMs(): number {
@@ -258,10 +258,10 @@ export class PeerRuntime {
 
   /** The longest journal flush since the last call, including one in progress. */
   longestFlushMs(): number {
-    return Math.max(this.journalWaitsMs, this.metrics.longest.flush.take());
+    return Math.max(this.pendingFlushMs, this.metrics.longest.flush.take());
   }
 
-  private get journalWaitsMs(): number {
+  private get pendingFlushMs(): number {
     const sinceMs = this.zab.oldestAppendMs;
     return sinceMs === null ? 0 : this.options.clock.monotonicMs() - sinceMs;
   }
@@ -271,9 +271,9 @@ export class PeerRuntime {
     await this.net?.start();
     if (this.config.clientPort !== 0) await startPort(ExitCode.clientPort, this.clientPort.start());
     if (this.isHalted) return;
-    this.slowFlushes.watch(() => this.journalWaitsMs);
-    this.waiting.begin();
-    this.net?.election.watch(this.zab.verifier.participants);
+    this.slowFlushes.startMonitoring(() => this.pendingFlushMs);
+    this.waitMonitor.start();
+    this.net?.election.startMonitoring(this.zab.verifier.participants);
     this.awaitsPorts = true;
     this.joinIfPortsOpen();
   }
@@ -338,7 +338,7 @@ export class PeerRuntime {
     if (this.inProcessClients !== null) await this.inProcessClients.close();
     if (this.zab.canTransferLeadership && !this.isHalted) await this.stepDown();
     this.step({ type: 'stop' });
-    this.stopWatching();
+    this.stopMonitors();
     this.leaveRole();
     this.clients.end('this server is stopping');
     this.isHalted = true;
@@ -361,13 +361,13 @@ export class PeerRuntime {
     this.isStepping = true;
     for (let next: Input | undefined = input; next !== undefined; next = this.inbox.shift()) {
       const nowMs = this.options.clock.monotonicMs();
-      this.peerMetrics.input(next, nowMs);
+      this.peerMetrics.onInput(next, nowMs);
       for (const output of this.zab.step(nowMs, next)) {
-        this.peerMetrics.output(output, nowMs);
+        this.peerMetrics.onOutput(output, nowMs);
         this.execute(output);
       }
-      this.peerMetrics.stepped(this.zab.state, nowMs);
-      if (!this.isHalted) this.readOnlyMode?.stepped(this.mayServeReads);
+      this.peerMetrics.afterStep(this.zab.state, nowMs);
+      if (!this.isHalted) this.readOnlyMode?.onStep(this.mayServeReads);
     }
     this.isStepping = false;
     this.scheduleTick();
@@ -410,10 +410,10 @@ export class PeerRuntime {
       case 'append':
         return this.store.append(output);
       case 'keepLists':
-        return this.votersFile.store(votersText(output.lists), output.token);
+        return this.votersFile.store(formatVotersFile(output.lists), output.token);
       case 'storeId':
         return this.ensembleFile.store(
-          ensembleText(output.ensemble, this.journalName),
+          formatEnsembleFile(output.ensemble, this.journalId),
           output.token,
         );
       case 'installSnapshot':
@@ -425,27 +425,27 @@ export class PeerRuntime {
       case 'role':
         return this.enterRole(output.role, output.leader, output.epoch);
       case 'fromLearner':
-        this.guard.fromLearner(output.link, output.sid, output.message);
-        this.boards.fromLearner(output.link, output.sid, output.message);
-        return this.service.leading?.fromLearner(output.link, output.sid, output.message);
+        this.guard.onLearnerMessage(output.link, output.sid, output.message);
+        this.boards.handleLearnerMessage(output.link, output.sid, output.message);
+        return this.service.leaderService?.fromLearner(output.link, output.sid, output.message);
       case 'learnerRefused':
-        if (!this.boards.refused(output.sid, output.reason)) return;
+        if (!this.boards.recordRejection(output.sid, output.reason)) return;
         return this.options.log.error(`server ${output.sid} cannot join: ${output.reason}`);
       case 'fromLeader':
-        this.guard.fromLeader(output.message);
+        this.guard.onLeaderMessage(output.message);
         if (output.message.type === 'boards') {
-          this.boards.fromLeader(output.message);
+          this.boards.handleLeaderMessage(output.message);
           this.monitor.handlePermission(output.message.mayGo.includes(this.config.sid));
         }
-        return this.service.learning?.fromLeader(output.message);
+        return this.service.learnerService?.fromLeader(output.message);
       case 'answerPing': {
-        const sessions = this.service.learning?.takeTouched() ?? [];
+        const sessions = this.service.learnerService?.takeTouched() ?? [];
         return this.net?.send(output.link, { type: 'ping', zxid: output.zxid, sessions });
       }
       case 'lastProposal':
-        return this.service.leading?.end();
+        return this.service.leaderService?.stop();
       case 'syncDone':
-        return this.service.leading?.syncDone(output.token);
+        return this.service.leaderService?.syncDone(output.token);
       case 'log':
         return this.options.log[output.level](output.text, { ...output.facts });
       case 'halt':
@@ -461,17 +461,17 @@ export class PeerRuntime {
     const nowMs = this.options.clock.wallMs();
     // Transactions applied during synchronization are old, so their latency is not recorded.
     const { isServing } = this.service;
-    const isLeader = this.service.leading !== null;
+    const isLeader = this.service.leaderService !== null;
     for (const entry of entries) {
-      this.clients.applying(entry.txn);
+      this.clients.beforeApply(entry.txn);
       const applied = this.replica.apply(entry);
-      this.guard.applied(entry.zxid);
-      this.service.leading?.applied(applied.header, applied.txn);
+      this.guard.onApplied(entry.zxid);
+      this.service.leaderService?.applied(applied.header, applied.txn);
       const isLocal = this.clients.applied(applied);
       if (!isServing) continue;
-      this.peerMetrics.applied(nowMs - applied.header.timeMs, isLeader, isLocal);
+      this.peerMetrics.onApplied(nowMs - applied.header.timeMs, isLeader, isLocal);
     }
-    this.ages.applied();
+    this.ages.onApplied();
     this.store.snapshotIfDue(this.replica.tree, () => this.zab.history.confirmed);
   }
 
@@ -480,15 +480,15 @@ export class PeerRuntime {
   private enterRole(role: Role, leader: number, epoch: number): void {
     this.leaveRole();
     this.roleSinceMs = this.options.clock.monotonicMs();
-    if (role === 'looking') this.waiting.begin();
-    else this.waiting.end();
-    if (role === 'looking') this.net?.election.watch(this.zab.verifier.participants);
-    else this.net?.election.unwatch();
+    if (role === 'looking') this.waitMonitor.start();
+    else this.waitMonitor.end();
+    if (role === 'looking') this.net?.election.startMonitoring(this.zab.verifier.participants);
+    else this.net?.election.stopMonitoring();
     this.ages.setServing(role !== 'looking');
     this.service.enter(role, leader, epoch);
     if (role === 'following' || role === 'observing') this.onSteppedDown?.();
-    this.guard.entered(role);
-    this.boards.entered(role);
+    this.guard.onRoleChanged(role);
+    this.boards.handleRoleChange(role);
     this.options.hooks.onRole?.(role, leader, epoch);
     if (role !== 'looking' && this.hasBootstrapMarker) this.removeBootstrapMarker();
   }
@@ -500,7 +500,7 @@ export class PeerRuntime {
       removeBootstrapMarker(this.options.disk, this.config.dataDir);
     } catch (error) {
       if (!(error instanceof Error)) throw error;
-      this.storageFailed(ExitCode.journalIo, error);
+      this.onStorageFailed(ExitCode.journalIo, error);
     }
   }
 
@@ -511,16 +511,16 @@ export class PeerRuntime {
 
   private installSnapshot(output: Extract<Output, { readonly type: 'installSnapshot' }>): void {
     this.leaderSnapshot.install(output, (error) => {
-      if (error !== null) this.storageFailed(ExitCode.snapshotIo, error);
+      if (error !== null) this.onStorageFailed(ExitCode.snapshotIo, error);
       else this.step({ type: 'snapshotInstalled', token: output.token });
     });
   }
 
   private adoptSnapshot(token: number): void {
-    this.clients.treeReplaced();
-    const before = this.replica.tree;
+    this.clients.onTreeReplaced();
+    const previousTree = this.replica.tree;
     this.replica.replace(this.leaderSnapshot.adopt(token));
-    this.ages.treeReplaced(before);
+    this.ages.onTreeReplaced(previousTree);
     this.options.hooks.onTreeReplaced?.();
   }
 
@@ -538,16 +538,16 @@ export class PeerRuntime {
     });
   }
 
-  private stopWatching(): void {
+  private stopMonitors(): void {
     this.guard.stop();
     this.monitor.stop();
     this.boards.stop();
-    this.waiting.stop();
+    this.waitMonitor.stop();
     this.slowFlushes.stop();
   }
 
   /** A failed write or flush is never retried, because the state of the disk is unknown. */
-  private storageFailed(exitCode: ExitCode, error: Error): void {
+  private onStorageFailed(exitCode: ExitCode, error: Error): void {
     this.notifyPeers(`its disk has failed: ${error.message}`);
     this.halt(exitCode, `storage failed: ${error.message}`);
     this.options.log.error('storage failed; halting', { error: error.message });
@@ -579,8 +579,8 @@ export class PeerRuntime {
     this.ensembleFile.close();
     this.ages.abandon();
     this.readOnlyMode?.leave();
-    this.stopWatching();
-    this.service.leading?.end();
+    this.stopMonitors();
+    this.service.leaderService?.stop();
     // Close now, so that peers see the disconnect before the last log lines are written.
     Promise.all([this.net?.close(), this.clientPort.close(), this.inProcessClients?.close()]).catch(
       (error: unknown) => {

@@ -33,9 +33,9 @@ export interface RoleServiceParts {
 export class RoleService {
   private readonly parts: RoleServiceParts;
   /** Null unless this server is the leader. */
-  leading: LeaderService | null = null;
+  leaderService: LeaderService | null = null;
   /** Null unless this server is a follower or an observer. */
-  learning: LearnerService | null = null;
+  learnerService: LearnerService | null = null;
   private proposer: BatchProposer | null = null;
 
   constructor(parts: RoleServiceParts) {
@@ -43,7 +43,7 @@ export class RoleService {
   }
 
   get isServing(): boolean {
-    return (this.leading ?? this.learning) !== null;
+    return (this.leaderService ?? this.learnerService) !== null;
   }
 
   enter(role: Role, leader: number, epoch: number): void {
@@ -53,11 +53,11 @@ export class RoleService {
         return;
       case 'leading':
         log.info('leading', { epoch });
-        return this.lead(epoch);
+        return this.startLeading(epoch);
       case 'following':
       case 'observing':
         log.info(role, { leader, epoch });
-        return this.learn(role === 'following', epoch);
+        return this.startLearning(role === 'following', epoch);
       default:
         assertNever(role, 'role');
     }
@@ -65,28 +65,28 @@ export class RoleService {
 
   leave(): void {
     this.parts.clients.suspend();
-    this.leading?.end();
-    this.proposer?.end();
-    this.leading = null;
-    this.learning = null;
+    this.leaderService?.stop();
+    this.proposer?.discardBatch();
+    this.leaderService = null;
+    this.learnerService = null;
   }
 
-  private lead(epoch: number): void {
+  private startLeading(epoch: number): void {
     const { options, limits, zab, store, net, replica, ages, clients, step } = this.parts;
     const { config, clock: timers } = options;
     this.proposer = new BatchProposer({ zab, step, timers, store, net });
     const service = newLeaderService(options, limits, replica, ages, this.proposer, clients);
-    this.leading = service;
+    this.leaderService = service;
     // leaderServes=no applies only if other servers can serve the clients.
     if (config.leaderServes || config.servers.length <= 1) clients.begin(service, epoch);
     else clients.end('this server is the leader, and leaderServes is off');
   }
 
-  private learn(isVoter: boolean, epoch: number): void {
+  private startLearning(isVoter: boolean, epoch: number): void {
     const { zab, clients, step } = this.parts;
     const service = new LearnerService((message) => step({ type: 'toLeader', message }), clients);
-    this.learning = service;
+    this.learnerService = service;
     clients.begin(service, epoch, zab.isOldLinkClosed);
-    if (isVoter && !zab.history.hasVote) service.provokeTxn();
+    if (isVoter && !zab.history.hasVote) service.requestNoOpTxn();
   }
 }

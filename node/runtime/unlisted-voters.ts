@@ -14,7 +14,7 @@ export class UnlistedVoters {
   private readonly config: PeerConfig;
   private readonly log: Log;
   private readonly port: ElectionPort;
-  private readonly warned = new Set<number>();
+  private readonly warnedSids = new Set<number>();
 
   constructor(config: PeerConfig, log: Log, port: ElectionPort) {
     this.config = config;
@@ -23,13 +23,13 @@ export class UnlistedVoters {
   }
 
   /** True if the sender is an unlisted voter, in which case the notification has been handled. */
-  rejects(from: number, { state, config: text }: Notification): boolean {
+  rejectIfUnlisted(from: number, { state, config: text }: Notification): boolean {
     // A negative sender is an observer without a sid.
     if (from < 0 || this.config.servers.some(({ sid }) => sid === from)) return false;
     const ownLine = text.split('\n').find((line) => line.startsWith(`server.${from}=`));
     if (/:observer(;|$)/.test(ownLine ?? '')) return false;
-    if (!this.warned.has(from)) {
-      this.warned.add(from);
+    if (!this.warnedSids.has(from)) {
+      this.warnedSids.add(from);
       const remedy =
         'check server.N and myid on both servers, or append :observer to its server line';
       this.log.warn(

@@ -10,12 +10,12 @@ import process from 'node:process';
 import type { Log } from '../core/log-sink.ts';
 import { errorMessage } from '../core/system-error.ts';
 import {
-  decodeFromHost,
+  decodeHostAgentMessage,
   encodeHostMessage,
   type FactsMessage,
-  type FromPeer,
-  PEER_SOCKET,
-  type PeerStateMessage,
+  type ServerMessage,
+  SERVER_SOCKET,
+  type ServerStateMessage,
   type ReadingsMessage,
 } from '../net/local/host-messages.ts';
 import { LocalLink, localAddress } from '../net/local/local-link.ts';
@@ -24,7 +24,7 @@ export interface HostAgentSocketOptions {
   /** The server's dataDir, which this process has locked. */
   readonly directory: string;
   readonly log: Log;
-  readonly state: () => Omit<PeerStateMessage, 'type' | 'pid'>;
+  readonly state: () => Omit<ServerStateMessage, 'type' | 'pid'>;
   readonly onReadings: (readings: ReadingsMessage['readings']) => void;
   readonly onFacts: (facts: FactsMessage['facts']) => void;
 }
@@ -47,7 +47,7 @@ export class HostAgentSocket {
     const { directory, log } = this.options;
     const server = net.createServer((socket) => this.accept(socket));
     server.maxConnections = CONNECTIONS_MAX;
-    const address = localAddress(directory, PEER_SOCKET);
+    const address = localAddress(directory, SERVER_SOCKET);
     try {
       // Remove a socket left by a killed server. We hold the lock, so no other server is using it.
       fs.rmSync(address, { force: true });
@@ -78,13 +78,13 @@ export class HostAgentSocket {
     for (const link of this.links) link.close();
   }
 
-  private stateMessage(): FromPeer {
+  private stateMessage(): ServerMessage {
     return { type: 'peer', pid: process.pid, ...this.options.state() };
   }
 
   private accept(socket: net.Socket): void {
     const link = new LocalLink(socket, (fields) => {
-      const message = decodeFromHost(fields);
+      const message = decodeHostAgentMessage(fields);
       if (message?.type === 'ping') {
         this.refresh();
         link.send(encodeHostMessage({ type: 'pong', count: message.count }));

@@ -56,12 +56,12 @@ export class HttpPorts {
       return log.warn(`${errorMessage(error)}; continuing without the service registry`);
     }
     const url = (): string =>
-      `${urlOf(host === ALL_ADDRESSES ? ownHost(config) : host, number)}/ISoS`;
+      `${formatUrl(host === ALL_ADDRESSES ? advertisedHost(config) : host, number)}/ISoS`;
     log.info(`the service registry is at ${url()}`);
     void keepSelfRegistered(registry, {
       sid: config.sid,
       endpoint: () => (listener.isOpen && runtime.role !== 'looking' ? url() : null),
-      isWanted: () => !this.isClosed,
+      isRunning: () => !this.isClosed,
       log,
     });
   }
@@ -88,11 +88,11 @@ export class HttpPorts {
     log.info(describeUrls(admin, host, number, runtime.config), { adminPort: number });
   }
 
-  private newPort(serviceOf: (services: HttpServices) => HttpService): HttpPort {
+  private newPort(selectService: (services: HttpServices) => HttpService): HttpPort {
     const open = async (): Promise<HttpService> => {
       const { HttpServices } = await import('./http-services.ts');
       this.services ??= new HttpServices(this.parts);
-      return serviceOf(this.services);
+      return selectService(this.services);
     };
     const port = new HttpPort({ connectionsMax: connectionsMax(), open, log: this.parts.log });
     this.ports.push(port);
@@ -115,7 +115,7 @@ function adminHost({ address, page }: AdminConfig, { clientPortAddress }: PeerCo
   return listenHost(address ?? (isOnNetwork(page) ? clientPortAddress : LOOPBACK));
 }
 
-function urlOf(name: string, port: number): string {
+function formatUrl(name: string, port: number): string {
   return `http://${isIPv6(name) ? `[${name}]` : name}:${port}`;
 }
 
@@ -128,8 +128,8 @@ function isLocal(host: string): boolean {
 }
 
 function describeUrls(admin: AdminConfig, host: string, port: number, config: PeerConfig): string {
-  const localUrl = urlOf(isLocal(host) ? host : LOOPBACK, port);
-  const networkUrl = urlOf(host === ALL_ADDRESSES ? ownHost(config) : host, port);
+  const localUrl = formatUrl(isLocal(host) ? host : LOOPBACK, port);
+  const networkUrl = formatUrl(host === ALL_ADDRESSES ? advertisedHost(config) : host, port);
   const base = admin.address === undefined ? localUrl : networkUrl;
   const commands = `the AdminServer is at ${base}${admin.commandUrl}`;
   if (admin.page === 'off') return commands;
@@ -139,9 +139,9 @@ function describeUrls(admin: AdminConfig, host: string, port: number, config: Pe
 }
 
 /** The host that other machines should use: from the server line, or else a local address. */
-function ownHost({ servers, sid }: PeerConfig): string {
-  const named = servers.find((server) => server.sid === sid)?.host;
-  if (named !== undefined && !isLocal(named) && named !== '0.0.0.0') return named;
+function advertisedHost({ servers, sid }: PeerConfig): string {
+  const configuredHost = servers.find((server) => server.sid === sid)?.host;
+  if (configuredHost !== undefined && !isLocal(configuredHost) && configuredHost !== '0.0.0.0') return configuredHost;
   const addresses = Object.values(os.networkInterfaces()).flat();
   return addresses.find((it) => it?.family === 'IPv4' && !it.internal)?.address ?? os.hostname();
 }

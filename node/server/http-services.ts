@@ -33,35 +33,35 @@ export class HttpServices {
 
   constructor(parts: HttpParts) {
     const { config, replica } = parts.runtime;
-    const isNamed = (digest: string): boolean => replica.tree.containsDigest(digest);
+    const isInAcl = (digest: string): boolean => replica.tree.containsDigest(digest);
     const hosts = config.servers.flatMap(({ host, clientHost }) => [host, clientHost]);
-    const own = [...localNames(), config.clientPortAddress, config.http.admin?.address];
-    const boards = [...own, ...hosts].filter((name) => name !== undefined);
+    const overrides = [...localNames(), config.clientPortAddress, config.http.admin?.address];
+    const hostNames = [...overrides, ...hosts].filter((name) => name !== undefined);
     this.parts = parts;
-    this.logins = new Logins({ config, isNamed, timers: systemTimers });
-    this.names = new OriginGuard(boards, config.http.names);
+    this.logins = new Logins({ config, isInAnyAcl: isInAcl, timers: systemTimers });
+    this.names = new OriginGuard(hostNames, config.http.names);
   }
 
   admin(config: AdminConfig, changes: ChangeLog): HttpService {
     const commands = new CommandSite(config, this.parts);
-    const site = new AdminSite(config, commands, () => this.openPage(changes));
+    const site = new AdminSite(config, commands, () => this.loadWebUi(changes));
     return this.serve(site, { idleTimeoutMs: config.idleTimeoutMs });
   }
 
-  serve(site: Site, own: Partial<HttpLimits> = {}): HttpService {
+  serve(site: Site, overrides: Partial<HttpLimits> = {}): HttpService {
     const { logins, names } = this;
     const share = bufferBytes(HTTP_LIMITS.heldBytesMax, this.parts.runtime.config.memoryBytes);
-    const limits = { heldBytesMax: Math.max(HELD_BYTES_MIN, share), ...own };
-    return new HttpService({ site, logins, names, limits, log: this.parts.log });
+    const limits = { heldBytesMax: Math.max(HELD_BYTES_MIN, share), ...overrides };
+    return new HttpService({ site, logins, originGuard: names, limits, log: this.parts.log });
   }
 
   /** Loads the web UI on its first request. */
-  private async openPage(changes: ChangeLog): Promise<Site> {
+  private async loadWebUi(changes: ChangeLog): Promise<Site> {
     const { WebUi } = await import('../admin/page/web-ui.ts');
     return new WebUi({
       ...this.parts,
       changes,
-      inner: await this.parts.runtime.openInProcessClients(),
+      inProcessClients: await this.parts.runtime.openInProcessClients(),
     });
   }
 }

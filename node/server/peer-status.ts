@@ -2,26 +2,26 @@
 import type { BoardView, EnsembleView } from '../core/boards/board-report.ts';
 import type { PeerRuntime } from '../runtime/peer-runtime.ts';
 
-type Waits = Pick<PeerRuntime, 'waitsFor' | 'portWaitsFor'>;
+type WaitReasons = Pick<PeerRuntime, 'waitReason' | 'portWaitReason'>;
 
-export function peerStatus(view: EnsembleView, { waitsFor, portWaitsFor }: Waits): string {
-  if (portWaitsFor !== null) return `Waiting to open a port: ${portWaitsFor}`;
-  const own = view.boards.find(({ sid }) => sid === view.askedSid);
-  if (own?.role === 'waiting') return `Not voting; ${own.reason}`;
-  const parts = [activity(view, own)];
+export function formatServerStatus(view: EnsembleView, { waitReason: waitsFor, portWaitReason: portWaitReason }: WaitReasons): string {
+  if (portWaitReason !== null) return `Waiting to open a port: ${portWaitReason}`;
+  const ownBoard = view.boards.find(({ sid }) => sid === view.askedSid);
+  if (ownBoard?.role === 'waiting') return `Not voting; ${ownBoard.reason}`;
+  const parts = [describeRole(view, ownBoard)];
   const missing = view.boards.filter(isMissing);
   if (waitsFor !== null) parts.push(waitsFor);
-  else if (missing.length > 0) parts.push(`missing: ${missing.map(nameOf).join(', ')}`);
-  if (own !== undefined && own.reason !== '') parts.push(`board health: ${own.reason}`);
+  else if (missing.length > 0) parts.push(`missing: ${missing.map(formatServer).join(', ')}`);
+  if (ownBoard !== undefined && ownBoard.reason !== '') parts.push(`board health: ${ownBoard.reason}`);
   return parts.join('; ');
 }
 
-function activity({ boards, leaderSid }: EnsembleView, own: BoardView | undefined): string {
+function describeRole({ boards, leaderSid }: EnsembleView, ownBoard: BoardView | undefined): string {
   if (leaderSid === null) return 'Looking for a leader';
-  if (own?.role === 'leading') return boards.length === 1 ? 'Serving standalone' : 'Leading';
+  if (ownBoard?.role === 'leading') return boards.length === 1 ? 'Serving standalone' : 'Leading';
   const leader = boards.find(({ sid }) => sid === leaderSid);
-  const verb = own?.role === 'observing' ? 'Observing' : 'Following';
-  return `${verb} ${leader === undefined ? `server ${leaderSid}` : nameOf(leader)}`;
+  const verb = ownBoard?.role === 'observing' ? 'Observing' : 'Following';
+  return `${verb} ${leader === undefined ? `server ${leaderSid}` : formatServer(leader)}`;
 }
 
 function isMissing({ role }: BoardView): boolean {
@@ -29,6 +29,6 @@ function isMissing({ role }: BoardView): boolean {
   return role === 'offline' || role === 'waiting' || role === 'looking';
 }
 
-function nameOf({ sid, host }: BoardView): string {
+function formatServer({ sid, host }: BoardView): string {
   return `server ${sid} (${host})`;
 }

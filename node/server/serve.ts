@@ -15,14 +15,14 @@ import { HostReadings } from '../../firmware-host/signals/sources/host-readings.
 import { EventLog } from '../admin/page/memory/event-log.ts';
 import type { PrometheusPort } from '../admin/prometheus.ts';
 import { PeerControl } from '../admin/view/peer-control.ts';
-import { viewOf } from '../admin/view/server-view.ts';
+import { createServerView } from '../admin/view/server-view.ts';
 import type { ServerView } from '../admin/view/view-types.ts';
 import { FOUR_LETTER_WORDS, fourLetterWhitelist } from '../admin/words/four-letter.ts';
 import { FourLetterService } from '../admin/words/service.ts';
 import { readClusterKey } from '../config/cluster-key.ts';
 import type { PeerConfig } from '../config/peer-config.ts';
 import { MQTT_PASSWORD, readSecret } from '../config/secret-file.ts';
-import { type BoardFacts, boardFactsOf } from '../core/boards/board-facts.ts';
+import { type BoardFacts, parseBoardFacts } from '../core/boards/board-facts.ts';
 import type { Clock } from '../core/clock.ts';
 import { LIMITS } from '../core/limits.ts';
 import type { Log } from '../core/log-sink.ts';
@@ -33,19 +33,19 @@ import { OsDisk, writtenBytes } from '../log/os-disk.ts';
 import type { MqttBridge } from '../mqtt/bridge.ts';
 import { assignEnsembleId, ChangeNumbering, treeSource } from '../mqtt/peer-bridge.ts';
 import type { ServiceManager } from '../net/local/service-manager.ts';
-import { connectionsWithin, openFilesMax } from '../net/open-files.ts';
+import { computeConnectionLimit, openFilesMax } from '../net/open-files.ts';
 import { systemClock } from '../net/system-clock.ts';
-import { type Fault, type FaultMemory, RunDirectory } from '../runtime/board/fault-memory.ts';
+import { type Fault, type FaultStore, RunDirectoryFaultStore } from '../runtime/board/fault-memory.ts';
 import { ExitCode } from '../runtime/exit-codes.ts';
 import { exitCodeOf, HaltError, startPort } from '../runtime/halt.ts';
-import { watchPauses } from '../runtime/pause-monitor.ts';
+import { monitorPauses } from '../runtime/pause-monitor.ts';
 import { PeerRuntime } from '../runtime/peer-runtime.ts';
 import { HostAgentSocket } from './host-agent-socket.ts';
 import { filesForHttp, HttpPorts } from './http-ports.ts';
-import { peerStatus } from './peer-status.ts';
+import { formatServerStatus } from './peer-status.ts';
 import {
   exitOnUncaughtError,
-  exitSoon,
+  scheduleExit,
   reportFailedStart,
   Shutdown,
   shutDownOnSignal,
@@ -69,9 +69,9 @@ export async function serve(
   boardClock: Clock = systemClock,
   manager: ServiceManager | null = null,
 ): Promise<number> {
-  const faults = config.faults.isTrial ? undefined : new RunDirectory(config.dataDir);
+  const faults = config.faults.isTrial ? undefined : new RunDirectoryFaultStore(config.dataDir);
   // Check before anything is written to the disk.
-  refuseFailedCard(faults?.read() ?? null);
+  refuseFailedDisk(faults?.read() ?? null);
   const lock = lockDataDirs(config, log);
   const shutdown = new Shutdown(manager);
   process.once('exit', () => {
@@ -84,7 +84,7 @@ export async function serve(
     }
   });
   try {
-    return await servePeer(config, log, version, shutdown, faults, boardClock, manager);
+    return await serveLocked(config, log, version, shutdown, faults, boardClock, manager);
   } catch (thrown) {
     const error = explainOwnership(thrown, [config.dataDir, config.dataLogDir]);
     // Report now, because the exit timer below would not wait for systemd.
@@ -92,7 +92,7 @@ export async function serve(
     throw error;
   } finally {
     // A leaked handle must not keep the data directory locked against the next server.
-    exitSoon();
+    scheduleExit();
   }
 }
 
@@ -105,26 +105,26 @@ function lockDataDirs(config: PeerConfig, log: Log): DirectoryLock {
 }
 
 /** The caller must hold the lock on the data directories. */
-async function servePeer(
+async function serveLocked(
   config: PeerConfig,
   sink: Log,
   version: string,
   shutdown: Shutdown,
-  faults: FaultMemory | undefined,
+  faults: FaultStore | undefined,
   boardClock: Clock,
   manager: ServiceManager | null,
 ): Promise<number> {
   const startedAtMs = performance.now();
   const events = new EventLog();
   const log = events.wrap(sink);
-  events.started(faults);
+  events.recordStart(faults);
   const disk = new OsDisk();
   exitOnUncaughtError(log, shutdown);
   // While the data loads, an unhandled signal terminates the process immediately. PID 1 in a
   // container would not receive such a signal at all, so in that case install the handlers first.
   const isFirstProcess = process.pid === 1;
   if (isFirstProcess) shutDownOnSignal(shutdown);
-  manager?.status(`Loading data from ${config.dataDir}`);
+  manager?.setStatus(`Loading data from ${config.dataDir}`);
   const clusterKey = readClusterKey(config);
   const bridge = await newBridge(config, log, () => runtime.replica.tree);
   const hostReadings = new HostReadings(systemClock, config.supplies);
@@ -143,10 +143,10 @@ async function servePeer(
     config: config.flash,
     timers: systemClock,
     log,
-    ownBytes: writtenBytes,
+    processBytes: writtenBytes,
   });
   const context = { version, startedAtMs, flash, bridge };
-  const view = (): ServerView => viewOf(runtime, context);
+  const view = (): ServerView => createServerView(runtime, context);
   const runtime: PeerRuntime = new PeerRuntime({
     config,
     disk,
@@ -156,7 +156,7 @@ async function servePeer(
     card: () => flash.text,
     facts: () => facts,
     ...(faults === undefined ? {} : { faults }),
-    openFilesForClients: connectionsWithin(
+    openFilesForClients: computeConnectionLimit(
       openFilesMax(),
       LIMITS.reservedFiles + filesForHttp(config),
     ),
@@ -169,21 +169,21 @@ async function servePeer(
         bridge?.setRole(role, epoch);
         if (role === 'leading') bridge?.lead(epoch, runtime.replica.tree.lastZxid);
         else bridge?.stopLeading();
-        if (bridge !== null) assignEnsembleId(runtime.leaderInfo);
+        if (bridge !== null) assignEnsembleId(runtime.leaderService);
       },
       onChange: (kind, node, header) => bridge?.observe(numbering.change(kind, node, header)),
       onBoards: (view) => {
-        bridge?.boards(view);
-        events.boards(view);
-        host.refresh();
-        manager?.status(peerStatus(view, runtime));
+        bridge?.updateBoards(view);
+        events.recordBoards(view);
+        agentSocket.refresh();
+        manager?.setStatus(formatServerStatus(view, runtime));
       },
-      onWaiting: () => manager?.status(peerStatus(runtime.boards.view(), runtime)),
+      onWaiting: () => manager?.setStatus(formatServerStatus(runtime.boards.view(), runtime)),
       onTreeReplaced: () => bridge?.restart(runtime.replica.tree.lastZxid),
       onHalt: (exitCode, reason) => shutdown.request(exitCode, reason),
     },
   });
-  const host = new HostAgentSocket({
+  const agentSocket = new HostAgentSocket({
     directory: config.dataDir,
     log,
     state: () => ({
@@ -191,9 +191,9 @@ async function servePeer(
       runs: runtime.boards.incarnations,
       leaderSid: runtime.boards.view().leaderSid,
     }),
-    onReadings: (readings) => hostReadings.take(readings),
-    onFacts: (reported) => {
-      facts = boardFactsOf(reported);
+    onReadings: (readings) => hostReadings.update(readings),
+    onFacts: (reportedFacts) => {
+      facts = parseBoardFacts(reportedFacts);
     },
   });
   const whitelist = fourLetterWhitelist(config.fourLetterWhitelist, config.readOnlyMode);
@@ -211,7 +211,7 @@ async function servePeer(
   process.once('SIGPWR', () => runtime.failStop('SIGPWR: the power is failing'));
   const openPorts = async (): Promise<void> => {
     if (metrics !== null) await startPort(ExitCode.adminPort, metrics.start());
-    if (!shutdown.isRequested) await host.start();
+    if (!shutdown.isRequested) await agentSocket.start();
     // Poll before the first vote: a server must not join with a critical reading.
     if (!shutdown.isRequested) await board.poll();
     for (const part of [runtime, http]) if (!shutdown.isRequested) await part.start();
@@ -222,7 +222,7 @@ async function servePeer(
   } catch (error) {
     // One port may be open while another failed; it must not keep the process alive.
     await http.close();
-    await stopWithin(exitCodeOf(error), runtime, bridge, metrics);
+    await stopOrExit(exitCodeOf(error), runtime, bridge, metrics);
     throw error;
   }
   if (!shutdown.isRequested) {
@@ -233,33 +233,33 @@ async function servePeer(
       clientPort: runtime.clientPort.port,
       dataDir: config.dataDir,
     });
-    manager?.ready();
+    manager?.notifyReady();
   }
   manager?.startWatchdog(systemClock, () => {
     const sinceMs = runtime.peer.oldestAppendMs;
     return sinceMs === null || systemClock.monotonicMs() - sinceMs < STALLED_MS;
   });
   const { detailed, longest } = runtime.metrics;
-  const stopPauseMonitor = watchPauses((pauseMs) => {
+  const stopPauseMonitor = monitorPauses((pauseMs) => {
     detailed.jvm_pause_time_ms.record(pauseMs);
     longest.pause.record(pauseMs);
   }, systemClock);
-  const stopFlashMonitor = flash.watch();
+  const stopFlashMonitor = flash.start();
   const exitCode = await shutdown.done;
-  manager?.stopping();
+  manager?.notifyStopping();
   void http.close();
   stopPauseMonitor();
   stopFlashMonitor();
   // After a fault nothing may be written, and closing the socket would delete its file.
   if (exitCode !== ExitCode.ok) return await exitAfterFault(exitCode, bridge, metrics);
-  host.close();
-  await stopWithin(exitCode, runtime, bridge, metrics);
+  agentSocket.close();
+  await stopOrExit(exitCode, runtime, bridge, metrics);
   log.info('stopped', { exitCode });
   return exitCode;
 }
 
 /** A failed SD card may work for a while and then fail again. */
-function refuseFailedCard(fault: Fault | null): void {
+function refuseFailedDisk(fault: Fault | null): void {
   if (fault?.cause !== 'card') return;
   const remedy = 'Replace it, or if it is in fact healthy, run: picket board --clear';
   throw new HaltError(
@@ -269,7 +269,7 @@ function refuseFailedCard(fault: Fault | null): void {
 }
 
 /** Closes everything, and exits the process if that takes too long. */
-async function stopWithin(
+async function stopOrExit(
   exitCode: number,
   runtime: PeerRuntime,
   bridge: MqttBridge | null,

@@ -9,7 +9,7 @@ import { exitCodeOf } from '../runtime/halt.ts';
 import { onStopSignal } from './signals.ts';
 
 /** How long the process may linger after its work is done. */
-const LEFTOVER_TIMEOUT_MS = 300;
+const EXIT_DELAY_MS = 300;
 
 /** Collects the exit code. The first reason wins. */
 export class Shutdown {
@@ -27,7 +27,7 @@ export class Shutdown {
   }
 
   request(exitCode: number, reason: string): void {
-    this.manager?.exited(exitCode, reason);
+    this.manager?.notifyExit(exitCode, reason);
     this.isRequested = true;
     this.isFault ||= exitCode !== ExitCode.ok;
     this.resolve(exitCode);
@@ -39,8 +39,8 @@ export function shutDownOnSignal(shutdown: Shutdown): void {
 }
 
 /** Call when the work is done: an open socket or a pending lookup must not delay the exit. */
-export function exitSoon(): void {
-  setTimeout(() => process.exit(), LEFTOVER_TIMEOUT_MS).unref();
+export function scheduleExit(): void {
+  setTimeout(() => process.exit(), EXIT_DELAY_MS).unref();
 }
 
 /** Exits on an uncaught error, because a partly working server is worse than a stopped one. */
@@ -64,6 +64,6 @@ export async function reportFailedStart(
   error: unknown,
 ): Promise<void> {
   if (manager === null) return;
-  manager.exited(exitCode, errorMessage(error));
+  manager.notifyExit(exitCode, errorMessage(error));
   await manager.close();
 }

@@ -15,16 +15,16 @@ export interface AuthenticationOptions {
 }
 
 /** `ids` plus those that the packet proves; null if authentication fails or there are too many. */
-export function idsAfter(
+export function addAuthenticatedIds(
   ids: Ids,
   request: AuthRequest,
   options: AuthenticationOptions,
 ): Ids | null {
-  const proven = authenticate(request, options);
-  if (proven === null) return null;
+  const authenticatedIds = authenticate(request, options);
+  if (authenticatedIds === null) return null;
   const isNew = (it: Id) => !ids.some(({ scheme, id }) => scheme === it.scheme && id === it.id);
-  const all = [...ids, ...proven.filter(isNew)];
-  return areTooMany(all) ? null : all;
+  const combined = [...ids, ...authenticatedIds.filter(isNew)];
+  return exceedsIdLimits(combined) ? null : combined;
 }
 
 /** The ids that an auth packet proves; null if authentication fails. */
@@ -37,7 +37,7 @@ function authenticate(
   const { digestAlgorithm } = options;
   if (scheme !== 'digest' || digestAlgorithm === null) return null;
   if (auth === null || auth.length > LIMITS.authBytesMax) return null;
-  const digest = digestOf(Buffer.from(auth).toString('utf8'), digestAlgorithm);
+  const digest = computeAuthDigest(Buffer.from(auth).toString('utf8'), digestAlgorithm);
   const ids: Id[] = [];
   if (digest === options.superDigest) ids.push({ scheme: 'super', id: '' });
   ids.push({ scheme: 'digest', id: digest });
@@ -45,20 +45,20 @@ function authenticate(
 }
 
 /** Whether the ids exceed the per-connection limits. */
-function areTooMany(ids: Ids): boolean {
-  const bytes = ids.reduce((sum, id) => sum + ID_HEAD_BYTES + bytesOf(id), 0);
+function exceedsIdLimits(ids: Ids): boolean {
+  const bytes = ids.reduce((sum, id) => sum + ID_HEADER_BYTES + idByteLength(id), 0);
   return ids.length > LIMITS.connectionIdsMax || bytes > LIMITS.connectionIdsBytesMax;
 }
 
 /** The length prefixes of an id's two strings. */
-const ID_HEAD_BYTES = 8;
+const ID_HEADER_BYTES = 8;
 
-function bytesOf({ scheme, id }: Id): number {
+function idByteLength({ scheme, id }: Id): number {
   return Buffer.byteLength(scheme) + Buffer.byteLength(id);
 }
 
 /** `user:base64(hash("user:password"))`, the form of digest ids in an ACL. */
-export function digestOf(credentials: string, algorithm: string): string {
+export function computeAuthDigest(credentials: string, algorithm: string): string {
   const colon = credentials.indexOf(':');
   const user = colon === -1 ? credentials : credentials.slice(0, colon);
   return `${user}:${createHash(algorithm).update(credentials, 'utf8').digest('base64')}`;

@@ -42,7 +42,7 @@ export interface ClientServiceOptions extends AuthenticationOptions {
 
 type FromConfig = Omit<ClientServiceOptions, 'limits' | 'replica' | 'lastLogged' | 'clock' | 'log'>;
 
-export function clientOptionsOf(config: PeerConfig, participants: number): FromConfig {
+export function buildClientOptions(config: PeerConfig, participants: number): FromConfig {
   return {
     sid: config.sid,
     minSessionTimeoutMs: config.minSessionTimeoutMs,

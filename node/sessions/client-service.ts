@@ -21,8 +21,8 @@ import { LatencyStats } from '../metrics/latency-stats.ts';
 import type { MetricsRegistry } from '../metrics/metrics.ts';
 import { SizeStats } from '../metrics/summary.ts';
 import type { ClientConnection } from '../net/client/client-connection.ts';
-import { addressOfRemote } from '../net/java-address.ts';
-import type { Applied, Replica } from '../replica/replica.ts';
+import { parseRemoteAddress } from '../net/java-address.ts';
+import type { AppliedTxn, Replica } from '../replica/replica.ts';
 import type { ClientServiceOptions } from './client-service-options.ts';
 import { ClientSession } from './client-session.ts';
 import { ElectionPause } from './election-pause.ts';
@@ -174,12 +174,12 @@ export class ClientService implements SessionHost, HandshakeHost, Downstream {
     this.admission.pause();
     for (const { session } of this.clients.values()) {
       if (this.admission.isAmbiguous(session)) session.connection.close('the client reused an xid');
-      const write = lostTwice(session);
-      if (write !== null) this.giveUp(session, write);
+      const write = findTwiceLostWrite(session);
+      if (write !== null) this.closeForLostWrite(session, write);
     }
   }
 
-  private giveUp({ connection }: ClientSession, write: string): void {
+  private closeForLostWrite({ connection }: ClientSession, write: string): void {
     const reason =
       'two consecutive leaders were lost while processing the same write from this client';
     this.log.warn(`closed the connection from ${connection.remote}: ${reason}`, { write });
@@ -187,7 +187,7 @@ export class ClientService implements SessionHost, HandshakeHost, Downstream {
   }
 
   /** A snapshot does not show which pending requests were committed or which events were missed. */
-  treeReplaced(): void {
+  onTreeReplaced(): void {
     if (this.pause.isActive) this.end('the tree was replaced by a snapshot from the leader');
   }
 
@@ -220,36 +220,36 @@ export class ClientService implements SessionHost, HandshakeHost, Downstream {
     this.upstream = upstream;
     this.localSessions?.begin((id) => this.replica.tree.sessions.has(id));
     const clients = [...this.clients.values()];
-    const known = clients.filter(({ held }) => held === null);
+    const establishedClients = clients.filter(({ held }) => held === null);
     // Start with the held clients, because a client that has reconnected closes its old connection.
-    for (const client of clients) this.beginHeld(client);
-    let resent = 0;
-    for (const client of known) {
+    for (const client of clients) this.connectHeld(client);
+    let resentCount = 0;
+    for (const client of establishedClients) {
       const { session } = client;
       if (session.isDisconnected) continue;
       if (client.connect !== null) this.handshake.resendRequest(client);
       if (session.id.isNone) continue;
       this.touch(session);
-      resent += resend(session, this);
+      resentCount += resend(session, this);
     }
     this.admission.resume();
     if (clients.length === 0) return;
-    this.log.info('resumed serving clients', { clients: clients.length, pausedMs, resent });
+    this.log.info('resumed serving clients', { clients: clients.length, pausedMs, resent: resentCount });
   }
 
-  private beginHeld(client: Client): void {
+  private connectHeld(client: Client): void {
     const { held, session } = client;
     client.held = null;
     if (held === null || session.isDisconnected) return;
     this.handshake.connect(client, held);
   }
 
-  opened(connection: ClientConnection): void {
+  onOpen(connection: ClientConnection): void {
     if (connection.isInProcess && this.localSessions === null) {
       this.ownSessions = this.newLocalSessions();
       if (this.upstream !== null) this.ownSessions.begin(() => false);
     }
-    const session = new ClientSession(connection, this, addressOfRemote(connection.remote));
+    const session = new ClientSession(connection, this, parseRemoteAddress(connection.remote));
     this.clients.set(connection.id, {
       session,
       connect: null,
@@ -261,7 +261,7 @@ export class ClientService implements SessionHost, HandshakeHost, Downstream {
     });
   }
 
-  frame(connection: ClientConnection, frame: Buffer): void {
+  onFrame(connection: ClientConnection, frame: Buffer): void {
     const client = this.clients.get(connection.id);
     if (client === undefined) return;
     if (this.upstream === null && !this.pause.isActive) {
@@ -274,14 +274,14 @@ export class ClientService implements SessionHost, HandshakeHost, Downstream {
     else this.handshake.connect(client, frame);
   }
 
-  closed(connection: ClientConnection): void {
+  onClose(connection: ClientConnection): void {
     const client = this.clients.get(connection.id);
     if (client === undefined) return;
     this.clients.delete(connection.id);
     this.removeWatches(client.session);
     this.admission.closed(client.session);
     client.session.onDisconnected();
-    this.handshake.forget(client);
+    this.handshake.unbind(client);
   }
 
   /** Time-sliced: a client may have 100,000 watches, and thousands may disconnect together. */
@@ -298,8 +298,8 @@ export class ClientService implements SessionHost, HandshakeHost, Downstream {
   }
 
   /** A transaction is about to be applied. */
-  applying(txn: Uint8Array): void {
-    this.slices.settle();
+  beforeApply(txn: Uint8Array): void {
+    this.slices.finishStateBoundJobs();
     if (!this.pause.isActive) return;
     const { session, cxid } = decodeTxnHeader(txn);
     this.bySession.get(session)?.session.settleSyncsBefore(cxid);
@@ -309,9 +309,9 @@ export class ClientService implements SessionHost, HandshakeHost, Downstream {
    * Replies to the request that is waiting for this applied transaction, if any. True if the
    * request came from a client of this server.
    */
-  applied({ header, txn, result }: Applied): boolean {
+  applied({ header, txn, result }: AppliedTxn): boolean {
     const isOrphan = this.admission.applied(header.session, header.cxid);
-    if (txn.type === OpCode.createSession) this.localSessions?.upgraded(header.session);
+    if (txn.type === OpCode.createSession) this.localSessions?.completeUpgrade(header.session);
     const client = this.bySession.get(header.session);
     if (client === undefined) return isOrphan;
     if (txn.type === OpCode.createSession) {
@@ -339,7 +339,7 @@ export class ClientService implements SessionHost, HandshakeHost, Downstream {
   }
 
   syncDone(): void {
-    if (this.pause.synced()) return;
+    if (this.pause.onSyncDone()) return;
     const session = this.syncs.shift();
     if (session?.connection.isUsable === true) session.syncDone();
   }
@@ -389,10 +389,10 @@ export class ClientService implements SessionHost, HandshakeHost, Downstream {
 
   private newLocalSessions(): LocalSessions {
     const { tickTimeMs, clock } = this.options;
-    return new LocalSessions({ tickTimeMs, clock, onExpired: (id) => this.localExpired(id) });
+    return new LocalSessions({ tickTimeMs, clock, onExpired: (id) => this.onLocalExpired(id) });
   }
 
-  private localExpired(id: SessionId): void {
+  private onLocalExpired(id: SessionId): void {
     this.log.info(`local session ${id} has expired`);
     this.metrics.counters.stale_sessions_expired += 1;
     this.bySession.get(id)?.session.connection.close('its session has expired');
@@ -405,9 +405,9 @@ export class ClientService implements SessionHost, HandshakeHost, Downstream {
  * never will.
  */
 function resend(session: ClientSession, host: SessionHost): number {
-  let sent = 0;
+  let sentCount = 0;
   // Iterate over a copy: a synchronous reply removes its request from the queue.
-  for (const item of [...session.waiting()]) {
+  for (const item of [...session.pendingRequests()]) {
     const { upstream } = host;
     if (upstream === null || session.isDisconnected) break;
     if (item.kind === 'write') {
@@ -419,9 +419,9 @@ function resend(session: ClientSession, host: SessionHost): number {
       host.awaitSync(session);
       upstream.sync(session.id, item.xid, item.body, item.ids);
     } else continue;
-    sent += 1;
+    sentCount += 1;
   }
-  return sent;
+  return sentCount;
 }
 
 /**
@@ -429,8 +429,8 @@ function resend(session: ClientSession, host: SessionHost): number {
  * none. The write may have caused the failures, so it must not reach a third leader. Its client is
  * disconnected instead, which signals that the outcome is unknown.
  */
-function lostTwice(session: ClientSession): string | null {
-  for (const item of session.waiting()) {
+function findTwiceLostWrite(session: ClientSession): string | null {
+  for (const item of session.pendingRequests()) {
     if (item.kind !== 'write' || item.isResent !== true) continue;
     return `${opNameOf(item.opCode)} of ${item.body.length} bytes`;
   }

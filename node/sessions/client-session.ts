@@ -34,7 +34,7 @@ import { decodeRequest, decodeRequestHeader, isClientOpCode } from '../jute/requ
 import type { JuteWriter } from '../jute/writer.ts';
 import { Xid } from '../jute/xids.ts';
 import type { ClientConnection } from '../net/client/client-connection.ts';
-import { idsAfter } from './authentication.ts';
+import { addAuthenticatedIds } from './authentication.ts';
 import type { WriteInFlight } from './in-flight.ts';
 import type { Pending } from './pending-request.ts';
 import { isRefusedReadOnly } from './reads/read-only-service.ts';
@@ -102,7 +102,7 @@ export class ClientSession implements HostedSession {
   }
 
   /** All requests without a reply, oldest first. */
-  waiting(): IterableIterator<Pending> {
+  pendingRequests(): IterableIterator<Pending> {
     return this.pending.items();
   }
 
@@ -231,7 +231,7 @@ export class ClientSession implements HostedSession {
     const { head } = this.pending;
     // Ignore a write that the session sent through another server before it moved here.
     if (head === undefined || head.kind !== 'write' || head.xid !== cxid) return;
-    this.pending.committed();
+    this.pending.recordCommit();
     this.pending.shift();
     this.host.admission.writeDone(head.body.length);
     if (result.err === ErrorCode.sessionMoved) {
@@ -246,7 +246,7 @@ export class ClientSession implements HostedSession {
       (writer) => writeTxnReply(writer, cxid, zxid, result),
       true,
     );
-    this.pending.writeDone(this.replies.lastAtMs - head.startMs);
+    this.pending.recordWrite(this.replies.lastAtMs - head.startMs);
     if (head.opCode === OpCode.closeSession) this.connection.end();
     else this.drain(true);
   }
@@ -312,9 +312,9 @@ export class ClientSession implements HostedSession {
       this.reply(head, isAfterWrite);
       reads += 1;
     }
-    this.pending.drained(reads, isAfterWrite);
+    this.pending.recordDrain(reads, isAfterWrite);
     this.connection.stats.outstanding = this.pending.length;
-    if (this.isPausedForLimit) this.host.admission.released();
+    if (this.isPausedForLimit) this.host.admission.onCapacityFreed();
   }
 
   private reply(
@@ -362,7 +362,7 @@ export class ClientSession implements HostedSession {
 
   /** Replies immediately, ahead of queued requests: the client matches the reply by its xid. */
   private authenticate(xid: number, request: AuthRequest): void {
-    const ids = idsAfter(this.ids, request, this.host);
+    const ids = addAuthenticatedIds(this.ids, request, this.host);
     if (ids === null) {
       this.host.recordAuthFailure(this.connection.remote, request.scheme);
       this.connection.write((writer) => writeHeaderReply(writer, xid, 0, ErrorCode.authFailed));

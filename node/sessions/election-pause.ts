@@ -72,13 +72,13 @@ export class ElectionPause {
     });
   }
 
-  /** Runs `action` at the next `synced`. */
+  /** Runs `action` at the next `onSyncDone`. */
   awaitSync(action: () => void): void {
     this.onSynced = action;
   }
 
   /** Called when a sync completes; true if it was the awaited one. */
-  synced(): boolean {
+  onSyncDone(): boolean {
     if (this.onSynced === null) return false;
     this.afterStep(this.onSynced);
     this.onSynced = null;
@@ -94,8 +94,8 @@ export class ElectionPause {
     let nextMs = endMs;
     for (const { session } of clients()) {
       if (session.isDisconnected || session.id.isNone) continue;
-      const dueMs = session.lastContactMs + session.timeoutMs * TIMEOUT_FRACTION;
-      if (dueMs > nowMs) nextMs = Math.min(nextMs, dueMs);
+      const deadlineMs = session.lastContactMs + session.timeoutMs * TIMEOUT_FRACTION;
+      if (deadlineMs > nowMs) nextMs = Math.min(nextMs, deadlineMs);
       else session.connection.close('no leader was elected in time for its session timeout');
     }
     this.cancel = clock.after(Math.ceil(nextMs - nowMs), () => this.check());

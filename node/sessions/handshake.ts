@@ -60,27 +60,27 @@ export interface HandshakeHost {
   recordLatency(latencyMs: number, isUpdate: boolean): void;
 }
 
-type Rules = Pick<
+type HandshakeOptions = Pick<
   ClientServiceOptions,
   'sid' | 'clock' | 'lastLogged' | 'minSessionTimeoutMs' | 'maxSessionTimeoutMs'
 >;
 
 export class Handshake {
   private readonly host: HandshakeHost;
-  private readonly rules: Rules;
+  private readonly options: HandshakeOptions;
   private readonly bySession: SessionMap<Client>;
   private readonly ids: SessionIdGenerator;
   private readonly bursts: LogBurst;
 
-  constructor(host: HandshakeHost, rules: Rules, bySession: SessionMap<Client>) {
+  constructor(host: HandshakeHost, options: HandshakeOptions, bySession: SessionMap<Client>) {
     this.host = host;
-    this.rules = rules;
+    this.options = options;
     this.bySession = bySession;
     // If the clock resets at each boot, the ids of closed sessions would be reused, and a client
     // that reconnects late would take over another client's session. Adding the zxid prevents that.
-    const writtenSoFar = host.replica.tree.lastZxid % 2 ** 40;
-    this.ids = new SessionIdGenerator(rules.sid, rules.clock.wallMs() + writtenSoFar);
-    this.bursts = new LogBurst(rules.clock);
+    const zxidOffset = host.replica.tree.lastZxid % 2 ** 40;
+    this.ids = new SessionIdGenerator(options.sid, options.clock.wallMs() + zxidOffset);
+    this.bursts = new LogBurst(options.clock);
   }
 
   connect(client: Client, frame: Buffer): void {
@@ -100,20 +100,20 @@ export class Handshake {
     }
     if (!this.admit(client, request)) return;
     const { epoch, isReadOnly } = host;
-    const problem = connectProblem(request, { tree: host.replica.tree, epoch, isReadOnly });
-    if (problem !== null) {
+    const refusal = findRefusalReason(request, { tree: host.replica.tree, epoch, isReadOnly });
+    if (refusal !== null) {
       // In-process clients retry every second until there is a quorum, which would flood the log.
       host.log[connection.isInProcess ? 'debug' : 'info'](
-        `refused ${connection.remote}: ${problem}`,
+        `refused ${connection.remote}: ${refusal}`,
       );
-      connection.close(problem);
+      connection.close(refusal);
       return;
     }
     // Nothing is read until the session is established.
     connection.pause();
     client.connect = request;
     client.requestedAtMs = host.nowMs();
-    const { minSessionTimeoutMs: min, maxSessionTimeoutMs: max } = this.rules;
+    const { minSessionTimeoutMs: min, maxSessionTimeoutMs: max } = this.options;
     client.timeoutMs = Math.min(Math.max(request.timeoutMs, min), max);
     if (request.session.isNone) this.create(client);
     else this.resumeSession(client, request);
@@ -145,7 +145,7 @@ export class Handshake {
       }),
     );
     // An observer receives a transaction only after it is committed.
-    client.sinceZxid = Math.max(this.rules.lastLogged(), lastZxid);
+    client.sinceZxid = Math.max(this.options.lastLogged(), lastZxid);
     client.session.establish(id, client.timeoutMs);
     if (request?.session.isNone === true) this.recordCreated(client);
   }
@@ -155,13 +155,13 @@ export class Handshake {
     const { connection } = client.session;
     const hasReadOnly = client.connect?.hasReadOnly ?? false;
     connection.send(encodeConnectRefusal(hasReadOnly, this.host.isReadOnly));
-    this.forget(client);
+    this.unbind(client);
     client.connect = null;
     connection.end();
   }
 
   /** Unbinds the session from this connection. */
-  forget(client: Client): void {
+  unbind(client: Client): void {
     if (this.bySession.get(client.requestedSession) === client)
       this.bySession.delete(client.requestedSession);
   }
@@ -169,10 +169,10 @@ export class Handshake {
   private admit({ session }: Client, request: ConnectRequest): boolean {
     const { replica, throttle } = this.host;
     const { counters, summaries } = replica.metrics;
-    const fresh = this.host.localSessionsFor(session.connection) === null ? 'global' : 'local';
-    const kind = request.session.isNone ? fresh : 'renew';
+    const newSessionKind = this.host.localSessionsFor(session.connection) === null ? 'global' : 'local';
+    const kind = request.session.isNone ? newSessionKind : 'renew';
     if (!throttle.admit(kind, this.host.nowMs())) {
-      this.throttled(session.connection);
+      this.closeThrottled(session.connection);
       return false;
     }
     summaries.connection_token_deficit.record(throttle.deficit);
@@ -180,7 +180,7 @@ export class Handshake {
     return true;
   }
 
-  private throttled(connection: ClientConnection): void {
+  private closeThrottled(connection: ClientConnection): void {
     const reason =
       'too many clients are connecting; raise connection_throttle_tokens to allow more';
     const text = `closed the connection from ${connection.remote}: ${reason}`;
@@ -217,8 +217,8 @@ export class Handshake {
       this.refuse(client);
       return;
     }
-    const other = this.bySession.get(session);
-    other?.session.connection.close('its session was resumed on another connection');
+    const previousClient = this.bySession.get(session);
+    previousClient?.session.connection.close('its session was resumed on another connection');
     client.requestedSession = session;
     this.bySession.set(session, client);
     const isLocal = localSessions?.touch(session, client.timeoutMs) === true;
@@ -248,7 +248,7 @@ interface ServingState {
  * Why the client must use another server, or null. Such a connection is closed without a response,
  * so that the client keeps its session.
  */
-export function connectProblem(request: ConnectRequest, state: ServingState): string | null {
+export function findRefusalReason(request: ConnectRequest, state: ServingState): string | null {
   const { tree, epoch, isReadOnly } = state;
   if (isReadOnly && !request.readOnly) {
     return 'this server is read-only, and the client does not allow read-only mode';
@@ -260,8 +260,8 @@ export function connectProblem(request: ConnectRequest, state: ServingState): st
   // A ZooKeeper leader reports (e, 0) to its clients before the first transaction of its epoch.
   const lastZxid = Math.max(tree.lastZxid, makeZxid(epoch, 0));
   if (request.lastZxidSeen <= lastZxid) return null;
-  const [seen, last] = [formatZxid(request.lastZxidSeen), formatZxid(lastZxid)];
-  return `the client has seen zxid ${seen}, which is ahead of this server's ${last}`;
+  const [clientZxid, serverZxid] = [formatZxid(request.lastZxidSeen), formatZxid(lastZxid)];
+  return `the client has seen zxid ${clientZxid}, which is ahead of this server's ${serverZxid}`;
 }
 
 /** The request, or an error message. */

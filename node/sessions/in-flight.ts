@@ -37,7 +37,7 @@ export class InFlight {
     return this.awaitedBytes + this.orphanBytes;
   }
 
-  started(bytes: number): void {
+  recordStart(bytes: number): void {
     this.awaited += 1;
     this.awaitedBytes += bytes;
     if (this.isLarge(bytes)) this.largeBytes += bytes;
@@ -60,9 +60,9 @@ export class InFlight {
   /** Adds a write that starts after its client has disconnected. */
   addOrphan(session: SessionId, cxid: number, bytes: number): void {
     const key = keyOf(session, cxid);
-    const earlier = this.orphans.get(key);
-    if (earlier === undefined) this.orphans.set(key, [bytes]);
-    else earlier.push(bytes);
+    const sizes = this.orphans.get(key);
+    if (sizes === undefined) this.orphans.set(key, [bytes]);
+    else sizes.push(bytes);
     this.orphanCount += 1;
     this.orphanBytes += bytes;
     if (this.isLarge(bytes)) this.largeBytes += bytes;
@@ -70,7 +70,7 @@ export class InFlight {
 
   /** Records an applied write; true if it was an orphan. */
   applied(session: SessionId, cxid: number): boolean {
-    return this.orphanCount > 0 && this.forgetOldest(keyOf(session, cxid));
+    return this.orphanCount > 0 && this.removeOldest(keyOf(session, cxid));
   }
 
   /** Whether an orphaned write with this cxid is in flight. */
@@ -79,8 +79,8 @@ export class InFlight {
   }
 
   /** Drops the orphaned writes, which were lost with the leader. */
-  forgetOrphans(): void {
-    for (const key of [...this.orphans.keys()]) while (this.forgetOldest(key));
+  dropOrphans(): void {
+    for (const key of [...this.orphans.keys()]) while (this.removeOldest(key));
   }
 
   clear(): void {
@@ -92,7 +92,7 @@ export class InFlight {
     this.largeBytes = 0;
   }
 
-  private forgetOldest(key: string): boolean {
+  private removeOldest(key: string): boolean {
     const sizes = this.orphans.get(key);
     const bytes = sizes?.shift();
     if (sizes === undefined || bytes === undefined) return false;

@@ -24,7 +24,7 @@ import type { Cancel, Timers } from '../core/clock.ts';
 import { ErrorCode } from '../core/request/error-code.ts';
 import { SessionId } from '../core/session-id.ts';
 import type { ClientPort } from '../net/client/client-port.ts';
-import { plainAddress } from '../net/java-address.ts';
+import { unmapIpv4 } from '../net/java-address.ts';
 
 /** The contents of an auth packet, for example `digest` and `user:password`. */
 export interface Credentials {
@@ -71,7 +71,7 @@ export class InProcessClients {
   private readonly options: InProcessClientsOptions;
   /** Keyed by identity, least recently used first. */
   private readonly entries = new Map<string, Entry>();
-  private readonly separate = new Set<ZooKeeperClient>();
+  private readonly unsharedClients = new Set<ZooKeeperClient>();
   private cancelSweep: Cancel | null = null;
   private isClosed = false;
 
@@ -91,19 +91,19 @@ export class InProcessClients {
    * not wait should use the identity's second client, `reading`.
    */
   clientFor({ address, auth }: Identity, use: 'any' | 'reading' = 'any'): InProcessClient {
-    const plain = this.checkedAddress(address);
-    const key = JSON.stringify([plain, use, ...auth.map((each) => [each.scheme, each.auth])]);
-    const known = this.entries.get(key);
+    const normalized = this.validateAddress(address);
+    const key = JSON.stringify([normalized, use, ...auth.map((each) => [each.scheme, each.auth])]);
+    const existing = this.entries.get(key);
     this.entries.delete(key);
     // An identity that has written needs a new, local session to read without a quorum.
     if (
-      known !== undefined &&
-      this.options.isRefused(SessionId.fromBigInt(known.client.sessionId))
+      existing !== undefined &&
+      this.options.isRefused(SessionId.fromBigInt(existing.client.sessionId))
     ) {
-      known.client.detach();
+      existing.client.detach();
     }
     const entry =
-      known === undefined || isClosedOrFailed(known.client) ? this.newEntry(plain, auth) : known;
+      existing === undefined || isClosedOrFailed(existing.client) ? this.newEntry(normalized, auth) : existing;
     entry.lastUsedAtMs = this.options.timers.nowMs();
     this.entries.set(key, entry);
     if (this.cancelSweep === null) this.scheduleSweep(IDLE_MS);
@@ -119,13 +119,13 @@ export class InProcessClients {
     sessionTimeoutMs = SESSION_TIMEOUT_MS_DEFAULT,
   ): ZooKeeperClient {
     const onState = (): void => {
-      if (isClosedOrFailed(client)) this.separate.delete(client);
+      if (isClosedOrFailed(client)) this.unsharedClients.delete(client);
     };
-    const client = this.newClient(this.checkedAddress(address), auth, {
+    const client = this.newClient(this.validateAddress(address), auth, {
       sessionTimeoutMs,
       onState,
     });
-    this.separate.add(client);
+    this.unsharedClients.add(client);
     return client;
   }
 
@@ -137,7 +137,7 @@ export class InProcessClients {
     this.isClosed = true;
     this.cancelSweep?.();
     this.cancelSweep = null;
-    for (const client of this.separate) client.detach();
+    for (const client of this.unsharedClients) client.detach();
     const clients = Array.from(this.entries.values(), ({ client }) => client);
     this.entries.clear();
     if (clients.length === 0) return;
@@ -150,13 +150,13 @@ export class InProcessClients {
     });
   }
 
-  private checkedAddress(address: string): string {
-    if (this.isClosed) throw refusal(ErrorCode.connectionLoss, 'this server is stopping');
+  private validateAddress(address: string): string {
+    if (this.isClosed) throw createError(ErrorCode.connectionLoss, 'this server is stopping');
     if (isIP(address) === 0) {
       const reason = `'${address}' is not an IP address: pass the request's source address`;
-      throw refusal(ErrorCode.badArguments, reason);
+      throw createError(ErrorCode.badArguments, reason);
     }
-    return plainAddress(address);
+    return unmapIpv4(address);
   }
 
   private newEntry(address: string, auth: readonly Credentials[]): Entry {
@@ -175,7 +175,7 @@ export class InProcessClients {
   ): ZooKeeperClient {
     const { port } = this.options;
     const problem = port.refusalReason(address);
-    if (problem !== null) throw refusal(ErrorCode.throttledOp, `${address}: ${problem}`);
+    if (problem !== null) throw createError(ErrorCode.throttledOp, `${address}: ${problem}`);
     const client = new ZooKeeperClient({
       connectString: CONNECT_STRING,
       dial: () => port.connectFor(address),
@@ -194,16 +194,16 @@ export class InProcessClients {
       counts.set(address, (counts.get(address) ?? 0) + 1);
     }
     let victim: string | null = null;
-    let most = 0;
+    let largestCount = 0;
     for (const [key, { address, client }] of this.entries) {
       const count = counts.get(address) ?? 0;
-      if (client.isBusy || count <= most) continue;
-      most = count;
+      if (client.isBusy || count <= largestCount) continue;
+      largestCount = count;
       victim = key;
     }
     if (victim !== null) return this.closeEntry(victim);
     const reason = `all ${this.entries.size} in-process clients are busy; try again later`;
-    throw refusal(ErrorCode.throttledOp, reason);
+    throw createError(ErrorCode.throttledOp, reason);
   }
 
   private closeEntry(key: string): void {
@@ -220,8 +220,8 @@ export class InProcessClients {
     this.cancelSweep = null;
     const nowMs = this.options.timers.nowMs();
     for (const [key, { client, lastUsedAtMs }] of [...this.entries]) {
-      const leftMs = lastUsedAtMs + IDLE_MS - nowMs;
-      if (leftMs > 0) return this.scheduleSweep(leftMs);
+      const remainingMs = lastUsedAtMs + IDLE_MS - nowMs;
+      if (remainingMs > 0) return this.scheduleSweep(remainingMs);
       // A busy client is checked again by the next sweep.
       if (!client.isBusy) this.closeEntry(key);
     }
@@ -234,7 +234,7 @@ function isClosedOrFailed({ state }: ZooKeeperClient): boolean {
   return state === 'CLOSED' || state === 'AUTH_FAILED';
 }
 
-function refusal(code: ErrorCode, reason: string): ZooKeeperError {
+function createError(code: ErrorCode, reason: string): ZooKeeperError {
   return new ZooKeeperError(code, undefined, { cause: new Error(reason) });
 }
 

@@ -44,7 +44,7 @@ export class LocalSessions {
 
   /** For `dump`: the next to expire first. */
   get sets(): readonly SessionSet[] {
-    return setsOf(this.tracker, this.options.clock);
+    return buildSessionSets(this.tracker, this.options.clock);
   }
 
   has(id: SessionId): boolean {
@@ -97,7 +97,7 @@ export class LocalSessions {
   }
 
   /** Completes an upgrade, even one whose transaction was sent in an earlier epoch. */
-  upgraded(id: SessionId): void {
+  completeUpgrade(id: SessionId): void {
     this.upgrading.delete(id);
     this.close(id);
   }
@@ -113,7 +113,7 @@ export class LocalSessions {
 
   private expire(): void {
     if (this.cancelExpiry === null) return;
-    this.closeExpired(this.tracker.expired(this.nowMs()));
+    this.closeExpired(this.tracker.takeExpired(this.nowMs()));
     this.scheduleExpiry();
   }
 
@@ -136,7 +136,7 @@ export class LocalSessions {
 }
 
 /** A tracker's expiry buckets, in wall-clock time. */
-export function setsOf(tracker: SessionTracker, clock: Clock): SessionSet[] {
+export function buildSessionSets(tracker: SessionTracker, clock: Clock): SessionSet[] {
   const offsetMs = clock.wallMs() - clock.monotonicMs();
   return tracker.sets.map(({ deadlineMs, ids }) => ({
     expiresAtMs: Math.round(deadlineMs + offsetMs),

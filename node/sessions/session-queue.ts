@@ -82,26 +82,26 @@ export class SessionQueue {
     return item;
   }
 
-  committed(): void {
+  recordCommit(): void {
     const { summaries, queues } = this.metrics;
     summaries.pending_session_queue_size.record(queues.sessions);
     summaries.requests_in_session_queue.record(this.length);
   }
 
-  /** `afterMs` is the time from the write to its commit, plus microseconds for the reply. */
-  writeDone(afterMs: number): void {
-    this.metrics.detailed.write_commitproc_time_ms.record(afterMs);
+  /** `latencyMs` is the time from the write to its commit, plus microseconds for the reply. */
+  recordWrite(latencyMs: number): void {
+    this.metrics.detailed.write_commitproc_time_ms.record(latencyMs);
   }
 
   /** Records how long a read was queued and how long it then took. */
-  readDone(waitedMs: number, tookMs: number): void {
+  recordRead(waitedMs: number, durationMs: number): void {
     const { read_commitproc_time_ms, read_final_proc_time_ms } = this.metrics.detailed;
     read_commitproc_time_ms.record(waitedMs);
-    read_final_proc_time_ms.record(tookMs);
+    read_final_proc_time_ms.record(durationMs);
   }
 
   /** Records the number of reads served together, and whether they followed a write. */
-  drained(reads: number, isAfterWrite: boolean): void {
+  recordDrain(reads: number, isAfterWrite: boolean): void {
     const { summaries, queues } = this.metrics;
     if (!isAfterWrite) {
       if (reads > 0) summaries.read_commit_proc_issued.record(reads);

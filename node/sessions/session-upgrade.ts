@@ -8,7 +8,7 @@ import { ErrorCode } from '../core/request/error-code.ts';
 import { OpCode } from '../core/request/op-code.ts';
 import { isEphemeralMode, type Request } from '../core/request/requests.ts';
 import type { SessionId } from '../core/session-id.ts';
-import { failed, type TxnResult } from '../core/tree/txn-result.ts';
+import { errorResult, type TxnResult } from '../core/tree/txn-result.ts';
 import { JuteError } from '../jute/errors.ts';
 import { JuteReader } from '../jute/reader.ts';
 import { decodeRequest } from '../jute/requests.ts';
@@ -37,9 +37,9 @@ export function admitLocalWrite(
   const { sessions, canUpgrade, isInProcess = false } = rules;
   if (!sessions.has(session)) return null;
   if (isInProcess || opCode === OpCode.closeSession) return upgrade(rules, upstream, session);
-  const request = decodeCreating(opCode, body);
+  const request = decodeCreateRequest(opCode, body);
   if (request === null || !createsEphemeral(request)) return null;
-  if (!canUpgrade) return refusalOf(request);
+  if (!canUpgrade) return buildRejection(request);
   return upgrade(rules, upstream, session);
 }
 
@@ -57,7 +57,7 @@ export function requestSession(upstream: Upstream, session: SessionId, timeoutMs
 }
 
 /** Null if the op cannot create an ephemeral, or is malformed and left to the leader to reject. */
-function decodeCreating(opCode: number, body: Buffer): Request | null {
+function decodeCreateRequest(opCode: number, body: Buffer): Request | null {
   if (opCode !== OpCode.create && opCode !== OpCode.create2 && opCode !== OpCode.multi) return null;
   try {
     return decodeRequest(opCode, new JuteReader(body));
@@ -78,12 +78,12 @@ function isEphemeralCreate(op: { readonly type: number; readonly flags?: number 
 }
 
 /** The result that the leader would return: in a multi, the error is on the failing operation. */
-function refusalOf(request: Request): TxnResult {
-  if (request.type !== OpCode.multi) return failed(ErrorCode.ephemeralOnLocalSession);
+function buildRejection(request: Request): TxnResult {
+  if (request.type !== OpCode.multi) return errorResult(ErrorCode.ephemeralOnLocalSession);
   const failedAt = request.ops.findIndex(isEphemeralCreate);
   const results = request.ops.map((_, index) => {
-    if (index === failedAt) return failed(ErrorCode.ephemeralOnLocalSession);
-    return failed(index < failedAt ? ErrorCode.ok : ErrorCode.runtimeInconsistency);
+    if (index === failedAt) return errorResult(ErrorCode.ephemeralOnLocalSession);
+    return errorResult(index < failedAt ? ErrorCode.ok : ErrorCode.runtimeInconsistency);
   });
   return { type: OpCode.multi, err: 0, path: null, stat: null, results };
 }

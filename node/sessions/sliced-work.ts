@@ -34,7 +34,7 @@ export class SlicedWork {
   private readonly jobs = new Set<SlicedJob>();
   private readonly timers: Pick<Timers, 'afterIteration'>;
   private readonly onIdle: () => void;
-  private isDue = false;
+  private isScheduled = false;
   private startsWithOldest = false;
 
   constructor(
@@ -63,16 +63,16 @@ export class SlicedWork {
   }
 
   /** A transaction is about to be applied: finishes the jobs that must not see its changes. */
-  settle(): void {
+  finishStateBoundJobs(): void {
     if (this.jobs.size === 0) return;
     for (const job of this.jobs) if (job.isBoundToState) this.finish(job);
   }
 
   private schedule(): void {
-    if (this.isDue) return;
-    this.isDue = true;
+    if (this.isScheduled) return;
+    this.isScheduled = true;
     this.timers.afterIteration(() => {
-      this.isDue = false;
+      this.isScheduled = false;
       this.runSlice();
     });
   }

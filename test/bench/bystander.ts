@@ -8,7 +8,7 @@ import { OpCode } from '../../node/core/request/op-code.ts';
 import type { Request } from '../../node/core/request/requests.ts';
 import { LightClient } from './light-client.ts';
 
-export interface Waits {
+export interface MaxLatencies {
   readonly readMs: number;
   readonly writeMs: number;
 }
@@ -30,9 +30,9 @@ export class Bystander {
   }
 
   /** The longest waits since the previous call. */
-  async waits(): Promise<Waits> {
+  async waits(): Promise<MaxLatencies> {
     this.worker.postMessage('waits');
-    const [waits] = (await once(this.worker, 'message')) as [Waits];
+    const [waits] = (await once(this.worker, 'message')) as [MaxLatencies];
     return waits;
   }
 
@@ -85,7 +85,7 @@ async function main({ port, path }: { port: number; path: string }): Promise<voi
     }),
   ];
   parentPort?.on('message', () => {
-    parentPort?.postMessage({ readMs: reader.take(), writeMs: writer.take() } satisfies Waits);
+    parentPort?.postMessage({ readMs: reader.take(), writeMs: writer.take() } satisfies MaxLatencies);
   });
   parentPort?.postMessage('ready');
   await Promise.all([reader.run(), writer.run()]);

@@ -7,13 +7,13 @@ import { errorMessage } from '../../node/core/system-error.ts';
 import { DataDisks, disksMissing } from './data-disks.ts';
 import { FIGURES, type FigureId } from './figures.ts';
 import { residentMb } from './process-usage.ts';
-import { BASELINE, type Results, thisMachine } from './results.ts';
+import { BASELINE, type Results, describeMachine } from './results.ts';
 import {
   type LaunchOptions,
   type RunningServers,
   SERVERS,
   type ServerKind,
-  serving,
+  awaitServing,
 } from './server-kind.ts';
 import { withUnit } from './table.ts';
 import { type BenchContext, measureDevice, TESTS, warmUp } from './tests.ts';
@@ -53,7 +53,7 @@ export class Campaign {
   get results(): Results {
     const { kinds, rounds, seconds } = this.options;
     return {
-      machine: thisMachine(),
+      machine: describeMachine(),
       rounds: Math.min(this.round, rounds),
       seconds,
       kinds: kinds.map(({ name }) => ({ name, version: this.versions.get(name) ?? '' })),
@@ -64,8 +64,8 @@ export class Campaign {
 
   async run(): Promise<Results> {
     const { kinds, tests, rounds, log, onRound } = this.options;
-    const noDisks = tests.has(DEVICE) ? disksMissing() : undefined;
-    if (noDisks !== undefined) this.problem(`skipping the disk measurements: ${noDisks}`);
+    const disksSkipReason = tests.has(DEVICE) ? disksMissing() : undefined;
+    if (disksSkipReason !== undefined) this.recordProblem(`skipping the disk measurements: ${disksSkipReason}`);
     // The baseline runs first in round 1, because it sets the rate for the latency test.
     const order = [...kinds].sort(
       (a, b) => Number(b.name === BASELINE) - Number(a.name === BASELINE),
@@ -74,7 +74,7 @@ export class Campaign {
       for (const kind of order) {
         log(`round ${this.round} of ${rounds}: ${kind.name}`);
         await this.attempt(kind, 'tests', () => this.runTests(kind));
-        if (!tests.has(DEVICE) || noDisks !== undefined) continue;
+        if (!tests.has(DEVICE) || disksSkipReason !== undefined) continue;
         await this.attempt(kind, DEVICE, () => this.runDeviceTest(kind));
       }
       order.push(...order.splice(0, 1));
@@ -85,13 +85,13 @@ export class Campaign {
 
   /** Starts the servers and runs all tests on them. */
   private async runTests(kind: ServerKind): Promise<void> {
-    const chosen = Object.entries(TESTS).filter(([name]) => this.options.tests.has(name));
-    if (chosen.length === 0 && !this.options.tests.has(START)) return;
+    const selected = Object.entries(TESTS).filter(([name]) => this.options.tests.has(name));
+    if (selected.length === 0 && !this.options.tests.has(START)) return;
     let servers = await this.start(kind, { isMeasured: this.options.tests.has(START) });
     try {
-      if (chosen.length > 0) await warmUp(this.contextOf(kind, servers));
-      for (const [name, test] of chosen) {
-        if (await this.attempt(kind, name, () => test(this.contextOf(kind, servers)))) continue;
+      if (selected.length > 0) await warmUp(this.createContext(kind, servers));
+      for (const [name, test] of selected) {
+        if (await this.attempt(kind, name, () => test(this.createContext(kind, servers)))) continue;
         // Restart the servers so that the failure does not affect the next test.
         await servers.stop();
         servers = await this.start(kind);
@@ -107,7 +107,7 @@ export class Campaign {
     try {
       const servers = await this.start(kind, { dataDirs: disks.dataDirs });
       try {
-        await measureDevice(this.contextOf(kind, servers), disks);
+        await measureDevice(this.createContext(kind, servers), disks);
       } finally {
         await servers.stop();
       }
@@ -123,7 +123,7 @@ export class Campaign {
     const startMs = performance.now();
     const servers = await kind.launch(options);
     try {
-      await serving(servers);
+      await awaitServing(servers);
       if (isMeasured) {
         this.record(kind, 'start', performance.now() - startMs);
         this.record(kind, 'memory-idle', residentMb(servers.pids));
@@ -136,7 +136,7 @@ export class Campaign {
     }
   }
 
-  private contextOf(kind: ServerKind, servers: RunningServers): BenchContext {
+  private createContext(kind: ServerKind, servers: RunningServers): BenchContext {
     const durationMs = this.options.seconds * 1000;
     return {
       servers,
@@ -162,7 +162,7 @@ export class Campaign {
   /** Records a failure and returns false. */
   private async attempt(
     { name }: ServerKind,
-    what: string,
+    testName: string,
     run: () => Promise<void>,
   ): Promise<boolean> {
     try {
@@ -170,12 +170,12 @@ export class Campaign {
       return true;
     } catch (error) {
       const reason = errorMessage(error);
-      this.problem(`${name}, ${what}, round ${this.round}: ${reason}`);
+      this.recordProblem(`${name}, ${testName}, round ${this.round}: ${reason}`);
       return false;
     }
   }
 
-  private problem(text: string): void {
+  private recordProblem(text: string): void {
     this.problems.push(text);
     this.options.log(text);
   }

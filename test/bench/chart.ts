@@ -3,7 +3,7 @@
  * bars are only comparable within a group.
  */
 import { FIGURES, type FigureId } from './figures.ts';
-import { measuredFigures, OURS, type Results, valueFor } from './results.ts';
+import { measuredFigures, PICKET_KIND, type Results, valueFor } from './results.ts';
 import { withUnit } from './table.ts';
 
 const WIDTH = 760;
@@ -30,13 +30,13 @@ const STYLE = `
     .other { fill: #57606a; }
   }`;
 
-export function asSvg(results: Results): string {
+export function renderSvg(results: Results): string {
   const parts: string[] = [];
   let y = TOP;
   for (const id of measuredFigures(results)) {
     const figure = FIGURES[id];
     if (!('isCharted' in figure)) continue;
-    const group = groupOf(results, id, y);
+    const group = renderGroup(results, id, y);
     parts.push(...group.parts);
     y = group.endY + GROUP_GAP;
   }
@@ -44,7 +44,7 @@ export function asSvg(results: Results): string {
   return [
     `<svg xmlns="http://www.w3.org/2000/svg" width="${WIDTH}" height="${y}" role="img"`,
     ` viewBox="0 0 ${WIDTH} ${y}">`,
-    `<title>${escaped(`${names}: benchmark results as a bar chart`)}</title>`,
+    `<title>${escapeXml(`${names}: benchmark results as a bar chart`)}</title>`,
     `<style>${STYLE}\n</style>`,
     ...parts,
     '</svg>',
@@ -52,30 +52,30 @@ export function asSvg(results: Results): string {
   ].join('\n');
 }
 
-function groupOf(results: Results, id: FigureId, y: number): { parts: string[]; endY: number } {
+function renderGroup(results: Results, id: FigureId, y: number): { parts: string[]; endY: number } {
   const { title, isMoreBetter } = FIGURES[id];
   const bars = results.kinds.flatMap(({ name }) => {
     const value = valueFor(results, id, name);
     return value === undefined ? [] : [{ name, value }];
   });
   const longest = Math.max(...bars.map(({ value }) => value));
-  const better = isMoreBetter ? 'longer is better' : 'shorter is better';
+  const directionHint = isMoreBetter ? 'longer is better' : 'shorter is better';
   const heading =
-    `<text x="0" y="${y + 13}"><tspan class="title">${escaped(title)}</tspan>` +
-    `<tspan class="quiet" dx="8">${better}</tspan></text>`;
+    `<text x="0" y="${y + 13}"><tspan class="title">${escapeXml(title)}</tspan>` +
+    `<tspan class="quiet" dx="8">${directionHint}</tspan></text>`;
   const lines = bars.flatMap(({ name, value }, index) => {
     const top = y + TITLE_HEIGHT + index * BAR_STEP;
     const width = Math.max(1, Math.round((value / longest) * BAR_WIDTH_MAX));
-    const style = name === OURS ? 'ours' : 'other';
+    const style = name === PICKET_KIND ? 'ours' : 'other';
     return [
-      `<text x="0" y="${top + 11}" class="quiet">${escaped(name)}</text>`,
+      `<text x="0" y="${top + 11}" class="quiet">${escapeXml(name)}</text>`,
       `<rect class="${style}" x="${BAR_X}" y="${top}" width="${width}" height="${BAR_HEIGHT}"/>`,
-      `<text x="${BAR_X + width + 6}" y="${top + 11}">${escaped(withUnit(value, id))}</text>`,
+      `<text x="${BAR_X + width + 6}" y="${top + 11}">${escapeXml(withUnit(value, id))}</text>`,
     ];
   });
   return { parts: [heading, ...lines], endY: y + TITLE_HEIGHT + bars.length * BAR_STEP };
 }
 
-function escaped(text: string): string {
+function escapeXml(text: string): string {
   return text.replaceAll('&', '&amp;').replaceAll('<', '&lt;');
 }

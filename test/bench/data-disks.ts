@@ -7,7 +7,7 @@ import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import { errorMessage } from '../../node/core/system-error.ts';
-import { attempt, command, removeDisks } from '../helpers/system/system-commands.ts';
+import { tryCommand, runCommand, removeDisks } from '../helpers/system/system-commands.ts';
 
 /** ZooKeeper preallocates 64 MiB for each log file. */
 const IMAGE_BYTES = 768 * 1024 * 1024;
@@ -62,19 +62,19 @@ export class DataDisks {
     fs.truncateSync(image, IMAGE_BYTES);
     // Lazy initialization would write for minutes and distort the counts.
     const noLazyInit = 'lazy_itable_init=0,lazy_journal_init=0';
-    command('mkfs.ext4', '-q', '-E', noLazyInit, image);
-    command('mount', '-o', 'loop,noatime', image, mountPoint);
+    runCommand('mkfs.ext4', '-q', '-E', noLazyInit, image);
+    runCommand('mount', '-o', 'loop,noatime', image, mountPoint);
     this.mountPoints.push(mountPoint);
-    const device = command('findmnt', '-n', '-o', 'SOURCE', mountPoint).trim();
+    const device = runCommand('findmnt', '-n', '-o', 'SOURCE', mountPoint).trim();
     this.devices.push(path.basename(device));
     fs.mkdirSync(path.join(mountPoint, 'data'));
   }
 
   /** Syncs, then returns the totals of all devices. */
   traffic(): DiskTraffic {
-    for (const mountPoint of this.mountPoints) attempt('sync', '-f', mountPoint);
+    for (const mountPoint of this.mountPoints) tryCommand('sync', '-f', mountPoint);
     const all = this.devices.map((device) =>
-      trafficOf(fs.readFileSync(`/sys/block/${device}/stat`, 'utf8')),
+      parseDiskStat(fs.readFileSync(`/sys/block/${device}/stat`, 'utf8')),
     );
     return {
       bytes: all.reduce((sum, { bytes }) => sum + bytes, 0),
@@ -89,7 +89,7 @@ export class DataDisks {
 }
 
 /** Reads /sys/block/DEVICE/stat; its layout is in the kernel's documentation, block/stat. */
-export function trafficOf(stat: string): DiskTraffic {
+export function parseDiskStat(stat: string): DiskTraffic {
   const fields = stat.trim().split(/\s+/).map(Number);
   return { bytes: (fields[6] ?? 0) * SECTOR_BYTES, flushes: fields[15] ?? 0 };
 }

@@ -9,12 +9,12 @@ import { pathToFileURL } from 'node:url';
 import { parseArgs } from 'node:util';
 import { BenchTree } from '../../node/cli/bench/bench-tree.ts';
 import type { LoadResult } from '../../node/cli/bench/load-driver.ts';
-import { prepare, type Workload, type WorkloadSettings } from '../../node/cli/bench/workloads.ts';
+import { prepareWorkload, type Workload, type WorkloadSettings } from '../../node/cli/bench/workloads.ts';
 import { parseConnectString } from '../../node/client/connect-string.ts';
 import { systemTimers } from '../../node/net/system-clock.ts';
 import { fourLetter, parseMntr } from '../helpers/admin/four-letter.ts';
 import { PicketEnsemble } from '../helpers/servers/picket.ts';
-import { type MemorySample, RISE_MAX, trendOf } from './memory-trend.ts';
+import { type MemorySample, RISE_MAX, computeTrend } from './memory-trend.ts';
 import { longestPauseMs, PAUSES_DIR, recordPauses } from './pause-probe.ts';
 import { residentMb } from './process-usage.ts';
 import { useScratchDirectory } from './scratch.ts';
@@ -32,7 +32,7 @@ request failed.`;
 
 const SAMPLES = 240;
 /** Number of samples to print. */
-const SHOWN = 12;
+const PRINTED_SAMPLES = 12;
 const DATA_BYTES = 100;
 const PAUSE_GOAL_MS = 20;
 const MINUTE_MS = 60_000;
@@ -74,13 +74,13 @@ function print(text: string): void {
   process.stdout.write(`${text}\n`);
 }
 
-function count(name: 'minutes' | 'znodes' | 'reads' | 'writes'): number {
+function parseCount(name: 'minutes' | 'znodes' | 'reads' | 'writes'): number {
   const value = Number(values[name]);
   if (!(value > 0)) throw new Error(`--${name} must be a number above 0, not '${values[name]}'`);
   return value;
 }
 
-function shapeOf(
+function buildSettings(
   workload: Workload,
   rate: number | null,
   minutes: number,
@@ -92,65 +92,65 @@ function shapeOf(
 /** Creates `znodes` znodes as fast as possible. */
 async function fill(ensemble: PicketEnsemble, tree: BenchTree, znodes: number): Promise<void> {
   const { hosts: servers } = parseConnectString(ensemble.connectString);
-  const work = { ...shapeOf('create', null, FILL_MINUTES_MAX), servers };
-  const driver = await prepare(work, tree, systemTimers);
-  const watching = setInterval(() => {
+  const work = { ...buildSettings('create', null, FILL_MINUTES_MAX), servers };
+  const driver = await prepareWorkload(work, tree, systemTimers);
+  const pollTimer = setInterval(() => {
     if (driver.operations >= znodes) driver.stop();
   }, 10);
   const { answered, errors } = await driver.run();
-  clearInterval(watching);
-  if (errors.size > 0) throw new Error(`cannot create the znodes: ${failuresOf(errors)}`);
+  clearInterval(pollTimer);
+  if (errors.size > 0) throw new Error(`cannot create the znodes: ${formatFailures(errors)}`);
   print(`${answered.toLocaleString('en')} znodes of ${DATA_BYTES} bytes`);
 }
 
 /** Runs reads and writes in separate drivers, to get separate latencies. */
 async function load(ensemble: PicketEnsemble, tree: BenchTree): Promise<LoadResult[]> {
   const { hosts: servers } = parseConnectString(ensemble.connectString);
-  const shapes = [
-    shapeOf('read', count('reads'), count('minutes')),
-    shapeOf('write', count('writes'), count('minutes')),
+  const settings = [
+    buildSettings('read', parseCount('reads'), parseCount('minutes')),
+    buildSettings('write', parseCount('writes'), parseCount('minutes')),
   ];
   const drivers = await Promise.all(
-    shapes.map((shape) => prepare({ ...shape, servers }, tree, systemTimers)),
+    settings.map((shape) => prepareWorkload({ ...shape, servers }, tree, systemTimers)),
   );
   return await Promise.all(drivers.map((driver) => driver.run()));
 }
 
 /** A server's disk metrics since the last `srst`. */
-async function diskOf(clientPort: number): Promise<{ snapshots: number; flushMs: number }> {
+async function readDiskMetrics(clientPort: number): Promise<{ snapshots: number; flushMs: number }> {
   const report = parseMntr(await fourLetter(clientPort, 'mntr'));
   const value = (key: string): number => Number(report.get(`zk_${key}`));
   return { snapshots: value('cnt_snapshottime'), flushMs: value('max_fsynctime') };
 }
 
-function failuresOf(errors: ReadonlyMap<string, number>): string {
+function formatFailures(errors: ReadonlyMap<string, number>): string {
   return [...errors].map(([name, times]) => `${times} ${name}`).join(', ');
 }
 
 /** Records the memory use of each process, and prints it periodically. */
 function sample(pids: readonly number[], memory: readonly MemorySample[][]): void {
   const atMs = performance.now();
-  const held = pids.map((pid) => residentMb([pid]));
-  for (const [index, mb] of held.entries()) memory[index]?.push({ atMs, mb });
-  const done = (memory[0]?.length ?? 0) / SAMPLES;
-  if ((done * SHOWN) % 1 !== 0) return;
-  print(`${Math.round(100 * done)} %: ${held.map((mb) => `${mb.toFixed(0)} MB`).join(', ')}`);
+  const residentMbs = pids.map((pid) => residentMb([pid]));
+  for (const [index, mb] of residentMbs.entries()) memory[index]?.push({ atMs, mb });
+  const progress = (memory[0]?.length ?? 0) / SAMPLES;
+  if ((progress * PRINTED_SAMPLES) % 1 !== 0) return;
+  print(`${Math.round(100 * progress)} %: ${residentMbs.map((mb) => `${mb.toFixed(0)} MB`).join(', ')}`);
 }
 
 async function measure(ensemble: PicketEnsemble, dir: string): Promise<Figures> {
-  const tree = await BenchTree.make(ensemble.connectString);
-  await fill(ensemble, tree, count('znodes'));
+  const tree = await BenchTree.create(ensemble.connectString);
+  await fill(ensemble, tree, parseCount('znodes'));
   const pids = ensemble.servers.flatMap(({ sid }) => ensemble.pid(sid) ?? []);
   const memory = pids.map((): MemorySample[] => []);
-  const sampling = setInterval(
+  const sampleTimer = setInterval(
     () => sample(pids, memory),
-    (count('minutes') * MINUTE_MS) / SAMPLES,
+    (parseCount('minutes') * MINUTE_MS) / SAMPLES,
   );
   await Promise.all(ensemble.clientPorts.map((port) => fourLetter(port, 'srst')));
   const sinceMs = Date.now();
   const results = await load(ensemble, tree);
-  clearInterval(sampling);
-  const disks = await Promise.all(ensemble.clientPorts.map(diskOf));
+  clearInterval(sampleTimer);
+  const disks = await Promise.all(ensemble.clientPorts.map(readDiskMetrics));
   await tree.close();
   return {
     latencies: results.map(({ latency }, index) => ({
@@ -159,7 +159,7 @@ async function measure(ensemble: PicketEnsemble, dir: string): Promise<Figures> 
       p999Ms: latency.percentileMs(99.9),
       maxMs: latency.maxMs,
     })),
-    failures: results.map(({ errors }) => failuresOf(errors)).filter((text) => text !== ''),
+    failures: results.map(({ errors }) => formatFailures(errors)).filter((text) => text !== ''),
     ownPauseMs: longestPauseMs(dir, process.pid, sinceMs),
     peers: pids.map((pid, index) => ({
       snapshots: disks[index]?.snapshots ?? 0,
@@ -177,7 +177,7 @@ function report({ latencies, failures, ownPauseMs, peers }: Figures): boolean {
     print(`${of}: median ${ms(p50Ms)}, p99.9 ${ms(p999Ms)}, longest ${ms(maxMs)}`);
   }
   print(`longest pause of the load generator (included above): ${ms(ownPauseMs)}`);
-  const trends = peers.map(({ memory }) => trendOf(memory));
+  const trends = peers.map(({ memory }) => computeTrend(memory));
   for (const [index, { snapshots, flushMs, pauseMs }] of peers.entries()) {
     const { meanMb = 0, risenMb = 0, isFlat } = trends[index] ?? {};
     print(

@@ -25,11 +25,11 @@ import {
 const KEYS = 1000;
 const READ_SHARE = 0.9;
 /** etcd 3.4 refuses to start on ARM without this. */
-const ON_ARM = { ETCD_UNSUPPORTED_ARCH: process.arch };
+const ARM_ENV = { ETCD_UNSUPPORTED_ARCH: process.arch };
 
 export const etcd: ServerKind = {
   name: 'etcd',
-  missing: () => (version() === undefined ? 'apt-get install etcd-server' : undefined),
+  skipReason: () => (version() === undefined ? 'apt-get install etcd-server' : undefined),
   launch: async ({ dataDirs }) => {
     const dir = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-etcd-'));
     const ports = await claimPorts(2 * SERVERS);
@@ -50,11 +50,11 @@ export const etcd: ServerKind = {
             ...['--listen-peer-urls', url(peer), '--initial-advertise-peer-urls', url(peer)],
             ...['--initial-cluster', cluster, '--initial-cluster-state', 'new'],
           ],
-          { env: process.arch.startsWith('arm') ? ON_ARM : {} },
+          { env: process.arch.startsWith('arm') ? ARM_ENV : {} },
         ),
     );
     const hosts = members.map(({ client }) => ({ host: '127.0.0.1', port: client }));
-    return running(hosts, programs, dir);
+    return toRunningServers(hosts, programs, dir);
   },
 };
 
@@ -67,7 +67,7 @@ function version(): string | undefined {
   return /^etcd Version: (\S+)/m.exec(stdout ?? '')?.[1];
 }
 
-function running(
+function toRunningServers(
   hosts: readonly HostPort[],
   programs: readonly Program[],
   dir: string,
@@ -75,7 +75,7 @@ function running(
   return {
     pids: programs.map(({ pid }) => pid),
     version: async () => version() ?? 'unknown',
-    probe: spread(hosts, () => rangeRequest('')),
+    probe: roundRobinClients(hosts, () => rangeRequest('')),
     prepare: (work) => prepare(hosts, work),
     stop: async () => {
       await Promise.all(programs.map((program) => program.stop()));
@@ -84,7 +84,7 @@ function running(
   };
 }
 
-function spread(hosts: readonly HostPort[], next: () => EtcdRequest): OpenLoadClient {
+function roundRobinClients(hosts: readonly HostPort[], next: () => EtcdRequest): OpenLoadClient {
   return (index, attempt, events) => new EtcdLoad(roundRobin(hosts, index + attempt), next, events);
 }
 
@@ -92,16 +92,16 @@ function prepare(hosts: readonly HostPort[], work: BenchWork): Promise<PreparedW
   const keys = Array.from({ length: KEYS }, (_, index) => `picket-bench/${work.workload}/${index}`);
   const puts = keys.map((key) => putRequest(key, randomBytes(work.dataBytes)));
   const ranges = keys.map((key) => rangeRequest(key));
-  const any = (requests: readonly EtcdRequest[]) => (): EtcdRequest =>
+  const pickRandom = (requests: readonly EtcdRequest[]) => (): EtcdRequest =>
     roundRobin(requests, Math.floor(Math.random() * requests.length));
-  const [put, range] = [any(puts), any(ranges)];
-  const driven = (next: () => EtcdRequest): PreparedWork => ({
-    driver: new LoadDriver(work, spread(hosts, next), systemTimers),
+  const [put, range] = [pickRandom(puts), pickRandom(ranges)];
+  const createWork = (next: () => EtcdRequest): PreparedWork => ({
+    driver: new LoadDriver(work, roundRobinClients(hosts, next), systemTimers),
     remove: () => Promise.resolve(),
   });
   const afterPuts = async (next: () => EtcdRequest): Promise<PreparedWork> => {
     await putAll(hosts, puts);
-    return driven(next);
+    return createWork(next);
   };
   switch (work.workload) {
     case 'write':
@@ -114,7 +114,7 @@ function prepare(hosts: readonly HostPort[], work: BenchWork): Promise<PreparedW
       const value = randomBytes(work.dataBytes);
       let created = 0;
       return Promise.resolve(
-        driven(() => {
+        createWork(() => {
           created += 1;
           return putRequest(`picket-bench/create/${created}`, value);
         }),

@@ -11,7 +11,7 @@ import type { HostPort } from '../../node/client/connect-string.ts';
 
 const FRAME_HEAD_BYTES = 9;
 /** Offset of the stream id in a frame header. */
-const STREAM_AT = 5;
+const STREAM_ID_OFFSET = 5;
 const FrameType = {
   data: 0,
   headers: 1,
@@ -36,7 +36,7 @@ const RECEIVE_WINDOW_BYTES = 2 ** 31 - 1;
 export interface EtcdRequest {
   readonly frames: Buffer;
   /** Offset of the second frame. */
-  readonly dataAt: number;
+  readonly dataOffset: number;
 }
 
 export function putRequest(key: string, value: Uint8Array): EtcdRequest {
@@ -96,12 +96,12 @@ export class EtcdLoad implements LoadClient {
     return this.socket.end();
   }
 
-  private request({ frames, dataAt }: EtcdRequest, dueMs: number): void {
-    const at = this.socket.write(frames);
-    this.socket.pending.writeInt32BE(this.stream, at + STREAM_AT);
-    this.socket.pending.writeInt32BE(this.stream, at + dataAt + STREAM_AT);
+  private request({ frames, dataOffset }: EtcdRequest, dueMs: number): void {
+    const offset = this.socket.write(frames);
+    this.socket.pending.writeInt32BE(this.stream, offset + STREAM_ID_OFFSET);
+    this.socket.pending.writeInt32BE(this.stream, offset + dataOffset + STREAM_ID_OFFSET);
     this.calls.set(this.stream, { dueMs, hasMessage: false });
-    if (this.calls.size * (frames.length - dataAt) > SEND_WINDOW_BYTES / 2) {
+    if (this.calls.size * (frames.length - dataOffset) > SEND_WINDOW_BYTES / 2) {
       throw new Error('too many bytes outstanding on one connection to etcd');
     }
     this.stream += 2;
@@ -109,26 +109,26 @@ export class EtcdLoad implements LoadClient {
 
   private onData(chunk: Buffer): void {
     const bytes = this.rest.length === 0 ? chunk : Buffer.concat([this.rest, chunk]);
-    let at = 0;
-    while (bytes.length - at >= FRAME_HEAD_BYTES) {
-      const end = at + FRAME_HEAD_BYTES + bytes.readUIntBE(at, 3);
+    let offset = 0;
+    while (bytes.length - offset >= FRAME_HEAD_BYTES) {
+      const end = offset + FRAME_HEAD_BYTES + bytes.readUIntBE(offset, 3);
       if (end > bytes.length) break;
-      const stream = bytes.readInt32BE(at + STREAM_AT);
-      const body = bytes.subarray(at + FRAME_HEAD_BYTES, end);
-      this.onFrame(bytes.readUInt8(at + 3), bytes.readUInt8(at + 4), stream, body);
-      at = end;
+      const stream = bytes.readInt32BE(offset + STREAM_ID_OFFSET);
+      const body = bytes.subarray(offset + FRAME_HEAD_BYTES, end);
+      this.onFrame(bytes.readUInt8(offset + 3), bytes.readUInt8(offset + 4), stream, body);
+      offset = end;
     }
     // Copy, because the socket reuses the chunk.
-    this.rest = Buffer.from(bytes.subarray(at));
+    this.rest = Buffer.from(bytes.subarray(offset));
     this.events.batchDone();
   }
 
   private onFrame(type: number, flags: number, stream: number, body: Buffer): void {
     if (type === FrameType.data || type === FrameType.headers) {
-      const found = this.calls.get(stream);
-      if (found === undefined) return;
-      if (type === FrameType.data && body.length >= MESSAGE_HEAD_BYTES) found.hasMessage = true;
-      if ((flags & Flag.endStream) !== 0) this.onEnd(stream, found);
+      const pendingCall = this.calls.get(stream);
+      if (pendingCall === undefined) return;
+      if (type === FrameType.data && body.length >= MESSAGE_HEAD_BYTES) pendingCall.hasMessage = true;
+      if ((flags & Flag.endStream) !== 0) this.onEnd(stream, pendingCall);
     } else if (type === FrameType.settings && (flags & Flag.ack) === 0) {
       this.socket.write(SETTINGS_ACK);
     } else if (type === FrameType.ping && (flags & Flag.ack) === 0) {
@@ -161,7 +161,7 @@ function call(path: string, message: Uint8Array): EtcdRequest {
   const head = frame(FrameType.headers, Flag.endHeaders, headers);
   const prefixed = Buffer.concat([Buffer.from([0]), int32(message.length), message]);
   const frames = Buffer.concat([head, frame(FrameType.data, Flag.endStream, prefixed)]);
-  return { frames, dataAt: head.length };
+  return { frames, dataOffset: head.length };
 }
 
 /** The stream id is 0; the sender overwrites it. */

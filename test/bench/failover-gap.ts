@@ -22,10 +22,10 @@ export interface Gap {
 const BEFORE_MS = 200;
 
 /** Considers writes acknowledged after `fromMs`. */
-export function gapOf(writers: readonly WriterRecord[], fromMs: number): Gap {
-  const all = writers.flatMap(({ ackedAtMs }) => ackedAtMs).sort((a, b) => a - b);
-  const { gapMs, sinceMs } = longestGap(all, fromMs);
-  const before = all.filter((atMs) => atMs <= fromMs && atMs >= fromMs - BEFORE_MS);
+export function computeGap(writers: readonly WriterRecord[], fromMs: number): Gap {
+  const ackTimes = writers.flatMap(({ ackedAtMs }) => ackedAtMs).sort((a, b) => a - b);
+  const { gapMs, sinceMs } = longestGap(ackTimes, fromMs);
+  const before = ackTimes.filter((atMs) => atMs <= fromMs && atMs >= fromMs - BEFORE_MS);
   const waitedMs = writers.map(({ ackedAtMs }) => longestGap(ackedAtMs, fromMs).gapMs);
   return {
     anyMs: gapMs,

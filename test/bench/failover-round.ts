@@ -6,7 +6,7 @@ import type { HostPort } from '../../node/client/connect-string.ts';
 import { ZooKeeperClient } from '../../node/client/zookeeper-client.ts';
 import { connectStringOf, type Ensemble } from '../helpers/servers/ensemble.ts';
 import { until } from '../helpers/system/processes.ts';
-import { type Gap, gapOf } from './failover-gap.ts';
+import { type Gap, computeGap } from './failover-gap.ts';
 import { FailoverWriter } from './failover-writer.ts';
 
 /** The ways to make a leader fail. */
@@ -34,31 +34,31 @@ const ROOT = '/failover';
 /** All servers are serving before and after the round. */
 export async function runRound(ensemble: Ensemble, options: RoundOptions): Promise<Gap> {
   const { end } = options;
-  const leader = await theLeader(ensemble);
+  const leader = await awaitSingleLeader(ensemble);
   const survivors = ensemble.servers.filter(({ sid }) => sid !== leader);
   const servers = survivors.map(({ clientPort: port }) => ({ host: '127.0.0.1', port }));
   const writers = await startWriters(connectStringOf(ensemble, [leader]), servers, options);
   try {
     const fromMs = performance.now();
-    const ended = ensemble.kill(leader, FAILURE_SIGNALS[end]);
+    const leaderExit = ensemble.kill(leader, FAILURE_SIGNALS[end]);
     await until('another leader', WAIT_MS, async () => {
       const modes = await Promise.all(survivors.map(({ sid }) => ensemble.mode(sid)));
       return modes.includes('leader');
     });
-    await ended;
-    await haveWritten(writers, WRITES_AFTER);
-    return gapOf(writers, fromMs);
+    await leaderExit;
+    await awaitWrites(writers, WRITES_AFTER);
+    return computeGap(writers, fromMs);
   } finally {
     for (const writer of writers) writer.stop();
     // If the process is gone, a host agent killed it while it was stopped.
     if (ensemble.pid(leader) !== undefined) await ensemble.kill(leader, 'SIGCONT');
     else await ensemble.restart(leader);
-    await ensemble.serving();
+    await ensemble.awaitServing();
   }
 }
 
 /** Waits for a single leader: a resumed one may still report itself as leader. */
-async function theLeader(ensemble: Ensemble): Promise<number> {
+async function awaitSingleLeader(ensemble: Ensemble): Promise<number> {
   return await until('one leader and its followers', WAIT_MS, async () => {
     const { servers } = ensemble;
     const modes = await Promise.all(servers.map(({ sid }) => ensemble.mode(sid)));
@@ -76,18 +76,18 @@ export async function startWriters(
   const paths = servers.flatMap(({ host, port }) =>
     Array.from({ length: writersPerServer }, (_, i) => `${ROOT}/${host}-${port}-${i}`),
   );
-  await makeZnodes(connectString, paths);
+  await createZnodes(connectString, paths);
   const data = new Uint8Array(dataBytes);
   const writers = paths.map((path, i) => {
     const first = Math.floor(i / writersPerServer);
     return new FailoverWriter([...servers.slice(first), ...servers.slice(0, first)], path, data);
   });
   for (const writer of writers) writer.start();
-  await haveWritten(writers, WRITES_BEFORE);
+  await awaitWrites(writers, WRITES_BEFORE);
   return writers;
 }
 
-async function makeZnodes(connectString: string, paths: readonly string[]): Promise<void> {
+async function createZnodes(connectString: string, paths: readonly string[]): Promise<void> {
   const client = new ZooKeeperClient({ connectString, sessionTimeoutMs: 30_000 });
   await client.connect();
   for (const path of [ROOT, ...paths]) {
@@ -97,12 +97,12 @@ async function makeZnodes(connectString: string, paths: readonly string[]): Prom
 }
 
 /** Resolves when each writer has completed `count` more writes. */
-export async function haveWritten(
+export async function awaitWrites(
   writers: readonly FailoverWriter[],
   count: number,
 ): Promise<void> {
-  const due = writers.map(({ ackedAtMs }) => ackedAtMs.length + count);
+  const targets = writers.map(({ ackedAtMs }) => ackedAtMs.length + count);
   await until('writes', WAIT_MS, () =>
-    writers.every(({ ackedAtMs }, i) => ackedAtMs.length >= (due[i] ?? 0)),
+    writers.every(({ ackedAtMs }, i) => ackedAtMs.length >= (targets[i] ?? 0)),
   );
 }

@@ -13,18 +13,18 @@ export interface Series {
 const HEADINGS = ['failure', 'server', 'median', 'min', 'max', 'one writer', 'before', 'errors'];
 
 /** Times are in milliseconds. The ratio compares the median with that of `baseline`. */
-export function asTable(all: readonly Series[], baseline: string): string {
-  const rows = all.map((series) => {
+export function formatTable(allSeries: readonly Series[], baseline: string): string {
+  const rows = allSeries.map((series) => {
     const anyMs = sorted(series.gaps.map((gap) => gap.anyMs));
     const worstMs = sorted(series.gaps.map((gap) => gap.worstMs));
     const errors = series.gaps.reduce((sum, gap) => sum + gap.errors, 0);
     const beforeMs = sorted(series.gaps.map((gap) => gap.beforeMs));
     const times = [medianOf(anyMs), anyMs[0], anyMs.at(-1), medianOf(worstMs), medianOf(beforeMs)];
-    const shown = times.map((ms) => (ms ?? Number.NaN).toFixed(1));
-    const other = all.find(({ server, end }) => server === baseline && end === series.end);
-    return [series.end, series.server, ...shown, `${errors}`, ratio(series, other)];
+    const cells = times.map((ms) => (ms ?? Number.NaN).toFixed(1));
+    const other = allSeries.find(({ server, end }) => server === baseline && end === series.end);
+    return [series.end, series.server, ...cells, `${errors}`, ratio(series, other)];
   });
-  return [[...HEADINGS, `of ${baseline}`], ...rows].map(asLine).join('\n');
+  return [[...HEADINGS, `of ${baseline}`], ...rows].map(formatRow).join('\n');
 }
 
 function ratio(series: Series, other: Series | undefined): string {
@@ -39,7 +39,7 @@ function sorted(values: readonly number[]): number[] {
   return [...values].sort((a, b) => a - b);
 }
 
-function asLine(cells: readonly string[]): string {
+function formatRow(cells: readonly string[]): string {
   return cells
     .map((cell, column) => (column < 2 ? cell.padEnd(15) : cell.padStart(12)))
     .join('')

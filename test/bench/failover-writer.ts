@@ -39,7 +39,7 @@ export class FailoverWriter {
   private socket: net.Socket | null = null;
   private dials = 0;
   private xid = 0;
-  private isOver = false;
+  private isStopped = false;
 
   /** Connects to the first server first. The znode must exist. */
   constructor(servers: readonly HostPort[], path: string, data: Uint8Array) {
@@ -48,7 +48,7 @@ export class FailoverWriter {
   }
 
   start(): void {
-    if (this.isOver) return;
+    if (this.isStopped) return;
     const { host, port } = this.servers[this.dials % this.servers.length] ?? { host: '', port: 0 };
     this.dials += 1;
     const socket = net.connect({ host, port, noDelay: true });
@@ -76,11 +76,11 @@ export class FailoverWriter {
       }
     });
     socket.on('error', () => undefined);
-    socket.on('close', () => this.lost());
+    socket.on('close', () => this.onConnectionLost());
   }
 
   stop(): void {
-    this.isOver = true;
+    this.isStopped = true;
     this.socket?.destroy();
   }
 
@@ -109,8 +109,8 @@ export class FailoverWriter {
     this.socket?.write(Uint8Array.from(this.writer.take()));
   }
 
-  private lost(): void {
-    if (this.isOver) return;
+  private onConnectionLost(): void {
+    if (this.isStopped) return;
     this.errors += 1;
     setTimeout(() => this.start(), RETRY_MS);
   }

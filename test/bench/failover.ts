@@ -6,14 +6,14 @@ import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import { parseArgs } from 'node:util';
-import { ApacheEnsemble, apacheMissing } from '../helpers/apache/apache.ts';
+import { ApacheEnsemble, apacheUnavailableReason } from '../helpers/apache/apache.ts';
 import { startHosts } from '../helpers/boards/board-host.ts';
 import type { Ensemble } from '../helpers/servers/ensemble.ts';
 import { PicketEnsemble } from '../helpers/servers/picket.ts';
 import { killAll } from '../helpers/system/processes.ts';
 import type { Gap } from './failover-gap.ts';
 import { FAILURE_SIGNALS, type LeaderFailure, runRound } from './failover-round.ts';
-import { asTable, type Series } from './failover-table.ts';
+import { formatTable, type Series } from './failover-table.ts';
 
 const HELP = `usage: npm run suite -- bench-failover [options]
   --rounds N     rounds per failure type (default 10)
@@ -48,13 +48,13 @@ function print(text: string): void {
   process.stdout.write(`${text}\n`);
 }
 
-function count(name: 'rounds' | 'writers' | 'bytes'): number {
+function parseCount(name: 'rounds' | 'writers' | 'bytes'): number {
   const value = Number(values[name]);
   if (!Number.isInteger(value) || value < 1) throw new Error(`--${name} must be at least 1`);
   return value;
 }
 
-function chosenFailures(): LeaderFailure[] {
+function parseFailures(): LeaderFailure[] {
   const known = Object.keys(FAILURE_SIGNALS);
   return values.ends.split(',').map((name) => {
     if (!isLeaderFailure(name))
@@ -81,24 +81,24 @@ async function startPicket(dir: string): Promise<Ensemble> {
 
 async function startAll(dir: string): Promise<Map<string, Ensemble>> {
   const ensembles = new Map<string, Ensemble>([[PICKET, await startPicket(dir)]]);
-  const missing = values.picket ? 'disabled by --picket' : apacheMissing();
-  if (missing === undefined) ensembles.set(APACHE, await ApacheEnsemble.start(3, DEFAULTS));
-  else print(`without ${APACHE}: ${missing}`);
+  const skipReason = values.picket ? 'disabled by --picket' : apacheUnavailableReason();
+  if (skipReason === undefined) ensembles.set(APACHE, await ApacheEnsemble.start(3, DEFAULTS));
+  else print(`without ${APACHE}: ${skipReason}`);
   return ensembles;
 }
 
 async function measure(ensembles: ReadonlyMap<string, Ensemble>): Promise<Series[]> {
-  const ends = chosenFailures();
-  const options = { writersPerServer: count('writers'), dataBytes: count('bytes') };
-  const rounds = count('rounds');
-  const all: (Series & { readonly gaps: Gap[] })[] = ends.flatMap((end) =>
+  const ends = parseFailures();
+  const options = { writersPerServer: parseCount('writers'), dataBytes: parseCount('bytes') };
+  const rounds = parseCount('rounds');
+  const allSeries: (Series & { readonly gaps: Gap[] })[] = ends.flatMap((end) =>
     [...ensembles.keys()]
       // Only Picket sends a dying gasp.
       .filter((server) => end !== 'gasp' || server === PICKET)
       .map((server) => ({ server, end, gaps: [] })),
   );
   for (let round = 1; round <= rounds; round += 1) {
-    for (const { server, end, gaps } of all) {
+    for (const { server, end, gaps } of allSeries) {
       const ensemble = ensembles.get(server);
       if (ensemble === undefined) continue;
       const gap = await runRound(ensemble, { end, ...options });
@@ -106,16 +106,16 @@ async function measure(ensembles: ReadonlyMap<string, Ensemble>): Promise<Series
       print(`${round}/${rounds} ${end} ${server}: ${gap.anyMs.toFixed(1)} ms`);
     }
   }
-  return all;
+  return allSeries;
 }
 
 async function main(): Promise<void> {
   const dir = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-bench-'));
   const ensembles = await startAll(dir);
   try {
-    const all = await measure(ensembles);
-    print(`\n${asTable(all, APACHE)}`);
-    if (values.json !== undefined) fs.writeFileSync(values.json, `${JSON.stringify(all)}\n`);
+    const allSeries = await measure(ensembles);
+    print(`\n${formatTable(allSeries, APACHE)}`);
+    if (values.json !== undefined) fs.writeFileSync(values.json, `${JSON.stringify(allSeries)}\n`);
   } finally {
     await Promise.all([...ensembles.values()].map((ensemble) => ensemble.stop()));
     killAll();

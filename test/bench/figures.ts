@@ -9,33 +9,33 @@ export interface Figure {
 }
 
 export const FIGURES = {
-  'write-1x1': more('write throughput, 1 client, 1 outstanding', '/s'),
-  'write-8x16': more('write throughput, 8 clients, 16 outstanding each', '/s'),
-  'write-64x16': charted(more('write throughput, 64 clients, 16 outstanding each', '/s')),
-  create: charted(more('create throughput, 64 × 16', '/s')),
-  read: charted(more('read throughput, 64 × 16', '/s')),
-  mixed: charted(more('90 % reads, 10 % writes, 64 × 16', '/s')),
-  watch: charted(more('watch notifications, 50 watchers', '/s')),
-  'latency-p50': less("median write latency at 30 % of ZooKeeper's maximum", 'ms'),
-  'latency-p99': charted(less("p99 write latency at 30 % of ZooKeeper's maximum", 'ms')),
-  'write-cpu': charted(less('CPU time of all servers per 100,000 writes', 's')),
-  'read-cpu': less('CPU time of all servers per 100,000 reads', 's'),
-  start: charted(less('startup time until all three serve', 'ms')),
-  'memory-idle': less('memory per server after startup', 'MB'),
-  memory: charted(less('memory per server after load', 'MB')),
-  'failover-kill': charted(less('write outage when the leader is killed', 'ms')),
-  'failover-stop': less('write outage when the leader is stopped gracefully', 'ms'),
-  'device-bytes': less('disk traffic per server for one 100-byte write, steady state', 'bytes'),
-  'device-flushes': less('disk flushes per server for one write', ''),
-  'device-bytes-busy': less('disk traffic per server and write, 64 × 16', 'bytes'),
+  'write-1x1': higherIsBetter('write throughput, 1 client, 1 outstanding', '/s'),
+  'write-8x16': higherIsBetter('write throughput, 8 clients, 16 outstanding each', '/s'),
+  'write-64x16': charted(higherIsBetter('write throughput, 64 clients, 16 outstanding each', '/s')),
+  create: charted(higherIsBetter('create throughput, 64 × 16', '/s')),
+  read: charted(higherIsBetter('read throughput, 64 × 16', '/s')),
+  mixed: charted(higherIsBetter('90 % reads, 10 % writes, 64 × 16', '/s')),
+  watch: charted(higherIsBetter('watch notifications, 50 watchers', '/s')),
+  'latency-p50': lowerIsBetter("median write latency at 30 % of ZooKeeper's maximum", 'ms'),
+  'latency-p99': charted(lowerIsBetter("p99 write latency at 30 % of ZooKeeper's maximum", 'ms')),
+  'write-cpu': charted(lowerIsBetter('CPU time of all servers per 100,000 writes', 's')),
+  'read-cpu': lowerIsBetter('CPU time of all servers per 100,000 reads', 's'),
+  start: charted(lowerIsBetter('startup time until all three serve', 'ms')),
+  'memory-idle': lowerIsBetter('memory per server after startup', 'MB'),
+  memory: charted(lowerIsBetter('memory per server after load', 'MB')),
+  'failover-kill': charted(lowerIsBetter('write outage when the leader is killed', 'ms')),
+  'failover-stop': lowerIsBetter('write outage when the leader is stopped gracefully', 'ms'),
+  'device-bytes': lowerIsBetter('disk traffic per server for one 100-byte write, steady state', 'bytes'),
+  'device-flushes': lowerIsBetter('disk flushes per server for one write', ''),
+  'device-bytes-busy': lowerIsBetter('disk traffic per server and write, 64 × 16', 'bytes'),
 } as const satisfies Record<string, Figure>;
 export type FigureId = keyof typeof FIGURES;
 
-function more(title: string, unit: string): Figure {
+function higherIsBetter(title: string, unit: string): Figure {
   return { title, unit, isMoreBetter: true };
 }
 
-function less(title: string, unit: string): Figure {
+function lowerIsBetter(title: string, unit: string): Figure {
   return { title, unit, isMoreBetter: false };
 }
 

@@ -17,7 +17,7 @@ const CHILDREN = 100_000;
 const EPHEMERALS = 50_000;
 const SESSIONS = 20_000;
 const WATCHERS = 5000;
-const NEWCOMERS = 5000;
+const NEW_CLIENTS = 5000;
 /** The default minimum session timeout. */
 const SESSION_MS = 4000;
 const OPS_PER_REQUEST = 1000;
@@ -31,7 +31,7 @@ export const HEAVY_WORKLOADS = {
   lists: {
     title: '20 clients list 100,000 children',
     prepare: async (port) => {
-      await makeChildren(port, '/lists', CHILDREN);
+      await createChildren(port, '/lists', CHILDREN);
       const clients = await openClients(port, CLIENTS);
       return async () => {
         const request = { type: OpCode.getChildren2, path: '/lists', watch: false } as const;
@@ -42,7 +42,7 @@ export const HEAVY_WORKLOADS = {
   pipeline: {
     title: 'one client pipelines 200 such listings',
     prepare: async (port) => {
-      await makeChildren(port, '/pipeline', CHILDREN);
+      await createChildren(port, '/pipeline', CHILDREN);
       const client = await LightClient.open(port);
       return async () => {
         const request = { type: OpCode.getChildren, path: '/pipeline', watch: false } as const;
@@ -53,7 +53,7 @@ export const HEAVY_WORKLOADS = {
   ephemerals: {
     title: 'a session with 50,000 ephemerals expires',
     prepare: async (port) => {
-      await makeChildren(port, '/ephemerals', 0);
+      await createChildren(port, '/ephemerals', 0);
       const owner = await LightClient.open(port, SESSION_MS);
       await create(owner, '/ephemerals', EPHEMERALS, CreateMode.ephemeral);
       return async () => {
@@ -65,7 +65,7 @@ export const HEAVY_WORKLOADS = {
   'own-ephemerals': {
     title: 'a client lists its 50,000 ephemerals 20 times',
     prepare: async (port) => {
-      await makeChildren(port, '/own', 0);
+      await createChildren(port, '/own', 0);
       const owner = await LightClient.open(port);
       await create(owner, '/own', EPHEMERALS, CreateMode.ephemeral);
       return async () => {
@@ -78,7 +78,7 @@ export const HEAVY_WORKLOADS = {
     title: '20,000 sessions expire together',
     prepare: async (port) => {
       const endMs = performance.now() + 30_000;
-      await inGroups(SESSIONS, CONCURRENCY, async () => {
+      await runInBatches(SESSIONS, CONCURRENCY, async () => {
         (await LightClient.open(port, Math.max(SESSION_MS, endMs - performance.now()))).drop();
       });
       return () => untilSessions(port, CONCURRENCY);
@@ -87,7 +87,7 @@ export const HEAVY_WORKLOADS = {
   multireads: {
     title: '20 clients read 10,000 znodes with one multiRead each',
     prepare: async (port) => {
-      await makeChildren(port, '/multi', OPS_PER_REQUEST);
+      await createChildren(port, '/multi', OPS_PER_REQUEST);
       const clients = await openClients(port, CLIENTS);
       const ops = Array.from({ length: 10_000 }, (_, i) => ({
         type: OpCode.getData,
@@ -130,7 +130,7 @@ export const HEAVY_WORKLOADS = {
   dump: {
     title: '`dump` lists 50,000 ephemerals',
     prepare: async (port) => {
-      await makeChildren(port, '/dump', 0);
+      await createChildren(port, '/dump', 0);
       await create(await LightClient.open(port), '/dump', EPHEMERALS, CreateMode.ephemeral);
       return async () => {
         await fourLetter(port, 'dump', WORD_TIMEOUT_MS);
@@ -140,7 +140,7 @@ export const HEAVY_WORKLOADS = {
   watchers: {
     title: '5,000 clients watch a znode that changes',
     prepare: async (port) => {
-      await makeChildren(port, '/watched', 0);
+      await createChildren(port, '/watched', 0);
       const clients = await openClients(port, WATCHERS);
       const request = { type: OpCode.getData, path: '/watched', watch: true } as const;
       await Promise.all(clients.map((client) => client.call(request)));
@@ -157,7 +157,7 @@ export const HEAVY_WORKLOADS = {
     title: '5,000 clients connect simultaneously',
     prepare: (port) =>
       Promise.resolve(async () => {
-        await Promise.all(Array.from({ length: NEWCOMERS }, () => LightClient.open(port)));
+        await Promise.all(Array.from({ length: NEW_CLIENTS }, () => LightClient.open(port)));
       }),
   },
 } as const satisfies Record<
@@ -170,9 +170,9 @@ function pathOf(parent: string, index: number): string {
   return `${parent}/n-${String(index).padStart(8, '0')}`;
 }
 
-async function makeChildren(port: number, parent: string, count: number): Promise<void> {
+async function createChildren(port: number, parent: string, count: number): Promise<void> {
   const client = await LightClient.open(port);
-  await client.call(creation(parent, CreateMode.persistent));
+  await client.call(buildCreate(parent, CreateMode.persistent));
   await create(client, parent, count, CreateMode.persistent);
   client.drop();
 }
@@ -183,27 +183,27 @@ async function create(
   count: number,
   flags: number,
 ): Promise<void> {
-  for (let at = 0; at < count; at += OPS_PER_REQUEST) {
-    const length = Math.min(OPS_PER_REQUEST, count - at);
-    const ops = Array.from({ length }, (_, i) => creation(pathOf(parent, at + i), flags));
+  for (let offset = 0; offset < count; offset += OPS_PER_REQUEST) {
+    const length = Math.min(OPS_PER_REQUEST, count - offset);
+    const ops = Array.from({ length }, (_, i) => buildCreate(pathOf(parent, offset + i), flags));
     await client.call({ type: OpCode.multi, ops });
   }
 }
 
-function creation(path: string, flags: number): CreateRequest {
+function buildCreate(path: string, flags: number): CreateRequest {
   return { type: OpCode.create, path, data: null, acl: OPEN_ACL_UNSAFE, flags, ttlMs: 0 };
 }
 
 async function openClients(port: number, count: number): Promise<LightClient[]> {
   const clients: LightClient[] = [];
-  await inGroups(count, CONCURRENCY, async () => {
+  await runInBatches(count, CONCURRENCY, async () => {
     clients.push(await LightClient.open(port));
   });
   return clients;
 }
 
-async function inGroups(count: number, size: number, act: () => Promise<void>): Promise<void> {
-  for (let at = 0; at < count; at += size) await Promise.all(Array.from({ length: size }, act));
+async function runInBatches(count: number, size: number, action: () => Promise<void>): Promise<void> {
+  for (let offset = 0; offset < count; offset += size) await Promise.all(Array.from({ length: size }, action));
 }
 
 /** Uses several requests, as a client library does after a reconnect. */
@@ -234,10 +234,10 @@ async function untilEmpty(port: number, path: string): Promise<void> {
   await client.close();
 }
 
-async function untilSessions(port: number, most: number): Promise<void> {
+async function untilSessions(port: number, limit: number): Promise<void> {
   for (;;) {
     const [, count] = /^zk_global_sessions\t(\d+)/m.exec(await fourLetter(port, 'mntr')) ?? [];
-    if (Number(count) <= most) return;
+    if (Number(count) <= limit) return;
     await new Promise((resolve) => setTimeout(resolve, 100));
   }
 }

@@ -12,7 +12,7 @@ import { Xid } from '../../node/jute/xids.ts';
 
 /** Length, xid, zxid and error of a reply. */
 const HEAD_BYTES = 20;
-const ERROR_AT = 16;
+const ERROR_OFFSET = 16;
 
 export interface LightReply {
   readonly err: number;
@@ -23,7 +23,7 @@ export class LightClient {
   /** Number of watch events received. */
   events = 0;
   private readonly socket: net.Socket;
-  private readonly waiting: ((reply: LightReply | null) => void)[] = [];
+  private readonly resolvers: ((reply: LightReply | null) => void)[] = [];
   private readonly writer = new JuteWriter();
   private head: Buffer = Buffer.alloc(0);
   private toSkip = 0;
@@ -45,7 +45,7 @@ export class LightClient {
         hasReadOnly: true,
       }),
     );
-    await client.answer();
+    await client.nextReply();
     return client;
   }
 
@@ -54,7 +54,7 @@ export class LightClient {
     socket.on('data', (chunk) => this.read(chunk));
     socket.on('error', () => undefined);
     socket.on('close', () => {
-      for (const resolve of this.waiting.splice(0)) resolve(null);
+      for (const resolve of this.resolvers.splice(0)) resolve(null);
     });
   }
 
@@ -64,7 +64,7 @@ export class LightClient {
     const xid = 'relativeZxid' in request ? Xid.setWatches : this.lastXid;
     encodeRequestFrame(this.writer, xid, request);
     this.socket.write(Uint8Array.from(this.writer.take()));
-    const reply = await this.answer();
+    const reply = await this.nextReply();
     if (reply.err !== 0) throw new Error(`request of type ${request.type}: error ${reply.err}`);
     return reply;
   }
@@ -74,21 +74,21 @@ export class LightClient {
     this.socket.destroy();
   }
 
-  private async answer(): Promise<LightReply> {
-    const reply = await new Promise<LightReply | null>((resolve) => this.waiting.push(resolve));
+  private async nextReply(): Promise<LightReply> {
+    const reply = await new Promise<LightReply | null>((resolve) => this.resolvers.push(resolve));
     if (reply === null) throw new Error('the server has closed the connection');
     return reply;
   }
 
   private read(chunk: Buffer): void {
-    for (let at = 0; at < chunk.length; ) {
-      const skipped = Math.min(this.toSkip, chunk.length - at);
+    for (let offset = 0; offset < chunk.length; ) {
+      const skipped = Math.min(this.toSkip, chunk.length - offset);
       this.toSkip -= skipped;
-      at += skipped;
-      if (at === chunk.length) break;
-      const part = chunk.subarray(at, at + HEAD_BYTES - this.head.length);
+      offset += skipped;
+      if (offset === chunk.length) break;
+      const part = chunk.subarray(offset, offset + HEAD_BYTES - this.head.length);
       this.head = Buffer.concat([this.head, part]);
-      at += part.length;
+      offset += part.length;
       if (this.head.length < HEAD_BYTES) break;
       this.begin(this.head);
       this.head = Buffer.alloc(0);
@@ -104,7 +104,7 @@ export class LightClient {
     this.toSkip = bytes + 4 - HEAD_BYTES;
     // The connect response has a different layout.
     const isEvent = this.hasSession && head.readInt32BE(4) === Xid.notification;
-    const err = this.hasSession ? head.readInt32BE(ERROR_AT) : 0;
+    const err = this.hasSession ? head.readInt32BE(ERROR_OFFSET) : 0;
     this.hasSession = true;
     if (isEvent) this.events += 1;
     else this.pending = { err, bytes };
@@ -114,6 +114,6 @@ export class LightClient {
   private settle(): void {
     const { pending } = this;
     this.pending = null;
-    if (pending !== null) this.waiting.shift()?.(pending);
+    if (pending !== null) this.resolvers.shift()?.(pending);
   }
 }

@@ -10,13 +10,13 @@ import { parseArgs } from 'node:util';
 import { errorMessage } from '../../node/core/system-error.ts';
 import { REPO_DIR } from '../helpers/servers/picket.ts';
 import { Campaign, RATE_FIGURE, TEST_NAMES } from './campaign.ts';
-import { asSvg } from './chart.ts';
-import { filledIn, PAGE } from './docs-page.ts';
+import { renderSvg } from './chart.ts';
+import { updatePage, PAGE } from './docs-page.ts';
 import { etcd } from './etcd-kind.ts';
 import { parseResults, type Results } from './results.ts';
 import { useScratchDirectory } from './scratch.ts';
 import type { ServerKind } from './server-kind.ts';
-import { asMarkdown, asText } from './table.ts';
+import { formatMarkdown, formatText } from './table.ts';
 import { picket, zookeeper } from './zookeeper-kinds.ts';
 
 const KINDS: readonly ServerKind[] = [picket, zookeeper, etcd];
@@ -60,44 +60,44 @@ function log(line: string): void {
   process.stderr.write(`${line}\n`);
 }
 
-function count(name: 'rounds' | 'seconds', otherwise: number): number {
+function parseCount(name: 'rounds' | 'seconds', fallback: number): number {
   const text = values[name];
-  const value = text === undefined ? otherwise : Number(text);
+  const value = text === undefined ? fallback : Number(text);
   if (!(value > 0)) throw new Error(`--${name} must be a number above 0, not '${text}'`);
   return value;
 }
 
-function chosenTests(): ReadonlySet<string> {
+function selectTests(): ReadonlySet<string> {
   if (positionals.length === 0) return new Set(TEST_NAMES);
-  const chosen = positionals.flatMap((name) => {
-    const found = TEST_NAMES.filter((test) => test.startsWith(name));
-    if (found.length > 0) return found;
+  const selected = positionals.flatMap((name) => {
+    const matches = TEST_NAMES.filter((test) => test.startsWith(name));
+    if (matches.length > 0) return matches;
     throw new Error(`unknown test '${name}'; choose from ${TEST_NAMES.join(', ')}`);
   });
   // The latency test runs at a fraction of the throughput that `RATE_FIGURE` measures.
-  return new Set(chosen.includes('latency') ? [...chosen, RATE_FIGURE] : chosen);
+  return new Set(selected.includes('latency') ? [...selected, RATE_FIGURE] : selected);
 }
 
-function chosenKinds(): ServerKind[] {
-  const asked = values.servers?.toLowerCase().split(',');
-  const unknown = asked?.find((name) => !NAMES.includes(name));
+function selectKinds(): ServerKind[] {
+  const requested = values.servers?.toLowerCase().split(',');
+  const unknown = requested?.find((name) => !NAMES.includes(name));
   if (unknown !== undefined)
     throw new Error(`--servers takes a list of ${NAMES}, not '${unknown}'`);
   return KINDS.filter((kind) => {
-    if (asked !== undefined && !asked.includes(kind.name.toLowerCase())) return false;
-    const missing = kind.missing();
-    if (missing !== undefined) log(`without ${kind.name}: ${missing}`);
-    return missing === undefined;
+    if (requested !== undefined && !requested.includes(kind.name.toLowerCase())) return false;
+    const skipReason = kind.skipReason();
+    if (skipReason !== undefined) log(`without ${kind.name}: ${skipReason}`);
+    return skipReason === undefined;
   });
 }
 
 async function measure(): Promise<Results> {
   useScratchDirectory();
   const campaign = new Campaign({
-    kinds: chosenKinds(),
-    tests: chosenTests(),
-    rounds: count('rounds', values.quick ? 1 : 3),
-    seconds: count('seconds', values.quick ? 1.5 : 5),
+    kinds: selectKinds(),
+    tests: selectTests(),
+    rounds: parseCount('rounds', values.quick ? 1 : 3),
+    seconds: parseCount('seconds', values.quick ? 1.5 : 5),
     log,
     onRound: (results) => {
       if (values.json !== undefined) {
@@ -113,12 +113,12 @@ async function main(): Promise<void> {
     values.from === undefined
       ? await measure()
       : parseResults(fs.readFileSync(values.from, 'utf8'));
-  print(values.markdown ? asMarkdown(results) : `\n${asText(results)}`);
-  if (values.svg !== undefined) fs.writeFileSync(values.svg, asSvg(results));
+  print(values.markdown ? formatMarkdown(results) : `\n${formatText(results)}`);
+  if (values.svg !== undefined) fs.writeFileSync(values.svg, renderSvg(results));
   if (!values.docs) return;
   const file = path.join(REPO_DIR, PAGE);
-  fs.writeFileSync(path.join(path.dirname(file), CHART), asSvg(results));
-  fs.writeFileSync(file, filledIn(fs.readFileSync(file, 'utf8'), results, CHART));
+  fs.writeFileSync(path.join(path.dirname(file), CHART), renderSvg(results));
+  fs.writeFileSync(file, updatePage(fs.readFileSync(file, 'utf8'), results, CHART));
 }
 
 if (values.help) print(HELP);

@@ -5,9 +5,9 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import type { ZooKeeperClient } from '../../node/client/zookeeper-client.ts';
-import { adminPortOf } from '../helpers/admin/admin-port.ts';
+import { awaitAdminPort } from '../helpers/admin/admin-port.ts';
 import { openBrowser } from '../helpers/admin/browser.ts';
-import { anasClient, WEB_UI_CONFIG, WebUiClient } from '../helpers/admin/web-ui.ts';
+import { connectAsAna, WEB_UI_CONFIG, WebUiClient } from '../helpers/admin/web-ui.ts';
 import { PicketEnsemble } from '../helpers/servers/picket.ts';
 import { bytes, create } from '../helpers/tree/tree-driver.ts';
 import { Bystander } from './bystander.ts';
@@ -15,14 +15,14 @@ import { cpuSeconds } from './process-usage.ts';
 import { medianOf } from './results.ts';
 import { useScratchDirectory } from './scratch.ts';
 
-interface Peer {
+interface BenchServer {
   readonly pid: number;
   readonly clientPort: number;
   readonly adminPort: number;
   readonly client: ZooKeeperClient;
 }
 
-const PARTS = new Map(Object.entries({ start, writers, million }));
+const PARTS = new Map(Object.entries({ start: measureStartup, writers: measureWriters, million: measureLargeTree }));
 const HELP = `usage: npm run suite -- bench-page [${[...PARTS.keys()].join('|')}...] [--rounds N]`;
 const DATA = bytes('a reading of some sensor '.repeat(4));
 
@@ -33,9 +33,9 @@ const { values, positionals } = parseArgs({
 const rounds = Number(values.rounds);
 
 /** Time from the request until the boards are displayed, with an empty browser cache. */
-async function start({ pid, adminPort }: Peer): Promise<void> {
+async function measureStartup({ pid, adminPort }: BenchServer): Promise<void> {
   const browser = await openBrowser();
-  const endSlowness = slowToAQuarter(pid);
+  const stopThrottling = throttleProcess(pid);
   try {
     const times: number[] = [];
     while (times.length <= rounds) {
@@ -51,16 +51,16 @@ async function start({ pid, adminPort }: Peer): Promise<void> {
     print(`usable with a quarter of a core: ${median(times.slice(1))} ms`);
     print(`  at the first request after server startup: ${median(times.slice(0, 1))} ms`);
   } finally {
-    await endSlowness();
+    await stopThrottling();
     await browser.close();
   }
 }
 
 /** Throttles the process to 25 % with SIGSTOP and SIGCONT. */
-function slowToAQuarter(pid: number): () => Promise<void> {
-  let isOver = false;
-  const slowing = (async () => {
-    while (!isOver) {
+function throttleProcess(pid: number): () => Promise<void> {
+  let isStopped = false;
+  const throttleLoop = (async () => {
+    while (!isStopped) {
       const sinceMs = performance.now();
       await delay(4);
       process.kill(pid, 'SIGSTOP');
@@ -69,13 +69,13 @@ function slowToAQuarter(pid: number): () => Promise<void> {
     }
   })();
   return () => {
-    isOver = true;
-    return slowing;
+    isStopped = true;
+    return throttleLoop;
   };
 }
 
 /** An idle page only holds its event stream open. Every write affects every stream. */
-async function writers({ pid, adminPort, client }: Peer): Promise<void> {
+async function measureWriters({ pid, adminPort, client }: BenchServer): Promise<void> {
   await client.multi(Array.from({ length: 1000 }, (_, i) => create(`/n${i}`)));
   const measure = async (pages: number): Promise<{ rate: number; cpuUs: number }> => {
     const streams = await Promise.all(
@@ -105,7 +105,7 @@ async function writers({ pid, adminPort, client }: Peer): Promise<void> {
   );
 }
 
-async function million({ pid, clientPort, adminPort, client }: Peer): Promise<void> {
+async function measureLargeTree({ pid, clientPort, adminPort, client }: BenchServer): Promise<void> {
   await client.multi([create('/big'), create('/bystander')]);
   for (let done = 0; done < 1_000_000; done += 2000) {
     await client.multi(
@@ -115,15 +115,15 @@ async function million({ pid, clientPort, adminPort, client }: Peer): Promise<vo
       })),
     );
   }
-  const caller = new WebUiClient(adminPort);
-  await caller.get('me');
+  const webClient = new WebUiClient(adminPort);
+  await webClient.get('me');
   const bystander = await Bystander.start(clientPort, '/bystander');
-  const works = {
+  const operations = {
     idle: () => delay(1000, {}),
-    'a page of a million children': () => caller.get('children?path=/big&after=sensor-5'),
-    'a search through them, 100 bytes each': () => caller.get('search?path=/&text=sensor-999999'),
+    'a page of a million children': () => webClient.get('children?path=/big&after=sensor-5'),
+    'a search through them, 100 bytes each': () => webClient.get('search?path=/&text=sensor-999999'),
   };
-  for (const [title, work] of Object.entries(works)) {
+  for (const [title, work] of Object.entries(operations)) {
     const [times, waits]: [number[], number[]] = [[], []];
     const cpu = cpuSeconds([pid]);
     while (times.length < rounds) {
@@ -158,13 +158,13 @@ async function main(): Promise<void> {
       tickTimeMs: 2000,
       nodeFlags: [],
     });
-    const client = await anasClient(ensemble);
+    const client = await connectAsAna(ensemble);
     try {
       const { clientPort } = ensemble.server(1);
       await part({
         pid: Number(ensemble.pid(1)),
         clientPort,
-        adminPort: await adminPortOf(ensemble, 1),
+        adminPort: await awaitAdminPort(ensemble, 1),
         client,
       });
     } finally {

@@ -25,8 +25,8 @@ export function longestPauseMs(dir: string, pid: number, sinceMs: number): numbe
     .readFileSync(path.join(dir, String(pid)), 'utf8')
     .trimEnd()
     .split('\n');
-  const notes = lines.map((line): PauseRecord => JSON.parse(line));
-  return Math.max(0, ...notes.filter(({ atMs }) => atMs > sinceMs).map(({ pauseMs }) => pauseMs));
+  const records = lines.map((line): PauseRecord => JSON.parse(line));
+  return Math.max(0, ...records.filter(({ atMs }) => atMs > sinceMs).map(({ pauseMs }) => pauseMs));
 }
 
 /** Starts recording this process's pauses in `dir`. */

@@ -10,7 +10,7 @@ import { parseArgs } from 'node:util';
 import { ZooKeeperClient } from '../../node/client/zookeeper-client.ts';
 import { serverReport } from '../helpers/admin/four-letter.ts';
 import { startRegistries } from '../helpers/admin/registry.ts';
-import { cpuSecondsOf } from './process-usage.ts';
+import { parseCpuSeconds } from './process-usage.ts';
 import { useScratchDirectory } from './scratch.ts';
 
 const { values } = parseArgs({
@@ -25,14 +25,14 @@ const SIDS = [1, 2, 3];
 const BODY = '{"endpoint":"http://pi3.local:2060/Vector"}';
 
 useScratchDirectory();
-const { ensemble, at } = await startRegistries(3, { tickTimeMs: 2000, nodeFlags: [] });
+const { ensemble, registryOf } = await startRegistries(3, { tickTimeMs: 2000, nodeFlags: [] });
 const bystander = new ZooKeeperClient({ connectString: `127.0.0.1:${ensemble.clientPorts[0]}` });
 
 /** Returns the HTTP status. Uses a raw socket to leave the CPU to the servers. */
 function send(service: number, request: string): Promise<string> {
   return new Promise((resolve) => {
     const from = { localAddress: `127.0.1.${1 + (service % 250)}` };
-    const socket = net.connect({ host: '127.0.0.1', port: at(1 + (service % 3)).port, ...from });
+    const socket = net.connect({ host: '127.0.0.1', port: registryOf(1 + (service % 3)).port, ...from });
     let status = 'none';
     socket.once('data', (chunk) => (status = chunk.toString('latin1', 9, 12))).resume();
     socket.on('error', () => undefined).on('close', () => resolve(status));
@@ -66,10 +66,10 @@ async function renewAll(rounds: number): Promise<string[]> {
 }
 
 /** The kernel counts whole page-cache folios, which may be far more than reaches the disk. */
-function usageOf(sid: number): { processorMs: number; writtenBytes: number } {
+function readUsage(sid: number): { processorMs: number; writtenBytes: number } {
   const read = (name: string) => fs.readFileSync(`/proc/${ensemble.pid(sid)}/${name}`, 'utf8');
   const [, written] = /^write_bytes: (\d+)/m.exec(read('io')) ?? [];
-  return { processorMs: 1000 * cpuSecondsOf(read('stat')), writtenBytes: Number(written) };
+  return { processorMs: 1000 * parseCpuSeconds(read('stat')), writtenBytes: Number(written) };
 }
 
 async function zxid(): Promise<number> {
@@ -77,26 +77,26 @@ async function zxid(): Promise<number> {
 }
 
 async function measure(name: string, work: () => Promise<string[]>): Promise<void> {
-  const [firstZxid, before, startMs] = [await zxid(), SIDS.map(usageOf), performance.now()];
-  let isOver = false;
-  const done = work().finally(() => (isOver = true));
+  const [firstZxid, before, startMs] = [await zxid(), SIDS.map(readUsage), performance.now()];
+  let isDone = false;
+  const done = work().finally(() => (isDone = true));
   let longestMs = 0;
-  while (!isOver) {
-    const askedMs = performance.now();
+  while (!isDone) {
+    const requestStartMs = performance.now();
     await bystander.exists('/');
-    longestMs = Math.max(longestMs, performance.now() - askedMs);
+    longestMs = Math.max(longestMs, performance.now() - requestStartMs);
     await delay(5);
   }
-  const tookMs = performance.now() - startMs;
+  const elapsedMs = performance.now() - startMs;
   const counts: Record<string, number> = {};
   for (const status of await done) counts[status] = (counts[status] ?? 0) + 1;
   const lines = before.map(({ processorMs, writtenBytes }, i) => {
-    const now = usageOf(i + 1);
-    const cores = ((now.processorMs - processorMs) / tookMs).toFixed(2);
+    const now = readUsage(i + 1);
+    const cores = ((now.processorMs - processorMs) / elapsedMs).toFixed(2);
     return `  server ${i + 1}: ${cores} cores, ${now.writtenBytes - writtenBytes} bytes dirtied\n`;
   });
   process.stdout.write(
-    `${name}: ${(tookMs / 1000).toFixed(1)} s, statuses ${JSON.stringify(counts)}, ` +
+    `${name}: ${(elapsedMs / 1000).toFixed(1)} s, statuses ${JSON.stringify(counts)}, ` +
       `${(await zxid()) - firstZxid} transactions, ` +
       `another client waited at most ${longestMs.toFixed(0)} ms\n${lines.join('')}`,
   );

@@ -18,7 +18,7 @@ export interface Results {
 
 /** The kind that Picket is compared with. */
 export const BASELINE = 'ZooKeeper';
-export const OURS = 'Picket';
+export const PICKET_KIND = 'Picket';
 
 export function medianOf(values: readonly number[]): number | undefined {
   const ascending = [...values].sort((a, b) => a - b);
@@ -32,8 +32,8 @@ export function valueFor(results: Results, figure: FigureId, kind: string): numb
 }
 
 /** How many times better Picket is than the baseline; below 1 it is worse. */
-export function advantageOf(results: Results, figure: FigureId): number | undefined {
-  const [ours, theirs] = [OURS, BASELINE].map((kind) => valueFor(results, figure, kind));
+export function computeSpeedup(results: Results, figure: FigureId): number | undefined {
+  const [ours, theirs] = [PICKET_KIND, BASELINE].map((kind) => valueFor(results, figure, kind));
   if (ours === undefined || theirs === undefined || ours <= 0 || theirs <= 0) return undefined;
   return FIGURES[figure].isMoreBetter ? ours / theirs : theirs / ours;
 }
@@ -54,7 +54,7 @@ export function parseResults(text: string): Results {
   return value;
 }
 
-export function thisMachine(): string {
+export function describeMachine(): string {
   const [{ model = 'unknown processor' } = {}] = os.cpus();
   const memoryGb = Math.round(os.totalmem() / 2 ** 30);
   const cpus = `${os.cpus().length} × ${model.trim()}`;

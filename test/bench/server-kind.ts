@@ -17,7 +17,7 @@ export interface LaunchOptions {
 export interface ServerKind {
   readonly name: string;
   /** Why it cannot be run here, or undefined when it can. */
-  missing(): string | undefined;
+  skipReason(): string | undefined;
   /** Starts three servers at default settings and returns before they serve. */
   launch(options: LaunchOptions): Promise<RunningServers>;
 }
@@ -46,7 +46,7 @@ const RETRY_MS = 10;
 const SERVING_TIMEOUT_MS = 60_000;
 
 /** Resolves when each server has answered a request that needs a leader. */
-export async function serving({ probe }: RunningServers): Promise<void> {
+export async function awaitServing({ probe }: RunningServers): Promise<void> {
   const deadlineMs = performance.now() + SERVING_TIMEOUT_MS;
   for (let index = 0; index < SERVERS; index += 1) {
     for (;;) {

@@ -25,17 +25,17 @@ const FAILOVERS = 3;
 
 /** Tests that share one set of servers, in this order. */
 export const TESTS = {
-  'write-1x1': load('write-1x1', 'write', 1, 1),
-  'write-8x16': load('write-8x16', 'write', 8, 16),
-  'write-64x16': load('write-64x16', 'write', 64, 16, 'write-cpu'),
-  create: load('create', 'create', 64, 16),
-  read: load('read', 'read', 64, 16, 'read-cpu'),
-  mixed: load('mixed', 'mixed', 64, 16),
-  watch: load('watch', 'watch', 50, 16),
+  'write-1x1': createLoadTest('write-1x1', 'write', 1, 1),
+  'write-8x16': createLoadTest('write-8x16', 'write', 8, 16),
+  'write-64x16': createLoadTest('write-64x16', 'write', 64, 16, 'write-cpu'),
+  create: createLoadTest('create', 'create', 64, 16),
+  read: createLoadTest('read', 'read', 64, 16, 'read-cpu'),
+  mixed: createLoadTest('mixed', 'mixed', 64, 16),
+  watch: createLoadTest('watch', 'watch', 50, 16),
   latency: async (context: BenchContext): Promise<void> => {
     const work = { workload: 'write', connections: 64, outstanding: 16 } as const;
     await withDriver(context, { ...work, rate: context.rate() }, async (driver) => {
-      const { latency } = await result(driver);
+      const { latency } = await runChecked(driver);
       context.record('latency-p50', latency.percentileMs(50));
       context.record('latency-p99', latency.percentileMs(99));
     });
@@ -47,7 +47,7 @@ export const TESTS = {
   // Runs last, because restarted servers lose their warm-up.
   failover: async ({ servers, record }: BenchContext): Promise<void> => {
     if (servers.ensemble === undefined) return;
-    for (let time = 0; time < FAILOVERS; time += 1) {
+    for (let repetition = 0; repetition < FAILOVERS; repetition += 1) {
       for (const end of ['kill', 'stop'] as const) {
         const options = { end, writersPerServer: 4, dataBytes: DATA_BYTES };
         record(`failover-${end}`, (await runRound(servers.ensemble, options)).anyMs);
@@ -69,14 +69,14 @@ export async function warmUp(context: BenchContext): Promise<void> {
  * first writes until log files are being recycled, so that their preallocation is not counted.
  */
 export async function measureDevice(context: BenchContext, disks: DataDisks): Promise<void> {
-  const enough = disks.traffic().bytes + disks.count * LOG_BYTES_BEFORE;
-  while (disks.traffic().bytes < enough) {
+  const targetBytes = disks.traffic().bytes + disks.count * LOG_BYTES_BEFORE;
+  while (disks.traffic().bytes < targetBytes) {
     const work = { workload: 'write', connections: 64, outstanding: 16, rate: null } as const;
-    await withDriver(context, { ...work, dataBytes: 1000 }, result);
+    await withDriver(context, { ...work, dataBytes: 1000 }, runChecked);
   }
-  const alone = await trafficPerWrite(context, disks, 1, 1);
-  context.record('device-bytes', alone.bytes);
-  context.record('device-flushes', alone.flushes);
+  const singleClient = await trafficPerWrite(context, disks, 1, 1);
+  context.record('device-bytes', singleClient.bytes);
+  context.record('device-flushes', singleClient.flushes);
   context.record('device-bytes-busy', (await trafficPerWrite(context, disks, 64, 16)).bytes);
 }
 
@@ -89,7 +89,7 @@ async function trafficPerWrite(
   const work = { workload: 'write', connections, outstanding, rate: null } as const;
   const traffic = await withDriver(context, work, async (driver) => {
     const before = disks.traffic();
-    const { answered } = await result(driver);
+    const { answered } = await runChecked(driver);
     const after = disks.traffic();
     const writes = answered * disks.count;
     return {
@@ -101,7 +101,7 @@ async function trafficPerWrite(
   return traffic;
 }
 
-function load(
+function createLoadTest(
   figure: FigureId,
   workload: Workload,
   connections: number,
@@ -113,7 +113,7 @@ function load(
     const work = { workload, connections, outstanding, rate: null };
     await withDriver(context, work, async (driver) => {
       const before = cpuSeconds(pids);
-      const { perSecond, answered } = await result(driver);
+      const { perSecond, answered } = await runChecked(driver);
       context.record(figure, perSecond);
       if (cpuFigure === undefined) return;
       context.record(cpuFigure, ((cpuSeconds(pids) - before) * REQUESTS) / answered);
@@ -137,10 +137,10 @@ async function withDriver<T>(
 }
 
 /** Throws if any operation failed, because the result would not be comparable. */
-async function result(driver: LoadDriver): Promise<LoadResult> {
-  const found = await driver.run();
-  const failed = [...found.errors].map(([name, count]) => `${count} ${name}`);
+async function runChecked(driver: LoadDriver): Promise<LoadResult> {
+  const loadResult = await driver.run();
+  const failed = [...loadResult.errors].map(([name, count]) => `${count} ${name}`);
   if (failed.length > 0) throw new Error(`operations failed: ${failed.join(', ')}`);
-  if (found.latency.count === 0) throw new Error('no operation was answered');
-  return found;
+  if (loadResult.latency.count === 0) throw new Error('no operation was answered');
+  return loadResult;
 }

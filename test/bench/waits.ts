@@ -5,10 +5,10 @@
 import { parseArgs } from 'node:util';
 import { OpCode } from '../../node/core/request/op-code.ts';
 import { OPEN_ACL_UNSAFE } from '../../node/core/tree/acl/acl.ts';
-import { ApacheEnsemble, apacheMissing } from '../helpers/apache/apache.ts';
+import { ApacheEnsemble, apacheUnavailableReason } from '../helpers/apache/apache.ts';
 import type { Ensemble } from '../helpers/servers/ensemble.ts';
 import { PicketEnsemble } from '../helpers/servers/picket.ts';
-import { Bystander, type Waits } from './bystander.ts';
+import { Bystander, type MaxLatencies } from './bystander.ts';
 import { HEAVY_WORKLOADS, type HeavyWorkloadName } from './heavy-workloads.ts';
 import { LightClient } from './light-client.ts';
 import { medianOf } from './results.ts';
@@ -36,13 +36,13 @@ const DEFAULTS = { tickTimeMs: 2000, initLimit: 10, syncLimit: 5 };
 /** Generous, so that garbage collection does not dominate the result. */
 const HEAP = '-Xmx1g';
 const QUIET_MS = 1000;
-const BYSTANDERS_PATH = '/bystander';
+const BYSTANDER_PATH = '/bystander';
 
 type Start = () => Promise<Ensemble>;
 
 /** The longest waits during and before the workload. */
-interface Round extends Waits {
-  readonly before: Waits;
+interface Round extends MaxLatencies {
+  readonly before: MaxLatencies;
 }
 
 function isWorkload(name: string): name is HeavyWorkloadName {
@@ -53,7 +53,7 @@ function print(text: string): void {
   process.stdout.write(`${text}\n`);
 }
 
-function chosen(): HeavyWorkloadName[] {
+function selectWorkloads(): HeavyWorkloadName[] {
   if (positionals.length === 0) return NAMES;
   return positionals.map((name) => {
     if (!isWorkload(name))
@@ -67,11 +67,11 @@ async function measure(start: Start, name: HeavyWorkloadName): Promise<Round> {
   try {
     const { clientPort } = server.server(1);
     const client = await LightClient.open(clientPort);
-    const create = { type: OpCode.create, path: BYSTANDERS_PATH, data: null, flags: 0 } as const;
+    const create = { type: OpCode.create, path: BYSTANDER_PATH, data: null, flags: 0 } as const;
     await client.call({ ...create, acl: OPEN_ACL_UNSAFE, ttlMs: 0 });
     client.drop();
     const run = await HEAVY_WORKLOADS[name].prepare(clientPort);
-    const bystander = await Bystander.start(clientPort, BYSTANDERS_PATH);
+    const bystander = await Bystander.start(clientPort, BYSTANDER_PATH);
     await new Promise((resolve) => setTimeout(resolve, QUIET_MS));
     await bystander.waits();
     await new Promise((resolve) => setTimeout(resolve, QUIET_MS));
@@ -85,15 +85,15 @@ async function measure(start: Start, name: HeavyWorkloadName): Promise<Round> {
   }
 }
 
-function kinds(): Map<string, Start> {
+function createStarters(): Map<string, Start> {
   const nodeFlags: string[] = [];
   const starts = new Map<string, Start>([
     ['Picket', () => PicketEnsemble.start(1, { ...DEFAULTS, nodeFlags })],
   ]);
-  const missing = values.picket ? 'disabled by --picket' : apacheMissing();
+  const skipReason = values.picket ? 'disabled by --picket' : apacheUnavailableReason();
   const apache = { ...DEFAULTS, jvmSize: [HEAP] };
-  if (missing === undefined) starts.set('ZooKeeper', () => ApacheEnsemble.start(1, apache));
-  else print(`without ZooKeeper: ${missing}`);
+  if (skipReason === undefined) starts.set('ZooKeeper', () => ApacheEnsemble.start(1, apache));
+  else print(`without ZooKeeper: ${skipReason}`);
   return starts;
 }
 
@@ -103,10 +103,10 @@ function median(rounds: readonly Round[], of: (round: Round) => number): number 
 
 async function main(): Promise<void> {
   useScratchDirectory();
-  const starts = kinds();
+  const starts = createStarters();
   const count = Number(values.rounds);
   if (!(count >= 1)) throw new Error('--rounds must be at least 1');
-  for (const name of chosen()) {
+  for (const name of selectWorkloads()) {
     print(`${name}: ${HEAVY_WORKLOADS[name].title}`);
     const longest: number[] = [];
     for (const [kind, start] of starts) {

@@ -7,8 +7,8 @@ import { type Boards, BoardsError } from '../../node/lab/boards/boards.ts';
 import type { Fault } from '../../node/lab/boards/faults.ts';
 import {
   boardOf,
-  during,
-  leaderAmong,
+  withFault,
+  awaitLeader,
   sendFourLetterWord,
   WAIT_MS,
 } from '../helpers/lab/lab-boards.ts';
@@ -18,28 +18,28 @@ import { until } from '../helpers/system/processes.ts';
 const sids = [3];
 
 /** `whileOff` runs additional checks while board 3 has no power. */
-export function boardsContract(get: () => Boards, whileOff?: () => Promise<void>): void {
+export function boardsContract(getBoards: () => Boards, whileOff?: () => Promise<void>): void {
   it('a power cut disconnects a board without closing sockets, until the last undo', async () => {
-    const boards = get();
-    await leaderAmong(boards);
-    const idle = new RawSocket(net.connect(boardOf(boards, 3).client));
-    await once(idle.socket, 'connect');
-    await leaderAmong(boards);
+    const boards = getBoards();
+    await awaitLeader(boards);
+    const idleSocket = new RawSocket(net.connect(boardOf(boards, 3).client));
+    await once(idleSocket.socket, 'connect');
+    await awaitLeader(boards);
     const beforeMs = performance.now();
     const first = await boards.inject({ kind: 'power', sids });
     assert.ok(beforeMs <= first.requestedMs && first.requestedMs <= first.atMs);
     assert.ok(first.atMs <= performance.now());
-    await during(boards, { kind: 'power', sids }, async () => {
+    await withFault(boards, { kind: 'power', sids }, async () => {
       assert.equal(await first.undo(), await first.undo());
-      await leaderAmong(boards, [1, 2]);
+      await awaitLeader(boards, [1, 2]);
       assert.equal(await sendFourLetterWord(boards, 3), '');
-      assert.equal(idle.isEnded || idle.isClosed, false);
+      assert.equal(idleSocket.isEnded || idleSocket.isClosed, false);
       await whileOff?.();
     });
-    await leaderAmong(boards);
-    idle.write('srvr');
-    await until('the old connection to end', WAIT_MS, () => idle.isClosed);
-    assert.equal(idle.received.length, 0);
+    await awaitLeader(boards);
+    idleSocket.write('srvr');
+    await until('the old connection to end', WAIT_MS, () => idleSocket.isClosed);
+    assert.equal(idleSocket.received.length, 0);
   });
 
   const faults: readonly (readonly [Fault, answer: RegExp])[] = [
@@ -48,27 +48,27 @@ export function boardsContract(get: () => Boards, whileOff?: () => Promise<void>
     [{ kind: 'partition', groups: [[1, 2], sids] }, /not currently serving/],
     [{ kind: 'oneWay', from: [1, 2], to: sids }, /not currently serving/],
   ];
-  for (const [fault, answer] of faults) {
+  for (const [fault, expectedResponse] of faults) {
     it(`${fault.kind}: takes a board down until undone, or is rejected with a reason`, async () => {
-      const boards = get();
+      const boards = getBoards();
       const support = boards.support(fault);
       if (support.can === 'not') {
         assert.equal(boards.kind, 'real');
         return await assert.rejects(boards.inject(fault), new BoardsError(support.why));
       }
-      await leaderAmong(boards);
-      await during(boards, fault, async () => {
+      await awaitLeader(boards);
+      await withFault(boards, fault, async () => {
         await until('board 3 to leave the ensemble', WAIT_MS, async () => {
-          const view = await sendFourLetterWord(boards, await leaderAmong(boards, [1, 2]), 'brds');
-          const isMissed = view !== '' && JSON.parse(view).boards[2].role !== 'following';
-          return isMissed && answer.test(await sendFourLetterWord(boards, 3));
+          const view = await sendFourLetterWord(boards, await awaitLeader(boards, [1, 2]), 'brds');
+          const isReportedMissing = view !== '' && JSON.parse(view).boards[2].role !== 'following';
+          return isReportedMissing && expectedResponse.test(await sendFourLetterWord(boards, 3));
         });
       });
-      await leaderAmong(boards);
+      await awaitLeader(boards);
     });
   }
 
   it('rejects a board that does not exist', async () => {
-    await assert.rejects(get().inject({ kind: 'power', sids: [7] }), /there is no board 7/);
+    await assert.rejects(getBoards().inject({ kind: 'power', sids: [7] }), /there is no board 7/);
   });
 }

@@ -6,17 +6,17 @@ import type { Clock } from '../../node/core/clock.ts';
 
 export interface ClockUnderTest {
   readonly clock: Clock;
-  readonly until: (what: string, condition: () => boolean) => Promise<void>;
+  readonly until: (label: string, condition: () => boolean) => Promise<void>;
 }
 
 /** The kernel's timers and its monotonic clock have different granularities. */
-const STEP_MS = 1;
+const TOLERANCE_MS = 1;
 /** Exceeds the 24.8-day limit of Node.js timers. */
-const FAR_MS = 2 ** 31 + 1;
+const LONG_DELAY_MS = 2 ** 31 + 1;
 
 export function clockContract(name: string, make: () => ClockUnderTest): void {
-  const check = (what: string, body: (on: ClockUnderTest) => Promise<void>): void => {
-    test(`${name}: ${what}`, async () => await body(make()));
+  const check = (label: string, body: (subject: ClockUnderTest) => Promise<void>): void => {
+    test(`${name}: ${label}`, async () => await body(make()));
   };
 
   check('time is monotonic, and a timer never fires early', async ({ clock, until }) => {
@@ -27,12 +27,12 @@ export function clockContract(name: string, make: () => ClockUnderTest): void {
       clock.after(delayMs, () => {
         doneMs = clock.nowMs();
       });
-      const beganMs = clock.nowMs();
+      const scheduledMs = clock.nowMs();
       await until('the timer to fire', () => doneMs >= 0);
-      assert.ok(doneMs - beganMs >= delayMs - STEP_MS, `${doneMs - beganMs} of ${delayMs} ms`);
+      assert.ok(doneMs - scheduledMs >= delayMs - TOLERANCE_MS, `${doneMs - scheduledMs} of ${delayMs} ms`);
       times.push(clock.monotonicMs());
     }
-    assert.ok(clock.nowMs() >= startMs + 26 - 4 * STEP_MS);
+    assert.ok(clock.nowMs() >= startMs + 26 - 4 * TOLERANCE_MS);
     assert.deepEqual(
       times,
       times.toSorted((a, b) => a - b),
@@ -44,61 +44,61 @@ export function clockContract(name: string, make: () => ClockUnderTest): void {
     assert.ok(clock.wallMs() > Date.UTC(2020, 0, 1));
   });
 
-  check('timers fire in deadline order, and in creation order on ties', async (on) => {
+  check('timers fire in deadline order, and in creation order on ties', async (subject) => {
     const order: string[] = [];
-    const note = (what: string) => () => void order.push(what);
-    on.clock.after(60, note('60'));
-    on.clock.after(30, note('30'));
-    on.clock.after(5, note('5'));
-    on.clock.after(5, note('5 again'));
-    await on.until('all callbacks to run', () => order.length === 4);
+    const record = (label: string) => () => void order.push(label);
+    subject.clock.after(60, record('60'));
+    subject.clock.after(30, record('30'));
+    subject.clock.after(5, record('5'));
+    subject.clock.after(5, record('5 again'));
+    await subject.until('all callbacks to run', () => order.length === 4);
     assert.deepEqual(order, ['5', '5 again', '30', '60']);
   });
 
   check('a callback never runs synchronously', async ({ clock, until }) => {
-    const ran: string[] = [];
+    const calls: string[] = [];
     let isCalling = true;
-    const run = (what: string) => () => {
+    const run = (label: string) => () => {
       assert.equal(isCalling, false);
-      ran.push(what);
+      calls.push(label);
     };
     clock.after(0, run('0'));
     clock.after(-5, run('past'));
     clock.afterIteration(run('first iteration'));
     clock.afterIteration(run('second iteration'));
     isCalling = false;
-    await until('all callbacks to run', () => ran.length === 4);
-    assert.ok(ran.indexOf('first iteration') < ran.indexOf('second iteration'));
+    await until('all callbacks to run', () => calls.length === 4);
+    assert.ok(calls.indexOf('first iteration') < calls.indexOf('second iteration'));
   });
 
   check('a canceled timer does not fire; canceling is idempotent', async ({ clock, until }) => {
-    const ran: string[] = [];
-    const cancel = clock.after(5, () => ran.push('canceled immediately'));
+    const calls: string[] = [];
+    const cancel = clock.after(5, () => calls.push('canceled immediately'));
     cancel();
-    const cancelLater = clock.after(20, () => ran.push('cancelled by another'));
+    const cancelLater = clock.after(20, () => calls.push('cancelled by another'));
     clock.after(5, () => cancelLater());
     const cancelSame = clock.after(10, () => {
-      ran.push('cancels itself');
+      calls.push('cancels itself');
       cancelSame();
     });
-    clock.after(40, () => ran.push('last'));
-    await until('the last timer to fire', () => ran.includes('last'));
+    clock.after(40, () => calls.push('last'));
+    await until('the last timer to fire', () => calls.includes('last'));
     cancel();
     cancelSame();
-    assert.deepEqual(ran, ['cancels itself', 'last']);
+    assert.deepEqual(calls, ['cancels itself', 'last']);
   });
 
   check('a deadline that is weeks away does not fire immediately', async ({ clock, until }) => {
-    let isDue = false;
+    let hasFired = false;
     let hasPassed = false;
-    const cancel = clock.after(FAR_MS, () => {
-      isDue = true;
+    const cancel = clock.after(LONG_DELAY_MS, () => {
+      hasFired = true;
     });
     clock.after(30, () => {
       hasPassed = true;
     });
     await until('the short timer to fire', () => hasPassed);
-    assert.equal(isDue, false);
+    assert.equal(hasFired, false);
     cancel();
   });
 }

@@ -9,10 +9,10 @@ import { openLocal } from '../../node/lab/boards/local/open-local.ts';
 import { ExitCode } from '../../node/runtime/exit-codes.ts';
 import {
   boardOf,
-  during,
-  leaderAmong,
-  othersThan,
-  read,
+  withFault,
+  awaitLeader,
+  otherSids,
+  unwrap,
   WAIT_MS,
   withClient,
 } from '../helpers/lab/lab-boards.ts';
@@ -44,18 +44,18 @@ function ensembleContract(kind: Kind): void {
   it('captures votes, and a one-way cut blocks them in one direction', async () => {
     const startMs = performance.now();
     await boards.start();
-    const leader = await leaderAmong(boards);
+    const leader = await awaitLeader(boards);
     assert.ok(votes.some(({ notification }) => notification.leader === leader));
     assert.ok(votes.every(({ atMs }) => startMs < atMs && atMs < performance.now()));
-    const [deaf = 0, other = 0] = othersThan(leader);
-    await during(boards, { kind: 'oneWay', from: [leader, other], to: [deaf] }, async () => {
+    const [isolatedSid = 0, other = 0] = otherSids(leader);
+    await withFault(boards, { kind: 'oneWay', from: [leader, other], to: [isolatedSid] }, async () => {
       const cutMs = performance.now();
       const first = await until('a vote from the cut-off board', WAIT_MS, () => {
-        return votes.find(({ from, atMs }) => from === deaf && atMs > cutMs);
+        return votes.find(({ from, atMs }) => from === isolatedSid && atMs > cutMs);
       });
-      await leaderAmong(boards, [leader, other]);
+      await awaitLeader(boards, [leader, other]);
       assert.deepEqual(
-        votes.filter(({ to, atMs }) => to === deaf && atMs > first.atMs),
+        votes.filter(({ to, atMs }) => to === isolatedSid && atMs > first.atMs),
         [],
       );
     });
@@ -64,14 +64,14 @@ function ensembleContract(kind: Kind): void {
   boardsContract(() => boards);
 
   it('a hot server halts, is restarted as by systemd, and rejoins when cool', async () => {
-    await during(boards, { kind: 'heat', sids: [3], celsius: 108 }, async () => {
+    await withFault(boards, { kind: 'heat', sids: [3], celsius: 108 }, async () => {
       await until('the server to restart after its halt', WAIT_MS, () => {
-        return /108 °C[\s\S]*picket is up/.test(read(boards.log(3, 50)).join());
+        return /108 °C[\s\S]*picket is up/.test(unwrap(boards.log(3, 50)).join());
       });
     });
     const sensor = path.join(boards.board(3).files.sensors, 'sys/class/thermal/thermal_zone0/temp');
     assert.equal(fs.readFileSync(sensor, 'utf8'), '45000');
-    await leaderAmong(boards);
+    await awaitLeader(boards);
   });
 }
 
@@ -81,7 +81,7 @@ function boardContract(kind: Kind): void {
   const sids = [1];
   const events: BoardEvent[] = [];
   const create = (znode: string) => withClient(boardOf(boards, 1), (it) => it.create2(znode, ''));
-  const lastEnd = () => events.findLast((event) => event.type === 'ended');
+  const lastExit = () => events.findLast((event) => event.type === 'ended');
   before(async () => {
     const layout = { boards: [{ config: METRICS }], portKeys: [METRICS_PORT] };
     boards = await openLocal({ kind, layout, onEvent: (event) => events.push(event) });
@@ -93,7 +93,7 @@ function boardContract(kind: Kind): void {
     const daysAhead = async (znode: string): Promise<number> => {
       return Math.abs(Math.round(((await create(znode)).stat.ctime - Date.now()) / DAY_MS));
     };
-    await during(boards, { kind: 'clock', sids, byMs: 3 * DAY_MS }, async () => {
+    await withFault(boards, { kind: 'clock', sids, byMs: 3 * DAY_MS }, async () => {
       assert.equal(await daysAhead('/future'), 3);
     });
     assert.equal(await daysAhead('/today'), 0);
@@ -104,24 +104,24 @@ function boardContract(kind: Kind): void {
     const get = (ms: number) =>
       fetch(`http://${host}:${port}/metrics`, { signal: AbortSignal.timeout(ms) });
     assert.match(await (await get(WAIT_MS)).text(), /znode_count/);
-    await during(boards, { kind: 'cable', sids }, () => assert.rejects(get(300), /timeout/));
+    await withFault(boards, { kind: 'cable', sids }, () => assert.rejects(get(300), /timeout/));
   });
 
   it('resumes a frozen server and restarts a killed one', async () => {
-    const seen = events.length;
-    const since = () => events.slice(seen).map((it) => (it.type === 'ended' ? it.how : it.type));
-    await during(boards, { kind: 'hang', sids }, () => undefined);
+    const startIndex = events.length;
+    const newEvents = () => events.slice(startIndex).map((it) => (it.type === 'ended' ? it.how : it.type));
+    await withFault(boards, { kind: 'hang', sids }, () => undefined);
     await create('/thawed');
-    assert.deepEqual(since(), []);
-    await during(boards, { kind: 'kill', sids }, () => undefined);
+    assert.deepEqual(newEvents(), []);
+    await withFault(boards, { kind: 'kill', sids }, () => undefined);
     await create('/restarted');
-    assert.deepEqual(since(), ['SIGKILL', 'started']);
+    assert.deepEqual(newEvents(), ['SIGKILL', 'started']);
   });
 
   it('delays each write on a slow card', async () => {
     // Keep the server's startup time out of the measurement.
     await create('/fast');
-    await during(boards, { kind: 'slowCard', sids, delayMs: 300 }, async () => {
+    await withFault(boards, { kind: 'slowCard', sids, delayMs: 300 }, async () => {
       const startMs = performance.now();
       // Opening and closing the session are writes, too.
       await create('/slow');
@@ -130,19 +130,19 @@ function boardContract(kind: Kind): void {
   });
 
   it('loses unflushed data at a power cut, or reports partial support', async () => {
-    const file = path.join(read(boards.dataDir(1)), 'unflushed');
+    const file = path.join(unwrap(boards.dataDir(1)), 'unflushed');
     fs.writeFileSync(file, 'text');
-    await during(boards, { kind: 'power', sids }, () => undefined);
-    const isKept = fs.existsSync(file) && fs.readFileSync(file, 'utf8') === 'text';
-    assert.equal(boards.support({ kind: 'power', sids }).can, isKept ? 'partly' : 'fully');
-    assert.equal(isKept, kind === 'processes');
+    await withFault(boards, { kind: 'power', sids }, () => undefined);
+    const hasSurvived = fs.existsSync(file) && fs.readFileSync(file, 'utf8') === 'text';
+    assert.equal(boards.support({ kind: 'power', sids }).can, hasSurvived ? 'partly' : 'fully');
+    assert.equal(hasSurvived, kind === 'processes');
   });
 
   it('loses only the writes made while the card was forgetful', async () => {
     await create('/kept');
-    await during(boards, { kind: 'forgetfulCard', sids }, async () => {
+    await withFault(boards, { kind: 'forgetfulCard', sids }, async () => {
       await create('/forgotten');
-      await during(boards, { kind: 'power', sids }, () => undefined);
+      await withFault(boards, { kind: 'power', sids }, () => undefined);
     });
     const names = await withClient(boardOf(boards, 1), (client) => client.getChildren('/'));
     assert.deepEqual([names.includes('kept'), names.includes('forgotten')], [true, false]);
@@ -150,10 +150,10 @@ function boardContract(kind: Kind): void {
 
   it('a read-only card makes the server exit, and undo repairs the card', async () => {
     await withClient(boardOf(boards, 1), async (client) => {
-      await during(boards, { kind: 'readOnlyCard', sids }, async () => {
+      await withFault(boards, { kind: 'readOnlyCard', sids }, async () => {
         await assert.rejects(client.create('/refused', ''));
-        await until('the server to exit', WAIT_MS, () => lastEnd()?.isRequested === false);
-        assert.equal(lastEnd()?.how, ExitCode.journalIo);
+        await until('the server to exit', WAIT_MS, () => lastExit()?.isRequested === false);
+        assert.equal(lastExit()?.how, ExitCode.journalIo);
       });
     });
     await create('/repaired');
@@ -161,8 +161,8 @@ function boardContract(kind: Kind): void {
 
   it('stops a server gracefully, reads its journal, and removes all files', async () => {
     await boards.inject({ kind: 'stop', sids });
-    assert.deepEqual([lastEnd()?.how, lastEnd()?.isRequested], [ExitCode.ok, true]);
-    const { entries } = read((await boards.journals()).get(1));
+    assert.deepEqual([lastExit()?.how, lastExit()?.isRequested], [ExitCode.ok, true]);
+    const { entries } = unwrap((await boards.journals()).get(1));
     assert.ok(entries.some(({ txn }) => Buffer.from(txn).includes('/repaired')));
     await boards.close();
     assert.equal(fs.existsSync(path.dirname(boards.board(1).files.dir)), false);

@@ -12,78 +12,78 @@ export interface RelayUnderTest {
   hasPower(): boolean;
   /** Whether the board had power after each change. */
   changes(): readonly boolean[];
-  /** Makes the device unreachable until `comeBack`. */
-  leave(): Promise<void>;
-  comeBack(): Promise<void>;
+  /** Makes the device unreachable until `reconnect`. */
+  disconnect(): Promise<void>;
+  reconnect(): Promise<void>;
   stop(): Promise<void>;
 }
 
 export function relayContract(name: string, make: () => Promise<RelayUnderTest>): void {
-  const check = (what: string, body: (on: RelayUnderTest) => Promise<void>): void => {
-    test(`${name}: ${what}`, async () => {
-      const under = await make();
+  const check = (title: string, body: (subject: RelayUnderTest) => Promise<void>): void => {
+    test(`${name}: ${title}`, async () => {
+      const subject = await make();
       try {
-        await body(under);
+        await body(subject);
       } finally {
-        await under.relay.close();
-        await under.stop();
+        await subject.relay.close();
+        await subject.stop();
       }
     });
   };
   /** The device may switch shortly after the call returns. */
-  const powerIs = (on: RelayUnderTest, hasPower: boolean): Promise<boolean> =>
-    until(`power ${hasPower}`, WAIT_MS, () => on.hasPower() === hasPower);
+  const awaitPower = (subject: RelayUnderTest, hasPower: boolean): Promise<boolean> =>
+    until(`power ${hasPower}`, WAIT_MS, () => subject.hasPower() === hasPower);
 
-  check('switches a board off and on', async (on) => {
-    const reported = [await on.relay.isOn()];
-    await on.relay.off(60_000);
-    await powerIs(on, false);
-    reported.push(await on.relay.isOn());
-    await on.relay.on();
-    await powerIs(on, true);
-    reported.push(await on.relay.isOn());
+  check('switches a board off and on', async (subject) => {
+    const reported = [await subject.relay.isOn()];
+    await subject.relay.off(60_000);
+    await awaitPower(subject, false);
+    reported.push(await subject.relay.isOn());
+    await subject.relay.on();
+    await awaitPower(subject, true);
+    reported.push(await subject.relay.isOn());
     assert.ok(
       [`${[true, false, true]}`, `${[null, null, null]}`].includes(`${reported}`),
       `${reported}`,
     );
   });
 
-  check('commands are idempotent', async (on) => {
-    await on.relay.on();
-    await on.relay.on();
-    await on.relay.off(60_000);
-    await on.relay.off(60_000);
-    await powerIs(on, false);
-    assert.deepEqual(on.changes(), [false]);
+  check('commands are idempotent', async (subject) => {
+    await subject.relay.on();
+    await subject.relay.on();
+    await subject.relay.off(60_000);
+    await subject.relay.off(60_000);
+    await awaitPower(subject, false);
+    assert.deepEqual(subject.changes(), [false]);
   });
 
-  check('restores power by itself if it has a timer', async (on) => {
-    await on.relay.off(1000);
-    await powerIs(on, false);
-    if (on.relay.hasTimer) await powerIs(on, true);
-    else await on.relay.on();
+  check('restores power by itself if it has a timer', async (subject) => {
+    await subject.relay.off(1000);
+    await awaitPower(subject, false);
+    if (subject.relay.hasTimer) await awaitPower(subject, true);
+    else await subject.relay.on();
   });
 
-  check('runs concurrent commands in order', async (on) => {
-    const { relay } = on;
+  check('runs concurrent commands in order', async (subject) => {
+    const { relay } = subject;
     await Promise.all([relay.off(60_000), relay.on(), relay.off(60_000), relay.on()]);
-    await until('four changes', WAIT_MS, () => on.changes().length >= 4);
-    assert.deepEqual(on.changes(), [false, true, false, true]);
+    await until('four changes', WAIT_MS, () => subject.changes().length >= 4);
+    assert.deepEqual(subject.changes(), [false, true, false, true]);
   });
 
-  check('reports an unreachable device, and does not resend the command', async (on) => {
-    await on.leave();
-    await assert.rejects(on.relay.off(60_000), { name: 'RelayError', message: /\S{8,}.*; \w+/ });
-    await on.comeBack();
-    await on.relay.on();
-    await on.relay.off(60_000);
-    await powerIs(on, false);
-    assert.deepEqual(on.changes(), [false]);
+  check('reports an unreachable device, and does not resend the command', async (subject) => {
+    await subject.disconnect();
+    await assert.rejects(subject.relay.off(60_000), { name: 'RelayError', message: /\S{8,}.*; \w+/ });
+    await subject.reconnect();
+    await subject.relay.on();
+    await subject.relay.off(60_000);
+    await awaitPower(subject, false);
+    assert.deepEqual(subject.changes(), [false]);
   });
 
-  check('rejects a zero or invalid duration', async (on) => {
-    await assert.rejects(on.relay.off(0), { name: 'RelayError' });
-    await assert.rejects(on.relay.off(Number.NaN), { name: 'RelayError' });
-    assert.deepEqual(on.changes(), []);
+  check('rejects a zero or invalid duration', async (subject) => {
+    await assert.rejects(subject.relay.off(0), { name: 'RelayError' });
+    await assert.rejects(subject.relay.off(Number.NaN), { name: 'RelayError' });
+    assert.deepEqual(subject.changes(), []);
   });
 }

@@ -29,7 +29,7 @@ export class Comparison {
   /** Occurrences of each known difference, by name. */
   readonly known = new Map<string, number>();
   /** Counts of responses by error code, and of events. */
-  readonly seen = new Map<string, number>();
+  readonly outcomeCounts = new Map<string, number>();
   private readonly pair: Pair;
   /** Slots that have not been compared since a session was closed. */
   private readonly unordered = new Set<number>();
@@ -40,7 +40,7 @@ export class Comparison {
 
   /** Starts from an empty tree. Returns null if both sides behave the same. */
   async run(steps: readonly Step[]): Promise<Difference | null> {
-    await this.both((target) => begin(target));
+    await this.runOnBoth((target) => resetTarget(target));
     for (let slot = 0; slot < SLOTS; slot += 1) {
       const difference = await this.compareResults(-1, 'a new session', null, (it) =>
         it.open(slot),
@@ -64,7 +64,7 @@ export class Comparison {
       );
       if (difference !== null) return difference;
     }
-    const tree = await this.compareResults(at, 'the tree', null, wholeTree);
+    const tree = await this.compareResults(at, 'the tree', null, dumpTree);
     return tree ?? (await this.counts(at));
   }
 
@@ -72,31 +72,31 @@ export class Comparison {
     at: number,
     what: string,
     step: Step | null,
-    act: (target: Target) => Promise<string[]>,
+    action: (target: Target) => Promise<string[]>,
   ): Promise<Difference | null> {
-    const [apache, picket] = await this.both(act);
-    if (step !== null) for (const line of apache) this.note(line);
+    const [apache, picket] = await this.runOnBoth(action);
+    if (step !== null) for (const line of apache) this.countOutcome(line);
     const isUnordered = step !== null && this.unordered.delete(step.slot);
-    if (this.areAlike(apache, picket)) return null;
-    if (isUnordered && this.areAlike(withSortedEvents(apache), withSortedEvents(picket))) {
+    if (this.areEquivalent(apache, picket)) return null;
+    if (isUnordered && this.areEquivalent(withSortedEvents(apache), withSortedEvents(picket))) {
       return null;
     }
     return { at, what, apache, picket };
   }
 
-  private note(line: string): void {
+  private countOutcome(line: string): void {
     const kind = line.startsWith('event ') ? 'event' : (/ (err=\S+)/.exec(line)?.[1] ?? 'other');
-    this.seen.set(kind, (this.seen.get(kind) ?? 0) + 1);
+    this.outcomeCounts.set(kind, (this.outcomeCounts.get(kind) ?? 0) + 1);
   }
 
-  private areAlike(apache: string[], picket: string[]): boolean {
+  private areEquivalent(apache: string[], picket: string[]): boolean {
     return (
       apache.length === picket.length &&
-      apache.every((line, i) => this.isAlike(line, picket[i] ?? ''))
+      apache.every((line, i) => this.isEquivalent(line, picket[i] ?? ''))
     );
   }
 
-  private isAlike(apache: string, picket: string): boolean {
+  private isEquivalent(apache: string, picket: string): boolean {
     if (apache === picket) return true;
     const known = KNOWN_DIFFERENCES.find((it) => it.explains(apache, picket));
     if (known === undefined) return false;
@@ -104,24 +104,24 @@ export class Comparison {
     return true;
   }
 
-  private both<T>(act: (target: Target) => Promise<T>): Promise<[apache: T, picket: T]> {
+  private runOnBoth<T>(action: (target: Target) => Promise<T>): Promise<[apache: T, picket: T]> {
     return Promise.all([
-      named('Apache', act(this.pair.apache)),
-      named('Picket', act(this.pair.picket)),
+      labelErrors('Apache', action(this.pair.apache)),
+      labelErrors('Picket', action(this.pair.picket)),
     ]);
   }
 
   /** Retries, because the watches of a closed connection are removed asynchronously. */
   private async counts(at: number): Promise<Difference | null> {
     let last: Difference | null = null;
-    const look = async (): Promise<boolean> => {
-      const [apache = [], picket = []] = (await this.pair.ask('mntr')).map(countsOf);
-      if (apache.every((line, i) => this.isAlike(line, picket[i] ?? ''))) return true;
+    const pollCounts = async (): Promise<boolean> => {
+      const [apache = [], picket = []] = (await this.pair.sendFourLetterWord('mntr')).map(parseCounts);
+      if (apache.every((line, i) => this.isEquivalent(line, picket[i] ?? ''))) return true;
       last = { at, what: 'counts', apache, picket };
       return false;
     };
     try {
-      await until('equal counts', COUNTS_TIMEOUT_MS, look);
+      await until('equal counts', COUNTS_TIMEOUT_MS, pollCounts);
       return null;
     } catch {
       return last;
@@ -130,7 +130,7 @@ export class Comparison {
 }
 
 /** Prefixes errors with the side on which they occurred. */
-async function named<T>(side: string, action: Promise<T>): Promise<T> {
+async function labelErrors<T>(side: string, action: Promise<T>): Promise<T> {
   try {
     return await action;
   } catch (error) {
@@ -154,23 +154,23 @@ function withSortedEvents(lines: readonly string[]): string[] {
       run.push(line);
       continue;
     }
-    sorted.push(...run.sort(byWhat), line);
+    sorted.push(...run.sort(compareIgnoringZxid), line);
     run = [];
   }
-  return [...sorted, ...run.sort(byWhat)];
+  return [...sorted, ...run.sort(compareIgnoringZxid)];
 }
 
-function byWhat(a: string, b: string): number {
+function compareIgnoringZxid(a: string, b: string): number {
   const [left, right] = [a, b].map((line) => line.replace(/ zxid=\S+/, ''));
   return (left ?? '') < (right ?? '') ? -1 : 1;
 }
 
-function countsOf(mntr: string): string[] {
+function parseCounts(mntr: string): string[] {
   return COUNTS.map((name) => new RegExp(`^zk_${name}\\t\\S*`, 'm').exec(mntr)?.[0] ?? name);
 }
 
 /** Opens a superuser session, empties the tree and resets the numbering. */
-async function begin(target: Target): Promise<void> {
+async function resetTarget(target: Target): Promise<void> {
   for (let slot = 0; slot < SLOTS; slot += 1) await target.close(slot);
   await target.close(ADMIN);
   await target.open(ADMIN);
@@ -179,8 +179,8 @@ async function begin(target: Target): Promise<void> {
     fields: [['int', 0], ['text', 'digest'], text('super:secret')],
   };
   await target.call(ADMIN, [auth]);
-  const paths = [...(await replies(target, [Op.getChildren])).keys()].reverse();
-  const deletes = paths.filter((path) => !KEPT.has(path)).map(deleteOf);
+  const paths = [...(await readAllZnodes(target, [Op.getChildren])).keys()].reverse();
+  const deletes = paths.filter((path) => !SYSTEM_PATHS.has(path)).map(buildDelete);
   await target.call(ADMIN, deletes);
   const resets = ['/', '/zookeeper', '/zookeeper/quota'].flatMap((path): Request[] => [
     { op: Op.setData, fields: [['text', path], text(''), ['int', -1]] },
@@ -193,9 +193,9 @@ async function begin(target: Target): Promise<void> {
 }
 
 const OPEN: Field = ['acl', [[31, 'world', 'anyone']]];
-const KEPT = new Set(['/', '/zookeeper', '/zookeeper/quota', CONFIG_PATH]);
+const SYSTEM_PATHS = new Set(['/', '/zookeeper', '/zookeeper/quota', CONFIG_PATH]);
 
-function deleteOf(path: string): Request {
+function buildDelete(path: string): Request {
   return {
     op: Op.delete,
     fields: [
@@ -206,36 +206,36 @@ function deleteOf(path: string): Request {
 }
 
 /** The responses to `ops` for every znode, parents first. The first op must list the children. */
-async function replies(
+async function readAllZnodes(
   target: Target,
   ops: readonly number[],
 ): Promise<Map<string, readonly string[]>> {
-  const found = new Map<string, readonly string[]>();
+  const responses = new Map<string, readonly string[]>();
   for (let level = ['/']; level.length > 0; ) {
-    const requests = level.flatMap((path) => ops.map((op) => readOf(path, op)));
+    const requests = level.flatMap((path) => ops.map((op) => buildRead(path, op)));
     const lines = await target.call(ADMIN, requests);
     const next: string[] = [];
     for (const [i, path] of level.entries()) {
-      const own = lines.slice(i * ops.length, (i + 1) * ops.length);
-      found.set(path, own);
-      const names = /\{(.*?)\}(?: \(cmp .*\))?$/s.exec(own[0] ?? '')?.[1] ?? '';
+      const nodeLines = lines.slice(i * ops.length, (i + 1) * ops.length);
+      responses.set(path, nodeLines);
+      const names = /\{(.*?)\}(?: \(cmp .*\))?$/s.exec(nodeLines[0] ?? '')?.[1] ?? '';
       const children: string[] = names === '' ? [] : JSON.parse(`[${names}]`);
       next.push(...children.map((name) => `${path === '/' ? '' : path}/${name}`));
     }
     level = next;
   }
-  return found;
+  return responses;
 }
 
-function readOf(path: string, op: number): Request {
+function buildRead(path: string, op: number): Request {
   const flag: Request['fields'] = op === Op.getAcl ? [] : [['bool', 0]];
   return { op, fields: [['text', path], ...flag] };
 }
 
 /** Data, ACL, Stat and children of every znode. */
-async function wholeTree(target: Target): Promise<string[]> {
-  const found = await replies(target, [Op.getChildren2, Op.getData, Op.getAcl]);
-  return [...found].flatMap(([path, lines]) => {
+async function dumpTree(target: Target): Promise<string[]> {
+  const responses = await readAllZnodes(target, [Op.getChildren2, Op.getData, Op.getAcl]);
+  return [...responses].flatMap(([path, lines]) => {
     if (path === CONFIG_PATH && target.isEnsemble) return [];
     return lines.map((line) => `${JSON.stringify(path)} ${line}`);
   });

@@ -4,7 +4,7 @@
  */
 import { Prng } from '../../node/core/prng.ts';
 import type { Field, Request } from './fields.ts';
-import { oddRequest } from './odd-requests.ts';
+import { malformedRequest } from './odd-requests.ts';
 import { mayClose, Op } from './operations.ts';
 import { requestCount, type Step } from './steps.ts';
 import * as words from './vocabulary.ts';
@@ -33,7 +33,7 @@ function randomStep(prng: Prng, hasQuotas: boolean): Step {
   if (prng.oneIn(50)) {
     return { kind: prng.pick(['reconnect', 'reconnect', 'steal', 'move'] as const), slot };
   }
-  if (prng.oneIn(200)) return stranger(prng, slot);
+  if (prng.oneIn(200)) return randomConnectStep(prng, slot);
   if (prng.oneIn(150)) {
     return { kind: 'impostor', slot, how: prng.pick(['password', 'unknown', 'ahead'] as const) };
   }
@@ -42,12 +42,12 @@ function randomStep(prng: Prng, hasQuotas: boolean): Step {
     return { kind: 'requests', slot, requests: [request] };
   }
   const first = randomRequest(prng);
-  const more = prng.oneIn(2) && !mustBeSentAlone(first) ? 1 + prng.below(BATCH_MAX - 1) : 0;
-  const behind = Array.from({ length: more }, () => randomRequest(prng));
+  const extraCount = prng.oneIn(2) && !mustBeSentAlone(first) ? 1 + prng.below(BATCH_MAX - 1) : 0;
+  const pipelined = Array.from({ length: extraCount }, () => randomRequest(prng));
   return {
     kind: 'requests',
     slot,
-    requests: [first, ...behind.filter((it) => !mustBeSentAlone(it))],
+    requests: [first, ...pipelined.filter((it) => !mustBeSentAlone(it))],
   };
 }
 
@@ -56,21 +56,21 @@ function randomStep(prng: Prng, hasQuotas: boolean): Step {
  * may not run, and ZooKeeper checks the old ACL while a setACL is in flight.
  */
 function mustBeSentAlone(request: Request): boolean {
-  const isOdd = request.xid !== undefined || request.cutAt !== undefined;
+  const isMalformed = request.xid !== undefined || request.cutAt !== undefined;
   const isLarge = request.fields.some(([kind]) => kind === 'zeros');
-  return isOdd || isLarge || mayClose(request) || request.op === Op.setAcl;
+  return isMalformed || isLarge || mayClose(request) || request.op === Op.setAcl;
 }
 
-function stranger(prng: Prng, slot: number): Step {
+function randomConnectStep(prng: Prng, slot: number): Step {
   const timeoutMs = prng.pick([0, 1, -1, -(2 ** 31), 2 ** 31 - 1, 5000, 600_001]);
   const passwordHex = prng.pick([null, '', '00', '00'.repeat(16), 'ab'.repeat(16)]);
   const readOnlyHex = prng.pick(['', '00', '01'] as const);
   return { kind: 'stranger', slot, timeoutMs, passwordHex, readOnlyHex };
 }
 
-type Make = (prng: Prng) => Request;
+type RequestGenerator = (prng: Prng) => Request;
 
-const MAKERS: ReadonlyArray<readonly [weight: number, make: Make]> = [
+const GENERATORS: ReadonlyArray<readonly [weight: number, make: RequestGenerator]> = [
   [22, createRequest],
   [10, deleteRequest],
   [10, (prng) => ({ op: Op.setData, fields: setDataFields(prng) })],
@@ -93,14 +93,14 @@ const MAKERS: ReadonlyArray<readonly [weight: number, make: Make]> = [
   [2, () => ({ op: Op.whoAmI, fields: [] })],
   [2, () => ({ op: Op.ping, fields: [] })],
   [1, () => ({ op: Op.closeSession, fields: [] })],
-  [2, (prng) => oddRequest(prng, randomRequest)],
+  [2, (prng) => malformedRequest(prng, randomRequest)],
   [1, reconfig],
 ];
-const TOTAL = MAKERS.reduce((sum, [weight]) => sum + weight, 0);
+const TOTAL = GENERATORS.reduce((sum, [weight]) => sum + weight, 0);
 
 function randomRequest(prng: Prng): Request {
   let at = prng.below(TOTAL);
-  for (const [weight, make] of MAKERS) {
+  for (const [weight, make] of GENERATORS) {
     at -= weight;
     if (at < 0) return make(prng);
   }
@@ -130,8 +130,8 @@ function createFields(prng: Prng, op: number): Field[] {
       // No negative TTL with a non-TTL mode: ZooKeeper accepts that and crashes when it applies it.
       const isTtlMode = !prng.oneIn(8);
       const flags = isTtlMode ? 5 + prng.below(2) : prng.pick([0, 1, 2, 3, 4, 7, -1]);
-      const odd = [0n, -1n, 1n, 2n ** 40n - 1n, 2n ** 40n, 2n ** 62n];
-      const ttl = prng.oneIn(4) ? prng.pick(isTtlMode ? odd : [0n, 5n]) : 1_000_000n;
+      const edgeTtls = [0n, -1n, 1n, 2n ** 40n - 1n, 2n ** 40n, 2n ** 62n];
+      const ttl = prng.oneIn(4) ? prng.pick(isTtlMode ? edgeTtls : [0n, 5n]) : 1_000_000n;
       return [...head, ['int', flags], ['long', ttl]];
     }
     default:
@@ -198,7 +198,7 @@ function multi(prng: Prng): Request {
   return { op: Op.multi, fields: [...ops.flat(), ...END] };
 }
 
-function multiOp(prng: Prng, place: number): Field[] {
+function multiOp(prng: Prng, index: number): Field[] {
   // Occasionally use an operation that is invalid in a multi.
   const op = prng.oneIn(60)
     ? prng.pick([
@@ -209,10 +209,10 @@ function multiOp(prng: Prng, place: number): Field[] {
         ...[Op.create, Op.create, Op.create2, Op.createContainer, Op.createTtl],
         ...[Op.delete, Op.setData, Op.check, Op.check],
       ]);
-  return [['int', op], ['bool', 0], ['int', -1], ...multiOpFields(prng, op, place)];
+  return [['int', op], ['bool', 0], ['int', -1], ...multiOpFields(prng, op, index)];
 }
 
-function multiOpFields(prng: Prng, op: number, place: number): Field[] {
+function multiOpFields(prng: Prng, op: number, index: number): Field[] {
   switch (op) {
     case Op.delete:
     case Op.check:
@@ -229,7 +229,7 @@ function multiOpFields(prng: Prng, op: number, place: number): Field[] {
       // ZooKeeper fails on a TTL mode here without rolling back the earlier operations.
       const isTtlMode = ([kind, value]: Field): boolean => kind === 'int' && value >= 5;
       const fields = createFields(prng, op);
-      return place === 0 ? fields : fields.map((it) => (isTtlMode(it) ? ['int', 4] : it));
+      return index === 0 ? fields : fields.map((it) => (isTtlMode(it) ? ['int', 4] : it));
     }
   }
 }
@@ -252,7 +252,7 @@ function multiRead(prng: Prng): Request {
 
 function pathWatch(prng: Prng, op: number): Request {
   const at = words.path(prng);
-  const isComparable = op !== Op.exists || !words.mayHide(at);
+  const isComparable = op !== Op.exists || !words.mayDenyRead(at);
   const isWatch = isComparable && words.watchModeOf(at) === 'standard' && !prng.oneIn(4);
   return {
     op,
@@ -306,7 +306,7 @@ function reconfig(prng: Prng): Request {
 }
 
 function authRequest(prng: Prng): Request {
-  const [scheme, auth] = prng.pick(prng.oneIn(4) ? words.ODD_AUTH : words.GOOD_AUTH);
+  const [scheme, auth] = prng.pick(prng.oneIn(4) ? words.UNUSUAL_AUTH : words.VALID_AUTH);
   const bytes: Field = auth === null ? ['bytes', null] : words.text(auth);
   return { op: Op.auth, fields: [['int', 0], ['text', scheme], bytes] };
 }

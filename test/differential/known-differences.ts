@@ -33,7 +33,7 @@ export const KNOWN_DIFFERENCES: readonly KnownDifference[] = [
   {
     name: 'recursive watches counted twice',
     reason: '3.8 also adds recursive watches from setWatches2 to the child watch table',
-    explains: (apache, picket) => numberIn(WATCH_COUNT, picket) < numberIn(WATCH_COUNT, apache),
+    explains: (apache, picket) => parseLabeledNumber(WATCH_COUNT, picket) < parseLabeledNumber(WATCH_COUNT, apache),
   },
   {
     name: "another session's watch",
@@ -54,7 +54,7 @@ export const KNOWN_DIFFERENCES: readonly KnownDifference[] = [
 const WATCH_COUNT = 'zk_watch_count\t';
 
 /** The number after `label`, or NaN if the line has a different label. */
-function numberIn(label: string, line: string): number {
+function parseLabeledNumber(label: string, line: string): number {
   return line.startsWith(label) ? Number(line.slice(label.length)) : Number.NaN;
 }
 
@@ -93,12 +93,12 @@ function withSurrogates(line: string): string {
   return line.replace(/"(?:[^"\\]|\\.)*"/g, (quoted) => {
     const text: string = JSON.parse(quoted);
     if (!/[\ud800-\udfff]/.test(text)) return quoted;
-    const units = Array.from({ length: text.length }, (_, i) => bytesOf(text.charCodeAt(i)));
+    const units = Array.from({ length: text.length }, (_, i) => encodeCodeUnit(text.charCodeAt(i)));
     return Buffer.from(units.flat()).toString('hex');
   });
 }
 
-function bytesOf(unit: number): number[] {
+function encodeCodeUnit(unit: number): number[] {
   if (unit < 0x80) return [unit];
   if (unit < 0x800) return [0xc0 | (unit >> 6), 0x80 | (unit & 0x3f)];
   return [0xe0 | (unit >> 12), 0x80 | ((unit >> 6) & 0x3f), 0x80 | (unit & 0x3f)];

@@ -21,26 +21,26 @@ async function main(): Promise<number> {
   });
   const servers = values.ensemble ? 3 : 1;
   const startMs = Date.now();
-  let shownMs = 0;
+  let lastProgressMs = 0;
   const onProgress = (ops: number): void => {
-    if (Date.now() - shownMs < PROGRESS_MS) return;
-    shownMs = Date.now();
-    const perSecond = Math.round((ops * 1000) / (shownMs - startMs));
+    if (Date.now() - lastProgressMs < PROGRESS_MS) return;
+    lastProgressMs = Date.now();
+    const perSecond = Math.round((ops * 1000) / (lastProgressMs - startMs));
     process.stderr.write(`\r${ops} operations, ${perSecond} per second `);
   };
   const session = new Session({ servers, onProgress });
   try {
-    const failure = await rounds(session, Number(values.seed), Number(values.ops), values.keep);
+    const failure = await runRounds(session, Number(values.seed), Number(values.ops), values.keep);
     process.stderr.write('\n');
     const known = KNOWN_DIFFERENCES.map(
       ({ name, reason }) => `  ${session.known.get(name) ?? 0} x ${name}: ${reason}\n`,
     );
-    const silences =
+    const timeoutLine =
       session.timeouts === 0 ? '' : `${session.timeouts} x ZooKeeper did not respond\n`;
-    const done = `${session.ops} operations compared: ${session.seen}\n${silences}`;
-    const header = `${done}known differences seen:\n`;
-    const notAsked = NOT_TESTED.map((what) => `  ${what}\n`);
-    process.stdout.write(`${header}${known.join('')}not tested:\n${notAsked.join('')}`);
+    const summary = `${session.ops} operations compared: ${session.outcomeSummary}\n${timeoutLine}`;
+    const header = `${summary}known differences seen:\n`;
+    const untested = NOT_TESTED.map((what) => `  ${what}\n`);
+    process.stdout.write(`${header}${known.join('')}not tested:\n${untested.join('')}`);
     if (failure === null) return 0;
     process.stdout.write(`\n${failure.report}\n\nreplay: ${replayCommand(failure, servers)}\n`);
     return 1;
@@ -49,7 +49,7 @@ async function main(): Promise<number> {
   }
 }
 
-async function rounds(
+async function runRounds(
   session: Session,
   firstSeed: number,
   opsMax: number,

@@ -8,7 +8,7 @@ import { errorMessage } from '../../node/core/system-error.ts';
 import { opName, type Part, replyOf, resultOf } from './operations.ts';
 
 /** Normalizes values that necessarily differ between servers. */
-export interface Names {
+export interface IdNormalizer {
   zxid(zxid: bigint): string;
   session(hex: string): string;
 }
@@ -21,14 +21,14 @@ export interface Header {
   readonly err: number;
 }
 
-export function headerOf(frame: Buffer): Header {
+export function parseHeader(frame: Buffer): Header {
   return { xid: frame.readInt32BE(0), zxid: frame.readBigInt64BE(4), err: frame.readInt32BE(12) };
 }
 
 const HEADER_BYTES = 16;
 
-export function eventText(frame: Buffer, names: Names): string {
-  const { zxid, err } = headerOf(frame);
+export function eventText(frame: Buffer, names: IdNormalizer): string {
+  const { zxid, err } = parseHeader(frame);
   const cursor = new Cursor(frame, HEADER_BYTES, names);
   const type = cursor.int();
   const state = cursor.int();
@@ -37,10 +37,10 @@ export function eventText(frame: Buffer, names: Names): string {
   return `${head} zxid=${names.zxid(zxid)} err=${err}${cursor.rest()}`;
 }
 
-export function replyText(frame: Buffer, op: number, xidSent: number, names: Names): string {
-  const { xid, zxid, err } = headerOf(frame);
-  const oddXid = xid === xidSent ? '' : ` xid=${xid}`;
-  const head = `${opName(op)} err=${err} zxid=${names.zxid(zxid)}${oddXid}`;
+export function replyText(frame: Buffer, op: number, xidSent: number, names: IdNormalizer): string {
+  const { xid, zxid, err } = parseHeader(frame);
+  const xidSuffix = xid === xidSent ? '' : ` xid=${xid}`;
+  const head = `${opName(op)} err=${err} zxid=${names.zxid(zxid)}${xidSuffix}`;
   const parts = err === 0 ? (replyOf(op) ?? []) : [];
   const cursor = new Cursor(frame, HEADER_BYTES, names);
   try {
@@ -54,12 +54,12 @@ export function replyText(frame: Buffer, op: number, xidSent: number, names: Nam
 
 class Cursor {
   private readonly frame: Buffer;
-  private at: number;
-  private readonly names: Names;
+  private offset: number;
+  private readonly names: IdNormalizer;
 
-  constructor(frame: Buffer, at: number, names: Names) {
+  constructor(frame: Buffer, offset: number, names: IdNormalizer) {
     this.frame = frame;
-    this.at = at;
+    this.offset = offset;
     this.names = names;
   }
 
@@ -89,31 +89,31 @@ class Cursor {
 
   /** Unexpected trailing bytes, or ''. */
   rest(): string {
-    const more = this.frame.toString('hex', this.at);
-    return more === '' ? '' : ` and ${more}`;
+    const trailing = this.frame.toString('hex', this.offset);
+    return trailing === '' ? '' : ` and ${trailing}`;
   }
 
   int(): number {
-    this.at += 4;
-    return this.frame.readInt32BE(this.at - 4);
+    this.offset += 4;
+    return this.frame.readInt32BE(this.offset - 4);
   }
 
   private long(): bigint {
-    this.at += 8;
-    return this.frame.readBigInt64BE(this.at - 8);
+    this.offset += 8;
+    return this.frame.readBigInt64BE(this.offset - 8);
   }
 
   private bool(): number {
-    this.at += 1;
-    return this.frame.readUInt8(this.at - 1);
+    this.offset += 1;
+    return this.frame.readUInt8(this.offset - 1);
   }
 
   private text(): string {
     const length = this.int();
     if (length === -1) return 'null';
-    if (length < 0 || this.at + length > this.frame.length) throw new Error(`length ${length}`);
-    const bytes = this.frame.subarray(this.at, this.at + length);
-    this.at += length;
+    if (length < 0 || this.offset + length > this.frame.length) throw new Error(`length ${length}`);
+    const bytes = this.frame.subarray(this.offset, this.offset + length);
+    this.offset += length;
     const text = bytes.toString('utf8');
     return Buffer.from(text, 'utf8').equals(bytes) ? JSON.stringify(text) : bytes.toString('hex');
   }
@@ -140,8 +140,8 @@ class Cursor {
     const [czxid, mzxid] = [this.long(), this.long()];
     const [ctime, mtime] = [this.long(), this.long()];
     const versions = [this.int(), this.int(), this.int()].join('/');
-    const owner = this.names.session(this.frame.toString('hex', this.at, this.at + 8));
-    this.at += 8;
+    const owner = this.names.session(this.frame.toString('hex', this.offset, this.offset + 8));
+    this.offset += 8;
     const [length, children, pzxid] = [this.int(), this.int(), this.long()];
     const zxids = [czxid, mzxid, pzxid].map((zxid) => this.names.zxid(zxid)).join('/');
     const times = `${ctime === 0n ? 'never' : 'time'}/${mtime === 0n ? 'never' : 'time'}`;

@@ -15,13 +15,13 @@ const NULL_TOLERANT: ReadonlySet<number> = new Set([
 const UNKNOWN_OPS = [0, 10, 23, 99, 108, 1000, -1, -2];
 /** -1 marks an event. */
 const XIDS = [0, -2, -4, -8, -100, 1, 7, 2 ** 31 - 1, -(2 ** 31)];
-const NO_UTF8 = ['2f742fff', '2f742fc3', '2f74c080', '2fff', '2f742f61e6bc'];
+const INVALID_UTF8 = ['2f742fff', '2f742fc3', '2f74c080', '2fff', '2f742f61e6bc'];
 /** `jute.maxbuffer`. */
 const FRAME_BYTES_MAX = 1_048_575;
 
-/** Most are a corrupted `ordinary` request. */
-export function oddRequest(prng: Prng, ordinary: (prng: Prng) => Request): Request {
-  const request = ordinary(prng);
+/** Most are a corrupted `validRequest` request. */
+export function malformedRequest(prng: Prng, validRequest: (prng: Prng) => Request): Request {
+  const request = validRequest(prng);
   // A ZooKeeper leader never answers a malformed reconfig that a follower forwards.
   if (request.op === Op.reconfig) return request;
   switch (prng.below(8)) {
@@ -36,7 +36,7 @@ export function oddRequest(prng: Prng, ordinary: (prng: Prng) => Request): Reque
     case 4:
       return withFirst(request, ['text', null], (op) => !NULL_TOLERANT.has(op));
     case 5:
-      return withFirst(request, ['bytes', prng.pick(NO_UTF8)], () => true);
+      return withFirst(request, ['bytes', prng.pick(INVALID_UTF8)], () => true);
     case 6:
       return { ...request, xid: prng.pick(XIDS) };
     default:
@@ -68,17 +68,17 @@ function withBadLength(prng: Prng, request: Request): Request {
   return { ...request, fields };
 }
 
-function withFirst(request: Request, field: Field, isMeant: (op: number) => boolean): Request {
+function withFirst(request: Request, field: Field, appliesTo: (op: number) => boolean): Request {
   const { op, fields } = request;
-  if (fields[0]?.[0] !== 'text' || !isMeant(op)) return request;
+  if (fields[0]?.[0] !== 'text' || !appliesTo(op)) return request;
   return { op, fields: [field, ...fields.slice(1)] };
 }
 
 function largeRequest(prng: Prng): Request {
   const at = `${words.TOP}/a`;
-  const around = 8 + 4 + at.length + 4 + 4;
-  const most = FRAME_BYTES_MAX - around;
-  const length = prng.pick([most, most, most + 1, 1_000_000]);
+  const overheadBytes = 8 + 4 + at.length + 4 + 4;
+  const dataBytesMax = FRAME_BYTES_MAX - overheadBytes;
+  const length = prng.pick([dataBytesMax, dataBytesMax, dataBytesMax + 1, 1_000_000]);
   return {
     op: Op.setData,
     fields: [

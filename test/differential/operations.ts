@@ -109,9 +109,9 @@ export function opName(op: number): string {
 }
 
 export function requestText({ op, fields, xid, cutAt }: Request): string {
-  const oddXid = xid === undefined ? '' : ` xid ${xid}`;
-  const how = cutAt === undefined ? '' : ` cut at ${cutAt}`;
-  return `${opName(op)}(${fields.map((field) => valueText(field[1])).join(', ')})${oddXid}${how}`;
+  const xidSuffix = xid === undefined ? '' : ` xid ${xid}`;
+  const truncation = cutAt === undefined ? '' : ` cut at ${cutAt}`;
+  return `${opName(op)}(${fields.map((field) => valueText(field[1])).join(', ')})${xidSuffix}${truncation}`;
 }
 
 function valueText(value: unknown): string {

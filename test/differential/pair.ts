@@ -34,7 +34,7 @@ export class Pair {
     if (apache.status === 'fulfilled' && picket.status === 'fulfilled') {
       return new Pair(apache.value, picket.value);
     }
-    for (const one of settled) if (one.status === 'fulfilled') await one.value.stop();
+    for (const result of settled) if (result.status === 'fulfilled') await result.value.stop();
     throw apache.status === 'rejected' ? apache.reason : new Error('Picket did not start');
   }
 
@@ -46,7 +46,7 @@ export class Pair {
   }
 
   /** Sends a four-letter word to the first server of each side. */
-  async ask(word: string): Promise<readonly [apache: string, picket: string]> {
+  async sendFourLetterWord(word: string): Promise<readonly [apache: string, picket: string]> {
     const [apache, picket] = this.ensembles;
     return await Promise.all([
       fourLetter(apache.server(1).clientPort, word),

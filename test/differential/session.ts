@@ -37,7 +37,7 @@ export class Session {
   private readonly options: SessionOptions;
   private pair: Pair | null = null;
   private readonly knownTotals = new Map<string, number>();
-  private readonly seenTotals = new Map<string, number>();
+  private readonly outcomeTotals = new Map<string, number>();
 
   constructor(options: SessionOptions) {
     this.options = options;
@@ -49,8 +49,8 @@ export class Session {
   }
 
   /** How many replies there were with each error code, and how many events. */
-  get seen(): string {
-    const kinds = [...this.seenTotals].sort(([, a], [, b]) => b - a);
+  get outcomeSummary(): string {
+    const kinds = [...this.outcomeTotals].sort(([, a], [, b]) => b - a);
     return kinds.map(([kind, count]) => `${kind} ${count}`).join(', ');
   }
 
@@ -65,17 +65,17 @@ export class Session {
       difference = await this.compare(pick(steps, indexes));
     }
     if (difference === null) return null;
-    const smaller = kept === undefined ? await this.smaller(steps, indexes, difference) : indexes;
+    const smaller = kept === undefined ? await this.shrinkSteps(steps, indexes, difference) : indexes;
     await this.stop();
     const confirmed = await this.compare(pick(steps, smaller));
     const isConfirmed = confirmed !== null;
     const logs = this.pair?.logs ?? '';
     await this.stop();
-    const left = isConfirmed ? smaller : indexes;
-    const shown = confirmed ?? difference;
+    const remaining = isConfirmed ? smaller : indexes;
+    const reported = confirmed ?? difference;
     const note = isConfirmed ? '' : 'The smaller run does not fail on fresh servers.\n';
-    const report = `${note}${describe(pick(steps, left), shown)}\n${logs}`;
-    return { seed, kept: left, report };
+    const report = `${note}${describe(pick(steps, remaining), reported)}\n${logs}`;
+    return { seed, kept: remaining, report };
   }
 
   async stop(): Promise<void> {
@@ -92,16 +92,16 @@ export class Session {
     const { servers, start = () => Pair.start(servers) } = this.options;
     this.pair ??= await start();
     const comparison = new Comparison(this.pair);
-    const difference = await this.runOn(comparison, steps);
+    const difference = await this.runComparison(comparison, steps);
     this.ops += steps.reduce((sum, step) => sum + requestCount(step), 0);
-    addTo(this.knownTotals, comparison.known);
-    addTo(this.seenTotals, comparison.seen);
+    addCounts(this.knownTotals, comparison.known);
+    addCounts(this.outcomeTotals, comparison.outcomeCounts);
     this.options.onProgress?.(this.ops);
     return difference;
   }
 
   /** A hang or crash counts as a difference; the next run gets a fresh pair. */
-  private async runOn(comparison: Comparison, steps: readonly Step[]): Promise<Difference | null> {
+  private async runComparison(comparison: Comparison, steps: readonly Step[]): Promise<Difference | null> {
     try {
       return await comparison.run(steps);
     } catch (error) {
@@ -114,23 +114,23 @@ export class Session {
   }
 
   /** Removes steps as long as the same step still fails. */
-  private async smaller(
+  private async shrinkSteps(
     steps: readonly Step[],
     indexes: readonly number[],
     difference: Difference,
   ): Promise<readonly number[]> {
-    const upTo = indexes.slice(0, difference.at + 1);
+    const prefix = indexes.slice(0, difference.at + 1);
     const last = difference.at < indexes.length ? indexes[difference.at] : undefined;
-    const stillFails = async (left: readonly number[]): Promise<boolean> => {
-      const again = await this.compare(pick(steps, left));
-      if (again === null) return false;
-      return again.what === difference.what && (last === undefined || left[again.at] === last);
+    const stillFails = async (remaining: readonly number[]): Promise<boolean> => {
+      const rerun = await this.compare(pick(steps, remaining));
+      if (rerun === null) return false;
+      return rerun.what === difference.what && (last === undefined || remaining[rerun.at] === last);
     };
-    return await shrink(upTo, stillFails, SHRINK_TRIES);
+    return await shrink(prefix, stillFails, SHRINK_TRIES);
   }
 }
 
-function addTo(totals: Map<string, number>, counts: ReadonlyMap<string, number>): void {
+function addCounts(totals: Map<string, number>, counts: ReadonlyMap<string, number>): void {
   for (const [name, count] of counts) totals.set(name, (totals.get(name) ?? 0) + count);
 }
 

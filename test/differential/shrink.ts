@@ -11,16 +11,16 @@ export async function shrink<T>(
   tries: number,
 ): Promise<readonly T[]> {
   let kept = items;
-  let left = tries;
+  let triesLeft = tries;
   for (
     let size = Math.ceil(items.length / 2);
     size >= 1;
     size = size === 1 ? 0 : Math.ceil(size / 2)
   ) {
-    for (let start = 0; start < kept.length && left > 0; ) {
-      const without = [...kept.slice(0, start), ...kept.slice(start + size)];
-      left -= 1;
-      if (without.length > 0 && (await fails(without))) kept = without;
+    for (let start = 0; start < kept.length && triesLeft > 0; ) {
+      const candidate = [...kept.slice(0, start), ...kept.slice(start + size)];
+      triesLeft -= 1;
+      if (candidate.length > 0 && (await fails(candidate))) kept = candidate;
       else start += size;
     }
   }

@@ -36,10 +36,10 @@ export function requestCount(step: Step): number {
 }
 
 export function stepText(step: Step): string {
-  return `slot ${step.slot}: ${whatOf(step)}`;
+  return `slot ${step.slot}: ${describeStep(step)}`;
 }
 
-function whatOf(step: Step): string {
+function describeStep(step: Step): string {
   switch (step.kind) {
     case 'requests':
       return step.requests.map(requestText).join(' + ');

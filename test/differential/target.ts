@@ -6,7 +6,7 @@
 import { WireClient } from '../helpers/clients/wire-client.ts';
 import { until } from '../helpers/system/processes.ts';
 import { encodeConnect, encodeFrame, type Request } from './fields.ts';
-import { EVENT_XID, eventText, headerOf, type Names, replyText } from './normal-form.ts';
+import { EVENT_XID, eventText, parseHeader, type IdNormalizer, replyText } from './normal-form.ts';
 import { fixedXid, mayClose, Op } from './operations.ts';
 import type { Step } from './steps.ts';
 
@@ -32,7 +32,7 @@ interface Handshake {
   readonly passwordHex: string;
 }
 
-export class Target implements Names {
+export class Target implements IdNormalizer {
   private readonly ports: readonly number[];
   private readonly slots = new Map<number, Slot>();
   private readonly sessions: string[] = [];
@@ -70,7 +70,7 @@ export class Target implements Names {
     const client = await WireClient.open(port);
     const slot = { port, client, sessionHex: '', passwordHex: '', lastXid: 0 };
     this.slots.set(slotNumber, slot);
-    return [await this.begin(slot)];
+    return [await this.createSession(slot)];
   }
 
   /** Closes the slot's session, if it has one. */
@@ -101,13 +101,13 @@ export class Target implements Names {
         if (this.isEnsemble) return [...before, ...(await this.move(slot))];
         return [...before, ...(await this.steal(slot))];
       case 'stranger':
-        return [...before, ...(await this.stranger(slot, step))];
+        return [...before, ...(await this.connectOtherClient(slot, step))];
       case 'steal':
         return [...before, ...(await this.steal(slot))];
       case 'impostor': {
         // Disconnect first: ZooKeeper drops the owner's connection before it checks the password.
         slot.client.drop();
-        const line = await this.impostor(slot, step.how);
+        const line = await this.connectWithBadSession(slot, step.how);
         return [...before, line, ...(await this.resume(slot))];
       }
     }
@@ -116,7 +116,7 @@ export class Target implements Names {
   private async steal(slot: Slot): Promise<string[]> {
     const old = slot.client;
     const lines = await this.resume(slot);
-    await old.closed();
+    await old.awaitClosed();
     return [...lines, 'the old connection is closed'];
   }
 
@@ -134,24 +134,24 @@ export class Target implements Names {
         ['int', -1],
       ],
     });
-    const stray = (await this.exchange(old, [write()])).map((line) => `stray ${line}`);
+    const staleLines = (await this.exchange(old, [write()])).map((line) => `stray ${line}`);
     old.client.drop();
     // No client saw the stray request's zxid; this write reveals the next one.
-    return [...lines, ...stray, ...(await this.exchange(slot, [write()]))];
+    return [...lines, ...staleLines, ...(await this.exchange(slot, [write()]))];
   }
 
-  private async stranger(
+  private async connectOtherClient(
     slot: Slot,
     { timeoutMs, passwordHex, readOnlyHex }: Extract<Step, { kind: 'stranger' }>,
   ): Promise<string[]> {
     const client = await WireClient.open(slot.port);
     client.sendRaw(encodeConnect(NO_SESSION, passwordHex, 0n, timeoutMs, readOnlyHex));
-    const welcome = await this.readHandshake(client, NO_SESSION);
-    if (welcome === null) return ['stranger: closed'];
-    const visit: Slot = { ...slot, client, lastXid: 0 };
-    const lines = await this.exchange(visit, [{ op: Op.closeSession, fields: [] }]);
-    await client.closed();
-    return [`stranger: ${welcome.text}`, ...lines];
+    const response = await this.readHandshake(client, NO_SESSION);
+    if (response === null) return ['stranger: closed'];
+    const tempSlot: Slot = { ...slot, client, lastXid: 0 };
+    const lines = await this.exchange(tempSlot, [{ op: Op.closeSession, fields: [] }]);
+    await client.awaitClosed();
+    return [`stranger: ${response.text}`, ...lines];
   }
 
   /** Pipelines the requests; returns the responses and events. */
@@ -182,7 +182,7 @@ export class Target implements Names {
 
   private async requests(slot: Slot, requests: readonly Request[]): Promise<string[]> {
     const lines = await this.exchange(slot, requests);
-    if (lines.at(-1) !== CLOSED && requests.some((it) => closes(it, lines.at(-1) ?? ''))) {
+    if (lines.at(-1) !== CLOSED && requests.some((it) => closesConnection(it, lines.at(-1) ?? ''))) {
       lines.push((await isClosedSoon(slot.client)) ? CLOSED : 'still open');
     }
     if (lines.at(-1) === CLOSED) lines.push(...(await this.resume(slot)));
@@ -202,7 +202,7 @@ export class Target implements Names {
         lines.push(CLOSED);
         break;
       }
-      const { xid, zxid } = headerOf(frame);
+      const { xid, zxid } = parseHeader(frame);
       if (zxid > this.lastZxid) this.lastZxid = zxid;
       const request = sent[answered];
       if (xid === EVENT_XID || request === undefined) {
@@ -218,35 +218,35 @@ export class Target implements Names {
   /** Reconnects with the slot's session, or with a new one if it has expired. */
   private async resume(slot: Slot): Promise<string[]> {
     slot.client = await WireClient.open(slot.port);
-    const welcome = await this.handshake(slot.client, slot.sessionHex, slot.passwordHex, 0n);
+    const response = await this.handshake(slot.client, slot.sessionHex, slot.passwordHex, 0n);
     slot.lastXid = 0;
-    if (welcome?.isValid) return [`resumed ${welcome.text}`];
-    const refused = `refused ${welcome?.text ?? CLOSED}`;
-    if (welcome !== null) await slot.client.closed();
+    if (response?.isValid) return [`resumed ${response.text}`];
+    const refused = `refused ${response?.text ?? CLOSED}`;
+    if (response !== null) await slot.client.awaitClosed();
     slot.client = await WireClient.open(slot.port);
-    return [refused, await this.begin(slot)];
+    return [refused, await this.createSession(slot)];
   }
 
-  private async begin(slot: Slot): Promise<string> {
-    const welcome = await this.handshake(slot.client, NO_SESSION, NO_PASSWORD, 0n);
-    if (welcome === null || !welcome.isValid) throw new Error('no new session');
-    this.sessions.push(welcome.sessionHex);
-    slot.sessionHex = welcome.sessionHex;
-    slot.passwordHex = welcome.passwordHex;
+  private async createSession(slot: Slot): Promise<string> {
+    const response = await this.handshake(slot.client, NO_SESSION, NO_PASSWORD, 0n);
+    if (response === null || !response.isValid) throw new Error('no new session');
+    this.sessions.push(response.sessionHex);
+    slot.sessionHex = response.sessionHex;
+    slot.passwordHex = response.passwordHex;
     slot.lastXid = 0;
     const [pong] = await this.exchange(slot, [PING]);
-    return `began ${this.session(welcome.sessionHex)} ${pong}`;
+    return `began ${this.session(response.sessionHex)} ${pong}`;
   }
 
   /** Sends a connect request that must be rejected, on a separate connection. */
-  private async impostor(slot: Slot, how: 'password' | 'unknown' | 'ahead'): Promise<string> {
+  private async connectWithBadSession(slot: Slot, variant: 'password' | 'unknown' | 'ahead'): Promise<string> {
     const client = await WireClient.open(slot.port);
-    const session = how === 'unknown' ? '00000000deadbeef' : slot.sessionHex;
-    const password = how === 'ahead' ? slot.passwordHex : 'ab'.repeat(16);
-    const ahead = how === 'ahead' ? this.lastZxid + 1_000_000n : 0n;
-    const welcome = await this.handshake(client, session, password, ahead);
-    await client.closed();
-    return `${how}: ${welcome?.text ?? CLOSED}`;
+    const session = variant === 'unknown' ? '00000000deadbeef' : slot.sessionHex;
+    const password = variant === 'ahead' ? slot.passwordHex : 'ab'.repeat(16);
+    const ahead = variant === 'ahead' ? this.lastZxid + 1_000_000n : 0n;
+    const response = await this.handshake(client, session, password, ahead);
+    await client.awaitClosed();
+    return `${variant}: ${response?.text ?? CLOSED}`;
   }
 
   private async handshake(
@@ -264,14 +264,14 @@ export class Target implements Names {
     if (frame === null) return null;
     const version = frame.readInt32BE(0);
     const timeoutMs = frame.readInt32BE(4);
-    const granted = frame.toString('hex', 8, 16);
+    const grantedHex = frame.toString('hex', 8, 16);
     const password = frame.toString('hex', 20, 36);
     const tail = frame.toString('hex', 36);
-    const who = timeoutMs === 0 ? `${granted} ${password}` : this.session(granted);
+    const sessionLabel = timeoutMs === 0 ? `${grantedHex} ${password}` : this.session(grantedHex);
     // A new session is not numbered yet.
-    const whom = sessionHex === NO_SESSION ? '' : who;
-    const text = `version ${version}, ${timeoutMs} ms, ${whom} ${tail}`;
-    return { text, isValid: timeoutMs > 0, sessionHex: granted, passwordHex: password };
+    const resumedLabel = sessionHex === NO_SESSION ? '' : sessionLabel;
+    const text = `version ${version}, ${timeoutMs} ms, ${resumedLabel} ${tail}`;
+    return { text, isValid: timeoutMs > 0, sessionHex: grantedHex, passwordHex: password };
   }
 }
 
@@ -279,7 +279,7 @@ const CLOSED = 'closed';
 const CLOSE_TIMEOUT_MS = 2000;
 
 /** Whether the server closes the connection after this response. */
-function closes(request: Request, reply: string): boolean {
+function closesConnection(request: Request, reply: string): boolean {
   const isAuth = request.op === Op.auth || request.op === Op.sasl;
   return mayClose(request) && !(isAuth && reply.includes(' err=0 '));
 }

@@ -93,12 +93,12 @@ const BAD_LISTS: readonly (readonly AclEntry[] | null)[] = [
 ];
 
 /** Scheme and credentials. */
-export const GOOD_AUTH: ReadonlyArray<readonly [string, string | null]> = [
+export const VALID_AUTH: ReadonlyArray<readonly [string, string | null]> = [
   ['digest', 'bob:pw'],
   ['digest', 'eve:pw'],
   ['digest', 'bob:wrong'],
 ];
-export const ODD_AUTH: ReadonlyArray<readonly [string, string | null]> = [
+export const UNUSUAL_AUTH: ReadonlyArray<readonly [string, string | null]> = [
   ['digest', 'super:secret'],
   ['digest', 'nocolon'],
   ['digest', 'a:b:c'],
@@ -125,21 +125,21 @@ export function path(prng: Prng): string {
 
 /** ZooKeeper fails on a watch whose path has no leading slash. */
 export function rootedPath(prng: Prng): string {
-  const at = path(prng);
-  return at.startsWith('/') ? at : TOP;
+  const znodePath = path(prng);
+  return znodePath.startsWith('/') ? znodePath : TOP;
 }
 
 export type WatchMode = 'standard' | 'persistent' | 'recursive';
 
 /** One mode per path: before 3.9, a session's last watch on a path replaces its others. */
-export function watchModeOf(at: string): WatchMode {
-  return (['standard', 'standard', 'persistent', 'recursive'] as const)[hash(at) % 4] ?? 'standard';
+export function watchModeOf(znodePath: string): WatchMode {
+  return (['standard', 'standard', 'persistent', 'recursive'] as const)[hash(znodePath) % 4] ?? 'standard';
 }
 
 export function watchPath(prng: Prng, mode: WatchMode): string {
   for (;;) {
-    const at = rootedPath(prng);
-    if (watchModeOf(at) === mode) return at;
+    const znodePath = rootedPath(prng);
+    if (watchModeOf(znodePath) === mode) return znodePath;
   }
 }
 
@@ -153,9 +153,9 @@ export function quotaPath(prng: Prng): string {
 }
 
 /** The content of a limits or stats znode; stats never contain limits. */
-export function quotaText(prng: Prng, at: string): string {
+export function quotaText(prng: Prng, znodePath: string): string {
   const number = (): number => prng.pick([-1, 0, 1, 2, 3, 5, 8, 13, 100]);
-  const kind = prng.below(at.endsWith('/zookeeper_stats') ? 2 : 4);
+  const kind = prng.below(znodePath.endsWith('/zookeeper_stats') ? 2 : 4);
   if (kind === 0) return 'count=0,bytes=0';
   const soft = `count=${number()},bytes=${number()}`;
   switch (kind) {
@@ -189,16 +189,16 @@ export function text(value: string): Field {
 }
 
 /** Usually the open ACL, so that the tree stays accessible. */
-export function acl(prng: Prng, at: string): Field {
+export function acl(prng: Prng, znodePath: string): Field {
   if (prng.oneIn(12)) return ['acl', prng.pick(BAD_LISTS)];
   if (!prng.oneIn(3)) return ['acl', OPEN];
-  return ['acl', prng.pick(mayHide(at) ? LISTS : READABLE_LISTS)];
+  return ['acl', prng.pick(mayDenyRead(znodePath) ? LISTS : READABLE_LISTS)];
 }
 
-/** Whether the znode `at` may ever get an ACL that denies reading. */
-export function mayHide(at: string): boolean {
+/** Whether the znode `znodePath` may ever get an ACL that denies reading. */
+export function mayDenyRead(znodePath: string): boolean {
   // The empty path is an alias of the root.
-  return hash(at.replace(/\d{10}$/, '') || '/') % 3 === 0;
+  return hash(znodePath.replace(/\d{10}$/, '') || '/') % 3 === 0;
 }
 
 function hash(value: string): number {

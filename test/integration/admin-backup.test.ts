@@ -9,14 +9,14 @@ import { gzipSync } from 'node:zlib';
 import { isBackupFile, restoreBackup } from '../../node/apache/backup-file.ts';
 import { ZooKeeperClient } from '../../node/client/zookeeper-client.ts';
 import { OPEN_ACL_UNSAFE, Perms } from '../../node/core/tree/acl/acl.ts';
-import { digestOf } from '../../node/sessions/authentication.ts';
+import { computeAuthDigest } from '../../node/sessions/authentication.ts';
 import {
   ADMIN_CONFIG,
-  adminPortOf,
+  awaitAdminPort,
   type HttpCall,
   httpRequest,
-  loggedIn,
-  open,
+  withLogin,
+  openRequest,
   SUPER_LOGIN,
 } from '../helpers/admin/admin-port.ts';
 import { LOAD, Writer } from '../helpers/clients/writer.ts';
@@ -26,7 +26,7 @@ import { MAIN, ServerHome } from '../helpers/servers/server-home.ts';
 import { run, until } from '../helpers/system/processes.ts';
 
 const SNAPSHOT = '/commands/snapshot?streaming=true';
-const SUPER = loggedIn(SUPER_LOGIN);
+const SUPER = withLogin(SUPER_LOGIN);
 /** Far more data than the kernel buffers, so that a paused reader stalls the stream. */
 const LARGE = Array.from({ length: 20 }, (_, i) => `/large${i}`);
 
@@ -37,19 +37,19 @@ describe('a backup over HTTP', () => {
   let client: ZooKeeperClient;
   let port: number;
   const status = async (call: HttpCall) => (await httpRequest(port, SNAPSHOT, call)).status;
-  const fill = () => Promise.all(LARGE.map((it) => client.create(it, Buffer.alloc(1e6, it))));
-  const empty = () => Promise.all(LARGE.map((it) => client.delete(it)));
+  const createLarge = () => Promise.all(LARGE.map((it) => client.create(it, Buffer.alloc(1e6, it))));
+  const deleteLarge = () => Promise.all(LARGE.map((it) => client.delete(it)));
   /** Retries, because the server may not have noticed yet that the previous backup ended. */
-  const begin = (): Promise<IncomingMessage> =>
+  const startBackup = (): Promise<IncomingMessage> =>
     until('a backup to begin', 10_000, async () => {
-      const response = await open(port, SNAPSHOT, SUPER);
+      const response = await openRequest(port, SNAPSHOT, SUPER);
       return response.statusCode === 200 && response;
     });
 
   before(async () => {
     const limits = ['admin.rateLimiterIntervalInMS=0', 'picket.tree.bytesMax=32000000'];
     source = await PicketEnsemble.start(1, { config: [...ADMIN_CONFIG, ...limits] });
-    port = await adminPortOf(source, 1);
+    port = await awaitAdminPort(source, 1);
     client = new ZooKeeperClient({ connectString: source.connectString });
     await client.connect();
   });
@@ -60,9 +60,9 @@ describe('a backup over HTTP', () => {
   });
 
   it('requires a user with all permissions in the root ACL', async () => {
-    const id = { scheme: 'digest', id: digestOf('ana:pw', 'sha1') };
+    const id = { scheme: 'digest', id: computeAuthDigest('ana:pw', 'sha1') };
     const grant = (perms: number) => client.setAcl('/', [...OPEN_ACL_UNSAFE, { perms, id }]);
-    const ana = loggedIn('ana:pw');
+    const ana = withLogin('ana:pw');
     assert.deepEqual([await status({}), await status(ana)], [401, 401]);
     assert.equal(await status({ headers: { authorization: 'ip' } }), 403);
     await grant(Perms.all - Perms.delete);
@@ -71,7 +71,7 @@ describe('a backup over HTTP', () => {
     assert.equal(await status(ana), 200);
     const proxied = { headers: { ...ana.headers, Via: '1.1 proxy' } };
     assert.equal(await status(proxied), 200);
-    const bob = { scheme: 'digest', id: digestOf('bob:his', 'sha1') };
+    const bob = { scheme: 'digest', id: computeAuthDigest('bob:his', 'sha1') };
     await client.create('/bob', 'secret', { acl: [{ perms: Perms.all, id: bob }] });
     assert.deepEqual([await status(proxied), await status(ana)], [403, 200]);
     await client.setAcl('/', OPEN_ACL_UNSAFE);
@@ -79,24 +79,24 @@ describe('a backup over HTTP', () => {
   });
 
   it('is not imported if it is truncated, an error response, or part of a data directory', async () => {
-    const reading = { mustMatchDigests: true, onProgress: () => undefined };
-    const whole = await buffer(await begin());
-    fs.writeFileSync(file, whole.subarray(0, whole.length - 100));
-    await assert.rejects(restoreBackup(file, reading), /damaged.*Fetch the backup again/s);
+    const restoreOptions = { mustMatchDigests: true, onProgress: () => undefined };
+    const backup = await buffer(await startBackup());
+    fs.writeFileSync(file, backup.subarray(0, backup.length - 100));
+    await assert.rejects(restoreBackup(file, restoreOptions), /damaged.*Fetch the backup again/s);
     fs.writeFileSync(file, (await httpRequest(port, SNAPSHOT)).text);
     assert.throws(() => isBackupFile(file), /not a backup: "Auth info is missing/);
     fs.writeFileSync(file, '');
     assert.throws(() => isBackupFile(file), /is empty/);
-    fs.writeFileSync(file, gzipSync(whole));
+    fs.writeFileSync(file, gzipSync(backup));
     assert.throws(() => isBackupFile(file), /compressed with gzip/);
-    const inner = path.join(home.dir, 'version-2/snapshot.1');
-    fs.mkdirSync(path.dirname(inner));
-    fs.writeFileSync(inner, whole);
-    await assert.rejects(restoreBackup(inner, reading), /lacks the transactions in the log/);
+    const nestedFile = path.join(home.dir, 'version-2/snapshot.1');
+    fs.mkdirSync(path.dirname(nestedFile));
+    fs.writeFileSync(nestedFile, backup);
+    await assert.rejects(restoreBackup(nestedFile, restoreOptions), /lacks the transactions in the log/);
   });
 
   it("is imported into an ensemble's zoo.cfg only with a sid", async () => {
-    fs.writeFileSync(file, await buffer(await begin()));
+    fs.writeFileSync(file, await buffer(await startBackup()));
     const [config, dataDir] = [path.join(home.dir, 'three.cfg'), path.join(home.dir, 'second')];
     fs.writeFileSync(config, `dataDir=${dataDir}\nserver.1=a:1:2\nserver.2=b:1:2\n`);
     const args = [MAIN, 'import', file, '--to', config];
@@ -105,15 +105,15 @@ describe('a backup over HTTP', () => {
   });
 
   it('is aborted if too much changes while its reader is stalled', async () => {
-    await fill();
-    const response = await begin();
-    await empty();
+    await createLarge();
+    const response = await startBackup();
+    await deleteLarge();
     await eventually('the warning', () => source.log(1).includes('aborted a backup'));
     await assert.rejects(buffer(response));
   });
 
   it('taken under load restores to an ensemble with the digest from its header', async (t) => {
-    await fill();
+    await createLarge();
     await client.create(LOAD, 'before');
     const writer = new Writer('ü', source.connectString);
     t.after(() => writer.client.close());
@@ -121,7 +121,7 @@ describe('a backup over HTTP', () => {
     let writesMax = Number.POSITIVE_INFINITY;
     const load = writer.run(() => writer.acknowledged < writesMax);
     await eventually('the first writes', () => writer.acknowledged > 20);
-    const response = await begin();
+    const response = await startBackup();
     writesMax = writer.acknowledged + 100;
     await Promise.all([load, client.setData(LOAD, 'after'), client.delete('/large10')]);
     assert.equal(await status(SUPER), 429);
@@ -139,11 +139,11 @@ describe('a backup over HTTP', () => {
     const restored = await PicketEnsemble.start(2, { dataDirs, config });
     t.after(() => restored.stop());
     for (const { sid } of restored.servers) {
-      const there = await adminPortOf(restored, sid);
-      const { digests } = JSON.parse((await httpRequest(there, '/commands/hash')).text);
+      const adminPort = await awaitAdminPort(restored, sid);
+      const { digests } = JSON.parse((await httpRequest(adminPort, '/commands/hash')).text);
       assert.equal(digests.at(-1).digest, Number(`0x${digest}`));
-      assert.equal((await httpRequest(there, SNAPSHOT, { ...SUPER, method: 'HEAD' })).status, 200);
-      assert.match((await httpRequest(there, SNAPSHOT, SUPER)).text, /rateLimiterIntervalInMS/);
+      assert.equal((await httpRequest(adminPort, SNAPSHOT, { ...SUPER, method: 'HEAD' })).status, 200);
+      assert.match((await httpRequest(adminPort, SNAPSHOT, SUPER)).text, /rateLimiterIntervalInMS/);
     }
     const reader = new ZooKeeperClient({ connectString: restored.connectString });
     await reader.connect();

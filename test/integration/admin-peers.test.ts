@@ -10,7 +10,7 @@ import { CreateMode } from '../../node/core/request/requests.ts';
 import { znodeDigest } from '../../node/core/tree/digest/digest.ts';
 import { ExitCode } from '../../node/runtime/exit-codes.ts';
 import { fourLetter, parseMntr, serverReport } from '../helpers/admin/four-letter.ts';
-import { clientOf, readTree } from '../helpers/clients/client-tree.ts';
+import { connectClient, readTree } from '../helpers/clients/client-tree.ts';
 import { awaitEqualZxids, awaitLeader } from '../helpers/servers/ensemble.ts';
 import { PicketEnsemble } from '../helpers/servers/picket.ts';
 import { ServerHome } from '../helpers/servers/server-home.ts';
@@ -20,7 +20,7 @@ const WAIT_MS = 20_000;
 const SIDS = [1, 2, 3];
 const PROMETHEUS = 'org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider';
 
-function hexOf(client: ZooKeeperClient): string {
+function sessionHex(client: ZooKeeperClient): string {
   return `0x${client.sessionId.toString(16)}`;
 }
 
@@ -50,8 +50,8 @@ describe('four-letter words on three servers', () => {
     ensemble = await PicketEnsemble.start(3, { config: ['picket.heartbeat.limitMs=5000'] });
     leader = await awaitLeader(ensemble);
     follower = SIDS.find((sid) => sid !== leader) ?? 0;
-    client = await clientOf(ensemble, [follower]);
-    other = await clientOf(ensemble, [leader]);
+    client = await connectClient(ensemble, [follower]);
+    other = await connectClient(ensemble, [leader]);
     await populate(client, 'app');
     await populate(other, 'lib');
     await awaitEqualZxids(ensemble);
@@ -64,22 +64,22 @@ describe('four-letter words on three servers', () => {
   });
 
   it('dump sessions, with expiry times on the leader only', async () => {
-    const tracked = await send(leader, 'dump');
-    assert.match(tracked, /^Session Sets \(\d\)\/\(2\):\n\d expire at \w{3} \w{3} \d\d \d\d:/m);
-    const known = await send(follower, 'dump');
-    assert.match(known, /^Global Sessions\(2\):$/m);
-    for (const text of [tracked, known]) {
+    const leaderDump = await send(leader, 'dump');
+    assert.match(leaderDump, /^Session Sets \(\d\)\/\(2\):\n\d expire at \w{3} \w{3} \d\d \d\d:/m);
+    const followerDump = await send(follower, 'dump');
+    assert.match(followerDump, /^Global Sessions\(2\):$/m);
+    for (const text of [leaderDump, followerDump]) {
       assert.match(text, /^Sessions with Ephemerals \(2\):$/m);
-      assert.match(text, new RegExp(`^${hexOf(client)}:\n\t/app/own$`, 'm'));
-      assert.match(text, new RegExp(`^${hexOf(other)}:\n\t/lib/own$`, 'm'));
+      assert.match(text, new RegExp(`^${sessionHex(client)}:\n\t/app/own$`, 'm'));
+      assert.match(text, new RegExp(`^${sessionHex(other)}:\n\t/lib/own$`, 'm'));
     }
-    const connection = new RegExp(`^\tip: /127\\.0\\.0\\.1:\\d+ sessionId: ${hexOf(client)}$`, 'm');
-    assert.match(known, connection);
-    assert.doesNotMatch(tracked, connection);
+    const connection = new RegExp(`^\tip: /127\\.0\\.0\\.1:\\d+ sessionId: ${sessionHex(client)}$`, 'm');
+    assert.match(followerDump, connection);
+    assert.doesNotMatch(leaderDump, connection);
   });
 
   it('show the watches of local clients', async () => {
-    const id = hexOf(client);
+    const id = sessionHex(client);
     assert.equal(await send(follower, 'wchs'), '1 connections watching 2 paths\nTotal watches:2\n');
     assert.equal(await send(follower, 'wchc'), `${id}\n\t/app\n\t/app/none\n\n`);
     assert.equal(await send(follower, 'wchp'), `/app\n\t${id}\n/app/none\n\t${id}\n\n`);
@@ -96,106 +96,106 @@ describe('four-letter words on three servers', () => {
   });
 
   it('count proposals, commits and elections', async () => {
-    const [led, followed] = [await mntr(leader), await mntr(follower)];
-    const number = (from: Map<string, string>, name: string) => Number(from.get(`zk_${name}`));
-    const txns = number(led, 'proposal_count');
+    const [leaderMetrics, followerMetrics] = [await mntr(leader), await mntr(follower)];
+    const metric = (metrics: Map<string, string>, name: string) => Number(metrics.get(`zk_${name}`));
+    const txns = metric(leaderMetrics, 'proposal_count');
     // The clients created two sessions and four znodes.
     assert.ok(txns >= 6);
-    assert.equal(number(led, 'commit_count'), txns);
-    assert.equal(number(led, 'cnt_quorum_ack_latency'), txns);
-    assert.ok(number(followed, 'learner_proposal_received_count') >= txns);
-    assert.ok(number(followed, 'learner_commit_received_count') >= txns);
-    assert.ok(number(followed, 'cnt_propagation_latency') >= 6);
-    assert.equal(number(followed, 'proposal_count'), 0);
-    assert.ok(number(led, 'diff_count') + number(led, 'snap_count') >= 2);
-    assert.ok(number(led, 'cnt_leader_unavailable_time') >= 1);
-    assert.ok(number(followed, 'cnt_follower_sync_time') >= 1);
-    assert.equal(number(followed, 'cnt_election_time'), number(followed, 'looking_count'));
-    assert.equal(number(followed, 'connection_request_count'), 1);
+    assert.equal(metric(leaderMetrics, 'commit_count'), txns);
+    assert.equal(metric(leaderMetrics, 'cnt_quorum_ack_latency'), txns);
+    assert.ok(metric(followerMetrics, 'learner_proposal_received_count') >= txns);
+    assert.ok(metric(followerMetrics, 'learner_commit_received_count') >= txns);
+    assert.ok(metric(followerMetrics, 'cnt_propagation_latency') >= 6);
+    assert.equal(metric(followerMetrics, 'proposal_count'), 0);
+    assert.ok(metric(leaderMetrics, 'diff_count') + metric(leaderMetrics, 'snap_count') >= 2);
+    assert.ok(metric(leaderMetrics, 'cnt_leader_unavailable_time') >= 1);
+    assert.ok(metric(followerMetrics, 'cnt_follower_sync_time') >= 1);
+    assert.equal(metric(followerMetrics, 'cnt_election_time'), metric(followerMetrics, 'looking_count'));
+    assert.equal(metric(followerMetrics, 'connection_request_count'), 1);
     // Session creation counts as an update.
-    assert.equal(number(followed, 'cnt_updatelatency'), 3);
-    assert.equal(number(followed, 'cnt_app_read_per_namespace'), 2);
-    assert.equal(number(followed, 'cnt_app_write_per_namespace'), 2);
-    assert.ok(number(followed, 'cnt_fsynctime') > 0);
+    assert.equal(metric(followerMetrics, 'cnt_updatelatency'), 3);
+    assert.equal(metric(followerMetrics, 'cnt_app_read_per_namespace'), 2);
+    assert.equal(metric(followerMetrics, 'cnt_app_write_per_namespace'), 2);
+    assert.ok(metric(followerMetrics, 'cnt_fsynctime') > 0);
   });
 
   it('time each stage of a write', async () => {
-    const [led, followed] = [await mntr(leader), await mntr(follower)];
-    const number = (from: Map<string, string>, name: string) => Number(from.get(`zk_${name}`));
-    const txns = number(led, 'proposal_count');
+    const [leaderMetrics, followerMetrics] = [await mntr(leader), await mntr(follower)];
+    const metric = (metrics: Map<string, string>, name: string) => Number(metrics.get(`zk_${name}`));
+    const txns = metric(leaderMetrics, 'proposal_count');
     for (const stage of ['prep_process_time', 'proposal_process_time']) {
-      assert.equal(number(led, `cnt_${stage}`), txns, stage);
-      assert.equal(number(followed, `cnt_${stage}`), 0, stage);
+      assert.equal(metric(leaderMetrics, `cnt_${stage}`), txns, stage);
+      assert.equal(metric(followerMetrics, `cnt_${stage}`), 0, stage);
     }
     // A sync is queued too.
-    const begun = number(led, 'cnt_prep_processor_queue_time_ms');
-    assert.ok(begun >= txns);
-    assert.equal(number(led, 'prep_processor_request_queued'), begun);
-    assert.equal(number(led, 'cnt_close_session_prep_time'), 0);
+    const preparedCount = metric(leaderMetrics, 'cnt_prep_processor_queue_time_ms');
+    assert.ok(preparedCount >= txns);
+    assert.equal(metric(leaderMetrics, 'prep_processor_request_queued'), preparedCount);
+    assert.equal(metric(leaderMetrics, 'cnt_close_session_prep_time'), 0);
     assert.equal(
-      number(led, 'outstanding_changes_removed'),
-      number(led, 'outstanding_changes_queued'),
+      metric(leaderMetrics, 'outstanding_changes_removed'),
+      metric(leaderMetrics, 'outstanding_changes_queued'),
     );
     // Each create changes a znode and its parent.
-    assert.ok(number(led, 'outstanding_changes_removed') >= 8);
-    assert.ok(number(led, `cnt_${follower}_ack_latency`) >= 6);
-    assert.equal(number(led, `cnt_${leader}_ack_latency`), txns);
-    assert.equal(number(led, 'cnt_proposal_latency'), 0);
-    assert.ok(number(followed, 'cnt_proposal_latency') >= 6);
-    const acknowledged = number(followed, 'cnt_proposal_ack_creation_latency');
-    assert.equal(acknowledged, number(followed, 'cnt_proposal_latency'));
-    const syncs = number(led, 'cnt_inflight_diff_count') + number(led, 'cnt_inflight_snap_count');
-    assert.equal(syncs, number(led, 'diff_count') + number(led, 'snap_count'));
-    const applied = number(followed, 'cnt_propagation_latency');
-    assert.equal(number(followed, 'cnt_commit_propagation_latency'), applied);
-    assert.equal(number(followed, 'request_commit_queued'), applied);
-    assert.equal(number(followed, 'cnt_write_final_proc_time_ms'), applied);
-    assert.equal(number(followed, 'cnt_local_write_committed_time_ms'), 3);
-    assert.equal(number(followed, 'cnt_server_write_committed_time_ms'), applied - 3);
+    assert.ok(metric(leaderMetrics, 'outstanding_changes_removed') >= 8);
+    assert.ok(metric(leaderMetrics, `cnt_${follower}_ack_latency`) >= 6);
+    assert.equal(metric(leaderMetrics, `cnt_${leader}_ack_latency`), txns);
+    assert.equal(metric(leaderMetrics, 'cnt_proposal_latency'), 0);
+    assert.ok(metric(followerMetrics, 'cnt_proposal_latency') >= 6);
+    const acknowledged = metric(followerMetrics, 'cnt_proposal_ack_creation_latency');
+    assert.equal(acknowledged, metric(followerMetrics, 'cnt_proposal_latency'));
+    const syncs = metric(leaderMetrics, 'cnt_inflight_diff_count') + metric(leaderMetrics, 'cnt_inflight_snap_count');
+    assert.equal(syncs, metric(leaderMetrics, 'diff_count') + metric(leaderMetrics, 'snap_count'));
+    const applied = metric(followerMetrics, 'cnt_propagation_latency');
+    assert.equal(metric(followerMetrics, 'cnt_commit_propagation_latency'), applied);
+    assert.equal(metric(followerMetrics, 'request_commit_queued'), applied);
+    assert.equal(metric(followerMetrics, 'cnt_write_final_proc_time_ms'), applied);
+    assert.equal(metric(followerMetrics, 'cnt_local_write_committed_time_ms'), 3);
+    assert.equal(metric(followerMetrics, 'cnt_server_write_committed_time_ms'), applied - 3);
     // Session creation does not count as a write here.
-    assert.equal(number(followed, 'cnt_write_commitproc_time_ms'), 2);
-    assert.equal(number(followed, 'cnt_pending_session_queue_size'), 2);
-    assert.equal(number(followed, 'max_pending_session_queue_size'), 1);
-    assert.equal(number(followed, 'cnt_read_commitproc_time_ms'), 3);
-    assert.equal(number(followed, 'cnt_read_final_proc_time_ms'), 3);
-    assert.ok(number(followed, 'cnt_sync_processor_queue_and_flush_time_ms') >= acknowledged);
-    assert.ok(number(followed, 'sync_processor_request_queued') >= acknowledged);
-    assert.equal(number(followed, 'cnt_sync_process_time'), number(followed, 'cnt_fsynctime'));
+    assert.equal(metric(followerMetrics, 'cnt_write_commitproc_time_ms'), 2);
+    assert.equal(metric(followerMetrics, 'cnt_pending_session_queue_size'), 2);
+    assert.equal(metric(followerMetrics, 'max_pending_session_queue_size'), 1);
+    assert.equal(metric(followerMetrics, 'cnt_read_commitproc_time_ms'), 3);
+    assert.equal(metric(followerMetrics, 'cnt_read_final_proc_time_ms'), 3);
+    assert.ok(metric(followerMetrics, 'cnt_sync_processor_queue_and_flush_time_ms') >= acknowledged);
+    assert.ok(metric(followerMetrics, 'sync_processor_request_queued') >= acknowledged);
+    assert.equal(metric(followerMetrics, 'cnt_sync_process_time'), metric(followerMetrics, 'cnt_fsynctime'));
   });
 
   it('count client port traffic', async () => {
-    const followed = await mntr(follower);
-    const number = (from: Map<string, string>, name: string) => Number(from.get(`zk_${name}`));
-    assert.ok(number(followed, 'bytes_received_count') > 0);
-    assert.ok(number(followed, 'response_bytes') > 0);
-    assert.ok(number(followed, 'max_client_response_size') > 0);
+    const followerMetrics = await mntr(follower);
+    const metric = (metrics: Map<string, string>, name: string) => Number(metrics.get(`zk_${name}`));
+    assert.ok(metric(followerMetrics, 'bytes_received_count') > 0);
+    assert.ok(metric(followerMetrics, 'response_bytes') > 0);
+    assert.ok(metric(followerMetrics, 'max_client_response_size') > 0);
   });
 
   it('count fired watches, new connections and dropped connections', async () => {
     const before = await mntr(follower);
     await client.setData('/app', 'new');
-    const guest = await clientOf(ensemble, [follower]);
-    await guest.close();
+    const shortLivedClient = await connectClient(ensemble, [follower]);
+    await shortLivedClient.close();
     await new Promise<void>((resolve) => {
       const socket = net.connect(ensemble.server(follower).clientPort, '127.0.0.1', () => {
         socket.destroy();
         resolve();
       });
     });
-    const grown = (after: Map<string, string>, name: string) =>
+    const delta = (after: Map<string, string>, name: string) =>
       Number(after.get(`zk_${name}`)) - Number(before.get(`zk_${name}`));
-    const later = await until('the dropped connection to be counted', WAIT_MS, async () => {
+    const current = await until('the dropped connection to be counted', WAIT_MS, async () => {
       const values = await mntr(follower);
-      return grown(values, 'connection_drop_count') === 1 && values;
+      return delta(values, 'connection_drop_count') === 1 && values;
     });
-    assert.equal(grown(later, 'sum_node_changed_watch_count'), 1);
-    assert.ok(grown(later, 'watch_bytes') > 0);
-    assert.equal(grown(later, 'connection_request_count'), 1);
+    assert.equal(delta(current, 'sum_node_changed_watch_count'), 1);
+    assert.ok(delta(current, 'watch_bytes') > 0);
+    assert.equal(delta(current, 'connection_request_count'), 1);
   });
 
   it('reset statistics', async () => {
     assert.equal(await send(follower, 'crst'), 'Connection stats reset.\n');
-    assert.match(await send(follower, 'cons'), new RegExp(`recved=0,sent=0,sid=${hexOf(client)},`));
+    assert.match(await send(follower, 'cons'), new RegExp(`recved=0,sent=0,sid=${sessionHex(client)},`));
     assert.notEqual((await mntr(follower)).get('zk_learner_commit_received_count'), '0');
     assert.equal(await send(follower, 'srst'), 'Server stats reset.\n');
     const srvr = await send(follower, 'srvr');
@@ -230,7 +230,7 @@ describe('the metrics port of a server', () => {
 
   it('exports the same values as mntr', async () => {
     const ensemble = await PicketEnsemble.start(1, { config: config() });
-    const client = await clientOf(ensemble, [1]);
+    const client = await connectClient(ensemble, [1]);
     try {
       await populate(client, 'app');
       const mntr = parseMntr(await fourLetter(ensemble.server(1).clientPort, 'mntr'));
@@ -254,7 +254,7 @@ describe('the metrics port of a server', () => {
     const home = new ServerHome();
     try {
       home.configure(clientPort, config());
-      const { code, output } = await home.end();
+      const { code, output } = await home.runToExit();
       assert.equal(code, ExitCode.adminPort);
       assert.match(output, /the metrics port \d+ on 127\.0\.0\.1 is in use/);
     } finally {

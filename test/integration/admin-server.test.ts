@@ -4,7 +4,7 @@ import { after, before, describe, it } from 'node:test';
 import { COMMAND_NAMES } from '../../node/admin/commands/command-site.ts';
 import { ZooKeeperClient } from '../../node/client/zookeeper-client.ts';
 import { CreateMode } from '../../node/core/request/requests.ts';
-import { ADMIN_CONFIG, adminPortOf, httpRequest } from '../helpers/admin/admin-port.ts';
+import { ADMIN_CONFIG, awaitAdminPort, httpRequest } from '../helpers/admin/admin-port.ts';
 import { eventually } from '../helpers/net/ports.ts';
 import { PicketEnsemble } from '../helpers/servers/picket.ts';
 import { until } from '../helpers/system/processes.ts';
@@ -12,7 +12,7 @@ import { codesIn, rowsOf } from '../manual/pages.ts';
 import { readFile } from '../tidy/source-files.ts';
 
 describe('the AdminServer', () => {
-  let alone: PicketEnsemble;
+  let standalone: PicketEnsemble;
   let port: number;
   const text = async (command: string) => (await httpRequest(port, `/zk/${command}`)).text;
 
@@ -24,10 +24,10 @@ describe('the AdminServer', () => {
       'fsync.warningthresholdms=0',
       ...secrets,
     ];
-    alone = await PicketEnsemble.start(1, { config, env: { TOKEN: 'hunter2' } });
-    port = await adminPortOf(alone, 1);
+    standalone = await PicketEnsemble.start(1, { config, env: { TOKEN: 'hunter2' } });
+    port = await awaitAdminPort(standalone, 1);
   });
-  after(() => alone.stop());
+  after(() => standalone.stop());
 
   it('has the 28 commands in the manual, and none of them exposes a secret', async () => {
     const rows = rowsOf(readFile('docs/admin-server.md').text, 'name');
@@ -35,15 +35,15 @@ describe('the AdminServer', () => {
     assert.equal((await text('')).match(/<a href="\/zk\//g)?.length, 28);
     for (const names of COMMAND_NAMES) {
       for (const name of names) {
-        const answer = await text(name);
-        assert.equal(JSON.parse(answer).command, names[0]);
-        assert.doesNotMatch(answer, /hunter2|super:/);
+        const response = await text(name);
+        assert.equal(JSON.parse(response).command, names[0]);
+        assert.doesNotMatch(response, /hunter2|super:/);
       }
     }
   });
 
   it('writes 64-bit numbers exactly and long lists completely', async (t) => {
-    const client = new ZooKeeperClient({ connectString: alone.connectString });
+    const client = new ZooKeeperClient({ connectString: standalone.connectString });
     t.after(() => client.close());
     await client.connect();
     const paths = Array.from({ length: 500 }, (_, i) => `/"ü\\${i}`.padEnd(200, '.')).sort();
@@ -61,9 +61,9 @@ describe('the AdminServer', () => {
   });
 
   it('explains the alternative to restore', async () => {
-    const answer = await httpRequest(port, '/zk/restore', { method: 'POST', body: 'ZKSN' });
-    assert.equal(answer.status, 503);
-    assert.match(answer.text, /picket import/);
+    const response = await httpRequest(port, '/zk/restore', { method: 'POST', body: 'ZKSN' });
+    assert.equal(response.status, 503);
+    assert.match(response.text, /picket import/);
   });
 
   it('does not stop the server if its port is in use', async (t) => {
@@ -84,16 +84,16 @@ describe('the AdminServer', () => {
     await eventually('the warning', () =>
       /is in use.*without the service registry/.test(second.log(1)),
     );
-    assert.equal((await httpRequest(await adminPortOf(second, 1), '/commands/ruok')).status, 200);
+    assert.equal((await httpRequest(await awaitAdminPort(second, 1), '/commands/ruok')).status, 200);
   });
 
   it('reports the leader, the observers and loss of quorum', async (t) => {
-    const three = await PicketEnsemble.start(3, { observers: 1, config: ADMIN_CONFIG });
-    t.after(() => three.stop());
-    const leader = (await three.leader()) ?? 0;
+    const ensemble = await PicketEnsemble.start(3, { observers: 1, config: ADMIN_CONFIG });
+    t.after(() => ensemble.stop());
+    const leader = (await ensemble.leader()) ?? 0;
     const get = async (sid: number, name: string) =>
-      JSON.parse((await httpRequest(await adminPortOf(three, sid), `/commands/${name}`)).text);
-    const client = new ZooKeeperClient({ connectString: `127.0.0.1:${three.clientPorts[2]}` });
+      JSON.parse((await httpRequest(await awaitAdminPort(ensemble, sid), `/commands/${name}`)).text);
+    const client = new ZooKeeperClient({ connectString: `127.0.0.1:${ensemble.clientPorts[2]}` });
     await client.connect();
     await client.close();
     assert.equal((await get(3, 'leader')).leader_id, leader);
@@ -103,10 +103,10 @@ describe('the AdminServer', () => {
     assert.deepEqual([observer.sid, observer.requests, observer.last_zxid], [3, 2, zxid]);
     await get(leader, 'orst');
     assert.equal((await get(leader, 'observers')).observers[0].requests, 0);
-    await three.kill(2);
+    await ensemble.kill(2);
     await until('the error', 20_000, async () =>
       /not currently/.test((await get(1, 'ruok')).error),
     );
-    assert.equal((await httpRequest(await adminPortOf(three, 1), '/commands/snap')).status, 503);
+    assert.equal((await httpRequest(await awaitAdminPort(ensemble, 1), '/commands/snap')).status, 503);
   });
 });

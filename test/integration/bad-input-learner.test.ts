@@ -11,7 +11,7 @@ import { TreeImage } from '../../node/core/tree/tree-image.ts';
 import type { ZabMessage } from '../../node/core/zab/messages.ts';
 import { makeZxid } from '../../node/core/zxid.ts';
 import { QuorumPort } from '../../node/net/peer/quorum-port.ts';
-import { assertEqualTrees, clientOf } from '../helpers/clients/client-tree.ts';
+import { assertEqualTrees, connectClient } from '../helpers/clients/client-tree.ts';
 import { RecordingLog } from '../helpers/net/ports.ts';
 import { awaitLeader, logsOf } from '../helpers/servers/ensemble.ts';
 import { PicketEnsemble } from '../helpers/servers/picket.ts';
@@ -109,31 +109,31 @@ test('the leader survives a learner that sends garbage after its handshake', asy
   const ensemble = await PicketEnsemble.start(3);
   context.after(() => ensemble.stop());
   const leader = await awaitLeader(ensemble);
-  const [down = 0, up = 0] = [1, 2, 3].filter((sid) => sid !== leader);
-  const client = await clientOf(ensemble, [up]);
+  const [stoppedSid = 0, runningSid = 0] = [1, 2, 3].filter((sid) => sid !== leader);
+  const client = await connectClient(ensemble, [runningSid]);
   await client.create('/kept', '');
-  await ensemble.kill(down);
-  let joined = 0;
+  await ensemble.kill(stoppedSid);
+  let joinCount = 0;
   for (let seed = 1; seed <= IMPOSTORS; seed += 1) {
     const prng = new Prng(seed);
-    const impostor = new Impostor(down, ensemble.server(leader));
+    const impostor = new Impostor(stoppedSid, ensemble.server(leader));
     // Zxids before, within and far beyond the history, to get a DIFF, a TRUNC or a SNAP.
     const lastZxid = prng.pick([0, makeZxid(1, 1), makeZxid(1, 1000), makeZxid(900, 3), -1]);
-    if (await impostor.join(down, lastZxid)) joined += 1;
+    if (await impostor.join(stoppedSid, lastZxid)) joinCount += 1;
     for (let i = 0; i < MESSAGES && !impostor.isDown; i += 1) impostor.send(randomMessage(prng));
     await client.setData('/kept', `seed ${seed}`);
     await impostor.close();
     assert.equal(await ensemble.mode(leader), 'leader', logsOf(ensemble));
   }
-  assert.ok(joined > IMPOSTORS / 2, `${joined} were accepted`);
-  await ensemble.restart(down);
+  assert.ok(joinCount > IMPOSTORS / 2, `${joinCount} were accepted`);
+  await ensemble.restart(stoppedSid);
   await client.close();
   const tree = await assertEqualTrees(ensemble);
   assert.equal(String(tree.get('/kept')?.data), `seed ${IMPOSTORS}`);
   for (const { sid } of ensemble.servers) {
     const errors = ensemble.log(sid, 100_000).match(/.*"level":"error".*/g) ?? [];
     // The impostors acknowledged transactions under this sid that the real server never had.
-    const others = errors.filter((line) => sid !== down || !/lost acknowledged data/.test(line));
+    const others = errors.filter((line) => sid !== stoppedSid || !/lost acknowledged data/.test(line));
     assert.deepEqual(others, [], logsOf(ensemble));
   }
 });

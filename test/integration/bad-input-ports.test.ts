@@ -11,12 +11,12 @@ import { encodeInitialMessage } from '../../node/jute/initial-message.ts';
 import { encodeNotification } from '../../node/jute/notification.ts';
 import { encodeMessage } from '../../node/jute/quorum-packet.ts';
 import { JuteWriter } from '../../node/jute/writer.ts';
-import { assertEqualTrees, clientOf } from '../helpers/clients/client-tree.ts';
+import { assertEqualTrees, connectClient } from '../helpers/clients/client-tree.ts';
 import { LIGHT_MS, LOAD, Writer } from '../helpers/clients/writer.ts';
 import { framed, RawSocket } from '../helpers/net/ports.ts';
 import { awaitLeader, logsOf } from '../helpers/servers/ensemble.ts';
 import { PicketEnsemble } from '../helpers/servers/picket.ts';
-import { until, within } from '../helpers/system/processes.ts';
+import { until, withTimeout } from '../helpers/system/processes.ts';
 
 const WAIT_MS = 30_000;
 const GROWTH_KIB_MAX = 128 * 1024;
@@ -32,7 +32,7 @@ const rssBefore = new Map<number, number>();
 before(async () => {
   const config = ['cnxTimeout=2000'];
   ensemble = await PicketEnsemble.start(3, { tickTimeMs: 500, initLimit: 20, config });
-  const first = await clientOf(ensemble, SIDS);
+  const first = await connectClient(ensemble, SIDS);
   await first.create(LOAD, '');
   await first.close();
   writers = SIDS.map((sid) => new Writer(String(sid), ensemble.connectString));
@@ -82,7 +82,7 @@ async function assertStillServing(): Promise<void> {
 const prng = new Prng(20_260_801);
 const padded = (hex: string) => Buffer.concat([Buffer.from(hex, 'hex'), Buffer.alloc(60)]);
 const TLS_HELLO = Buffer.from('16030100c8010000c40303', 'hex');
-const BAD: readonly (readonly [what: string, bytes: Buffer])[] = [
+const BAD_INPUTS: readonly (readonly [what: string, bytes: Buffer])[] = [
   ['noise', Buffer.from(prng.bytes(64 * 1024))],
   ['more noise', Buffer.from(prng.bytes(3000))],
   ['ones', Buffer.alloc(1000, 0xff)],
@@ -96,8 +96,8 @@ const BAD: readonly (readonly [what: string, bytes: Buffer])[] = [
 ];
 
 test('idle connections do not lock a peer out', async () => {
-  const connectAll = async (places: readonly [string, number][], count: number) => {
-    const connections = places.flatMap((place) => Array.from({ length: count }, () => place));
+  const connectAll = async (targets: readonly [string, number][], count: number) => {
+    const connections = targets.flatMap((target) => Array.from({ length: count }, () => target));
     const opened = connections.map(async ([name, port], i) => {
       const raw = await RawSocket.connect(port);
       if (i % 2 === 0) raw.write(Buffer.from([0]));
@@ -117,13 +117,13 @@ test('idle connections do not lock a peer out', async () => {
   );
   await ensemble.restart(follower);
   assert.equal(await ensemble.mode(follower), 'follower');
-  const waiting = idle.filter(({ name, raw }) => name === quorumPort && !raw.isClosed);
-  assert.ok(waiting.length > 100, `${waiting.length} idle connections are still open`);
+  const openConnections = idle.filter(({ name, raw }) => name === quorumPort && !raw.isClosed);
+  assert.ok(openConnections.length > 100, `${openConnections.length} idle connections are still open`);
   rssBefore.set(follower, rssKib(follower));
   await assertStillServing();
 });
 
-for (const [what, bytes] of BAD) {
+for (const [what, bytes] of BAD_INPUTS) {
   test(`every port disconnects a client that sends ${what}`, async () => {
     const sockets = await Promise.all(
       ports().map(async ([name, port]) => {
@@ -133,23 +133,23 @@ for (const [what, bytes] of BAD) {
       }),
     );
     await Promise.all(
-      sockets.map(({ name, raw }) => within(WAIT_MS, `the ${name} to disconnect`, raw.closed())),
+      sockets.map(({ name, raw }) => withTimeout(WAIT_MS, `the ${name} to disconnect`, raw.awaitClosed())),
     );
     await assertStillServing();
   });
 }
 
 test('truncated messages close the connection', async () => {
-  const hello = encodeMessage(new JuteWriter(), learnerInfo(2)).take();
+  const learnerHandshake = encodeMessage(new JuteWriter(), learnerInfo(2)).take();
   const initial = encodeInitialMessage(2, '127.0.0.1:3888');
   const connect = framed(Buffer.alloc(44));
-  for (const whole of [hello, initial, connect]) {
-    for (const part of [1, 4, Math.floor(whole.length / 2), whole.length - 1]) {
+  for (const message of [learnerHandshake, initial, connect]) {
+    for (const length of [1, 4, Math.floor(message.length / 2), message.length - 1]) {
       await Promise.all(
         ports().map(async ([name, port]) => {
           const raw = await RawSocket.connect(port);
-          raw.socket.end(whole.subarray(0, part));
-          await within(WAIT_MS, `the ${name} to disconnect`, raw.closed());
+          raw.socket.end(message.subarray(0, length));
+          await withTimeout(WAIT_MS, `the ${name} to disconnect`, raw.awaitClosed());
         }),
       );
     }
@@ -173,7 +173,7 @@ test("the leader refuses a learner with an unknown sid or with the leader's sid"
   for (const sid of [9, 0, -1, leader]) {
     const raw = await RawSocket.connect(ensemble.server(leader).quorumPort);
     raw.write(encodeMessage(new JuteWriter(), learnerInfo(sid, 1000)).take());
-    await within(WAIT_MS, 'the leader to disconnect', raw.closed());
+    await withTimeout(WAIT_MS, 'the leader to disconnect', raw.awaitClosed());
     assert.equal(raw.received.length, 0, 'the leader sends no response');
   }
   assert.equal(await ensemble.leader(), leader);
@@ -194,7 +194,7 @@ test("a server refuses a voter with an unknown sid or with the server's own sid"
       const raw = await RawSocket.connect(electionPort);
       raw.write(encodeInitialMessage(sid, '127.0.0.1:3888'));
       raw.write(framed(encodeNotification(notification)));
-      await within(WAIT_MS, 'the server to disconnect', raw.closed());
+      await withTimeout(WAIT_MS, 'the server to disconnect', raw.awaitClosed());
     }
     assert.match(ensemble.log(own, 200), /zoo\.cfg has no server\.9;/);
     assert.match(ensemble.log(own, 200), new RegExp(`claims this server's own id ${own}`));
@@ -205,7 +205,7 @@ test("a server refuses a voter with an unknown sid or with the server's own sid"
 
 test('the idle connections are eventually closed', async () => {
   for (const { name, raw } of idle) {
-    await within(WAIT_MS, `the ${name} to disconnect`, raw.closed());
+    await withTimeout(WAIT_MS, `the ${name} to disconnect`, raw.awaitClosed());
   }
   await assertStillServing();
 });
@@ -216,7 +216,7 @@ test('afterwards the trees are equal and no server has logged an error', async (
   await Promise.all(writers.map((writer) => writer.client.close()));
   const tree = await assertEqualTrees(ensemble);
   for (const writer of writers) {
-    writer.assertAcknowledgedIn(tree);
+    writer.assertAcknowledgedApplied(tree);
     assert.ok(writer.longestGapMs < 5000, `a writer waited ${writer.longestGapMs} ms`);
   }
   for (const sid of SIDS) {

@@ -12,7 +12,7 @@ import { OpCode } from '../../node/core/request/op-code.ts';
 import type { SessionId } from '../../node/core/session-id.ts';
 import { JuteWriter } from '../../node/jute/writer.ts';
 import { Xid } from '../../node/jute/xids.ts';
-import { assertEqualTrees, clientOf } from '../helpers/clients/client-tree.ts';
+import { assertEqualTrees, connectClient } from '../helpers/clients/client-tree.ts';
 import { WireClient } from '../helpers/clients/wire-client.ts';
 import { framed } from '../helpers/net/ports.ts';
 import { awaitEqualZxids, awaitLeader, logsOf } from '../helpers/servers/ensemble.ts';
@@ -30,7 +30,7 @@ let client: ZooKeeperClient;
 before(async () => {
   const config = ['maxSessionTimeout=60000', 'minSessionTimeout=500'];
   ensemble = await PicketEnsemble.start(3, { tickTimeMs: 500, config });
-  client = await clientOf(ensemble, SIDS, 60_000);
+  client = await connectClient(ensemble, SIDS, 60_000);
   await client.create('/busy', '');
 });
 
@@ -55,15 +55,15 @@ function resetPeak(sid: number): number {
   return peakKib(sid);
 }
 
-async function wire(sid: number): Promise<WireClient> {
-  return (await wireSession(sid, 60_000))[0];
+async function openSession(sid: number): Promise<WireClient> {
+  return (await openSessionWithId(sid, 60_000))[0];
 }
 
-async function wireSession(sid: number, timeoutMs: number): Promise<[WireClient, SessionId]> {
+async function openSessionWithId(sid: number, timeoutMs: number): Promise<[WireClient, SessionId]> {
   const connection = await WireClient.open(ensemble.server(sid).clientPort);
-  const answer = await connection.hello({ timeoutMs });
-  assert.ok(answer !== null && answer.timeoutMs > 0);
-  return [connection, answer.session];
+  const response = await connection.handshake({ timeoutMs });
+  assert.ok(response !== null && response.timeoutMs > 0);
+  return [connection, response.session];
 }
 
 function request(xid: number, opCode: number, body: Uint8Array): Buffer {
@@ -97,7 +97,7 @@ const BODIES: readonly (readonly [what: string, body: Uint8Array])[] = [
 ];
 
 /** Op codes that change no znode, plus multi, which is empty with any of these bodies. */
-const CHANGE_NOTHING: ReadonlySet<number> = new Set([
+const HARMLESS_OP_CODES: ReadonlySet<number> = new Set([
   OpCode.exists,
   OpCode.getData,
   OpCode.getAcl,
@@ -116,9 +116,9 @@ const CHANGE_NOTHING: ReadonlySet<number> = new Set([
 test('malformed requests of every op code do no harm', async () => {
   const opCodes: number[] = [...Object.values(OpCode), 10, 99, 500, 0x7fffffff, -0x80000000];
   const sid = (await awaitLeader(ensemble)) % 3;
-  let refused = 0;
+  let refusedCount = 0;
   for (const [what, body] of BODIES) {
-    let connection = await wire(sid + 1);
+    let connection = await openSession(sid + 1);
     for (const [i, opCode] of opCodes.entries()) {
       connection.sendRaw(request(i + 1, opCode, body));
       const reply = await connection.reply();
@@ -126,43 +126,43 @@ test('malformed requests of every op code do no harm', async () => {
       // As in ZooKeeper, trailing bytes are ignored, so some bodies are valid for some op codes.
       // Those may succeed, but must have no effect.
       if (reply !== null && reply.err === ErrorCode.ok && !isHarmless) {
-        assert.ok(CHANGE_NOTHING.has(opCode), `${opCode} of ${what}`);
+        assert.ok(HARMLESS_OP_CODES.has(opCode), `${opCode} of ${what}`);
       }
       if (reply !== null && reply.err !== ErrorCode.unimplemented && !isHarmless) continue;
-      refused += 1;
+      refusedCount += 1;
       connection.drop();
-      connection = await wire(sid + 1);
+      connection = await openSession(sid + 1);
     }
     connection.drop();
   }
-  assert.ok(refused > opCodes.length, 'many requests are refused');
-  await assertUnharmed();
+  assert.ok(refusedCount > opCodes.length, 'many requests are refused');
+  await assertHealthy();
 });
 
 test('frames with an invalid size close the connection', async () => {
   for (const bytes of [ints(-1), ints(0x00100000), ints(0), ints(3, 0), ints(0x7fffffff)]) {
-    const connection = await wire(2);
+    const connection = await openSession(2);
     connection.sendRaw(bytes);
-    await connection.closed();
+    await connection.awaitClosed();
   }
   // The limit itself is allowed: 0xfffff bytes.
-  const connection = await wire(2);
+  const connection = await openSession(2);
   const data = Buffer.alloc(0xfffff - 8 - 4 - 6 - 4 - 4);
   const body = new JuteWriter().string('/busy').buffer(data).int(-1).take();
-  const whole = request(1, OpCode.setData, body);
-  assert.ok(whole.length <= 4 + 0xfffff);
-  connection.sendRaw(whole);
+  const frame = request(1, OpCode.setData, body);
+  assert.ok(frame.length <= 4 + 0xfffff);
+  connection.sendRaw(frame);
   assert.equal((await connection.reply())?.err, ErrorCode.ok);
   connection.drop();
   await client.setData('/busy', '');
-  await assertUnharmed();
+  await assertHealthy();
 });
 
 test('a second connect request closes the connection', async () => {
-  const connection = await wire(1);
-  assert.equal(await connection.hello().catch(() => null), null);
-  await connection.closed();
-  await assertUnharmed();
+  const connection = await openSession(1);
+  assert.equal(await connection.handshake().catch(() => null), null);
+  await connection.awaitClosed();
+  await assertHealthy();
 });
 
 test('a client that does not read its replies is paused, and closed when its session expires', async () => {
@@ -171,7 +171,7 @@ test('a client that does not read its replies is paused, and closed when its ses
   await Promise.all(
     SIDS.map(async (sid) => {
       const before = resetPeak(sid);
-      const [connection, session] = await wireSession(sid, 2000);
+      const [connection, session] = await openSessionWithId(sid, 2000);
       connection.pause();
       const read = new JuteWriter().string('/big').boolean(true).take();
       // The replies would total 900 MB.
@@ -184,11 +184,11 @@ test('a client that does not read its replies is paused, and closed when its ses
         hasExpired.test(ensemble.log(leader, 10_000)),
       );
       assertGrowth(sid, before);
-      connection.readAgain();
-      await connection.closed();
+      connection.resume();
+      await connection.awaitClosed();
     }),
   );
-  await assertUnharmed();
+  await assertHealthy();
 });
 
 test('a client that watches a busy subtree and reads nothing is closed', async () => {
@@ -198,7 +198,7 @@ test('a client that watches a busy subtree and reads nothing is closed', async (
   const path = `/busy/${'x'.repeat(900)}`;
   await client.create(path, '');
   const before = resetPeak(sid);
-  const connection = await wire(sid);
+  const connection = await openSession(sid);
   // A persistent recursive watch fires for every change in the subtree.
   const watch = new JuteWriter().string('/busy').int(1).take();
   connection.sendRaw(request(1, OpCode.addWatch, watch));
@@ -215,9 +215,9 @@ test('a client that watches a busy subtree and reads nothing is closed', async (
     connection.sendRaw(request(Xid.ping, OpCode.ping, Buffer.alloc(0)));
   }
   assertGrowth(sid, before);
-  connection.readAgain();
-  await connection.closed();
-  await assertUnharmed();
+  connection.resume();
+  await connection.awaitClosed();
+  await assertHealthy();
 });
 
 function assertGrowth(sid: number, beforeKib: number): void {
@@ -225,7 +225,7 @@ function assertGrowth(sid: number, beforeKib: number): void {
   assert.ok(growth < GROWTH_KIB_MAX, `server ${sid} has grown by ${growth} KiB`);
 }
 
-async function assertUnharmed(): Promise<void> {
+async function assertHealthy(): Promise<void> {
   await client.setData('/busy', 'still');
   await awaitEqualZxids(ensemble);
   await assertEqualTrees(ensemble);

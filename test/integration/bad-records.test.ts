@@ -14,7 +14,7 @@ import {
   summarize,
   TREE,
 } from '../helpers/clients/bad-records.ts';
-import { assertEqualTrees, clientOf, readTree } from '../helpers/clients/client-tree.ts';
+import { assertEqualTrees, connectClient, readTree } from '../helpers/clients/client-tree.ts';
 import { awaitLeader, logsOf } from '../helpers/servers/ensemble.ts';
 import { PicketEnsemble } from '../helpers/servers/picket.ts';
 
@@ -25,7 +25,7 @@ let bystander: ZooKeeperClient;
 
 before(async () => {
   ensemble = await PicketEnsemble.start(3);
-  bystander = await clientOf(ensemble, SIDS, 60_000);
+  bystander = await connectClient(ensemble, SIDS, 60_000);
   for (const path of [...TREE, '/mine']) await bystander.create(path, '');
 });
 

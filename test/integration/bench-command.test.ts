@@ -22,23 +22,23 @@ function bench(...args: readonly string[]): Program {
 }
 
 describe('picket bench', () => {
-  let peer: PicketEnsemble;
+  let server: PicketEnsemble;
   let client: ZooKeeperClient;
 
   before(async () => {
-    peer = await PicketEnsemble.start(1);
-    client = new ZooKeeperClient({ connectString: peer.connectString });
+    server = await PicketEnsemble.start(1);
+    client = new ZooKeeperClient({ connectString: server.connectString });
     await client.connect();
     await client.create('/app', '');
   });
 
   after(async () => {
     await client.close();
-    await peer.stop();
+    await server.stop();
   });
 
   it('measures every workload under a chroot and removes its znodes', async () => {
-    const args = ['bench', ...QUICK, '--server', `${peer.connectString}/app`, '--json'];
+    const args = ['bench', ...QUICK, '--server', `${server.connectString}/app`, '--json'];
     const { results }: Results = JSON.parse(await run(process.execPath, [MAIN, ...args]));
     assert.deepEqual(
       results.map(({ workload }) => workload),
@@ -54,20 +54,20 @@ describe('picket bench', () => {
 
   it('keeps to a fixed rate and skips an unreachable server', async () => {
     const [port = 0] = await claimPorts(1);
-    const servers = `127.0.0.1:${port},${peer.connectString}`;
+    const servers = `127.0.0.1:${port},${server.connectString}`;
     const program = bench('--server', servers, '--rate', '200', 'write');
-    const output = await program.succeeded();
+    const output = await program.awaitSuccess();
     assert.match(output, new RegExp(`skipping 127.0.0.1:${port}: .*ECONNREFUSED`));
     assert.match(output, /^write +200 .* none$/m);
   });
 
   it('removes its znodes when interrupted', async () => {
-    const program = bench('--server', peer.connectString, '--duration', '600', 'create');
+    const program = bench('--server', server.connectString, '--duration', '600', 'create');
     await until('znodes to be created', 20_000, async () => {
       const [name] = (await client.getChildren('/')).filter((it) => it.startsWith('picket-bench'));
       if (name === undefined) return false;
-      const made = await client.getAllChildrenNumber(`/${name}`);
-      return made > 100;
+      const createdCount = await client.getAllChildrenNumber(`/${name}`);
+      return createdCount > 100;
     });
     const { code } = await program.stop('SIGINT');
     assert.equal(code, 0, program.output);
@@ -76,12 +76,12 @@ describe('picket bench', () => {
   });
 
   it('reports invalid arguments and unreachable servers', async () => {
-    const unknown = bench('--server', peer.connectString, 'writes');
-    assert.equal((await unknown.ended).code, 2);
+    const unknown = bench('--server', server.connectString, 'writes');
+    assert.equal((await unknown.exited).code, 2);
     assert.match(unknown.output, /unknown workload 'writes'; choose from write, create, read/);
     const [port = 0] = await claimPorts(1);
-    const nobody = bench('--server', `127.0.0.1:${port}`);
-    assert.equal((await nobody.ended).code, 1);
-    assert.match(nobody.output, /no server of 127.0.0.1:\d+ accepts a session/);
+    const unreachable = bench('--server', `127.0.0.1:${port}`);
+    assert.equal((await unreachable.exited).code, 1);
+    assert.match(unreachable.output, /no server of 127.0.0.1:\d+ accepts a session/);
   });
 });

@@ -14,16 +14,16 @@ import { ZooKeeperClient } from '../../node/client/zookeeper-client.ts';
 import type { BoardView } from '../../node/core/boards/board-report.ts';
 import { type BoardFiles, boardFiles } from '../../node/lab/boards/local/board-files.ts';
 import { makeCard } from '../../node/lab/boards/virtual/card.ts';
-import { virtualMissing } from '../../node/lab/boards/virtual/requirements.ts';
+import { virtualUnavailableReason } from '../../node/lab/boards/virtual/requirements.ts';
 import { fourLetter } from '../helpers/admin/four-letter.ts';
 import { type BoardTree, POE_HAT, PRESSURE, UPS } from '../helpers/boards/board-tree.ts';
-import { MountedBoard, mountedBoardsMissing } from '../helpers/boards/mounted-board.ts';
-import { retained, TestBroker } from '../helpers/mqtt/mqtt.ts';
+import { MountedBoard, mountedBoardsSkipReason } from '../helpers/boards/mounted-board.ts';
+import { readRetained, TestBroker } from '../helpers/mqtt/mqtt.ts';
 import { awaitLeader, logsOf } from '../helpers/servers/ensemble.ts';
 import { PicketEnsemble } from '../helpers/servers/picket.ts';
 import { FAKETIME, setDate, withDate } from '../helpers/system/faked-date.ts';
 import { until } from '../helpers/system/processes.ts';
-import { attempt, command, removeDisks } from '../helpers/system/system-commands.ts';
+import { tryCommand, runCommand, removeDisks } from '../helpers/system/system-commands.ts';
 
 const WAIT_MS = 60_000;
 const SIDS = [1, 2, 3];
@@ -39,8 +39,8 @@ const NO_PRESSURE = !fs.existsSync(`/${PRESSURE_FILE}`) && 'this kernel does not
 interface SignalFault {
   readonly signal: string;
   /** Returns once the fault has been injected. */
-  readonly makeBad: (sid: number, isLogged: () => boolean) => Promise<void> | void;
-  readonly makeGood: (tree: BoardTree) => void;
+  readonly inject: (sid: number, isLogged: () => boolean) => Promise<void> | void;
+  readonly repair: (tree: BoardTree) => void;
   readonly reason: RegExp;
   readonly skip?: string | false;
 }
@@ -51,31 +51,31 @@ const disks = new Map<number, BoardFiles>();
 let broker: TestBroker;
 let ensemble: PicketEnsemble;
 
-function of<T>(all: ReadonlyMap<number, T>, sid: number): T {
-  const one = all.get(sid);
-  assert.ok(one !== undefined, `board ${sid} exists`);
-  return one;
+function getOrFail<T>(map: ReadonlyMap<number, T>, sid: number): T {
+  const value = map.get(sid);
+  assert.ok(value !== undefined, `board ${sid} exists`);
+  return value;
 }
 
-const treeOf = (sid: number): BoardTree => of(boards, sid).tree;
+const treeOf = (sid: number): BoardTree => getOrFail(boards, sid).tree;
 const logOf = (sid: number): string => ensemble.log(sid, 10_000);
 const pause = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
 
 /** Keeps writing, so that the journal has something to flush. */
-async function whileWriting(sid: number, happens: () => Promise<void>): Promise<void> {
+async function whileWriting(sid: number, action: () => Promise<void>): Promise<void> {
   const others = ensemble.servers.filter((server) => server.sid !== sid);
   const connectString = others.map(({ clientPort }) => `127.0.0.1:${clientPort}`).join(',');
   const client = new ZooKeeperClient({ connectString });
   await client.connect();
-  let isOver = false;
+  let isDone = false;
   const writes = (async () => {
-    for (let i = 0; !isOver; i += 1) {
+    for (let i = 0; !isDone; i += 1) {
       await client.create(`/write-${sid}-${i}`, 'x');
       await pause(10);
     }
   })();
-  await happens().finally(() => {
-    isOver = true;
+  await action().finally(() => {
+    isDone = true;
   });
   await writes;
   await client.close();
@@ -85,48 +85,48 @@ async function whileWriting(sid: number, happens: () => Promise<void>): Promise<
 const DEGRADING: readonly SignalFault[] = [
   {
     signal: 'wear',
-    makeBad: (sid) => treeOf(sid).put('sys/dev/block/179:0/device/life_time', '0x01 0x0a'),
-    makeGood: (tree) => tree.put('sys/dev/block/179:0/device/life_time', '0x01 0x03'),
+    inject: (sid) => treeOf(sid).put('sys/dev/block/179:0/device/life_time', '0x01 0x0a'),
+    repair: (tree) => tree.put('sys/dev/block/179:0/device/life_time', '0x01 0x03'),
     reason: /^the journal's disk is worn out \(mmcblk0, up to 100 % used\)$/,
   },
   {
     signal: 'fileSystem',
-    makeBad: (sid) => treeOf(sid).put('sys/fs/ext4/mmcblk0p2/errors_count', '2'),
-    makeGood: (tree) => tree.put('sys/fs/ext4/mmcblk0p2/errors_count', '0'),
+    inject: (sid) => treeOf(sid).put('sys/fs/ext4/mmcblk0p2/errors_count', '2'),
+    repair: (tree) => tree.put('sys/fs/ext4/mmcblk0p2/errors_count', '0'),
     reason: /^the journal's file system has errors \(mmcblk0p2, 2 new errors\)$/,
   },
   {
     signal: 'mains',
-    makeBad: (sid) => treeOf(sid).put(`${BATTERY}/status`, 'Discharging'),
-    makeGood: (tree) => tree.put(`${BATTERY}/status`, 'Charging'),
+    inject: (sid) => treeOf(sid).put(`${BATTERY}/status`, 'Discharging'),
+    repair: (tree) => tree.put(`${BATTERY}/status`, 'Charging'),
     reason: /^mains power is lost, and the board runs on its UPS$/,
   },
   {
     signal: 'memory',
-    makeBad: (sid) => treeOf(sid).put(PRESSURE_FILE, 'full avg10=31.00 avg60=9.00'),
-    makeGood: (tree) => tree.putAll(PRESSURE),
+    inject: (sid) => treeOf(sid).put(PRESSURE_FILE, 'full avg10=31.00 avg60=9.00'),
+    repair: (tree) => tree.putAll(PRESSURE),
     reason: /^all processes are stalled on memory 31 % of the time$/,
     skip: NO_PRESSURE,
   },
   {
     signal: 'flushes',
-    makeBad: (sid, isLogged) =>
+    inject: (sid, isLogged) =>
       whileWriting(sid, async () => {
-        const { card } = of(disks, sid);
-        command('fsfreeze', '--freeze', card);
+        const { card } = getOrFail(disks, sid);
+        runCommand('fsfreeze', '--freeze', card);
         try {
           await until('the slow flush to be logged', WAIT_MS, isLogged);
         } finally {
-          command('fsfreeze', '--unfreeze', card);
+          runCommand('fsfreeze', '--unfreeze', card);
         }
       }),
-    makeGood: () => undefined,
+    repair: () => undefined,
     reason: /^journal flushes are repeatedly slow, most recently \d{4,} ms$/,
   },
   {
     signal: 'pauses',
-    makeBad: async (sid, isLogged) => {
-      for (let times = 0; times < PAUSES_MAX && !isLogged(); times += 1) {
+    inject: async (sid, isLogged) => {
+      for (let attempt = 0; attempt < PAUSES_MAX && !isLogged(); attempt += 1) {
         await ensemble.kill(sid, 'SIGSTOP');
         await pause(STALL_MS);
         await ensemble.kill(sid, 'SIGCONT');
@@ -134,7 +134,7 @@ const DEGRADING: readonly SignalFault[] = [
         await pause(STALL_MS / 4);
       }
     },
-    makeGood: () => undefined,
+    repair: () => undefined,
     reason: /^the server was repeatedly paused, most recently for \d{4,} ms$/,
   },
 ];
@@ -143,58 +143,58 @@ const DEGRADING: readonly SignalFault[] = [
 const OBSERVED: readonly SignalFault[] = [
   {
     signal: 'poe',
-    makeBad: (sid) => treeOf(sid).put('sys/class/power_supply/rpi-poe/online', '0'),
-    makeGood: (tree) => tree.put('sys/class/power_supply/rpi-poe/online', '1'),
+    inject: (sid) => treeOf(sid).put('sys/class/power_supply/rpi-poe/online', '0'),
+    repair: (tree) => tree.put('sys/class/power_supply/rpi-poe/online', '1'),
     reason: /^the PoE HAT supplies no power$/,
   },
   {
     signal: 'link',
-    makeBad: (sid) => treeOf(sid).put('sys/class/net/eth0/operstate', 'down'),
-    makeGood: (tree) => tree.put('sys/class/net/eth0/operstate', 'up'),
+    inject: (sid) => treeOf(sid).put('sys/class/net/eth0/operstate', 'down'),
+    repair: (tree) => tree.put('sys/class/net/eth0/operstate', 'up'),
     reason: /^no network interface has a link \(eth0 down\)$/,
   },
   {
     signal: 'clock',
-    makeBad: () => setDate(dir, '+2h'),
-    makeGood: () => undefined,
+    inject: () => setDate(dir, '+2h'),
+    repair: () => undefined,
     reason: /^the clock was set forward by 7\d{3}\.\d s$/,
     skip: FAKETIME === undefined && 'the Debian package faketime is not installed',
   },
 ];
 
-/** Returns the reason that a server logged for the action `what`. */
-function loggedReason(sid: number, { reason }: SignalFault, what: string): string | undefined {
+/** Returns the reason that a server logged for the action `action`. */
+function loggedReason(sid: number, { reason }: SignalFault, action: string): string | undefined {
   const lines = logOf(sid)
     .split('\n')
     .filter((line) => line.startsWith('{'));
   const texts = lines.map((line): string => JSON.parse(line).msg);
-  const ends = texts.filter((text) => text.endsWith(`: this server ${what}`));
-  return ends.map((text) => text.slice(0, text.lastIndexOf(': '))).find((it) => reason.test(it));
+  const matching = texts.filter((text) => text.endsWith(`: this server ${action}`));
+  return matching.map((text) => text.slice(0, text.lastIndexOf(': '))).find((it) => reason.test(it));
 }
 
 /** Returns another server's view of a board. */
-async function viewOf(sid: number): Promise<BoardView | undefined> {
+async function fetchView(sid: number): Promise<BoardView | undefined> {
   const other = ensemble.server(sid === 1 ? 2 : 1);
-  const answer = await fourLetter(other.clientPort, 'brds');
-  if (answer === '') return undefined;
-  const { boards: views }: BrdsResponse = JSON.parse(answer);
+  const response = await fourLetter(other.clientPort, 'brds');
+  if (response === '') return undefined;
+  const { boards: views }: BrdsResponse = JSON.parse(response);
   return views.find((view) => view.sid === sid);
 }
 
-async function published(sid: number): Promise<{ state?: string; reason?: string }> {
+async function readPublishedHealth(sid: number): Promise<{ state?: string; reason?: string }> {
   const topic = `picket/peer/${sid}/board`;
-  return JSON.parse((await retained(broker.url, topic)).get(topic) ?? '{}');
+  return JSON.parse((await readRetained(broker.url, topic)).get(topic) ?? '{}');
 }
 
 /** Waits until the other servers and the broker report this health for a board. */
 async function awaitHealth(sid: number, health: string, reason: RegExp): Promise<void> {
-  const name = `board ${sid} to be ${health}, ${reason}`;
-  await until(`the others to report ${name}`, WAIT_MS, async () => {
-    const view = await viewOf(sid);
+  const description = `board ${sid} to be ${health}, ${reason}`;
+  await until(`the others to report ${description}`, WAIT_MS, async () => {
+    const view = await fetchView(sid);
     return view?.health === health && reason.test(view.reason);
   });
-  await until(`the broker to report ${name}`, WAIT_MS, async () => {
-    const payload = await published(sid);
+  await until(`the broker to report ${description}`, WAIT_MS, async () => {
+    const payload = await readPublishedHealth(sid);
     return payload.state === health && reason.test(payload.reason ?? '');
   });
 }
@@ -204,17 +204,17 @@ async function awaitRecovery(sid: number, signal: string): Promise<void> {
   await until(`"${signal}" to recover`, WAIT_MS, () => logOf(sid).includes(text));
 }
 
-function missing(): string | false {
-  return mountedBoardsMissing() ?? virtualMissing() ?? false;
+function skipReason(): string | false {
+  return mountedBoardsSkipReason() ?? virtualUnavailableReason() ?? false;
 }
 
-describe('board signals on real servers', { skip: missing() }, () => {
+describe('board signals on real servers', { skip: skipReason() }, () => {
   /** Maps each signal to the board on which it was injected. */
   const injectedOn = new Map<string, number>();
 
   /** Also runs if the test is aborted, because a frozen file system would outlive it. */
   const removeAll = (): void => {
-    for (const { card } of disks.values()) attempt('fsfreeze', '--unfreeze', card);
+    for (const { card } of disks.values()) tryCommand('fsfreeze', '--unfreeze', card);
     for (const board of boards.values()) board.remove();
     removeDisks(dir);
   };
@@ -226,20 +226,20 @@ describe('board signals on real servers', { skip: missing() }, () => {
     setDate(dir, '+0');
     for (const sid of SIDS) {
       const disk = boardFiles(dir, sid);
-      command(...makeCard(disk));
+      runCommand(...makeCard(disk));
       fs.mkdirSync(disk.dataDir);
       fs.writeFileSync(path.join(disk.dataDir, 'myid'), `${sid}\n`);
       disks.set(sid, disk);
       const board = new MountedBoard('cm4');
       board.tree.putAll({ ...UPS, ...POE_HAT, ...(NO_PRESSURE === false ? PRESSURE : {}) });
-      board.tree.journalOn(disk.dataDir);
+      board.tree.mapJournalDisk(disk.dataDir);
       boards.set(sid, board);
     }
     ensemble = await PicketEnsemble.start(3, {
       main: PROGRAM,
-      within: (sid) => [...of(boards, sid).within, ...withDate(dir)],
-      env: of(boards, 1).env,
-      dataDirs: SIDS.map((sid) => of(disks, sid).dataDir),
+      commandPrefix: (sid) => [...getOrFail(boards, sid).commandPrefix, ...withDate(dir)],
+      env: getOrFail(boards, 1).env,
+      dataDirs: SIDS.map((sid) => getOrFail(disks, sid).dataDir),
       config: [
         `picket.mqtt.url=${broker.url}`,
         // A leader that pauses for a second must stay leader until the fault policy acts.
@@ -256,32 +256,32 @@ describe('board signals on real servers', { skip: missing() }, () => {
     removeAll();
   });
 
-  for (const row of DEGRADING) {
-    it(`"${row.signal}" makes a leader transfer leadership`, {
-      skip: row.skip ?? false,
+  for (const fault of DEGRADING) {
+    it(`"${fault.signal}" makes a leader transfer leadership`, {
+      skip: fault.skip ?? false,
     }, async () => {
       const sid = await awaitLeader(ensemble);
-      injectedOn.set(row.signal, sid);
-      const isLogged = (): boolean => loggedReason(sid, row, 'transfers leadership') !== undefined;
-      await row.makeBad(sid, isLogged);
-      await until(`"${row.signal}" in the log`, WAIT_MS, isLogged).catch((error: Error) =>
+      injectedOn.set(fault.signal, sid);
+      const isLogged = (): boolean => loggedReason(sid, fault, 'transfers leadership') !== undefined;
+      await fault.inject(sid, isLogged);
+      await until(`"${fault.signal}" in the log`, WAIT_MS, isLogged).catch((error: Error) =>
         assert.fail(`${error.message}\n${logsOf(ensemble)}`),
       );
-      await awaitHealth(sid, 'degraded', row.reason);
+      await awaitHealth(sid, 'degraded', fault.reason);
       await awaitLeader(ensemble, sid);
-      row.makeGood(treeOf(sid));
+      fault.repair(treeOf(sid));
     });
   }
 
-  for (const row of OBSERVED) {
-    it(`"${row.signal}" is only logged`, { skip: row.skip ?? false }, async () => {
+  for (const fault of OBSERVED) {
+    it(`"${fault.signal}" is only logged`, { skip: fault.skip ?? false }, async () => {
       const sid = await awaitLeader(ensemble);
-      await row.makeBad(sid, () => false);
+      await fault.inject(sid, () => false);
       const isLogged = (): boolean =>
-        loggedReason(sid, row, 'observes it (log only)') !== undefined;
-      await until(`"${row.signal}" in the log`, WAIT_MS, isLogged);
-      row.makeGood(treeOf(sid));
-      await awaitRecovery(sid, row.signal);
+        loggedReason(sid, fault, 'observes it (log only)') !== undefined;
+      await until(`"${fault.signal}" in the log`, WAIT_MS, isLogged);
+      fault.repair(treeOf(sid));
+      await awaitRecovery(sid, fault.signal);
       assert.equal(await awaitLeader(ensemble), sid);
     });
   }
@@ -299,10 +299,10 @@ describe('board signals on real servers', { skip: missing() }, () => {
     await until(
       'the server to wait for its board',
       WAIT_MS,
-      async () => (await viewOf(sid))?.role === 'waiting',
+      async () => (await fetchView(sid))?.role === 'waiting',
     );
     tree.put(`${BATTERY}/status`, 'Charging');
-    await ensemble.serving([sid]);
+    await ensemble.awaitServing([sid]);
     assert.match(logOf(sid), /this server is rejoining the ensemble: the board has recovered/);
   });
 

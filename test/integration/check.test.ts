@@ -62,9 +62,9 @@ test('warns if the service registry uses the default AdminServer or host agent p
   const key = `picket.cluster.keyFile=${write('key', 'k'.repeat(44))}`;
   for (const number of [8080, 4888]) {
     home.configure(port, [key, `picket.isos.port=${number}`]);
-    const reading = readConfig(readConfigText(home.configFile), { file: home.configFile });
-    checkPortNumbers(reading);
-    assert.match(reading.findings.warnings.join(), new RegExp(`${number} is also the \\w+ port`));
+    const parsed = readConfig(readConfigText(home.configFile), { file: home.configFile });
+    checkPortNumbers(parsed);
+    assert.match(parsed.findings.warnings.join(), new RegExp(`${number} is also the \\w+ port`));
   }
 });
 
@@ -93,16 +93,16 @@ test('accepts a valid file without creating anything', async () => {
 
 test("only warns while the server is running, and rejects another server's journal", async () => {
   await check();
-  const peer = await home.serve();
+  const server = await home.serve();
   try {
     const own = await check();
-    assert.match(own.warnings, new RegExp(`^.* is in use by process ${peer.pid}.*$`));
+    assert.match(own.warnings, new RegExp(`^.* is in use by process ${server.pid}.*$`));
     const other = await check([], path.join(home.dir, 'other'));
     // Released playbooks match the end of this warning.
     assert.match(other.warnings, /:3: clientPort: the client port \d+ is taken now$/);
     assert.equal(own.errors + other.errors, '');
   } finally {
-    await peer.stop();
+    await server.stop();
   }
   write('data/myid', '2');
   assert.match((await check()).errors, /belongs to server 1, but this is server 2/);
@@ -117,9 +117,9 @@ test('warns once about an address that is not available yet', async () => {
 
 test('suspects a wrong myid if its address is missing and another line names this machine', async () => {
   write('data/myid', '1');
-  const here = `server.4=${os.hostname()}:2888:3888`;
-  assert.match((await check([...SERVERS, here])).warnings, /myid is 1, but server\.4 names this/);
-  const valid = ['server.1=127.0.0.1:2889:3889', ...SERVERS.slice(1), here];
+  const localLine = `server.4=${os.hostname()}:2888:3888`;
+  assert.match((await check([...SERVERS, localLine])).warnings, /myid is 1, but server\.4 names this/);
+  const valid = ['server.1=127.0.0.1:2889:3889', ...SERVERS.slice(1), localLine];
   assert.doesNotMatch((await check(valid)).warnings, /myid/);
 });
 

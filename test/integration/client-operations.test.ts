@@ -4,17 +4,17 @@
  */
 import { describe, test } from 'node:test';
 import {
-  extendedReads,
-  type OneServer,
-  persistentWatches,
+  checkExtendedReads,
+  type StandaloneServer,
+  checkPersistentWatches,
 } from '../helpers/clients/client-operations.ts';
-import { turns } from '../helpers/net/ports.ts';
-import { LocalPeers } from '../helpers/servers/local-peers.ts';
+import { runIterations } from '../helpers/net/ports.ts';
+import { LocalEnsemble } from '../helpers/servers/local-peers.ts';
 import { PicketEnsemble } from '../helpers/servers/picket.ts';
 
 const SCENARIOS = [
-  ['queries subtrees, ephemerals, identities and membership', extendedReads],
-  ['keeps persistent watches across a reconnect, and removes them', persistentWatches],
+  ['queries subtrees, ephemerals, identities and membership', checkExtendedReads],
+  ['keeps persistent watches across a reconnect, and removes them', checkPersistentWatches],
 ] as const;
 
 describe('the client on a Picket server', () => {
@@ -33,15 +33,15 @@ describe('the client on a Picket server', () => {
 describe('the in-process client', () => {
   for (const [what, scenario] of SCENARIOS) {
     test(what, { timeout: 120_000 }, async () => {
-      const peers = await LocalPeers.start(1);
+      const peers = await LocalEnsemble.start(1);
       const { clientPort } = peers.leader.runtime;
-      const server: OneServer = {
+      const server: StandaloneServer = {
         connectString: 'inner',
         dial: () => clientPort.connectFor('127.0.0.1'),
         kill: async () => {
           for (const connection of [...clientPort.connections]) connection.close('cut');
           // Let both clients notice the disconnect.
-          await turns();
+          await runIterations();
         },
         restart: async () => undefined,
       };

@@ -22,7 +22,7 @@ afterEach(async () => {
 
 const log = new RecordingLog();
 
-async function started(over: Partial<ClientPortOptions>): Promise<ClientPort> {
+async function startPort(overrides: Partial<ClientPortOptions>): Promise<ClientPort> {
   log.lines.length = 0;
   const port = new ClientPort({
     listenHost: '127.0.0.1',
@@ -39,7 +39,7 @@ async function started(over: Partial<ClientPortOptions>): Promise<ClientPort> {
       onClose: () => undefined,
     },
     log,
-    ...over,
+    ...overrides,
   });
   await port.start();
   cleanups.push(() => port.close());
@@ -64,7 +64,7 @@ async function stalledClient(port: ClientPort): Promise<[RawSocket, ClientConnec
 }
 
 test('a reply larger than the backlog limit is delivered to a client that reads', async () => {
-  const port = await started({ outboundBytesMax: MIB });
+  const port = await startPort({ outboundBytesMax: MIB });
   const raw = await connect(port);
   await eventually('the connection to be accepted', () => port.connectionCount === 1);
   const [connection] = port.connections;
@@ -82,7 +82,7 @@ test('a reply larger than the backlog limit is delivered to a client that reads'
 });
 
 test('a client whose backlog exceeds the limit is closed', async () => {
-  const port = await started({ outboundBytesMax: MIB });
+  const port = await startPort({ outboundBytesMax: MIB });
   const [raw, connection] = await stalledClient(port);
   connection.send(framed(Buffer.alloc(8 * MIB)));
   // The large reply is exempt, and the data behind it is within the limit.
@@ -91,19 +91,19 @@ test('a client whose backlog exceeds the limit is closed', async () => {
   connection.send(framed(Buffer.alloc(MIB)));
   assert.equal(connection.isUsable, false);
   raw.socket.resume();
-  await raw.closed();
+  await raw.awaitClosed();
   assert.equal(log.count(/slow client: more than 1048576 bytes are unread/), 1);
 });
 
 test('an oversized reply is rolled back, and earlier replies are still sent', async () => {
-  const port = await started({ replyBytesMax: 64 * 1024 });
+  const port = await startPort({ replyBytesMax: 64 * 1024 });
   const raw = await connect(port);
   await eventually('the connection to be accepted', () => port.connectionCount === 1);
   const [connection] = port.connections;
-  const endless = connection?.write((writer) => {
+  const unboundedResult = connection?.write((writer) => {
     for (;;) writer.int(1);
   });
-  assert.equal(endless, null);
+  assert.equal(unboundedResult, null);
   connection?.send(framed(Buffer.from('a')));
   const tooLarge = connection?.write((writer) => {
     for (let i = 0; i < 100_000; i += 1) writer.string('a child of many');
@@ -117,7 +117,7 @@ test('an oversized reply is rolled back, and earlier replies are still sent', as
 });
 
 test('the client with the largest backlog is closed when the total exceeds the limit', async () => {
-  const port = await started({ outboundTotalBytesMax: 20 * MIB });
+  const port = await startPort({ outboundTotalBytesMax: 20 * MIB });
   const stalled = [await stalledClient(port), await stalledClient(port), await stalledClient(port)];
   const sizes = [7, 9, 8];
   for (const [i, [, connection]] of stalled.entries()) {
@@ -133,7 +133,7 @@ test('the client with the largest backlog is closed when the total exceeds the l
     stalled.map(([, connection]) => connection.isUsable),
     [true, false, true],
   );
-  await eventually('the connection to close', () => port.stats.endings.slowReader === 1);
+  await eventually('the connection to close', () => port.stats.closeCounts.slowReader === 1);
   assert.equal(log.count(/total backlog is too large/), 1);
   // The total is below the limit again.
   stalled[0]?.[1].send(framed(Buffer.from('more')));
@@ -141,12 +141,12 @@ test('the client with the largest backlog is closed when the total exceeds the l
 });
 
 test('connections are refused before they use the reserved open files', async () => {
-  const port = await started({ openFilesForClients: 2 });
+  const port = await startPort({ openFilesForClients: 2 });
   const first = await connect(port);
   await connect(port);
   await eventually('two connections', () => port.connectionCount === 2);
   const third = await connect(port);
-  await third.closed();
+  await third.awaitClosed();
   assert.equal(port.connectionCount, 2);
   assert.equal(port.stats.refused, 1);
   assert.equal(log.count(/open file limit \(ulimit -n\) allows only 2 clients/), 1);

@@ -11,7 +11,7 @@ import {
   ManualTimers,
   RawSocket,
   RecordingLog,
-  turns,
+  runIterations,
 } from '../helpers/net/ports.ts';
 
 const cleanups: (() => Promise<unknown> | unknown)[] = [];
@@ -31,7 +31,7 @@ class Server {
   argument = '';
   onFrame: (connection: ClientConnection, frame: Buffer) => void = () => undefined;
 
-  constructor(over: Partial<ClientPortOptions> = {}) {
+  constructor(overrides: Partial<ClientPortOptions> = {}) {
     this.port = new ClientPort({
       listenHost: '127.0.0.1',
       listenPort: 0,
@@ -48,14 +48,14 @@ class Server {
         },
         onFourLetterWord: (connection, word, argument) => {
           this.argument = argument.toString();
-          connection.answer(`you said ${word}`);
+          connection.respond(`you said ${word}`);
         },
         onClose: (_, reason) => this.closed.push(reason),
       },
       log: this.log,
       timers: this.timers,
       wallClockMs: () => 1234,
-      ...over,
+      ...overrides,
     });
     cleanups.push(() => this.port.close());
   }
@@ -75,8 +75,8 @@ class Server {
   }
 }
 
-async function started(over: Partial<ClientPortOptions> = {}): Promise<Server> {
-  const server = new Server(over);
+async function startPort(overrides: Partial<ClientPortOptions> = {}): Promise<Server> {
+  const server = new Server(overrides);
   await server.port.start();
   return server;
 }
@@ -84,7 +84,7 @@ async function started(over: Partial<ClientPortOptions> = {}): Promise<Server> {
 const frame = (text: string) => framed(Buffer.from(text, 'latin1'));
 
 test('frames arrive in order however they are split', async () => {
-  const server = await started();
+  const server = await startPort();
   const raw = await server.connect();
   const texts = ['a', '', 'stat', 'x'.repeat(1000)];
   const bytes = Buffer.concat(texts.map(frame));
@@ -99,7 +99,7 @@ test('frames arrive in order however they are split', async () => {
 });
 
 test('the replies of one event-loop iteration are sent in one write', async () => {
-  const server = await started();
+  const server = await startPort();
   server.onFrame = (connection, bytes) => {
     for (let i = 0; i < 50; i += 1) connection.send(frame(`${bytes}${i}`));
     connection.write((writer) => writer.int(2).raw(Buffer.from('ok')));
@@ -122,27 +122,27 @@ for (const [what, send] of [
   ['followed by a half-close', (raw: RawSocket) => raw.socket.end('stat')],
 ] as const) {
   test(`a four-letter word ${what} gets a response, then the connection closes`, async () => {
-    const server = await started();
+    const server = await startPort();
     const raw = await server.connect(true);
     send(raw);
     await eventually('the complete response', () => raw.isEnded);
     assert.equal(raw.received.toString(), 'you said stat');
     raw.socket.end();
-    await raw.closed();
+    await raw.awaitClosed();
     await eventually('the connection to close', () => server.closed.length === 1);
     assert.deepEqual(server.frames, []);
     assert.equal(server.timers.pendingCount, 0);
     assert.equal(server.argument, what === 'with a newline' ? '\n' : '');
-    const { received, sent, bytesReceived, endings } = server.port.stats;
+    const { received, sent, bytesReceived, closeCounts: endings } = server.port.stats;
     assert.deepEqual([received, sent, bytesReceived, endings.server], [1, 1, 4, 1]);
   });
 }
 
 test('a delayed response reaches a client that has half-closed', async () => {
-  const server = await started({
+  const server = await startPort({
     handlers: {
       onFrame: () => undefined,
-      onFourLetterWord: (connection) => void turns().then(() => connection.answer('late')),
+      onFourLetterWord: (connection) => void runIterations().then(() => connection.respond('late')),
       onClose: (_, reason) => server.closed.push(reason),
     },
   });
@@ -153,7 +153,7 @@ test('a delayed response reaches a client that has half-closed', async () => {
 });
 
 test('a paused connection can be closed', async () => {
-  const server = await started();
+  const server = await startPort();
   server.onFrame = (connection) => connection.pause();
   const raw = await server.connect();
   raw.write(frame('connect'));
@@ -161,25 +161,25 @@ test('a paused connection can be closed', async () => {
   raw.write(frame('held'));
   server.connection.send(frame('refused'));
   server.connection.end();
-  await raw.closed();
+  await raw.awaitClosed();
   await eventually('the connection to close', () => server.closed.length === 1);
   assert.deepEqual(raw.received, frame('refused'));
   assert.deepEqual(server.frames, ['connect']);
 });
 
 test('data after a four-letter word does not reset the connection', async () => {
-  const server = await started();
+  const server = await startPort();
   const raw = await server.connect(true);
   raw.write('stat');
   await eventually('the response', () => raw.isEnded);
   for (let i = 0; i < 10; i += 1) raw.write('more');
   raw.socket.end();
-  await raw.closed();
+  await raw.awaitClosed();
   assert.equal(raw.received.toString(), 'you said stat');
 });
 
 test('a client that stays connected after its response is disconnected', async () => {
-  const server = await started();
+  const server = await startPort();
   const raw = await server.connect(true);
   raw.write('stat');
   await eventually('the response', () => raw.isEnded);
@@ -196,28 +196,28 @@ for (const [what, bytes, pattern] of [
   ['a length above jute.maxbuffer', Buffer.from('000003e9', 'hex'), /Len error 1001/],
 ] as const) {
   test(`${what}: the connection is closed and the reason is logged`, async () => {
-    const server = await started();
+    const server = await startPort();
     const raw = await server.connect();
     raw.write(bytes);
-    await raw.closed();
+    await raw.awaitClosed();
     assert.equal(server.log.count(pattern), 1);
     assert.equal(server.log.count(/warn: closed the connection from \/127\.0\.0\.1:\d+: /), 1);
     assert.match(server.closed.join(), pattern);
     assert.deepEqual(server.frames, []);
-    assert.equal(server.port.stats.endings.badFrame, 1);
+    assert.equal(server.port.stats.closeCounts.badFrame, 1);
   });
 }
 
 test('frames before a bad length are delivered', async () => {
-  const server = await started();
+  const server = await startPort();
   const raw = await server.connect();
   raw.write(Buffer.concat([frame('good'), Buffer.alloc(4, 0xff)]));
-  await raw.closed();
+  await raw.awaitClosed();
   assert.deepEqual(server.frames, ['good']);
 });
 
 test('a paused connection delivers nothing until resumed, even from the same chunk', async () => {
-  const server = await started();
+  const server = await startPort();
   server.onFrame = (connection, bytes) => {
     if (bytes.toString() === 'connect') connection.pause();
   };
@@ -225,7 +225,7 @@ test('a paused connection delivers nothing until resumed, even from the same chu
   raw.write(Buffer.concat([frame('connect'), frame('one')]));
   await eventually('the first frame', () => server.frames.length === 1);
   raw.write(frame('two'));
-  await turns();
+  await runIterations();
   assert.deepEqual(server.frames, ['connect']);
   server.connection.resume();
   assert.deepEqual(server.frames, ['connect'], 'resume delivers no frame synchronously');
@@ -234,28 +234,28 @@ test('a paused connection delivers nothing until resumed, even from the same chu
 });
 
 test('the handshake deadline closes only connections without a session', async () => {
-  const server = await started({ handshakeTimeoutMs: 10_000 });
-  const settled = await server.connect();
+  const server = await startPort({ handshakeTimeoutMs: 10_000 });
+  const established = await server.connect();
   server.connection.completeHandshake();
   const slow = await server.connect();
   slow.write('sta');
   server.timers.advance(9999);
   assert.deepEqual(server.closed, []);
   server.timers.advance(1);
-  await slow.closed();
+  await slow.awaitClosed();
   assert.deepEqual(server.closed, ['no session within 10000 ms']);
-  assert.equal(server.port.stats.endings.noSession, 1);
-  assert.ok(!settled.isClosed);
+  assert.equal(server.port.stats.closeCounts.noSession, 1);
+  assert.ok(!established.isClosed);
   assert.equal(server.port.connectionCount, 1);
 });
 
 test('connections per address are limited, and a burst of refusals is logged once', async () => {
-  const server = await started({ maxClientCnxns: 2 });
+  const server = await startPort({ maxClientCnxns: 2 });
   const first = await server.connect();
   await server.connect();
   for (let i = 0; i < 5; i += 1) {
     const refused = await RawSocket.connect(server.port.port);
-    await refused.closed();
+    await refused.awaitClosed();
   }
   assert.equal(server.log.count(/already has 2 connections; raise maxClientCnxns/), 1);
   assert.equal(server.port.stats.refused, 5);
@@ -266,15 +266,15 @@ test('connections per address are limited, and a burst of refusals is logged onc
 });
 
 test('the total number of connections is limited', async () => {
-  const server = await started({ maxCnxns: 1 });
+  const server = await startPort({ maxCnxns: 1 });
   await server.connect();
   const refused = await RawSocket.connect(server.port.port);
-  await refused.closed();
+  await refused.awaitClosed();
   assert.equal(server.log.count(/already has 1 connections; raise maxCnxns/), 1);
 });
 
 test('a client that does not read is closed when its backlog exceeds the limit', async () => {
-  const server = await started({ outboundBytesMax: 1024 * 1024 });
+  const server = await startPort({ outboundBytesMax: 1024 * 1024 });
   const raw = await server.connect();
   raw.socket.pause();
   const { connection } = server;
@@ -284,12 +284,12 @@ test('a client that does not read is closed when its backlog exceeds the limit',
     return server.closed.length === 1;
   });
   assert.match(server.closed.join(), /slow client: more than 1048576 bytes are unread/);
-  assert.equal(server.port.stats.endings.slowReader, 1);
+  assert.equal(server.port.stats.closeCounts.slowReader, 1);
   assert.ok(!connection.isUsable);
 });
 
 test('a client that sends faster than it reads is slowed down, not closed', async () => {
-  const server = await started({ outboundBytesMax: 4 * 1024 * 1024 });
+  const server = await startPort({ outboundBytesMax: 4 * 1024 * 1024 });
   const reply = frame('y'.repeat(100_000));
   server.onFrame = (connection) => connection.send(reply);
   const raw = await server.connect();
@@ -314,54 +314,54 @@ test('a client that sends faster than it reads is slowed down, not closed', asyn
 });
 
 test('end flushes pending data, close does not', async () => {
-  const server = await started();
-  const ending = await server.connect();
+  const server = await startPort();
+  const graceful = await server.connect();
   server.connection.send(frame('bye'));
   server.connection.end();
-  await ending.closed();
-  assert.deepEqual(ending.received, frame('bye'));
+  await graceful.awaitClosed();
+  assert.deepEqual(graceful.received, frame('bye'));
   await eventually('the connection to close', () => server.closed.length === 1);
-  const closing = await server.connect();
+  const abrupt = await server.connect();
   server.connection.send(frame('lost'));
   server.connection.close('session expired');
   server.connection.send(frame('lost too'));
-  await closing.closed();
-  assert.equal(closing.received.length, 0);
+  await abrupt.awaitClosed();
+  assert.equal(abrupt.received.length, 0);
   assert.deepEqual(server.closed, ['closed by this server', 'session expired']);
 });
 
 test('nothing is delivered after close, even from the same chunk', async () => {
-  const server = await started();
+  const server = await startPort();
   server.onFrame = (connection) => connection.close('enough');
   const raw = await server.connect();
   raw.write(Buffer.concat([frame('one'), frame('two')]));
-  await raw.closed();
+  await raw.awaitClosed();
   assert.deepEqual(server.frames, ['one']);
   assert.deepEqual(server.closed, ['enough']);
 });
 
 test('a half-closed connection is closed', async () => {
-  const server = await started();
+  const server = await startPort();
   const raw = await server.connect();
   raw.socket.end(frame('last'));
-  await raw.closed();
+  await raw.awaitClosed();
   assert.deepEqual(server.frames, ['last']);
   assert.deepEqual(server.closed, ['the client closed the connection']);
-  const { received, bytesReceived, endings } = server.port.stats;
+  const { received, bytesReceived, closeCounts: endings } = server.port.stats;
   assert.deepEqual([received, bytesReceived, endings.client], [1, 8, 1]);
 });
 
 test('a reset counts as a close by the client', async () => {
-  const server = await started();
+  const server = await startPort();
   const raw = await server.connect();
   raw.socket.resetAndDestroy();
   await eventually('the connection to close', () => server.closed.length === 1);
   assert.match(server.closed.join(), /ECONNRESET/);
-  assert.equal(server.port.stats.endings.client, 1);
+  assert.equal(server.port.stats.closeCounts.client, 1);
 });
 
 test('addresses are formatted as in ZooKeeper', async () => {
-  const server = await started();
+  const server = await startPort();
   const raw = await server.connect();
   assert.equal(server.connection.remote, `/127.0.0.1:${raw.socket.localPort}`);
   assert.equal(server.connection.stats.establishedAtMs, 1234);
@@ -372,7 +372,7 @@ test('addresses are formatted as in ZooKeeper', async () => {
 });
 
 test('latency statistics match cons and can be reset', async () => {
-  const server = await started();
+  const server = await startPort();
   await server.connect();
   const { stats } = server.connection;
   assert.deepEqual([stats.minLatencyMs, stats.averageLatencyMs, stats.maxLatencyMs], [0, 0, 0]);
@@ -385,13 +385,13 @@ test('latency statistics match cons and can be reset', async () => {
 });
 
 test('the error names a port that is in use', async () => {
-  const server = await started();
+  const server = await startPort();
   const second = new Server({ listenPort: server.port.port });
   await assert.rejects(second.port.start(), /client port \d+ on 127.0.0.1 is in use.*clientPort/);
 });
 
 test('close closes every connection, including lingering ones', async () => {
-  const server = await started();
+  const server = await startPort();
   await server.connect();
   const lingering = await server.connect(true);
   lingering.write('stat');

@@ -21,10 +21,10 @@ before(async () => {
 
 after(() => ensemble.stop());
 
-async function connected(): Promise<WireClient> {
+async function openSession(): Promise<WireClient> {
   const connection = await WireClient.open(ensemble.server(1).clientPort);
-  const answer = await connection.hello();
-  assert.ok(answer !== null && answer.timeoutMs > 0);
+  const response = await connection.handshake();
+  assert.ok(response !== null && response.timeoutMs > 0);
   return connection;
 }
 
@@ -38,12 +38,12 @@ function rawRequest(xid: number, opCode: number, hex: string): Buffer {
   return frame;
 }
 
-function createOf(path: string, acl: AclList): Request {
+function buildCreate(path: string, acl: AclList): Request {
   return { type: OpCode.create, path, data: null, acl, flags: 0, ttlMs: 0 };
 }
 
 test('a malformed read or sync gets an in-order error, and the connection stays open', async () => {
-  const connection = await connected();
+  const connection = await openSession();
   connection.sendRaw(
     Buffer.concat([
       rawRequest(1, OpCode.getData, '000000022f61'),
@@ -60,15 +60,15 @@ test('a malformed read or sync gets an in-order error, and the connection stays 
 });
 
 test('an unknown op code gets a reply without a zxid, then the connection closes', async () => {
-  const connection = await connected();
+  const connection = await openSession();
   connection.sendRaw(rawRequest(7, 99, ''));
   const reply = await connection.reply();
   assert.deepEqual([reply?.xid, reply?.zxid, reply?.err], [7, -1, ErrorCode.unimplemented]);
-  await connection.closed();
+  await connection.awaitClosed();
 });
 
 test('authenticating twice with the same credentials adds one id', async () => {
-  const connection = await connected();
+  const connection = await openSession();
   const auth: Request = { type: OpCode.auth, scheme: 'digest', auth: Buffer.from('bob:pw') };
   await connection.call(Xid.auth, auth);
   await connection.call(Xid.auth, auth);
@@ -82,16 +82,16 @@ test('authenticating twice with the same credentials adds one id', async () => {
 });
 
 test('a client gets no watch events for znodes that it cannot read', async () => {
-  const watcher = await connected();
-  const writer = await connected();
-  const own: AclList = [{ perms: 31, id: { scheme: 'auth', id: '' } }];
+  const watcher = await openSession();
+  const writer = await openSession();
+  const ownerAcl: AclList = [{ perms: 31, id: { scheme: 'auth', id: '' } }];
   await writer.call(Xid.auth, { type: OpCode.auth, scheme: 'digest', auth: Buffer.from('eve:pw') });
-  assert.equal((await writer.call(1, createOf('/hall', OPEN_ACL_UNSAFE)))?.err, ErrorCode.ok);
+  assert.equal((await writer.call(1, buildCreate('/hall', OPEN_ACL_UNSAFE)))?.err, ErrorCode.ok);
   await watcher.call(1, { type: OpCode.addWatch, path: '/hall', mode: 1 });
-  assert.equal((await writer.call(2, createOf('/hall/secret', own)))?.err, ErrorCode.ok);
+  assert.equal((await writer.call(2, buildCreate('/hall/secret', ownerAcl)))?.err, ErrorCode.ok);
   const set: Request = { type: OpCode.setData, path: '/hall/secret', data: null, version: -1 };
   assert.equal((await writer.call(3, set))?.err, ErrorCode.ok);
-  assert.equal((await writer.call(4, createOf('/hall/poster', OPEN_ACL_UNSAFE)))?.err, 0);
+  assert.equal((await writer.call(4, buildCreate('/hall/poster', OPEN_ACL_UNSAFE)))?.err, 0);
   const event = await watcher.reply();
   assert.equal(event?.xid, Xid.notification);
   assert.equal(event && decodeWatcherEvent(event.body).path, '/hall/poster');
@@ -100,7 +100,7 @@ test('a client gets no watch events for znodes that it cannot read', async () =>
 });
 
 test('without SASL, a token gets an immediate reply with no token and no zxid', async () => {
-  const connection = await connected();
+  const connection = await openSession();
   connection.sendRaw(rawRequest(3, OpCode.sasl, '00000002abcd'));
   const reply = await connection.reply();
   assert.deepEqual([reply?.xid, reply?.zxid, reply?.err], [3, 0, ErrorCode.ok]);
@@ -112,13 +112,13 @@ test('without SASL, a token gets an immediate reply with no token and no zxid', 
 });
 
 test('a ping reply always has the ping xid', async () => {
-  const connection = await connected();
+  const connection = await openSession();
   assert.equal((await connection.call(7, PING))?.xid, Xid.ping);
   connection.drop();
 });
 
 test('a rejected reconfig consumes a zxid, like every failed write', async () => {
-  const connection = await connected();
+  const connection = await openSession();
   const names = { joiningServers: null, leavingServers: '1', newMembers: null };
   const request: Request = { type: OpCode.reconfig, ...names, configVersion: -1 };
   const before = await connection.call(1, { type: OpCode.whoAmI });

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { ZooKeeperClient } from '../../node/client/zookeeper-client.ts';
 import { CreateMode } from '../../node/core/request/requests.ts';
 import { ServerHome } from '../helpers/servers/server-home.ts';
-import { dateOf, FAKETIME, setDate } from '../helpers/system/faked-date.ts';
+import { fakeDateEnv, FAKETIME, setDate } from '../helpers/system/faked-date.ts';
 import { claimPorts, until } from '../helpers/system/processes.ts';
 
 const WAIT_MS = 30_000;
@@ -17,7 +17,7 @@ test('TTL znodes are unaffected by wall-clock jumps', {
   const [clientPort = 0] = await claimPorts(1);
   home.configure(clientPort);
   setDate(home.dir, `-${Math.floor(Date.now() / 1000) - 60}`);
-  const program = home.start(home.configFile, dateOf(home.dir));
+  const program = home.start(home.configFile, fakeDateEnv(home.dir));
   try {
     await program.waitFor(/picket is up/);
     const client = new ZooKeeperClient({ connectString: `127.0.0.1:${clientPort}` });

@@ -11,20 +11,20 @@ import { type Tamper, TamperingProxy } from '../helpers/clients/tampering-proxy.
 const ROUNDS_MAX = 3;
 const HEADER_BYTES = 16;
 const STAT_BYTES = 68;
-const VERSION_AT = HEADER_BYTES + 32;
-const ERR_AT = 12;
+const VERSION_OFFSET = HEADER_BYTES + 32;
+const ERR_OFFSET = 12;
 const EVENT_XID = -1;
 const NO_NODE = -101;
 const BAD_VERSION = -103;
 
 /** The failure that the comparison reports, or null. */
-async function planted(tamper: () => Tamper): Promise<Failure | null> {
+async function runWithInjectedBug(tamper: () => Tamper): Promise<Failure | null> {
   const proxies: TamperingProxy[] = [];
   const start = async (): Promise<Pair> => {
-    const [right, wrong] = await Promise.all([startPicket(1), startPicket(1)]);
-    const proxy = await TamperingProxy.listen(wrong.server(1).clientPort, tamper);
+    const [reference, tampered] = await Promise.all([startPicket(1), startPicket(1)]);
+    const proxy = await TamperingProxy.listen(tampered.server(1).clientPort, tamper);
     proxies.push(proxy);
-    return new Pair(right, wrong, [proxy.port]);
+    return new Pair(reference, tampered, [proxy.port]);
   };
   const session = new Session({ servers: 1, start });
   try {
@@ -48,25 +48,25 @@ function assertFound(failure: Failure | null, stepsMax: number, lines: RegExp): 
 }
 
 test('detects a version that is too high by one', async () => {
-  const failure = await planted(() => (frame) => {
-    const isStat = frame.length === HEADER_BYTES + STAT_BYTES && frame.readInt32BE(ERR_AT) === 0;
-    const version = isStat ? frame.readInt32BE(VERSION_AT) : 0;
-    if (version > 1) frame.writeInt32BE(version + 1, VERSION_AT);
+  const failure = await runWithInjectedBug(() => (frame) => {
+    const isStat = frame.length === HEADER_BYTES + STAT_BYTES && frame.readInt32BE(ERR_OFFSET) === 0;
+    const version = isStat ? frame.readInt32BE(VERSION_OFFSET) : 0;
+    if (version > 1) frame.writeInt32BE(version + 1, VERSION_OFFSET);
     return [frame];
   });
   assertFound(failure, 6, /Apache: .* vca 2\/.*\n +Picket: .* vca 3\//);
 });
 
 test('detects a wrong error code', async () => {
-  const failure = await planted(() => (frame) => {
-    if (frame.readInt32BE(ERR_AT) === BAD_VERSION) frame.writeInt32BE(NO_NODE, ERR_AT);
+  const failure = await runWithInjectedBug(() => (frame) => {
+    if (frame.readInt32BE(ERR_OFFSET) === BAD_VERSION) frame.writeInt32BE(NO_NODE, ERR_OFFSET);
     return [frame];
   });
   assertFound(failure, 6, /Apache: (\w+) err=-103 .*\n +Picket: \1 err=-101 /);
 });
 
 test('detects two events in the wrong order', async () => {
-  const failure = await planted(() => {
+  const failure = await runWithInjectedBug(() => {
     let held: Buffer[] = [];
     return (frame) => {
       const isEvent = frame.readInt32BE(0) === EVENT_XID;

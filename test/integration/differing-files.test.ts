@@ -10,7 +10,7 @@ import { fourLetter } from '../helpers/admin/four-letter.ts';
 import { picketStatus } from '../helpers/commands/status-command.ts';
 import { eventually } from '../helpers/net/ports.ts';
 import { type ServerLine, serverLines } from '../helpers/servers/ensemble.ts';
-import { LocalPeer } from '../helpers/servers/local-peers.ts';
+import { LocalServer } from '../helpers/servers/local-peers.ts';
 import { claimMembers } from '../helpers/servers/picket.ts';
 import { MAIN, ServerHome } from '../helpers/servers/server-home.ts';
 import { claimPorts, Program } from '../helpers/system/processes.ts';
@@ -21,25 +21,25 @@ async function start(
   lines: readonly string[],
   key?: string,
   port?: number,
-): Promise<LocalPeer> {
+): Promise<LocalServer> {
   const home = new ServerHome();
   home.configure(port ?? String(await claimPorts(1)), ['initLimit=20', 'syncLimit=10', ...lines]);
   fs.mkdirSync(home.dataDir);
   fs.writeFileSync(path.join(home.dataDir, 'myid'), String(sid));
   const text = fs.readFileSync(home.configFile, 'utf8');
-  const peer = new LocalPeer(sid, text, key === undefined ? {} : { clusterKey: Buffer.from(key) });
-  t.after(() => peer.stop().then(() => home.remove()));
-  await peer.start();
-  return peer;
+  const server = new LocalServer(sid, text, key === undefined ? {} : { clusterKey: Buffer.from(key) });
+  t.after(() => server.stop().then(() => home.remove()));
+  await server.start();
+  return server;
 }
 
-function serving(...peers: readonly LocalPeer[]): Promise<void> {
+function serving(...peers: readonly LocalServer[]): Promise<void> {
   return eventually('the servers to serve', () =>
-    peers.every(({ runtime }) => runtime.waitsFor === null),
+    peers.every(({ runtime }) => runtime.waitReason === null),
   );
 }
 
-async function cli({ clientPort }: LocalPeer, ...commands: readonly string[]): Promise<void> {
+async function cli({ clientPort }: LocalServer, ...commands: readonly string[]): Promise<void> {
   const program = new Program(process.execPath, [
     MAIN,
     'cli',
@@ -48,10 +48,10 @@ async function cli({ clientPort }: LocalPeer, ...commands: readonly string[]): P
   ]);
   program.write(`${commands.join('\n')}\n`);
   program.closeInput();
-  await program.ended;
+  await program.exited;
 }
 
-async function statusAt({ clientPort }: LocalPeer): Promise<string> {
+async function queryStatus({ clientPort }: LocalServer): Promise<string> {
   const { code, text } = await picketStatus(clientPort);
   return `${text.replace(/\s+/g, ' ')}exit ${code}`;
 }
@@ -60,17 +60,17 @@ test('observers listed only in their own zoo.cfg join, and do not count toward a
   const members = await claimMembers(4);
   const voters = serverLines(members.slice(1, 3));
   const [two, three] = [await start(t, 2, voters), await start(t, 3, voters)];
-  const guest = (sid: number): Promise<LocalPeer> => {
+  const startGuest = (sid: number): Promise<LocalServer> => {
     const own = members.filter((it) => it.sid === sid).map((it) => ({ ...it, observer: true }));
     return start(t, sid, [...voters, ...serverLines(own)]);
   };
   // The voters have to dial the smaller sid back.
-  const [low, high] = [await guest(1), await guest(4)];
+  const [low, high] = [await startGuest(1), await startGuest(4)];
   await serving(two, three, low, high);
   await cli(low, 'create /guest');
   await eventually('the write', () => high.runtime.replica.tree.get('/guest') !== undefined);
   await two.stop();
-  await eventually('the quorum to be lost', () => /^1 of 2/.test(three.runtime.waitsFor ?? ''));
+  await eventually('the quorum to be lost', () => /^1 of 2/.test(three.runtime.waitReason ?? ''));
   assert.equal(
     await fourLetter(three.clientPort, 'srvr'),
     'This ZooKeeper instance is not currently serving requests\n' +
@@ -78,54 +78,54 @@ test('observers listed only in their own zoo.cfg join, and do not count toward a
   );
 });
 
-for (const canAsk of [true, false]) {
-  test(`a voter missing from an older server list reports that; client ports known: ${canAsk}`, async (t) => {
+for (const hasClientPorts of [true, false]) {
+  test(`a voter missing from an older server list reports that; client ports known: ${hasClientPorts}`, async (t) => {
     const ports = await claimPorts(3);
     const members = (await claimMembers(3)).map(
       (it, i): ServerLine => ({ ...it, clientPort: ports[i] ?? 0 }),
     );
-    const lines = serverLines(members, canAsk);
-    const old = (sid: number) => start(t, sid, lines.slice(0, 2), undefined, ports[sid - 1]);
-    const one = await old(1);
-    await serving(one, await old(2));
-    const newcomer = await start(t, 3, lines, undefined, ports[2]);
+    const lines = serverLines(members, hasClientPorts);
+    const startOutdated = (sid: number) => start(t, sid, lines.slice(0, 2), undefined, ports[sid - 1]);
+    const one = await startOutdated(1);
+    await serving(one, await startOutdated(2));
+    const newServer = await start(t, 3, lines, undefined, ports[2]);
     await eventually(
       'both servers to respond',
-      () => newcomer.runtime.peer.members.differing.size === 2,
+      () => newServer.runtime.peer.members.differing.size === 2,
     );
-    const status = await statusAt(newcomer);
+    const status = await queryStatus(newServer);
     assert.match(status, /Server 3 is not serving: .* lists the voters 1, 2, without server 3/);
     assert.match(status, /server 1 has different voters in its zoo.cfg: 1, 2, not 1, 2, 3/);
     assert.doesNotMatch(status, /earlier versions|Healthy\.|writes are unavailable/);
-    assert.ok(status.endsWith(`exit ${canAsk ? ExitCode.impaired : ExitCode.noQuorum}`), status);
+    assert.ok(status.endsWith(`exit ${hasClientPorts ? ExitCode.impaired : ExitCode.noQuorum}`), status);
     assert.equal(one.log.count(/warn: server 3 is trying to vote, .* has no server\.3;/), 1);
   });
 }
 
 test('a different or missing cluster key is reported on both sides', async (t) => {
   const lines = serverLines(await claimMembers(4, 1, 2));
-  const [same, leader] = [await start(t, 1, lines, 'key'), await start(t, 2, lines, 'key')];
-  const [other, none] = [await start(t, 3, lines, 'other'), await start(t, 4, lines)];
-  await serving(same, leader, other, none);
-  assert.equal(same.log.count(/key differs/), 0);
+  const [matching, leader] = [await start(t, 1, lines, 'key'), await start(t, 2, lines, 'key')];
+  const [other, keyless] = [await start(t, 3, lines, 'other'), await start(t, 4, lines)];
+  await serving(matching, leader, other, keyless);
+  assert.equal(matching.log.count(/key differs/), 0);
   assert.equal(other.log.count(/warn: the cluster key differs .* and server 2, so/), 1);
-  assert.equal(none.log.count(/server 2 \(this server has none\)/), 1);
+  assert.equal(keyless.log.count(/server 2 \(this server has none\)/), 1);
   assert.equal(leader.log.count(/key differs .* server (3,|4 \(server 4 has none\))/), 2);
-  assert.match(await statusAt(leader), /key differs between server 2 and servers 3 and 4/);
+  assert.match(await queryStatus(leader), /key differs between server 2 and servers 3 and 4/);
   await other.stop();
-  await eventually('server 3 to be forgotten', () => String(leader.runtime.otherKeySids) === '4');
+  await eventually('server 3 to be forgotten', () => String(leader.runtime.keyMismatchSids) === '4');
 });
 
 test('exceeded quotas and slow flushes are logged', async (t) => {
-  const peer = await start(t, 1, ['fsync.warningthresholdms=0', 'enforceQuota=false']);
+  const server = await start(t, 1, ['fsync.warningthresholdms=0', 'enforceQuota=false']);
   const soft = ['create /a', 'setquota -n 1 /a', 'create /a/x', 'create /a/y'];
-  await cli(peer, ...soft, 'create /b', 'setquota -B 2 /b', 'set /b 12345');
+  await cli(server, ...soft, 'create /b', 'setquota -B 2 /b', 'set /b 12345');
   assert.deepEqual(
-    peer.log.lines.filter((line) => line.includes('Quota')),
+    server.log.lines.filter((line) => line.includes('Quota')),
     [
       'warn: Quota exceeded: /a [current count=2, softCountLimit=1]',
       'warn: Quota exceeded: /b [current bytes=5, hardByteLimit=2]',
     ],
   );
-  assert.notEqual(peer.log.count(/warn: a journal flush took \d+ ms/), 0);
+  assert.notEqual(server.log.count(/warn: a journal flush took \d+ ms/), 0);
 });

@@ -16,7 +16,7 @@ import {
   RawServer,
   RawSocket,
   RecordingLog,
-  turns,
+  runIterations,
 } from '../helpers/net/ports.ts';
 
 const cleanups: (() => Promise<unknown> | unknown)[] = [];
@@ -73,7 +73,7 @@ class Peer {
   }
 }
 
-async function pair(): Promise<[Peer, Peer]> {
+async function startPair(): Promise<[Peer, Peer]> {
   const [one, two] = [new Peer(1), new Peer(2)];
   await one.port.start();
   await two.port.start();
@@ -83,7 +83,7 @@ async function pair(): Promise<[Peer, Peer]> {
 }
 
 /** A peer with sid 2, whose neighbors 1 and 3 are raw sockets of the test. */
-async function lonePeer(timers: Timers = systemTimers): Promise<[Peer, RawServer]> {
+async function startSinglePeer(timers: Timers = systemTimers): Promise<[Peer, RawServer]> {
   const neighbor = await RawServer.listen();
   cleanups.push(() => neighbor.close());
   const peer = new Peer(2, timers);
@@ -93,10 +93,10 @@ async function lonePeer(timers: Timers = systemTimers): Promise<[Peer, RawServer
   return [peer, neighbor];
 }
 
-const initial = (sid: number) => encodeInitialMessage(sid, '127.0.0.1:1');
+const initialMessage = (sid: number) => encodeInitialMessage(sid, '127.0.0.1:1');
 
 test('the larger sid dials, and votes flow both ways over one connection', async () => {
-  const [one, two] = await pair();
+  const [one, two] = await startPair();
   two.port.send(1, vote(2));
   await eventually('a vote from 2 at 1', () => one.hasReceived(2, 2));
   one.port.send(2, vote(1));
@@ -106,7 +106,7 @@ test('the larger sid dials, and votes flow both ways over one connection', async
 });
 
 test('the smaller sid requests a callback, and its vote arrives', async () => {
-  const [one, two] = await pair();
+  const [one, two] = await startPair();
   one.port.send(2, vote(1));
   await eventually('a vote from 1 at 2', () => two.hasReceived(1, 1));
   assert.ok(one.port.isUp(2) && two.port.isUp(1));
@@ -115,7 +115,7 @@ test('the smaller sid requests a callback, and its vote arrives', async () => {
 
 test('simultaneous dials settle on one connection', async () => {
   for (let round = 0; round < 20; round += 1) {
-    const [one, two] = await pair();
+    const [one, two] = await startPair();
     one.port.send(2, vote(1));
     two.port.send(1, vote(2));
     await eventually('both votes', () => one.hasReceived(2, 2) && two.hasReceived(1, 1));
@@ -126,13 +126,13 @@ test('simultaneous dials settle on one connection', async () => {
 });
 
 test('the smaller sid sends its initial message and disconnects', async () => {
-  const [peer, neighbor] = await lonePeer();
+  const [peer, neighbor] = await startSinglePeer();
   peer.port.send(3, vote(1));
   await eventually('the complete callback request', () => neighbor.accepted[0]?.isEnded === true);
   assert.equal(neighbor.accepted[0]?.received.readBigInt64BE(8), 2n);
   assert.ok(!peer.port.isUp(3));
   const three = await RawSocket.connect(peer.port.port);
-  three.write(initial(3));
+  three.write(initialMessage(3));
   const expected = framed(encodeNotification(vote(1)));
   await eventually('the vote', () => three.received.equals(expected));
   three.write(framed(encodeNotification(vote(9))));
@@ -140,13 +140,13 @@ test('the smaller sid sends its initial message and disconnects', async () => {
 });
 
 test('a smaller sid that dials is dialed back, even if it appeared connected', async () => {
-  const [peer, neighbor] = await lonePeer();
+  const [peer, neighbor] = await startSinglePeer();
   peer.port.send(1, vote(1));
   await eventually('the first dial', () => (neighbor.accepted[0]?.received.length ?? 0) > 40);
   const request = await RawSocket.connect(peer.port.port);
-  request.write(initial(1));
-  await request.closed();
-  await neighbor.accepted[0]?.closed('the old connection to be closed');
+  request.write(initialMessage(1));
+  await request.awaitClosed();
+  await neighbor.accepted[0]?.awaitClosed('the old connection to be closed');
   await eventually('the second dial', () => (neighbor.accepted[1]?.received.length ?? 0) > 40);
   const second = neighbor.accepted[1];
   assert.ok(second);
@@ -157,63 +157,63 @@ test('a smaller sid that dials is dialed back, even if it appeared connected', a
 });
 
 test('a connection that the smaller sid has lost is dropped immediately', async () => {
-  const [peer, neighbor] = await lonePeer();
+  const [peer, neighbor] = await startSinglePeer();
   peer.port.send(1, vote(1));
   await eventually('the link to come up', () => peer.port.isUp(1));
   const offline = await RawServer.listen();
   peer.addPeer(1, offline.port);
   await offline.close();
   const request = await RawSocket.connect(peer.port.port);
-  request.write(initial(1));
-  await neighbor.accepted[0]?.closed('the old connection to be closed');
+  request.write(initialMessage(1));
+  await neighbor.accepted[0]?.awaitClosed('the old connection to be closed');
   await eventually('the callback to fail', () => peer.log.count(/cannot reach server 1/) === 1);
   assert.ok(!peer.port.isUp(1));
 });
 
 test('a newer connection from the larger sid replaces the older one', async () => {
-  const [peer] = await lonePeer();
+  const [peer] = await startSinglePeer();
   const first = await RawSocket.connect(peer.port.port);
-  first.write(initial(3));
+  first.write(initialMessage(3));
   await eventually('the first link to come up', () => peer.port.isUp(3));
   const second = await RawSocket.connect(peer.port.port);
-  second.write(initial(3));
-  await first.closed();
+  second.write(initialMessage(3));
+  await first.awaitClosed();
   second.write(framed(encodeNotification(vote(4))));
   await eventually('a vote on the second connection', () => peer.hasReceived(3, 4));
   assert.deepEqual(peer.events, ['up 3', 'up 3']);
 });
 
 test("the server's own sid and invalid sids are refused with a reason", async () => {
-  const [peer] = await lonePeer();
+  const [peer] = await startSinglePeer();
   const own = await RawSocket.connect(peer.port.port);
-  own.write(initial(2));
-  await own.closed();
+  own.write(initialMessage(2));
+  await own.awaitClosed();
   assert.equal(peer.log.count(/warn: .*own id 2; check both myid/), 1);
   const unknown = await RawSocket.connect(peer.port.port);
-  unknown.write(initial(999));
-  await unknown.closed();
+  unknown.write(initialMessage(999));
+  await unknown.awaitClosed();
   assert.equal(
     peer.log.count(/warn: .*127\.0\.0\.1:\d+: its server id is not between 0 and 255/),
     1,
   );
-  const again = await RawSocket.connect(peer.port.port);
-  again.write(initial(999));
-  await again.closed();
+  const retry = await RawSocket.connect(peer.port.port);
+  retry.write(initialMessage(999));
+  await retry.awaitClosed();
   assert.equal(peer.log.count(/its server id is not/), 1, 'a burst is logged once');
   assert.deepEqual(peer.events, []);
 });
 
 test('unlisted servers have 64 slots, and lose them if they send no vote', async () => {
   const timers = new ManualTimers();
-  const [peer] = await lonePeer(timers);
+  const [peer] = await startSinglePeer(timers);
   const connect = async (sid: number): Promise<RawSocket> => {
     const raw = await RawSocket.connect(peer.port.port);
-    raw.write(initial(sid));
+    raw.write(initialMessage(sid));
     return raw;
   };
   for (let sid = 100; sid < 164; sid += 1) await connect(sid);
   await eventually('all guests to connect', () => peer.events.length === 64);
-  await (await connect(200)).closed();
+  await (await connect(200)).awaitClosed();
   await connect(3);
   await eventually('a member to be accepted', () => peer.port.isUp(3));
   timers.advance(2000);
@@ -223,7 +223,7 @@ test('unlisted servers have 64 slots, and lose them if they send no vote', async
 });
 
 test('an observer without a sid exchanges votes under a negative sid', async () => {
-  const [peer] = await lonePeer();
+  const [peer] = await startSinglePeer();
   const observer = await RawSocket.connect(peer.port.port);
   observer.write(Buffer.from('7fffffffffffffff', 'hex'));
   observer.write(framed(encodeNotification(vote(5))));
@@ -237,14 +237,14 @@ test('an observer without a sid exchanges votes under a negative sid', async () 
 });
 
 test('garbage closes only its own connection', async () => {
-  const [peer] = await lonePeer();
+  const [peer] = await startSinglePeer();
   const good = await RawSocket.connect(peer.port.port);
-  good.write(initial(3));
+  good.write(initialMessage(3));
   await eventually('the link to come up', () => peer.port.isUp(3));
   for (const garbage of ['GET / HTTP/1.1\r\n\r\n', Buffer.alloc(64, 0xff)]) {
     const bad = await RawSocket.connect(peer.port.port);
     bad.write(garbage);
-    await bad.closed();
+    await bad.awaitClosed();
   }
   good.write(framed(encodeNotification(vote(3))));
   await eventually('a vote on the good connection', () => peer.hasReceived(3, 3));
@@ -257,40 +257,40 @@ for (const [what, bytes] of [
   ['a malformed notification', framed(Buffer.alloc(30))],
 ] as const) {
   test(`${what} closes the link`, async () => {
-    const [peer] = await lonePeer();
+    const [peer] = await startSinglePeer();
     const bad = await RawSocket.connect(peer.port.port);
-    bad.write(Buffer.concat([initial(3), bytes]));
-    await bad.closed();
+    bad.write(Buffer.concat([initialMessage(3), bytes]));
+    await bad.awaitClosed();
     assert.deepEqual(peer.events, ['up 3', 'down 3']);
     assert.deepEqual(peer.received, []);
   });
 }
 
 test('a truncated notification is not delivered', async () => {
-  const [peer] = await lonePeer();
-  const cut = await RawSocket.connect(peer.port.port);
-  const bytes = Buffer.concat([initial(3), framed(encodeNotification(vote(3)))]);
-  cut.socket.end(bytes.subarray(0, bytes.length - 1));
+  const [peer] = await startSinglePeer();
+  const truncated = await RawSocket.connect(peer.port.port);
+  const bytes = Buffer.concat([initialMessage(3), framed(encodeNotification(vote(3)))]);
+  truncated.socket.end(bytes.subarray(0, bytes.length - 1));
   await eventually('the link to go down', () => peer.events.includes('down 3'));
   assert.deepEqual(peer.received, []);
 });
 
 test('a connection without an initial message is closed at the deadline', async () => {
   const timers = new ManualTimers();
-  const [peer] = await lonePeer(timers);
+  const [peer] = await startSinglePeer(timers);
   const slow = await RawSocket.connect(peer.port.port);
-  slow.write(initial(3).subarray(0, 19));
+  slow.write(initialMessage(3).subarray(0, 19));
   await eventually('the deadline timer to start', () => timers.pendingCount === 1);
   timers.advance(1999);
   assert.ok(!slow.isClosed);
   timers.advance(1);
-  await slow.closed();
+  await slow.awaitClosed();
   assert.equal(peer.log.count(/no initial message within 2000 ms/), 1);
   assert.equal(timers.pendingCount, 0);
 });
 
 test('the number of connections awaiting their initial message is limited', async () => {
-  const [peer] = await lonePeer();
+  const [peer] = await startSinglePeer();
   const waiting = await Promise.all(
     Array.from({ length: 65 }, () => RawSocket.connect(peer.port.port)),
   );
@@ -300,7 +300,7 @@ test('the number of connections awaiting their initial message is limited', asyn
 
 test('dials to an offline peer back off, and each send causes at most one', async () => {
   const timers = new ManualTimers();
-  const [peer, neighbor] = await lonePeer(timers);
+  const [peer, neighbor] = await startSinglePeer(timers);
   const offline = await RawServer.listen();
   peer.addPeer(1, offline.port);
   await offline.close();
@@ -309,7 +309,7 @@ test('dials to an offline peer back off, and each send causes at most one', asyn
   await eventually('the first dial to fail', () => dials() === 1);
   for (let i = 0; i < 10; i += 1) peer.port.send(1, vote(i));
   timers.advance(99);
-  await turns();
+  await runIterations();
   assert.equal(dials(), 1);
   timers.advance(1);
   await eventually('the second dial to fail', () => dials() === 2);
@@ -324,10 +324,10 @@ test('dials to an offline peer back off, and each send causes at most one', asyn
 });
 
 test('only the newest notification is queued for a peer that does not read', async () => {
-  const [peer] = await lonePeer();
+  const [peer] = await startSinglePeer();
   const slow = await RawSocket.connect(peer.port.port);
   slow.socket.pause();
-  slow.write(initial(3));
+  slow.write(initialMessage(3));
   await eventually('the link to come up', () => peer.port.isUp(3));
   const config = 'x'.repeat(400_000);
   for (let round = 1; round <= 100; round += 1) {
@@ -353,14 +353,14 @@ test('only the newest notification is queued for a peer that does not read', asy
 });
 
 test('the error names a port that is in use', async () => {
-  const [peer] = await lonePeer();
+  const [peer] = await startSinglePeer();
   const second = new Peer(2, systemTimers, peer.port.port);
   const expected = new RegExp(`election port ${peer.port.port} on 127.0.0.1 is in use.*server.2`);
   await assert.rejects(second.port.start(), expected);
 });
 
 test('after close nothing is delivered and the port is free', async () => {
-  const [one, two] = await pair();
+  const [one, two] = await startPair();
   two.port.send(1, vote(2));
   await eventually('a vote from 2 at 1', () => one.hasReceived(2, 2));
   const { port } = one.port;

@@ -28,14 +28,14 @@ const VOTE: Notification = {
 const PING = framed(Buffer.of(0));
 
 /** Server 2, whose neighbor 3 is played by the test. */
-async function lonePort(t: TestContext, network = systemNetwork) {
+async function startPort(t: TestContext, network = systemNetwork) {
   const neighbor = await RawServer.listen();
   const timers = new ManualTimers();
   const received: Notification[] = [];
   const port = new ElectionPort({
     sid: 2,
     boot: 'two',
-    limits: { heartbeatMs: 100, silenceMs: 600, syncLimitMs: 10_000 },
+    limits: { heartbeatMs: 100, pingTimeoutMs: 600, syncLimitMs: 10_000 },
     listenHost: '127.0.0.1',
     listenPort: 0,
     electionAddress: '127.0.0.1:1',
@@ -48,51 +48,51 @@ async function lonePort(t: TestContext, network = systemNetwork) {
   });
   t.after(() => Promise.all([port.close(), neighbor.close()]));
   await port.start();
-  const pass = (ms: number): void => {
-    for (let passed = 0; passed < ms; passed += 200) timers.advance(200);
+  const advance = (ms: number): void => {
+    for (let elapsedMs = 0; elapsedMs < ms; elapsedMs += 200) timers.advance(200);
   };
-  const connect = async (vote: Notification, named = neighbor.port): Promise<RawSocket> => {
+  const connect = async (vote: Notification, advertisedPort = neighbor.port): Promise<RawSocket> => {
     const raw = await RawSocket.connect(port.port);
-    raw.write(encodeInitialMessage(3, `127.0.0.1:${named}`));
+    raw.write(encodeInitialMessage(3, `127.0.0.1:${advertisedPort}`));
     raw.write(framed(encodeNotification(vote)));
     return raw;
   };
-  port.watch(new Set([3]));
-  return { port, neighbor, received, pass, connect };
+  port.startMonitoring(new Set([3]));
+  return { port, neighbor, received, pass: advance, connect };
 }
 
 test('a server that advertises heartbeats is pinged, and redialed on timeout', async (t) => {
-  const { port, neighbor, received, pass, connect } = await lonePort(t);
+  const { port, neighbor, received, pass: advance, connect } = await startPort(t);
   const raw = await connect({ ...VOTE, heartbeatMs: 100 });
   await eventually('the first vote', () => received.length === 1);
-  pass(600);
+  advance(600);
   await eventually('a ping', () => raw.received.subarray(0, PING.length).equals(PING));
   assert.ok(port.isUp(3));
-  pass(200);
-  await raw.closed();
+  advance(200);
+  await raw.awaitClosed();
   await eventually('a new dial', () => neighbor.accepted.length === 1);
 });
 
 test('a server without ping support is not pinged, and its idle connection stays open', async (t) => {
-  const { port, received, pass, connect } = await lonePort(t);
+  const { port, received, pass: advance, connect } = await startPort(t);
   const raw = await connect(VOTE);
   await eventually('the first vote', () => received.length === 1);
-  pass(600_000);
+  advance(600_000);
   port.send(3, VOTE);
-  const own = framed(encodeNotification({ ...VOTE, boot: 'two', heartbeatMs: 100 }));
-  await eventually('the vote without any ping', () => raw.received.equals(own));
+  const expectedVote = framed(encodeNotification({ ...VOTE, boot: 'two', heartbeatMs: 100 }));
+  await eventually('the vote without any ping', () => raw.received.equals(expectedVote));
 });
 
 test('a server without ping support must respond within syncLimit in a new election', async (t) => {
-  const { port, received, pass, connect } = await lonePort(t);
+  const { port, received, pass: advance, connect } = await startPort(t);
   await connect(VOTE);
   await eventually('the first vote', () => received.length === 1);
-  port.unwatch();
-  pass(600_000);
-  port.watch(new Set([3]));
-  pass(10_000);
+  port.stopMonitoring();
+  advance(600_000);
+  port.startMonitoring(new Set([3]));
+  advance(10_000);
   assert.ok(port.isUp(3));
-  pass(200);
+  advance(200);
   assert.ok(!port.isUp(3));
 });
 
@@ -103,9 +103,9 @@ test('a pending dial is kept, and another is started every second', async (t) =>
     dials.push(socket);
     return socket;
   };
-  const { port, pass } = await lonePort(t, { ...systemNetwork, connect });
+  const { port, pass: advance } = await startPort(t, { ...systemNetwork, connect });
   port.send(3, VOTE);
-  pass(3000);
+  advance(3000);
   assert.deepEqual(
     dials.map(({ destroyed }) => destroyed),
     [false, false, false, false],
@@ -118,7 +118,7 @@ for (const [answer, leader, conflicts] of [
   ['', -(2 ** 63), [false]],
 ] as const) {
   test(`a server behind NAT, when the probe of its address returns ${JSON.stringify(answer)}`, async (t) => {
-    const { port, neighbor, received, connect } = await lonePort(t);
+    const { port, neighbor, received, connect } = await startPort(t);
     const raw = await connect({ ...VOTE, boot: 'three' }, 1);
     await eventually('the probe', () => (neighbor.accepted[0]?.received.length ?? 0) > 0);
     assert.equal(received.length, 0);

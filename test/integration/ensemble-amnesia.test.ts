@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
 import { test } from 'node:test';
-import { assertEqualTrees, clientOf } from '../helpers/clients/client-tree.ts';
+import { assertEqualTrees, connectClient } from '../helpers/clients/client-tree.ts';
 import { LOAD, STEADY_MS, Writer } from '../helpers/clients/writer.ts';
 import { awaitLeader, logsOf } from '../helpers/servers/ensemble.ts';
 import { PicketEnsemble } from '../helpers/servers/picket.ts';
@@ -17,7 +17,7 @@ function dataDirOf(ensemble: PicketEnsemble, sid: number): string {
 }
 
 /** Only `myid` remains, as after a first boot with a new SD card. */
-async function replaceCard(ensemble: PicketEnsemble, sid: number): Promise<void> {
+async function replaceDisk(ensemble: PicketEnsemble, sid: number): Promise<void> {
   await ensemble.kill(sid);
   const dataDir = dataDirOf(ensemble, sid);
   fs.rmSync(dataDir, { recursive: true });
@@ -28,49 +28,49 @@ async function replaceCard(ensemble: PicketEnsemble, sid: number): Promise<void>
 test('no write is lost when a disk is replaced under load and then another server dies', async (context) => {
   const ensemble = await PicketEnsemble.start(3);
   context.after(() => ensemble.stop());
-  const first = await clientOf(ensemble, [1, 2, 3]);
+  const first = await connectClient(ensemble, [1, 2, 3]);
   await first.create(LOAD, '');
   await first.close();
   const writers = [1, 2, 3].map((name) => new Writer(String(name), ensemble.connectString));
   await Promise.all(writers.map((writer) => writer.start()));
-  let isOver = false;
-  const runs = Promise.all(writers.map((writer) => writer.run(() => !isOver, STEADY_MS)));
+  let isDone = false;
+  const runs = Promise.all(writers.map((writer) => writer.run(() => !isDone, STEADY_MS)));
   runs.catch(() => undefined);
 
   const acknowledged = (): number => writers.reduce((sum, writer) => sum + writer.acknowledged, 0);
-  const more = async (): Promise<void> => {
-    const due = acknowledged() + 300;
-    await Promise.race([until(`${due} writes`, WAIT_MS, () => acknowledged() >= due), runs]);
+  const awaitMoreWrites = async (): Promise<void> => {
+    const target = acknowledged() + 300;
+    await Promise.race([until(`${target} writes`, WAIT_MS, () => acknowledged() >= target), runs]);
   };
   for (let round = 1; round <= 2; round += 1) {
-    await more();
+    await awaitMoreWrites();
     const leader = await awaitLeader(ensemble);
     const sid = [1, 2, 3].find((other) => other !== leader) ?? 0;
-    await replaceCard(ensemble, sid);
-    await more();
+    await replaceDisk(ensemble, sid);
+    await awaitMoreWrites();
     fs.rmSync(path.join(ensemble.server(sid).dir, 'peer.log'));
     await ensemble.restart(sid, false);
     await until(`the vote of ${sid}`, WAIT_MS, () => REGAINED.test(ensemble.log(sid, 1000)));
     // From here on, it must form a quorum with the other follower.
     await ensemble.kill(leader);
-    await more();
+    await awaitMoreWrites();
     await ensemble.restart(leader);
   }
-  isOver = true;
+  isDone = true;
   await runs;
   await Promise.all(writers.map((writer) => writer.client.close()));
   const tree = await assertEqualTrees(ensemble);
-  for (const writer of writers) writer.assertIn(tree);
+  for (const writer of writers) writer.assertAllApplied(tree);
 });
 
 test('with two of three disks replaced, the ensemble waits for a bootstrap marker', async (context) => {
   const ensemble = await PicketEnsemble.start(3);
   context.after(() => ensemble.stop());
-  const client = await clientOf(ensemble, [1, 2, 3]);
+  const client = await connectClient(ensemble, [1, 2, 3]);
   await client.create('/kept', 'data');
   await client.close();
   await assertEqualTrees(ensemble);
-  for (const sid of [2, 3]) await replaceCard(ensemble, sid);
+  for (const sid of [2, 3]) await replaceDisk(ensemble, sid);
   for (const sid of [2, 3]) await ensemble.restart(sid, false);
   for (const sid of [2, 3]) {
     await until(`server ${sid} to log its missing vote`, WAIT_MS, () =>
@@ -83,12 +83,12 @@ test('with two of three disks replaced, the ensemble waits for a bootstrap marke
   assert.equal(await ensemble.leader(), undefined, logsOf(ensemble));
 
   await ensemble.kill(2);
-  const mark = path.join(dataDirOf(ensemble, 2), 'initialize');
-  fs.writeFileSync(mark, '');
+  const marker = path.join(dataDirOf(ensemble, 2), 'initialize');
+  fs.writeFileSync(marker, '');
   await ensemble.restart(2, false);
-  await ensemble.serving();
+  await ensemble.awaitServing();
   assert.equal(await awaitLeader(ensemble), 1);
-  assert.equal(fs.existsSync(mark), false);
+  assert.equal(fs.existsSync(marker), false);
   const tree = await assertEqualTrees(ensemble);
   assert.equal(String(tree.get('/kept')?.data), 'data');
 });
@@ -104,5 +104,5 @@ test('a new ensemble starts when its last server is online', async (context) => 
   );
   assert.equal(await ensemble.leader(), undefined, logsOf(ensemble));
   await ensemble.restart(1);
-  await ensemble.serving();
+  await ensemble.awaitServing();
 });

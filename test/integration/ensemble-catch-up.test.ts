@@ -6,21 +6,21 @@ import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
 import { test } from 'node:test';
-import { assertEqualTrees, clientOf } from '../helpers/clients/client-tree.ts';
+import { assertEqualTrees, connectClient } from '../helpers/clients/client-tree.ts';
 import { LOAD, STEADY_MS, Writer } from '../helpers/clients/writer.ts';
 import { awaitEqualZxids, awaitLeader } from '../helpers/servers/ensemble.ts';
 import { PicketEnsemble, type PicketOptions } from '../helpers/servers/picket.ts';
-import { until, within } from '../helpers/system/processes.ts';
+import { until, withTimeout } from '../helpers/system/processes.ts';
 
 const WAIT_MS = 60_000;
 const BIG_BYTES = 100_000;
 
-async function started(
-  stop: (end: () => Promise<void>) => void,
+async function startEnsemble(
+  onCleanup: (cleanup: () => Promise<void>) => void,
   options: PicketOptions = {},
 ): Promise<PicketEnsemble> {
   const ensemble = await PicketEnsemble.start(3, options);
-  stop(() => ensemble.stop());
+  onCleanup(() => ensemble.stop());
   return ensemble;
 }
 
@@ -32,7 +32,7 @@ async function fill(
   count: number,
   bytes = 10,
 ): Promise<void> {
-  const client = await clientOf(ensemble, sids);
+  const client = await connectClient(ensemble, sids);
   await client.create(home, '');
   const data = Buffer.alloc(bytes, home);
   for (let at = 0; at < count; at += 20) {
@@ -43,7 +43,7 @@ async function fill(
 }
 
 /** How the leader last synchronized `sid`. */
-function syncOf(ensemble: PicketEnsemble, leader: number, sid: number): string | undefined {
+function lastSyncMode(ensemble: PicketEnsemble, leader: number, sid: number): string | undefined {
   const pattern = new RegExp(`synchronizing server ${sid} with (DIFF|TRUNC|SNAP)`, 'g');
   return [...ensemble.log(leader, 100_000).matchAll(pattern)].at(-1)?.[1];
 }
@@ -52,39 +52,39 @@ function otherThan(sid: number): number[] {
   return [1, 2, 3].filter((it) => it !== sid);
 }
 
-async function followerOf(ensemble: PicketEnsemble): Promise<[leader: number, follower: number]> {
+async function findLeaderAndFollower(ensemble: PicketEnsemble): Promise<[leader: number, follower: number]> {
   const leader = await awaitLeader(ensemble);
   return [leader, otherThan(leader)[0] ?? 0];
 }
 
 test('a follower catches up by DIFF if slightly behind, and by SNAP if far behind', async (context) => {
-  const ensemble = await started((end) => context.after(end));
-  const [leader, follower] = await followerOf(ensemble);
+  const ensemble = await startEnsemble((cleanup) => context.after(cleanup));
+  const [leader, follower] = await findLeaderAndFollower(ensemble);
   await fill(ensemble, [leader], '/before', 20);
   await ensemble.kill(follower);
   await fill(ensemble, [leader], '/missed', 100);
   await ensemble.restart(follower);
   await assertEqualTrees(ensemble);
-  assert.equal(syncOf(ensemble, leader, follower), 'DIFF');
+  assert.equal(lastSyncMode(ensemble, leader, follower), 'DIFF');
 
   await ensemble.kill(follower);
   // More than the 4 MiB that a leader keeps in memory for this.
   await fill(ensemble, [leader], '/missed-much', 45, BIG_BYTES);
   await ensemble.restart(follower);
   await assertEqualTrees(ensemble);
-  assert.equal(syncOf(ensemble, leader, follower), 'SNAP');
+  assert.equal(lastSyncMode(ensemble, leader, follower), 'SNAP');
 
   // The received snapshot is on disk: the whole ensemble recovers from a restart.
   await Promise.all([1, 2, 3].map((sid) => ensemble.kill(sid)));
   for (const sid of [1, 2, 3]) await ensemble.restart(sid, false);
-  await ensemble.serving();
+  await ensemble.awaitServing();
   const tree = await assertEqualTrees(ensemble);
   assert.equal([...tree.keys()].filter((it) => it.startsWith('/missed')).length, 147);
 });
 
 test('a server whose disk was replaced copies everything', async (context) => {
-  const ensemble = await started((end) => context.after(end));
-  const [leader, follower] = await followerOf(ensemble);
+  const ensemble = await startEnsemble((cleanup) => context.after(cleanup));
+  const [leader, follower] = await findLeaderAndFollower(ensemble);
   await fill(ensemble, [leader], '/a', 50);
   await fill(ensemble, [leader], '/big', 45, BIG_BYTES);
   for (const sid of [follower, leader]) {
@@ -99,14 +99,14 @@ test('a server whose disk was replaced copies everything', async (context) => {
 });
 
 test('the uncommitted tail of a deposed leader is truncated when it rejoins', async (context) => {
-  const ensemble = await started((end) => context.after(end), { tickTimeMs: 2000 });
-  const [leader, follower] = await followerOf(ensemble);
+  const ensemble = await startEnsemble((cleanup) => context.after(cleanup), { tickTimeMs: 2000 });
+  const [leader, follower] = await findLeaderAndFollower(ensemble);
   await fill(ensemble, [leader], '/kept', 5);
   await awaitEqualZxids(ensemble);
-  const client = await clientOf(ensemble, [leader]);
+  const client = await connectClient(ensemble, [leader]);
   const others = otherThan(leader);
   // Write immediately, before the leader detects that it has no quorum and stops proposing.
-  const ends = Promise.all(others.map((sid) => ensemble.kill(sid)));
+  const exits = Promise.all(others.map((sid) => ensemble.kill(sid)));
   const lost = Array.from({ length: 10 }, (_, i) => client.create(`/lost-${i}`, ''));
   const outcomes = await Promise.all(
     lost.map((it) =>
@@ -118,16 +118,16 @@ test('the uncommitted tail of a deposed leader is truncated when it rejoins', as
   );
   assert.deepEqual(new Set(outcomes), new Set(['lost']), 'nothing was acknowledged');
   await client.close();
-  await ends;
+  await exits;
   await ensemble.kill(leader);
 
   for (const sid of others) await ensemble.restart(sid, false);
-  await ensemble.serving(others);
+  await ensemble.awaitServing(others);
   await fill(ensemble, [follower], '/later', 5);
   await ensemble.restart(leader);
   const tree = await assertEqualTrees(ensemble);
-  const now = await awaitLeader(ensemble);
-  assert.equal(syncOf(ensemble, now, leader), 'TRUNC');
+  const newLeader = await awaitLeader(ensemble);
+  assert.equal(lastSyncMode(ensemble, newLeader, leader), 'TRUNC');
   assert.deepEqual(
     [...tree.keys()].filter((it) => it.startsWith('/lost')),
     [],
@@ -136,13 +136,13 @@ test('the uncommitted tail of a deposed leader is truncated when it rejoins', as
 });
 
 test('an uncommitted tail is kept by all if its owner takes part in the election', async (context) => {
-  const ensemble = await started((end) => context.after(end), { tickTimeMs: 2000 });
-  const [leader] = await followerOf(ensemble);
-  const client = await clientOf(ensemble, [leader]);
-  const ends = Promise.all(otherThan(leader).map((sid) => ensemble.kill(sid)));
+  const ensemble = await startEnsemble((cleanup) => context.after(cleanup), { tickTimeMs: 2000 });
+  const [leader] = await findLeaderAndFollower(ensemble);
+  const client = await connectClient(ensemble, [leader]);
+  const exits = Promise.all(otherThan(leader).map((sid) => ensemble.kill(sid)));
   await assert.rejects(client.create('/tail', ''));
   await client.close();
-  await ends;
+  await exits;
   await ensemble.kill(leader);
   const starts = (): number => ensemble.log(leader, 100_000).split('picket is up').length;
   const before = starts();
@@ -150,20 +150,20 @@ test('an uncommitted tail is kept by all if its owner takes part in the election
   // Wait for the former leader: the others form a majority and would elect a leader without it.
   await until('the former leader to start', WAIT_MS, () => starts() > before);
   for (const sid of otherThan(leader)) await ensemble.restart(sid, false);
-  await ensemble.serving();
+  await ensemble.awaitServing();
   const tree = await assertEqualTrees(ensemble);
   assert.ok(tree.has('/tail'), 'the server with the longest history leads');
 });
 
 test('a rolling restart under load loses no write', async (context) => {
-  const ensemble = await started((end) => context.after(end));
-  const first = await clientOf(ensemble, [1, 2, 3]);
+  const ensemble = await startEnsemble((cleanup) => context.after(cleanup));
+  const first = await connectClient(ensemble, [1, 2, 3]);
   await first.create(LOAD, '');
   await first.close();
   const writers = [0, 1, 2, 3].map((i) => new Writer(String(i), ensemble.connectString));
   await Promise.all(writers.map((writer) => writer.start()));
-  let isOver = false;
-  const runs = Promise.all(writers.map((writer) => writer.run(() => !isOver, STEADY_MS)));
+  let isDone = false;
+  const runs = Promise.all(writers.map((writer) => writer.run(() => !isDone, STEADY_MS)));
   runs.catch(() => undefined);
   for (const [sid, signal] of [
     [1, 'SIGTERM'],
@@ -178,11 +178,11 @@ test('a rolling restart under load loses no write', async (context) => {
     );
     await ensemble.restart(sid);
   }
-  isOver = true;
-  await within(WAIT_MS, 'the writers to finish', runs);
+  isDone = true;
+  await withTimeout(WAIT_MS, 'the writers to finish', runs);
   await Promise.all(writers.map((writer) => writer.client.close()));
   const tree = await assertEqualTrees(ensemble);
-  for (const writer of writers) writer.assertIn(tree);
+  for (const writer of writers) writer.assertAllApplied(tree);
 });
 
 test('journal growth triggers snapshots, which are used for recovery and purge old segments', async (context) => {
@@ -191,21 +191,21 @@ test('journal growth triggers snapshots, which are used for recovery and purge o
   context.after(() => ensemble.stop());
   const data = path.join(ensemble.server(1).dir, 'data');
   const isSnapshot = (name: string): boolean => name.endsWith('.snap');
-  const filesIn = (folder: string) => fs.readdirSync(path.join(data, folder));
-  const client = await clientOf(ensemble, [1]);
+  const listFiles = (folder: string) => fs.readdirSync(path.join(data, folder));
+  const client = await connectClient(ensemble, [1]);
   await client.create('/s', '');
   const block = Buffer.alloc(500_000, 7);
-  const [oldest = ''] = filesIn('journal');
-  const written = (): number => ensemble.log(1, 10_000).split('wrote a snapshot').length - 1;
+  const [oldest = ''] = listFiles('journal');
+  const snapshotCount = (): number => ensemble.log(1, 10_000).split('wrote a snapshot').length - 1;
   // Overwrite one znode, so that the tree stays small while the journal grows.
   const endMs = Date.now() + WAIT_MS;
-  while (written() < 3) {
+  while (snapshotCount() < 3) {
     assert.ok(Date.now() < endMs, 'three snapshots are taken while the journal grows');
     await client.setData('/s', block);
   }
   await until('the old segments to be purged', WAIT_MS, () => {
     return (
-      filesIn('snapshots').filter(isSnapshot).length === 2 && !filesIn('journal').includes(oldest)
+      listFiles('snapshots').filter(isSnapshot).length === 2 && !listFiles('journal').includes(oldest)
     );
   });
   await client.setData('/s', 'the last');
@@ -220,7 +220,7 @@ test('journal growth triggers snapshots, which are used for recovery and purge o
     .filter((zxid) => zxid !== undefined);
   assert.equal(zxids.length, 2);
   assert.notEqual(zxids[1], '0', 'the server started from a snapshot');
-  const reader = await clientOf(ensemble, [1]);
+  const reader = await connectClient(ensemble, [1]);
   assert.equal(String((await reader.getData('/s')).data), 'the last');
   await reader.close();
 });

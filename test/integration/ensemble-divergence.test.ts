@@ -8,25 +8,25 @@ import path from 'node:path';
 import { test } from 'node:test';
 import { corruptSnapshot } from '../../node/lab/course/corrupt-snapshot.ts';
 import { ExitCode } from '../../node/runtime/exit-codes.ts';
-import { assertEqualTrees, clientOf } from '../helpers/clients/client-tree.ts';
+import { assertEqualTrees, connectClient } from '../helpers/clients/client-tree.ts';
 import { awaitEqualZxids, awaitLeader } from '../helpers/servers/ensemble.ts';
 import { PicketEnsemble } from '../helpers/servers/picket.ts';
 import { until } from '../helpers/system/processes.ts';
 
 const WAIT_MS = 60_000;
 const ZNODE = '/what-counts';
-const RIGHT = 'right';
-const WRONG = 'wrong';
+const ORIGINAL = 'right';
+const CORRUPTED = 'wrong';
 
-async function ensembleOf(
+async function startEnsemble(
   voters: number,
   observers: number,
-  stop: (end: () => Promise<void>) => void,
+  onCleanup: (cleanup: () => Promise<void>) => void,
 ): Promise<PicketEnsemble> {
   const ensemble = await PicketEnsemble.start(voters + observers, { observers });
-  stop(() => ensemble.stop());
-  const client = await clientOf(ensemble, [await awaitLeader(ensemble)]);
-  await client.create(ZNODE, RIGHT);
+  onCleanup(() => ensemble.stop());
+  const client = await connectClient(ensemble, [await awaitLeader(ensemble)]);
+  await client.create(ZNODE, ORIGINAL);
   await client.close();
   await awaitEqualZxids(ensemble);
   return ensemble;
@@ -40,28 +40,28 @@ async function awaitDivergence(ensemble: PicketEnsemble, sid: number): Promise<v
   await until(`server ${sid} to exit`, WAIT_MS, () => ensemble.pid(sid) === undefined);
   assert.equal(ensemble.exitCode(sid), ExitCode.diverged, ensemble.log(sid));
   assert.match(ensemble.log(sid), /halting: the tree differs from that of a quorum at 0x/);
-  const marks = fs.readdirSync(path.join(dataDirOf(ensemble, sid), 'diverged'));
-  assert.deepEqual(marks, ['found']);
+  const markers = fs.readdirSync(path.join(dataDirOf(ensemble, sid), 'diverged'));
+  assert.deepEqual(markers, ['found']);
 }
 
 /** Asserts that the server rejoins by snapshot and keeps its old data in `diverged`. */
 async function assertRejoins(ensemble: PicketEnsemble, sid: number): Promise<void> {
   const dataDir = dataDirOf(ensemble, sid);
   const diverged = path.join(dataDir, 'diverged');
-  const before = filesIn(dataDir);
+  const before = readDataFiles(dataDir);
   await ensemble.restart(sid);
   await assertEqualTrees(ensemble);
   const leader = await awaitLeader(ensemble);
-  const how = [
+  const syncModes = [
     ...ensemble.log(leader, 10_000).matchAll(new RegExp(`server ${sid} with ([A-Z]+)`, 'g')),
   ];
-  assert.equal(how.at(-1)?.[1], 'SNAP');
+  assert.equal(syncModes.at(-1)?.[1], 'SNAP');
   assert.ok(fs.existsSync(path.join(diverged, 'resynchronised')));
-  assert.deepEqual(filesIn(diverged), before);
+  assert.deepEqual(readDataFiles(diverged), before);
 }
 
 /** Journal and snapshots, byte for byte. */
-function filesIn(directory: string): Map<string, Buffer> {
+function readDataFiles(directory: string): Map<string, Buffer> {
   const files = new Map<string, Buffer>();
   for (const folder of ['journal', 'snapshots']) {
     for (const name of fs.readdirSync(path.join(directory, folder))) {
@@ -72,28 +72,28 @@ function filesIn(directory: string): Map<string, Buffer> {
   return files;
 }
 
-async function dataOn(ensemble: PicketEnsemble, sid: number): Promise<string> {
-  const client = await clientOf(ensemble, [sid]);
+async function readZnodeData(ensemble: PicketEnsemble, sid: number): Promise<string> {
+  const client = await connectClient(ensemble, [sid]);
   const { data } = await client.getData(ZNODE);
   await client.close();
   return String(data);
 }
 
-for (const [who, observers] of [
+for (const [role, observers] of [
   ['follower', 0],
   ['observer', 1],
 ] as const) {
-  test(`a diverged ${who} halts, and no other server is affected`, async (context) => {
-    const ensemble = await ensembleOf(3, observers, (end) => context.after(end));
+  test(`a diverged ${role} halts, and no other server is affected`, async (context) => {
+    const ensemble = await startEnsemble(3, observers, (cleanup) => context.after(cleanup));
     const leader = await awaitLeader(ensemble);
     const others = [1, 2, 3, 4].slice(0, 3 + observers).filter((sid) => sid !== leader);
     const sid = others.at(observers === 0 ? 0 : -1) ?? 0;
     const healthy = ensemble.servers.map((server) => server.sid).filter((other) => other !== sid);
     const pids = healthy.map((other) => ensemble.pid(other));
-    const client = await clientOf(ensemble, [leader]);
+    const client = await connectClient(ensemble, [leader]);
     context.after(() => client.close());
     await ensemble.kill(sid);
-    await corruptSnapshot(dataDirOf(ensemble, sid), sid, ZNODE, WRONG);
+    await corruptSnapshot(dataDirOf(ensemble, sid), sid, ZNODE, CORRUPTED);
     await ensemble.restart(sid, false);
     await awaitDivergence(ensemble, sid);
     // The leader, the processes and the session are unchanged.
@@ -104,20 +104,20 @@ for (const [who, observers] of [
       pids,
     );
     await assertRejoins(ensemble, sid);
-    assert.equal(await dataOn(ensemble, sid), RIGHT);
+    assert.equal(await readZnodeData(ensemble, sid), ORIGINAL);
   });
 }
 
 test('a diverged leader halts, and another server leads', async (context) => {
-  const ensemble = await ensembleOf(3, 0, (end) => context.after(end));
+  const ensemble = await startEnsemble(3, 0, (cleanup) => context.after(cleanup));
   for (const sid of [1, 2, 3]) await ensemble.kill(sid);
   // With equal histories, the largest sid wins.
-  await corruptSnapshot(dataDirOf(ensemble, 3), 3, ZNODE, WRONG);
+  await corruptSnapshot(dataDirOf(ensemble, 3), 3, ZNODE, CORRUPTED);
   for (const sid of [1, 2, 3]) await ensemble.restart(sid, false);
   await awaitDivergence(ensemble, 3);
   assert.match(ensemble.log(3, 1000), /leading/);
   await awaitLeader(ensemble);
-  for (const sid of [1, 2]) assert.equal(await dataOn(ensemble, sid), RIGHT);
+  for (const sid of [1, 2]) assert.equal(await readZnodeData(ensemble, sid), ORIGINAL);
   await assertRejoins(ensemble, 3);
-  assert.equal(await dataOn(ensemble, 3), RIGHT);
+  assert.equal(await readZnodeData(ensemble, 3), ORIGINAL);
 });

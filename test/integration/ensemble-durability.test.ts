@@ -6,11 +6,11 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { hasCode } from '../../node/client/client-error.ts';
 import { ErrorCode } from '../../node/core/request/error-code.ts';
-import { assertEqualTrees, clientOf } from '../helpers/clients/client-tree.ts';
+import { assertEqualTrees, connectClient } from '../helpers/clients/client-tree.ts';
 import { LOAD, Writer } from '../helpers/clients/writer.ts';
 import { logsOf } from '../helpers/servers/ensemble.ts';
 import { PicketEnsemble } from '../helpers/servers/picket.ts';
-import { until, within } from '../helpers/system/processes.ts';
+import { until, withTimeout } from '../helpers/system/processes.ts';
 
 const WRITERS = 4;
 const WAIT_MS = 60_000;
@@ -24,12 +24,12 @@ async function startWriters(ensemble: PicketEnsemble, round: number): Promise<Wr
   return writers;
 }
 
-/** Runs the writers until `count` writes are acknowledged, then calls `cut` with more in flight. */
-async function cutOff(writers: readonly Writer[], count: number, cut: () => Promise<void>) {
-  let isCut = false;
+/** Runs the writers until `count` writes are acknowledged, then calls `interrupt` with more in flight. */
+async function interruptWriters(writers: readonly Writer[], count: number, interrupt: () => Promise<void>) {
+  let isInterrupted = false;
   const runs = writers.map((writer) =>
     writer
-      .run(() => !isCut)
+      .run(() => !isInterrupted)
       .catch((error: unknown) => {
         // The client abandons its in-flight requests when it is closed below.
         if (!hasCode(error, ErrorCode.sessionExpired)) throw error;
@@ -37,35 +37,35 @@ async function cutOff(writers: readonly Writer[], count: number, cut: () => Prom
   );
   const sum = (): number => writers.reduce((all, writer) => all + writer.acknowledged, 0);
   await until(`${count} acknowledgments`, WAIT_MS, () => sum() >= count);
-  isCut = true;
-  await cut();
+  isInterrupted = true;
+  await interrupt();
   await Promise.all(writers.map((writer) => writer.client.close()));
-  await within(WAIT_MS, 'the writers to finish', Promise.all(runs));
+  await withTimeout(WAIT_MS, 'the writers to finish', Promise.all(runs));
 }
 
-for (const [peers, rounds] of [
+for (const [serverCount, rounds] of [
   [1, 2],
   [3, 2],
   [5, 1],
 ] as const) {
-  test(`no acknowledged write is lost when all ${peers} servers are killed at once, ${rounds} times`, async (context) => {
-    const ensemble = await PicketEnsemble.start(peers);
+  test(`no acknowledged write is lost when all ${serverCount} servers are killed at once, ${rounds} times`, async (context) => {
+    const ensemble = await PicketEnsemble.start(serverCount);
     context.after(() => ensemble.stop());
     const sids = ensemble.servers.map((server) => server.sid);
-    const first = await clientOf(ensemble, sids);
+    const first = await connectClient(ensemble, sids);
     await first.create(LOAD, '');
     await first.close();
     const all: Writer[] = [];
     for (let round = 0; round < rounds; round += 1) {
       const writers = await startWriters(ensemble, round);
       all.push(...writers);
-      await cutOff(writers, 200, async () => {
+      await interruptWriters(writers, 200, async () => {
         await Promise.all(sids.map((sid) => ensemble.kill(sid)));
       });
       for (const sid of sids) await ensemble.restart(sid, false);
-      await ensemble.serving();
+      await ensemble.awaitServing();
       const tree = await assertEqualTrees(ensemble);
-      for (const writer of all) writer.assertAcknowledgedIn(tree);
+      for (const writer of all) writer.assertAcknowledgedApplied(tree);
     }
     for (const sid of sids) {
       assert.doesNotMatch(ensemble.log(sid, 10_000), /"level":"error"/, logsOf(ensemble));
@@ -76,19 +76,19 @@ for (const [peers, rounds] of [
 test('a write survives when the leader is killed right after acknowledging it', async (context) => {
   const ensemble = await PicketEnsemble.start(3);
   context.after(() => ensemble.stop());
-  const first = await clientOf(ensemble, [1, 2, 3]);
+  const first = await connectClient(ensemble, [1, 2, 3]);
   context.after(() => first.close());
   await first.create(LOAD, '');
   for (let round = 0; round < 4; round += 1) {
     const leader = await until('a leader', WAIT_MS, () => ensemble.leader());
-    const client = await clientOf(ensemble, [leader]);
+    const client = await connectClient(ensemble, [leader]);
     await client.create(`${LOAD}/${round}`, 'acknowledged');
     await ensemble.kill(leader);
     await client.close();
     // The remaining servers must have the write.
-    const rest = [1, 2, 3].filter((sid) => sid !== leader);
+    const survivors = [1, 2, 3].filter((sid) => sid !== leader);
     await until('another leader', WAIT_MS, () => ensemble.leader());
-    const reader = await clientOf(ensemble, rest);
+    const reader = await connectClient(ensemble, survivors);
     await reader.sync('/');
     assert.equal(String((await reader.getData(`${LOAD}/${round}`)).data), 'acknowledged');
     await reader.close();
@@ -102,7 +102,7 @@ test('a leader whose followers are frozen acknowledges nothing', async (context)
   const ensemble = await PicketEnsemble.start(3, { syncLimit: 4 });
   context.after(() => ensemble.stop());
   const leader = await until('a leader', WAIT_MS, () => ensemble.leader());
-  const client = await clientOf(ensemble, [leader]);
+  const client = await connectClient(ensemble, [leader]);
   await client.create(LOAD, '');
   const [first = 0, second = 0] = [1, 2, 3].filter((sid) => sid !== leader);
   await ensemble.kill(first, 'SIGSTOP');
@@ -119,7 +119,7 @@ test('a leader whose followers are frozen acknowledges nothing', async (context)
   );
   assert.deepEqual(new Set(outcomes), new Set(['lost']));
   await Promise.all([first, second].map((sid) => ensemble.kill(sid, 'SIGCONT')));
-  await ensemble.serving();
+  await ensemble.awaitServing();
   await client.create(`${LOAD}/after`, '');
   await client.close();
   const tree = await assertEqualTrees(ensemble);
@@ -131,13 +131,13 @@ test('a frozen leader that was replaced becomes a follower when it resumes', asy
   context.after(() => ensemble.stop());
   const leader = await until('a leader', WAIT_MS, () => ensemble.leader());
   const others = [1, 2, 3].filter((sid) => sid !== leader);
-  const stale = await clientOf(ensemble, [leader]);
-  const client = await clientOf(ensemble, others);
+  const stale = await connectClient(ensemble, [leader]);
+  const client = await connectClient(ensemble, others);
   await client.create(LOAD, '');
   await ensemble.kill(leader, 'SIGSTOP');
   // These wait in its sockets, and it must not acknowledge them as the old leader. Either the new
   // leader commits them, or the client gets a connection loss.
-  const unanswered = [0, 1, 2].map((i) =>
+  const pendingWrites = [0, 1, 2].map((i) =>
     stale.create(`${LOAD}/stale-${i}`, '').then(
       () => 'acknowledged',
       (error: unknown) => (hasCode(error, ErrorCode.connectionLoss) ? 'lost' : String(error)),
@@ -151,7 +151,7 @@ test('a frozen leader that was replaced becomes a follower when it resumes', asy
   );
   for (let i = 0; i < 50; i += 1) await client.create(`${LOAD}/on/${i}`, '');
   await ensemble.kill(leader, 'SIGCONT');
-  const outcomes = await Promise.all(unanswered);
+  const outcomes = await Promise.all(pendingWrites);
   assert.ok(
     outcomes.every((outcome) => outcome === 'lost' || outcome === 'acknowledged'),
     outcomes.join(),

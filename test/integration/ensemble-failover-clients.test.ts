@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { killLeaderUnder } from '../helpers/clients/pinned-client.ts';
+import { killLeaderUnderLoad } from '../helpers/clients/pinned-client.ts';
 import { newSession } from '../helpers/clients/session-scenario.ts';
 import { awaitEqualZxids, awaitLeader, logsOf } from '../helpers/servers/ensemble.ts';
 import { PicketEnsemble } from '../helpers/servers/picket.ts';
@@ -18,7 +18,7 @@ test('busy clients of the followers survive repeated leader kills', async (conte
     const leader = await awaitLeader(ensemble);
     const survivors = [1, 2, 3].filter((sid) => sid !== leader);
     try {
-      await killLeaderUnder(ensemble, survivors, round);
+      await killLeaderUnderLoad(ensemble, survivors, round);
     } catch (error) {
       throw new Error(`round ${round}, ${leader} was killed: ${error}\n${logsOf(ensemble)}`, {
         cause: error,
@@ -37,7 +37,7 @@ test('with electionPatienceMs=0, connections close when the leader is lost, as i
   const survivor = leader === 1 ? 2 : 1;
   const { connection } = await newSession(ensemble, survivor);
   await ensemble.kill(leader);
-  await connection.closed();
+  await connection.awaitClosed();
   assert.equal(connection.isOpen, false);
 });
 
@@ -50,5 +50,5 @@ test('without a quorum, clients are disconnected after electionPatienceMs', asyn
   const [survivor = 0, other = 0] = [1, 2, 3].filter((sid) => sid !== leader);
   const { connection } = await newSession(ensemble, survivor);
   await Promise.all([ensemble.kill(leader), ensemble.kill(other)]);
-  await connection.closed();
+  await connection.awaitClosed();
 });

@@ -5,7 +5,7 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { assertEqualTrees, clientOf, digestOf } from '../helpers/clients/client-tree.ts';
+import { assertEqualTrees, connectClient, computeTreeDigest } from '../helpers/clients/client-tree.ts';
 import { LOAD, Writer } from '../helpers/clients/writer.ts';
 import { awaitLeader, logsOf } from '../helpers/servers/ensemble.ts';
 import { PicketEnsemble } from '../helpers/servers/picket.ts';
@@ -16,22 +16,22 @@ const CLIENTS = 8;
 const KILLS = 3;
 const WAIT_MS = 300_000;
 
-function writesWanted(): number {
+function parseWriteCount(): number {
   const { PICKET_WRITES: text = String(WRITES_DEFAULT) } = process.env;
-  const wanted = Number(text);
+  const count = Number(text);
   assert.ok(
-    Number.isSafeInteger(wanted) && wanted >= 100,
+    Number.isSafeInteger(count) && count >= 100,
     `PICKET_WRITES=${text}: a number >= 100`,
   );
-  return wanted;
+  return count;
 }
 
-const writes = writesWanted();
+const writes = parseWriteCount();
 
 test(`${writes} writes by ${CLIENTS} clients survive ${KILLS} leader kills`, async (context) => {
   const ensemble = await PicketEnsemble.start(3);
   context.after(() => ensemble.stop());
-  const first = await clientOf(ensemble, [1, 2, 3]);
+  const first = await connectClient(ensemble, [1, 2, 3]);
   await first.create(LOAD, '');
   await first.close();
   const writers = Array.from(
@@ -45,8 +45,8 @@ test(`${writes} writes by ${CLIENTS} clients survive ${KILLS} leader kills`, asy
   const runs = Promise.all(writers.map((writer) => writer.run(() => acknowledged() < writes)));
   runs.catch(() => undefined);
   for (let kill = 1; kill <= KILLS; kill += 1) {
-    const due = Math.floor((writes * kill) / (KILLS + 1));
-    await Promise.race([until(`${due} writes`, WAIT_MS, () => acknowledged() >= due), runs]);
+    const target = Math.floor((writes * kill) / (KILLS + 1));
+    await Promise.race([until(`${target} writes`, WAIT_MS, () => acknowledged() >= target), runs]);
     const leader = await awaitLeader(ensemble);
     await ensemble.kill(leader);
     await awaitLeader(ensemble, leader);
@@ -57,14 +57,14 @@ test(`${writes} writes by ${CLIENTS} clients survive ${KILLS} leader kills`, asy
   await Promise.all(writers.map((writer) => writer.client.close()));
 
   const tree = await assertEqualTrees(ensemble);
-  for (const writer of writers) writer.assertIn(tree);
+  for (const writer of writers) writer.assertAllApplied(tree);
   assert.ok(acknowledged() >= writes, logsOf(ensemble));
-  const found = writers.reduce((sum, writer) => sum + writer.found, 0);
+  const recovered = writers.reduce((sum, writer) => sum + writer.recovered, 0);
   const gapMs = Math.max(...writers.map((writer) => writer.longestGapMs));
   context.diagnostic(
     `${acknowledged()} acknowledged in ${seconds.toFixed(1)} s ` +
-      `(${Math.round(acknowledged() / seconds)}/s), ${found} found committed after a lost reply, ` +
+      `(${Math.round(acknowledged() / seconds)}/s), ${recovered} found committed after a lost reply, ` +
       `longest pause of a client ${Math.round(gapMs)} ms, ${tree.size} znodes, ` +
-      `digest ${digestOf(tree).toString(16)} on every server`,
+      `digest ${computeTreeDigest(tree).toString(16)} on every server`,
   );
 });

@@ -10,20 +10,20 @@ import path from 'node:path';
 import { afterEach, beforeEach, describe, it } from 'node:test';
 import { BoardSensors } from '../../firmware-host/signals/board.ts';
 import { DEFAULT_FAULT_RULES } from '../../firmware-host/signals/fault-rules.ts';
-import { blockDeviceOf } from '../../firmware-host/signals/flash-device.ts';
+import { findBlockDevice } from '../../firmware-host/signals/flash-device.ts';
 import type { BoardState } from '../../firmware-host/signals/signal.ts';
 import { ManualTimers } from '../helpers/net/ports.ts';
 
 const IMAGE_BYTES = 16 * 1024 * 1024;
 
 let dir: string;
-let mounted: string;
+let mountPoint: string;
 
 function succeeds(program: string, ...args: readonly string[]): boolean {
   return spawnSync(program, args, { stdio: 'ignore' }).status === 0;
 }
 
-function missing(): string | false {
+function skipReason(): string | false {
   if (process.getuid?.() !== 0) return 'only root can mount';
   if (!succeeds('mkfs.ext4', '-V')) return 'apt-get install e2fsprogs';
   if (!fs.existsSync('/dev/loop-control')) return 'there are no loop devices';
@@ -31,26 +31,26 @@ function missing(): string | false {
 }
 
 function mount(options: string): void {
-  assert.ok(succeeds('mount', '-o', `loop,${options}`, path.join(dir, 'image'), mounted), 'mount');
+  assert.ok(succeeds('mount', '-o', `loop,${options}`, path.join(dir, 'image'), mountPoint), 'mount');
 }
 
 function unmount(): void {
-  assert.ok(succeeds('umount', mounted), 'umount');
+  assert.ok(succeeds('umount', mountPoint), 'umount');
 }
 
 /** Returns the kernel's name for the test's device, and asserts that it is a loop device. */
 function loopDevice(): string {
-  const { partition = '' } = blockDeviceOf('/', fs.statSync(mounted).dev) ?? {};
+  const { partition = '' } = findBlockDevice('/', fs.statSync(mountPoint).dev) ?? {};
   assert.match(partition, /^loop\d+$/);
   return partition;
 }
 
-class Watched {
+class Fixture {
   private readonly timers = new ManualTimers();
   private readonly board: Promise<BoardSensors>;
 
   constructor() {
-    const { dev: device } = fs.statSync(mounted);
+    const { dev: device } = fs.statSync(mountPoint);
     this.board = BoardSensors.open({ rules: DEFAULT_FAULT_RULES, timers: this.timers, device });
   }
 
@@ -65,18 +65,18 @@ class Watched {
   }
 }
 
-describe('a file system with errors', { skip: missing() }, () => {
+describe('a file system with errors', { skip: skipReason() }, () => {
   beforeEach(() => {
     dir = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-ext4-'));
-    mounted = path.join(dir, 'mounted');
-    fs.mkdirSync(mounted);
+    mountPoint = path.join(dir, 'mounted');
+    fs.mkdirSync(mountPoint);
     fs.writeFileSync(path.join(dir, 'image'), '');
     fs.truncateSync(path.join(dir, 'image'), IMAGE_BYTES);
     assert.ok(succeeds('mkfs.ext4', '-q', path.join(dir, 'image')));
   });
   afterEach(() => fs.rmSync(dir, { recursive: true }));
 
-  const fail = (device: string): void => {
+  const injectError = (device: string): void => {
     fs.writeFileSync(`/sys/fs/ext4/${device}/trigger_fs_error`, 'a test');
   };
 
@@ -84,16 +84,16 @@ describe('a file system with errors', { skip: missing() }, () => {
     mount('errors=continue');
     try {
       const device = loopDevice();
-      const watched = new Watched();
-      assert.equal(await watched.readingText(), `${device}, no new errors`);
-      fail(device);
-      assert.equal(await watched.readingText(), `${device}, 1 new error`);
-      await watched.poll();
-      const { findings } = await watched.poll();
+      const fixture = new Fixture();
+      assert.equal(await fixture.readingText(), `${device}, no new errors`);
+      injectError(device);
+      assert.equal(await fixture.readingText(), `${device}, 1 new error`);
+      await fixture.poll();
+      const { findings } = await fixture.poll();
       const finding = findings.find(({ signal }) => signal === 'fileSystem');
       const reason = `the journal's file system has errors (${device}, 1 new error)`;
       assert.deepEqual([finding?.action, finding?.reason], ['observe', reason]);
-      assert.equal(await new Watched().readingText(), `${device}, 1 new error`);
+      assert.equal(await new Fixture().readingText(), `${device}, 1 new error`);
     } finally {
       unmount();
     }
@@ -103,11 +103,11 @@ describe('a file system with errors', { skip: missing() }, () => {
     mount('errors=remount-ro');
     try {
       const device = loopDevice();
-      const watched = new Watched();
-      assert.equal(await watched.readingText(), `${device}, no new errors`);
-      fail(device);
-      assert.throws(() => fs.writeFileSync(path.join(mounted, 'file'), 'text'), { code: 'EROFS' });
-      assert.equal(await watched.readingText(), `${device}, 1 new error, read-only`);
+      const fixture = new Fixture();
+      assert.equal(await fixture.readingText(), `${device}, no new errors`);
+      injectError(device);
+      assert.throws(() => fs.writeFileSync(path.join(mountPoint, 'file'), 'text'), { code: 'EROFS' });
+      assert.equal(await fixture.readingText(), `${device}, 1 new error, read-only`);
     } finally {
       unmount();
     }

@@ -15,7 +15,7 @@ let tree: BoardTree;
 
 beforeEach(() => {
   programs = new BoardPrograms();
-  programs.use();
+  programs.install();
   tree = new BoardTree('pi5');
 });
 afterEach(() => {
@@ -29,7 +29,7 @@ async function readingTexts(): Promise<string[]> {
 }
 
 test('reads the input voltage and the throttling state', async () => {
-  programs.firmware({ volts: 4.62, throttled: 0x50005 });
+  programs.setFirmware({ volts: 4.62, throttled: 0x50005 });
   assert.deepEqual(await readingTexts(), [
     'inputVoltage known: 4.62 V',
     'throttling known: throttled',
@@ -38,10 +38,10 @@ test('reads the input voltage and the throttling state', async () => {
 
 test('a hung vcgencmd is killed, and the readings are unknown', async () => {
   programs.hang();
-  const silent = 'unknown: vcgencmd does not respond';
-  assert.deepEqual(await readingTexts(), [`inputVoltage ${silent}`, `throttling ${silent}`]);
-  assert.ok(programs.hung > 0);
-  assert.equal(fs.existsSync(`/proc/${programs.hung}`), false);
+  const timedOut = 'unknown: vcgencmd does not respond';
+  assert.deepEqual(await readingTexts(), [`inputVoltage ${timedOut}`, `throttling ${timedOut}`]);
+  assert.ok(programs.hungPid > 0);
+  assert.equal(fs.existsSync(`/proc/${programs.hungPid}`), false);
 });
 
 test('a missing vcgencmd is reported with the remedy', async () => {

@@ -7,7 +7,7 @@ import path from 'node:path';
 import { test } from 'node:test';
 import { epochOf } from '../../node/core/zxid.ts';
 import { serverReport } from '../helpers/admin/four-letter.ts';
-import { clientOf } from '../helpers/clients/client-tree.ts';
+import { connectClient } from '../helpers/clients/client-tree.ts';
 import { picketStatus, statusJson } from '../helpers/commands/status-command.ts';
 import { PicketEnsemble, REPO_DIR } from '../helpers/servers/picket.ts';
 import { Program, until } from '../helpers/system/processes.ts';
@@ -25,21 +25,21 @@ function copyData(from: string, to: string): void {
 
 /** Returns the zxid of the write. */
 async function create(ensemble: PicketEnsemble, sid: number, znode: string): Promise<number> {
-  const client = await clientOf(ensemble, [sid]);
+  const client = await connectClient(ensemble, [sid]);
   await client.create(znode, 'value');
   const { stat } = await client.getData(znode);
   await client.close();
   return stat.czxid;
 }
 
-async function children(ensemble: PicketEnsemble, sid: number): Promise<string[]> {
-  const client = await clientOf(ensemble, [sid]);
+async function listChildren(ensemble: PicketEnsemble, sid: number): Promise<string[]> {
+  const client = await connectClient(ensemble, [sid]);
   const names = await client.getChildren('/');
   await client.close();
   return [...names].filter((name) => name !== 'zookeeper').sort();
 }
 
-function settledId(ensemble: PicketEnsemble, sid: number): Promise<string> {
+function awaitEnsembleId(ensemble: PicketEnsemble, sid: number): Promise<string> {
   const file = path.join(dataDir(ensemble, sid), 'ensemble');
   return until(`the id of server ${sid}`, WAIT_MS, () => {
     const text = fs.existsSync(file) ? fs.readFileSync(file, 'utf8') : '';
@@ -49,12 +49,12 @@ function settledId(ensemble: PicketEnsemble, sid: number): Promise<string> {
 
 async function picket(...args: string[]): Promise<{ code: number | null; text: string }> {
   const program = new Program(process.execPath, [`${REPO_DIR}/dist/node/cli/main.js`, ...args]);
-  const { code } = await program.ended;
+  const { code } = await program.exited;
   return { code, text: program.output };
 }
 
 /** The arguments of the first matching command that the server's log suggests. */
-function advised(ensemble: PicketEnsemble, sid: number, command: RegExp): Promise<string[]> {
+function awaitSuggestedCommand(ensemble: PicketEnsemble, sid: number, command: RegExp): Promise<string[]> {
   return until(`server ${sid} to advise ${command}`, WAIT_MS, () => {
     return command.exec(ensemble.log(sid, 200))?.[1]?.split(' ');
   });
@@ -66,17 +66,17 @@ test('a disk from another ensemble is refused, and the server joins after set-as
   for (let round = 0; round < 2; round += 1) {
     for (const sid of [1, 2, 3]) await other.kill(sid);
     for (const sid of [1, 2, 3]) await other.restart(sid, false);
-    await other.serving();
+    await other.awaitServing();
   }
   await create(other, 3, '/foreign');
   await create(own, 1, '/own');
-  const [foreignId, ownId] = [await settledId(other, 3), await settledId(own, 1)];
-  await settledId(own, 2);
+  const [foreignId, ownId] = [await awaitEnsembleId(other, 3), await awaitEnsembleId(own, 1)];
+  await awaitEnsembleId(own, 2);
   await Promise.all([other.kill(3), own.kill(3)]);
   copyData(dataDir(other, 3), dataDir(own, 3));
   await own.restart(3, false);
 
-  const command = await advised(own, 3, /another ensemble.*: picket (set-aside \S+zoo\.cfg)/);
+  const command = await awaitSuggestedCommand(own, 3, /another ensemble.*: picket (set-aside \S+zoo\.cfg)/);
   const status = await statusJson(own.server(1).clientPort);
   assert.deepEqual([status.code, status.ensembleId], [30, ownId]);
   assert.deepEqual(status.foreignServers, [{ sid: 3, ensembleId: foreignId }]);
@@ -94,10 +94,10 @@ test('a disk from another ensemble is refused, and the server joins after set-as
   assert.equal((await picket(...command)).code, 0);
   assert.match((await picket(...command)).text, /no data to set aside/);
   await own.restart(3);
-  assert.deepEqual(await children(own, 3), ['own']);
-  assert.equal(await settledId(own, 3), ownId);
-  const kept = await picket('log', 'dump', path.join(dataDir(own, 3), 'set-aside.1'));
-  assert.match(kept.text, /\/foreign/);
+  assert.deepEqual(await listChildren(own, 3), ['own']);
+  assert.equal(await awaitEnsembleId(own, 3), ownId);
+  const dump = await picket('log', 'dump', path.join(dataDir(own, 3), 'set-aside.1'));
+  assert.match(dump.text, /\/foreign/);
 });
 
 test('the only server with lost writes exits with code 29 and can list them', async (context) => {
@@ -109,7 +109,7 @@ test('the only server with lost writes exits with code 29 and can list them', as
   const copy = path.join(ensemble.server(2).dir, 'copy');
   copyData(dataDir(ensemble, 2), copy);
   await ensemble.restart(2);
-  await ensemble.serving([1]);
+  await ensemble.awaitServing([1]);
   const lostEpoch = epochOf(await create(ensemble, 1, '/lost'));
   await Promise.all([ensemble.kill(1), ensemble.kill(2)]);
   copyData(copy, dataDir(ensemble, 2));
@@ -117,7 +117,7 @@ test('the only server with lost writes exits with code 29 and can list them', as
   for (let epoch = 0; epoch <= lostEpoch; ) {
     for (const sid of [2, 3]) await ensemble.kill(sid);
     for (const sid of [2, 3]) await ensemble.restart(sid, false);
-    await ensemble.serving([2, 3]);
+    await ensemble.awaitServing([2, 3]);
     const leader = ensemble.server((await ensemble.leader()) ?? 3);
     epoch = epochOf((await serverReport(leader.clientPort))?.zxid ?? 0);
   }
@@ -132,7 +132,7 @@ test('the only server with lost writes exits with code 29 and can list them', as
       return /acknowledged writes .* picket log dump/.test(boards[0]?.reason ?? '');
     });
   }
-  const list = await advised(ensemble, 1, /picket (log dump \S+ --after 0x\w+)/);
+  const list = await awaitSuggestedCommand(ensemble, 1, /picket (log dump \S+ --after 0x\w+)/);
   assert.deepEqual((await picket(...list)).text.match(/\/(kept|lost|new)/g), ['/lost']);
   assert.match((await picket(...list.slice(0, -1), '12')).text, /zxid in hexadecimal/);
 });
@@ -141,7 +141,7 @@ test('set-aside needs the journal disk mounted, and keeps the journal there', as
   const ensemble = await PicketEnsemble.start(1);
   context.after(() => ensemble.stop());
   await create(ensemble, 1, '/old');
-  const id = await settledId(ensemble, 1);
+  const id = await awaitEnsembleId(ensemble, 1);
   await ensemble.kill(1);
   const { dir } = ensemble.server(1);
   const [link, disk] = [path.join(dataDir(ensemble, 1), 'journal'), path.join(dir, 'disk')];
@@ -151,29 +151,29 @@ test('set-aside needs the journal disk mounted, and keeps the journal there', as
   fs.renameSync(disk, `${disk}-unmounted`);
   const refused = await picket('set-aside', path.join(dir, 'zoo.cfg'));
   assert.equal(refused.code, 3, refused.text);
-  assert.equal(await settledId(ensemble, 1), id);
+  assert.equal(await awaitEnsembleId(ensemble, 1), id);
   fs.renameSync(`${disk}-unmounted`, disk);
   assert.equal((await picket('set-aside', path.join(dir, 'zoo.cfg'))).code, 0);
   assert.deepEqual(fs.readdirSync(path.join(disk, 'set-aside.1')), names);
   await ensemble.restart(1);
-  assert.deepEqual(await children(ensemble, 1), []);
+  assert.deepEqual(await listChildren(ensemble, 1), []);
   assert.ok(fs.lstatSync(link).isSymbolicLink());
-  assert.notEqual(await settledId(ensemble, 1), id);
+  assert.notEqual(await awaitEnsembleId(ensemble, 1), id);
 });
 
 test('a standalone server grows to three, and keeps its tree and its id', async (context) => {
-  const alone = await PicketEnsemble.start(1);
+  const standalone = await PicketEnsemble.start(1);
   const three = await PicketEnsemble.start(3, { wait: false });
-  context.after(() => Promise.all([alone.stop(), three.stop()]));
+  context.after(() => Promise.all([standalone.stop(), three.stop()]));
   for (const sid of [1, 2, 3]) await three.kill(sid);
-  await create(alone, 1, '/old');
-  const id = await settledId(alone, 1);
-  await alone.kill(1);
-  copyData(dataDir(alone, 1), dataDir(three, 1));
+  await create(standalone, 1, '/old');
+  const id = await awaitEnsembleId(standalone, 1);
+  await standalone.kill(1);
+  copyData(dataDir(standalone, 1), dataDir(three, 1));
   for (const sid of [2, 3]) await picket('set-aside', path.join(three.server(sid).dir, 'zoo.cfg'));
   fs.writeFileSync(path.join(dataDir(three, 2), 'initialize'), '');
   for (const sid of [1, 2, 3]) await three.restart(sid, false);
-  await three.serving();
-  assert.deepEqual(await children(three, 3), ['old']);
-  assert.equal(await settledId(three, 3), id);
+  await three.awaitServing();
+  assert.deepEqual(await listChildren(three, 3), ['old']);
+  assert.equal(await awaitEnsembleId(three, 3), id);
 });

@@ -12,11 +12,11 @@ test('the others do not wait initLimit for a leader that freezes when it is elec
     ensemble.log(sid, 1000).split(text).length - 1;
   for (let tries = 0; ; tries += 1) {
     assert.ok(tries < 10, 'the leader always served before the signal reached it');
-    await ensemble.serving();
-    const old = await until('a leader', 30_000, () => ensemble.leader());
-    const others = [1, 2, 3].filter((sid) => sid !== old);
+    await ensemble.awaitServing();
+    const oldLeader = await until('a leader', 30_000, () => ensemble.leader());
+    const others = [1, 2, 3].filter((sid) => sid !== oldLeader);
     const before = others.map((sid) => count(sid, 'elected leader'));
-    await ensemble.kill(old, 'SIGSTOP');
+    await ensemble.kill(oldLeader, 'SIGSTOP');
     // Busy-wait: discovery and synchronization take only milliseconds.
     let elected: number | undefined;
     for (const endMs = Date.now() + 30_000; elected === undefined && Date.now() < endMs; ) {
@@ -27,9 +27,9 @@ test('the others do not wait initLimit for a leader that freezes when it is elec
     const isEarly = !/synchronizing server/.test(
       ensemble.log(elected, 1000).split('elected leader').at(-1) ?? '',
     );
-    await ensemble.kill(old, 'SIGKILL');
-    await ensemble.restart(old, false);
-    await ensemble.serving([1, 2, 3].filter((sid) => sid !== elected));
+    await ensemble.kill(oldLeader, 'SIGKILL');
+    await ensemble.restart(oldLeader, false);
+    await ensemble.awaitServing([1, 2, 3].filter((sid) => sid !== elected));
     if (isEarly) return;
     await ensemble.kill(elected, 'SIGCONT');
   }

@@ -48,8 +48,8 @@ test("a create that exceeds the leader's tree limit is explained on a follower",
   const leader = await ensemble.leader();
   const [error, reason = ''] = err;
   assert.equal(error, 'KeeperErrorCode = SystemError for /c');
-  const who = `the leader, server ${leader} at 127.0.0.1, rejects`;
-  assert.ok(reason.startsWith(`The tree is full: ${who}`), reason);
+  const subject = `the leader, server ${leader} at 127.0.0.1, rejects`;
+  assert.ok(reason.startsWith(`The tree is full: ${subject}`), reason);
   assert.match(reason, / uses 1\.1 MiB;/);
   assert.match(reason, /picket\.tree\.bytesMax/);
   assert.equal(await run('room'), 0);

@@ -8,11 +8,11 @@ import os from 'node:os';
 import path from 'node:path';
 import { after, before, describe, it } from 'node:test';
 import {
-  decodeFromPeer,
+  decodeServerMessage,
   encodeHostMessage,
-  type FromPeer,
-  PEER_SOCKET,
-  type PeerStateMessage,
+  type ServerMessage,
+  SERVER_SOCKET,
+  type ServerStateMessage,
 } from '../../node/net/local/host-messages.ts';
 import { LocalLink, localAddress } from '../../node/net/local/local-link.ts';
 import { PicketEnsemble } from '../helpers/servers/picket.ts';
@@ -23,26 +23,26 @@ const SIDS = [1, 2, 3];
 
 /** Records the messages that a host agent receives, in order. */
 class AgentStub {
-  readonly messages: FromPeer[] = [];
+  readonly messages: ServerMessage[] = [];
   readonly socket: net.Socket;
   readonly link: LocalLink;
 
   constructor(dataDir: string) {
-    this.socket = net.connect(localAddress(dataDir, PEER_SOCKET));
+    this.socket = net.connect(localAddress(dataDir, SERVER_SOCKET));
     this.link = new LocalLink(this.socket, (fields) => {
-      const word = decodeFromPeer(fields);
-      if (word !== null) this.messages.push(word);
+      const message = decodeServerMessage(fields);
+      if (message !== null) this.messages.push(message);
     });
   }
 
-  get peer(): PeerStateMessage | undefined {
-    return this.messages.findLast((word) => word.type === 'peer');
+  get status(): ServerStateMessage | undefined {
+    return this.messages.findLast((message) => message.type === 'peer');
   }
 
-  awaitStatus(is: (word: PeerStateMessage) => boolean): Promise<PeerStateMessage> {
+  awaitStatus(predicate: (message: ServerStateMessage) => boolean): Promise<ServerStateMessage> {
     return until('the expected status', WAIT_MS, () => {
-      const { peer } = this;
-      return peer !== undefined && is(peer) && peer;
+      const { status } = this;
+      return status !== undefined && predicate(status) && status;
     });
   }
 }
@@ -65,7 +65,7 @@ describe('the socket for the host agent', () => {
 
   it('is accessible only to the owner of the data, even with a long path', () => {
     for (const directory of dataDirs) {
-      const { mode } = fs.statSync(path.join(directory, PEER_SOCKET));
+      const { mode } = fs.statSync(path.join(directory, SERVER_SOCKET));
       assert.equal(mode & 0o777, 0o600);
     }
   });
@@ -73,25 +73,25 @@ describe('the socket for the host agent', () => {
   it("reports the server's id and the latest incarnation of each server", async () => {
     const agent = new AgentStub(first);
     const { sid, runs } = await agent.awaitStatus(
-      (word) => word.runs.size === 3 && word.leaderSid !== null,
+      (message) => message.runs.size === 3 && message.leaderSid !== null,
     );
     assert.equal(sid, 1);
     await ensemble.kill(2);
     await ensemble.restart(2);
-    await agent.awaitStatus((word) => word.runs.get(2) !== runs.get(2));
-    assert.equal(agent.peer?.runs.get(1), runs.get(1));
+    await agent.awaitStatus((message) => message.runs.get(2) !== runs.get(2));
+    assert.equal(agent.status?.runs.get(1), runs.get(1));
     agent.link.close();
   });
 
   it('answers pings, and closes only the connection that sends garbage', async () => {
     const agent = new AgentStub(second);
     await agent.awaitStatus(() => true);
-    const invalidClient = net.connect(localAddress(second, PEER_SOCKET));
+    const invalidClient = net.connect(localAddress(second, SERVER_SOCKET));
     invalidClient.resume().write('GET / HTTP/1.0\r\n\r\n');
     await until('the invalid connection to be closed', WAIT_MS, () => invalidClient.destroyed);
     agent.link.send(encodeHostMessage({ type: 'ping', count: 7 }));
     await until('the pong', WAIT_MS, () =>
-      agent.messages.some((word) => word.type === 'pong' && word.count === 7),
+      agent.messages.some((message) => message.type === 'pong' && message.count === 7),
     );
     agent.link.close();
   });

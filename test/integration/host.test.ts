@@ -14,7 +14,7 @@ import { startHost, startHosts } from '../helpers/boards/board-host.ts';
 import { awaitLeader } from '../helpers/servers/ensemble.ts';
 import { PicketEnsemble } from '../helpers/servers/picket.ts';
 import { ServerHome } from '../helpers/servers/server-home.ts';
-import { NotifySocket, notifyMissing } from '../helpers/system/notify-socket.ts';
+import { NotifySocket, notifySkipReason } from '../helpers/system/notify-socket.ts';
 import { claimPorts, type Program, until } from '../helpers/system/processes.ts';
 
 const WAIT_MS = 30_000;
@@ -29,14 +29,14 @@ function isRunning(pid: number): boolean {
 
 describe('a host agent that starts its server', () => {
   const home = new ServerHome();
-  const peers = new Set<number>();
+  const serverPids = new Set<number>();
   let port = 0;
   let host: Program;
 
   /** Resolves to the pid of the server that this host agent started last. */
-  async function peerOf(program: Program): Promise<number> {
+  async function awaitServerPid(program: Program): Promise<number> {
     const [, pid] = await program.waitFor(/"pid":(\d+),"msg":"started the server"/);
-    peers.add(Number(pid));
+    serverPids.add(Number(pid));
     await program.waitFor(/picket is up/);
     return Number(pid);
   }
@@ -50,28 +50,28 @@ describe('a host agent that starts its server', () => {
   after(async () => {
     // This also stops its server.
     await host.stop('SIGTERM');
-    for (const pid of peers) if (isRunning(pid)) process.kill(pid, 'SIGKILL');
+    for (const pid of serverPids) if (isRunning(pid)) process.kill(pid, 'SIGKILL');
     home.remove();
   });
 
   it('restarts the server after it is killed', async () => {
-    const first = await peerOf(host);
+    const first = await awaitServerPid(host);
     process.kill(first, 'SIGKILL');
-    assert.notEqual(await peerOf(host), first);
+    assert.notEqual(await awaitServerPid(host), first);
   });
 
   it('locks out a second host agent', async () => {
     const second = startHost(home.configFile);
-    assert.equal((await second.ended).code, 22);
+    assert.equal((await second.exited).code, 22);
     assert.match(second.output, /another host agent manages the server in/);
   });
 
   it('leaves the server running when it dies; its successor adopts and stops it', async () => {
-    const [pid = 0] = [...peers].slice(-1);
+    const [pid = 0] = [...serverPids].slice(-1);
     // Its output stays open, because the server also writes to it.
-    const dead = host.pid;
-    process.kill(dead, 'SIGKILL');
-    await until('the process to exit', WAIT_MS, () => !isRunning(dead));
+    const killedPid = host.pid;
+    process.kill(killedPid, 'SIGKILL');
+    await until('the process to exit', WAIT_MS, () => !isRunning(killedPid));
     host = startHost(home.configFile);
     await host.waitFor(new RegExp(`"pid":${pid},"msg":"the local server is running already"`));
     await host.waitFor(/the host agent is up/);
@@ -82,36 +82,36 @@ describe('a host agent that starts its server', () => {
   });
 
   it('neither stops nor restarts a server that was started externally', async () => {
-    const peer = await home.serve();
+    const server = await home.serve();
     host = startHost(home.configFile);
     await host.waitFor(/is running already/);
     await host.stop('SIGTERM');
-    assert.ok(isRunning(peer.pid));
+    assert.ok(isRunning(server.pid));
     host = startHost(home.configFile);
     await host.waitFor(/the host agent is up/);
-    await peer.stop('SIGTERM');
+    await server.stop('SIGTERM');
     await host.waitFor(/the server has exited; the host agent will not restart it/);
   });
 });
 
 describe('a host agent under a service manager', () => {
-  const skip = notifyMissing() ?? false;
+  const skip = notifySkipReason() ?? false;
 
   it('sends watchdog notifications until it stops, as its server does', { skip }, async () => {
     const home = new ServerHome();
     const [port = 0] = await claimPorts(1);
     home.configure(port, ['picket.trial=true']);
-    const [forPeer, forHost] = [await NotifySocket.listen(), await NotifySocket.listen()];
-    const peer = home.start(home.configFile, forPeer.environment(300));
-    await forPeer.listener.waitFor(/STATUS=Loading data from /);
-    await forPeer.listener.waitFor(/READY=1/);
-    const host = startHost(home.configFile, ['--watch'], forHost.environment(300));
-    for (const { listener: heard } of [forHost, forPeer]) {
-      await heard.waitFor(/WATCHDOG=1/);
-      await heard.waitFor(/WATCHDOG=1/);
+    const [serverSocket, hostSocket] = [await NotifySocket.listen(), await NotifySocket.listen()];
+    const server = home.start(home.configFile, serverSocket.environment(300));
+    await serverSocket.listener.waitFor(/STATUS=Loading data from /);
+    await serverSocket.listener.waitFor(/READY=1/);
+    const host = startHost(home.configFile, ['--watch'], hostSocket.environment(300));
+    for (const { listener } of [hostSocket, serverSocket]) {
+      await listener.waitFor(/WATCHDOG=1/);
+      await listener.waitFor(/WATCHDOG=1/);
     }
-    for (const program of [host, peer]) assert.equal((await program.stop('SIGTERM')).code, 0);
-    for (const socket of [forHost, forPeer]) {
+    for (const program of [host, server]) assert.equal((await program.stop('SIGTERM')).code, 0);
+    for (const socket of [hostSocket, serverSocket]) {
       await socket.listener.waitFor(/STOPPING=1/);
       await socket.close();
     }
@@ -150,20 +150,20 @@ describe('the host agents of an ensemble', () => {
     const client = new ZooKeeperClient({ connectString: ensemble.connectString });
     await client.connect();
     await client.create('/busy', '');
-    const all = [...hosts.values()];
-    for (const host of all) process.kill(host.pid, 'SIGSTOP');
+    const agents = [...hosts.values()];
+    for (const host of agents) process.kill(host.pid, 'SIGSTOP');
     for (let round = 0; round < 4; round += 1) {
       const creates = Array.from({ length: 10_000 }, (_, i) => {
         return createRequest(OpCode.create, `/busy/${round}-${i}`, '', {});
       });
-      const writing = client.multi(creates);
-      for (const host of all) process.kill(host.pid, 'SIGCONT');
+      const pendingWrite = client.multi(creates);
+      for (const host of agents) process.kill(host.pid, 'SIGCONT');
       // The leader may change meanwhile, because a leader that is busy for long looks unreachable.
-      await writing.catch((error) => assert.ok(hasCode(error, ErrorCode.connectionLoss)));
+      await pendingWrite.catch((error) => assert.ok(hasCode(error, ErrorCode.connectionLoss)));
     }
     await client.close();
-    await ensemble.serving();
-    for (const host of all) assert.doesNotMatch(host.output, /killed/);
+    await ensemble.awaitServing();
+    for (const host of agents) assert.doesNotMatch(host.output, /killed/);
   });
 
   it('kill a stopped leader and send its dying gasp', async () => {

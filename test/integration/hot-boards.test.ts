@@ -6,18 +6,18 @@
 import assert from 'node:assert/strict';
 import process from 'node:process';
 import { after, before, test } from 'node:test';
-import { MountedBoard, mountedBoardsMissing } from '../helpers/boards/mounted-board.ts';
-import { clientOf, readTree } from '../helpers/clients/client-tree.ts';
+import { MountedBoard, mountedBoardsSkipReason } from '../helpers/boards/mounted-board.ts';
+import { connectClient, readTree } from '../helpers/clients/client-tree.ts';
 import { LIGHT_MS, LOAD, Writer } from '../helpers/clients/writer.ts';
 import { picketStatus } from '../helpers/commands/status-command.ts';
 import { awaitEqualZxids, awaitLeader, connectStringOf } from '../helpers/servers/ensemble.ts';
 import { PicketEnsemble } from '../helpers/servers/picket.ts';
 import { MAIN } from '../helpers/servers/server-home.ts';
-import { Program, until, within } from '../helpers/system/processes.ts';
+import { Program, until, withTimeout } from '../helpers/system/processes.ts';
 
 const WAIT_MS = 60_000;
 const SIDS = [1, 2, 3];
-const skip = mountedBoardsMissing() ?? false;
+const skip = mountedBoardsSkipReason() ?? false;
 
 const boards = new Map<number, MountedBoard>();
 let ensemble: PicketEnsemble;
@@ -34,7 +34,7 @@ before(async () => {
   for (const sid of SIDS) boards.set(sid, new MountedBoard());
   ensemble = await PicketEnsemble.start(3, {
     clientAddresses: true,
-    within: (sid) => boardOf(sid).within,
+    commandPrefix: (sid) => boardOf(sid).commandPrefix,
     // The directory can be shared, because each server's fault record has a unique name.
     env: boardOf(1).env,
   });
@@ -51,67 +51,67 @@ after(async () => {
 });
 
 /** Writes through the healthy boards while a fault is injected on the other. */
-async function whileWriting(faulty: number, happens: () => Promise<void>): Promise<void> {
-  const healthy = SIDS.filter((sid) => sid !== faulty);
+async function whileWriting(faultySid: number, action: () => Promise<void>): Promise<void> {
+  const healthySids = SIDS.filter((sid) => sid !== faultySid);
   rounds += 1;
-  const writers = healthy.map(
+  const writers = healthySids.map(
     (sid) => new Writer(`${rounds}-${sid}`, connectStringOf(ensemble, [sid])),
   );
   await Promise.all(writers.map((writer) => writer.start()));
-  let isOver = false;
-  const runs = Promise.all(writers.map((writer) => writer.run(() => !isOver, LIGHT_MS)));
-  await Promise.race([happens(), runs]).finally(() => {
-    isOver = true;
+  let isDone = false;
+  const writerRuns = Promise.all(writers.map((writer) => writer.run(() => !isDone, LIGHT_MS)));
+  await Promise.race([action(), writerRuns]).finally(() => {
+    isDone = true;
   });
-  await within(WAIT_MS, 'the writers to finish', runs);
-  const reader = await clientOf(ensemble, healthy);
+  await withTimeout(WAIT_MS, 'the writers to finish', writerRuns);
+  const reader = await connectClient(ensemble, healthySids);
   const tree = await readTree(reader);
   await reader.close();
-  for (const writer of writers) writer.assertIn(tree);
+  for (const writer of writers) writer.assertAllApplied(tree);
   await Promise.all(writers.map((writer) => writer.client.close()));
 }
 
 test('a hot leader transfers leadership and becomes a follower', { skip }, async () => {
-  const hot = await awaitLeader(ensemble);
-  await whileWriting(hot, async () => {
-    boardOf(hot).heat(84);
-    await until('a new leader', WAIT_MS, async () => (await awaitLeader(ensemble)) !== hot);
+  const leaderSid = await awaitLeader(ensemble);
+  await whileWriting(leaderSid, async () => {
+    boardOf(leaderSid).setTemperature(84);
+    await until('a new leader', WAIT_MS, async () => (await awaitLeader(ensemble)) !== leaderSid);
     await until(
       'the former leader to follow',
       WAIT_MS,
-      async () => (await ensemble.mode(hot)) === 'follower',
+      async () => (await ensemble.mode(leaderSid)) === 'follower',
     );
   });
-  assert.match(ensemble.log(hot, 400), /the processor was at 84 °C, over its limit of 80 °C/);
-  boardOf(hot).heat(50);
+  assert.match(ensemble.log(leaderSid, 400), /the processor was at 84 °C, over its limit of 80 °C/);
+  boardOf(leaderSid).setTemperature(50);
 });
 
 test('a critically hot leader halts immediately, and waits after a restart', {
   skip,
 }, async () => {
-  const hot = await awaitLeader(ensemble);
-  await whileWriting(hot, async () => {
-    boardOf(hot).heat(107);
-    await until('the server to halt', WAIT_MS, () => ensemble.exitCode(hot) === 26);
-    await awaitLeader(ensemble, hot);
-    await ensemble.restart(hot, false);
-    const waits = 'waiting for the board to recover';
+  const leaderSid = await awaitLeader(ensemble);
+  await whileWriting(leaderSid, async () => {
+    boardOf(leaderSid).setTemperature(107);
+    await until('the server to halt', WAIT_MS, () => ensemble.exitCode(leaderSid) === 26);
+    await awaitLeader(ensemble, leaderSid);
+    await ensemble.restart(leaderSid, false);
+    const waitMessage = 'waiting for the board to recover';
     await until('the server to wait for its board', WAIT_MS, () =>
-      ensemble.log(hot, 400).includes(waits),
+      ensemble.log(leaderSid, 400).includes(waitMessage),
     );
   });
-  assert.notEqual(await ensemble.mode(hot), 'follower');
+  assert.notEqual(await ensemble.mode(leaderSid), 'follower');
   const { env } = boardOf(1);
   const board = new Program(process.execPath, [MAIN, 'board'], { env });
   await board.waitFor(/a server on this board halted \d+ s ago: the processor was at 107 °C/);
-  boardOf(hot).heat(50);
-  const other = ensemble.server(hot === 1 ? 2 : 1).clientPort;
+  boardOf(leaderSid).setTemperature(50);
+  const otherPort = ensemble.server(leaderSid === 1 ? 2 : 1).clientPort;
   await until('the status to show the current reading', WAIT_MS, async () => {
-    const { text } = await picketStatus(other);
+    const { text } = await picketStatus(otherPort);
     return /waiting +failed +50 °C.*has recovered.*rejoins in \d/s.test(text);
   });
   const clear = new Program(process.execPath, [MAIN, 'board', '--clear'], { env });
   await clear.waitFor(/^cleared: the processor was at 107 °C/);
-  await ensemble.serving([hot]);
+  await ensemble.awaitServing([leaderSid]);
   await awaitEqualZxids(ensemble);
 });

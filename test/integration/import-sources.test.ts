@@ -32,7 +32,7 @@ function picket(args: readonly string[], cwd = home.dir): { code: number | null;
   return { code: status, output: stdout + stderr };
 }
 
-function imported(args: readonly string[], cwd?: string): string {
+function assertImports(args: readonly string[], cwd?: string): string {
   const { code, output } = picket(['import', ...args], cwd);
   assert.equal(code, 0, output);
   assert.match(output, /^state {5}epoch 0, zxid 0x2$/m);
@@ -41,7 +41,7 @@ function imported(args: readonly string[], cwd?: string): string {
 }
 
 /** Asserts exit code 2, the message, and that nothing was written. */
-function refused(args: readonly string[], message: RegExp, cwd?: string): void {
+function assertRefused(args: readonly string[], message: RegExp, cwd?: string): void {
   const before = fs.readdirSync(home.dir, { recursive: true });
   const { code, output } = picket(args, cwd);
   assert.equal(code, 2, output);
@@ -66,20 +66,20 @@ test('zoo.cfg alone provides both directories and the sid', () => {
     `dataLogDir : ${logDir}`,
     'server.3=b:2888:3888',
   );
-  const output = imported([file, '--to', home.dataDir]);
+  const output = assertImports([file, '--to', home.dataDir]);
   assert.match(output, /^wrote .*data, for server 3;/m);
 });
 
 test("without --to, Picket starts with ZooKeeper's zoo.cfg", async () => {
   const [clientPort = 0] = await claimPorts(1);
   home.configure(clientPort, [`dataLogDir=${logDir}`], fixture.dataDir);
-  assert.match((await home.end()).output, /contains Apache ZooKeeper data/);
-  imported([home.configFile]);
+  assert.match((await home.runToExit()).output, /contains Apache ZooKeeper data/);
+  assertImports([home.configFile]);
   const server = await home.serve();
   assert.equal((await server.stop('SIGTERM')).code, 0);
   const back = path.join(home.dir, 'back');
   assert.equal(picket(['export', home.configFile, '--to', back]).code, 0);
-  refused(['import', fixture.dataDir], /--to is required/);
+  assertRefused(['import', fixture.dataDir], /--to is required/);
 });
 
 test('relative directories are resolved against likely working directories', () => {
@@ -89,16 +89,16 @@ test('relative directories are resolved against likely working directories', () 
   fs.cpSync(logDir, path.join(zookeeper, 'logs'), { recursive: true });
   const file = path.join(zookeeper, 'conf/zoo.cfg');
   writeConfig(file, 'dataDir=data', 'dataLogDir=./logs');
-  imported([file, '--to', 'new']);
-  imported(['conf/zoo.cfg', '--to', 'new'], zookeeper);
+  assertImports([file, '--to', 'new']);
+  assertImports(['conf/zoo.cfg', '--to', 'new'], zookeeper);
   // Simulate a second server that was once started in the conf directory.
   for (const name of ['data', 'logs']) {
     fs.cpSync(path.join(zookeeper, name), path.join(zookeeper, 'conf', name), { recursive: true });
   }
   const message = /dataDir=data: is relative .*data and .*data contain data; specify one of them/;
-  refused(['import', file, '--to', 'other'], message);
+  assertRefused(['import', file, '--to', 'other'], message);
   writeConfig(file, 'dataDir=nowhere');
-  refused(
+  assertRefused(
     ['import', file, '--to', 'other'],
     /dataDir=nowhere: is relative .*no version-2 was found from/,
   );
@@ -107,11 +107,11 @@ test('relative directories are resolved against likely working directories', () 
 test('a dataDir whose log is elsewhere is refused with a hint', () => {
   const to = ['--to', home.dataDir];
   const file = path.join(fixture.dataDir, 'zoo.cfg');
-  refused(['import', fixture.dataDir, ...to], /contains no log: .*--log-is-complete/);
+  assertRefused(['import', fixture.dataDir, ...to], /contains no log: .*--log-is-complete/);
   writeConfig(file, `dataDir=${fixture.dataDir}`, `dataLogDir=${logDir}`);
-  const named = new RegExp(`${file} sets dataLogDir to ${logDir}[.;] .*import that zoo.cfg`);
-  refused(['import', fixture.dataDir, ...to], named);
-  imported([fixture.dataDir, '--log-dir', logDir, ...to]);
+  const expected = new RegExp(`${file} sets dataLogDir to ${logDir}[.;] .*import that zoo.cfg`);
+  assertRefused(['import', fixture.dataDir, ...to], expected);
+  assertImports([fixture.dataDir, '--log-dir', logDir, ...to]);
 });
 
 test('a log that continues elsewhere is detected through a nearby zoo.cfg', () => {
@@ -123,7 +123,7 @@ test('a log that continues elsewhere is detected through a nearby zoo.cfg', () =
   fs.renameSync(fixture.logFile, path.join(logDir, 'version-2/log.3'));
   const file = path.join(fixture.dataDir, 'conf/zoo.cfg');
   writeConfig(file, `dataDir=${fixture.dataDir}`, `dataLogDir=${logDir}`);
-  refused(
+  assertRefused(
     ['import', fixture.dataDir, ...to],
     /server's dataLogDir to .*zk-log, where log\.3 is newer/,
   );
@@ -132,27 +132,27 @@ test('a log that continues elsewhere is detected through a nearby zoo.cfg', () =
 
 test('a file that is not a configuration is refused', () => {
   const log = path.join(logDir, 'version-2/log.1');
-  refused(
+  assertRefused(
     ['import', log, '--to', 'x'],
     /log\.1: dataDir: is not set; specify the server's zoo\.cfg/,
   );
-  refused(['import', 'none.cfg', '--to', 'x'], /none\.cfg does not exist/);
-  const there = ['import', fixture.dataDir, '--log-dir', logDir, '--to', 'none.cfg'];
-  refused(there, /none\.cfg: file: does not exist; specify an existing zoo\.cfg/);
+  assertRefused(['import', 'none.cfg', '--to', 'x'], /none\.cfg does not exist/);
+  const args = ['import', fixture.dataDir, '--log-dir', logDir, '--to', 'none.cfg'];
+  assertRefused(args, /none\.cfg: file: does not exist; specify an existing zoo\.cfg/);
 });
 
 test('an export needs no log until ZooKeeper has run on it', () => {
-  const peer = writeConfig(path.join(home.dir, 'peer.cfg'), 'dataDir=peer', 'dataLogDir=peer-log');
-  imported([fixture.dataDir, '--log-dir', logDir, '--to', peer]);
+  const picketConfig = writeConfig(path.join(home.dir, 'peer.cfg'), 'dataDir=peer', 'dataLogDir=peer-log');
+  assertImports([fixture.dataDir, '--log-dir', logDir, '--to', picketConfig]);
   assert.ok(fs.existsSync(path.join(home.dir, 'peer-log/journal')));
-  const theirs = path.join(home.dir, 'theirs.cfg');
-  writeConfig(theirs, 'dataDir=back', `dataLogDir=${logDir}`);
-  refused(['export', peer, '--to', theirs], /zk-log\/version-2\/log\.1 exists/);
-  writeConfig(theirs, 'dataDir=back', 'dataLogDir=back-log');
-  assert.equal(picket(['export', peer, '--to', theirs]).code, 0);
-  imported(['back', '--to', 'again']);
+  const apacheConfig = path.join(home.dir, 'theirs.cfg');
+  writeConfig(apacheConfig, 'dataDir=back', `dataLogDir=${logDir}`);
+  assertRefused(['export', picketConfig, '--to', apacheConfig], /zk-log\/version-2\/log\.1 exists/);
+  writeConfig(apacheConfig, 'dataDir=back', 'dataLogDir=back-log');
+  assert.equal(picket(['export', picketConfig, '--to', apacheConfig]).code, 0);
+  assertImports(['back', '--to', 'again']);
   fs.writeFileSync(path.join(home.dir, 'back/version-2/currentEpoch'), '1');
-  refused(['import', 'back', '--to', 'once-more'], /contains no log/);
+  assertRefused(['import', 'back', '--to', 'once-more'], /contains no log/);
 });
 
 test('a running server that has not written yet is detected by its command line', async () => {
@@ -170,5 +170,5 @@ test('a running server that has not written yet is detected by its command line'
   } finally {
     await server.stop('SIGKILL');
   }
-  imported([file, '--to', 'new']);
+  assertImports([file, '--to', 'new']);
 });

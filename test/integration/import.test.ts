@@ -6,20 +6,20 @@ import { ZooKeeperClient } from '../../node/client/zookeeper-client.ts';
 import { ApacheFixture, create } from '../helpers/apache/apache-files.ts';
 import {
   MAIN,
-  mountMissing,
+  mountSkipReason,
   mountTmpfs,
   ServerHome,
   unmount,
 } from '../helpers/servers/server-home.ts';
 import { claimPorts, run } from '../helpers/system/processes.ts';
 
-const noMount = mountMissing();
+const mountSkip = mountSkipReason();
 
 test('a server with its journal on a separate disk starts from imported data', async () => {
   const home = new ServerHome();
   const fixture = new ApacheFixture();
   const dataLogDir = path.join(home.dir, 'log');
-  if (!noMount) mountTmpfs(dataLogDir, 'size=16m');
+  if (!mountSkip) mountTmpfs(dataLogDir, 'size=16m');
   try {
     fixture.write(create('/a', 'from before'));
     const { dataDir } = home;
@@ -35,7 +35,7 @@ test('a server with its journal on a separate disk starts from imported data', a
     await client.close();
     await server.stop('SIGTERM');
   } finally {
-    if (!noMount) unmount(dataLogDir);
+    if (!mountSkip) unmount(dataLogDir);
     fixture.remove();
     home.remove();
   }

@@ -13,13 +13,13 @@ import { SessionId } from '../../node/core/session-id.ts';
 import { Perms } from '../../node/core/tree/acl/acl.ts';
 import { encodeRequest } from '../../node/jute/requests.ts';
 import { JuteWriter } from '../../node/jute/writer.ts';
-import { digestOf } from '../../node/sessions/authentication.ts';
+import { computeAuthDigest } from '../../node/sessions/authentication.ts';
 import { fourLetter } from '../helpers/admin/four-letter.ts';
-import { eventually, turns } from '../helpers/net/ports.ts';
+import { eventually, runIterations } from '../helpers/net/ports.ts';
 import {
-  type LocalPeer,
-  LocalPeers,
-  type LocalPeersOptions,
+  type LocalServer,
+  LocalEnsemble,
+  type LocalEnsembleOptions,
 } from '../helpers/servers/local-peers.ts';
 import { REPO_DIR } from '../helpers/servers/picket.ts';
 import { Program } from '../helpers/system/processes.ts';
@@ -27,31 +27,31 @@ import { Program } from '../helpers/system/processes.ts';
 const BROWSER = { address: '10.0.0.7', auth: [] } as const;
 const ANNA = { address: '10.0.0.7', auth: [{ scheme: 'digest', auth: 'anna:secret' }] } as const;
 
-async function withPeers(
+async function withEnsemble(
   count: number,
-  options: LocalPeersOptions,
-  body: (peers: LocalPeers) => Promise<void>,
+  options: LocalEnsembleOptions,
+  body: (ensemble: LocalEnsemble) => Promise<void>,
 ): Promise<void> {
-  const peers = await LocalPeers.start(count, options);
+  const ensemble = await LocalEnsemble.start(count, options);
   try {
-    await body(peers);
+    await body(ensemble);
   } finally {
-    await peers.stop();
+    await ensemble.stop();
   }
 }
 
-function check(name: string, count: number, body: (peers: LocalPeers) => Promise<void>): void {
-  test(name, { timeout: 120_000 }, () => withPeers(count, {}, body));
+function testWithEnsemble(name: string, count: number, body: (ensemble: LocalEnsemble) => Promise<void>): void {
+  test(name, { timeout: 120_000 }, () => withEnsemble(count, {}, body));
 }
 
-const outside: ZooKeeperClient[] = [];
+const tcpClients: ZooKeeperClient[] = [];
 afterEach(async () => {
-  await Promise.all(outside.splice(0).map((client) => client.close()));
+  await Promise.all(tcpClients.splice(0).map((client) => client.close()));
 });
 
-async function onNetwork({ clientPort }: LocalPeer): Promise<ZooKeeperClient> {
+async function connectOverTcp({ clientPort }: LocalServer): Promise<ZooKeeperClient> {
   const client = new ZooKeeperClient({ connectString: `127.0.0.1:${clientPort}` });
-  outside.push(client);
+  tcpClients.push(client);
   await client.connect();
   return client;
 }
@@ -60,57 +60,57 @@ async function onNetwork({ clientPort }: LocalPeer): Promise<ZooKeeperClient> {
  * The journal statistics of all servers. In an ensemble, a reply needs only a quorum and other
  * servers may flush later, so only transactions are counted.
  */
-function written({ peers }: LocalPeers): object {
-  return peers.map(({ runtime }) => {
-    const { txns, txnBytes, ...flushed } = runtime.metrics.journal;
-    return peers.length === 1 ? { txns, txnBytes, ...flushed } : { txns, txnBytes };
+function journalStats({ servers: ensemble }: LocalEnsemble): object {
+  return ensemble.map(({ runtime }) => {
+    const { txns: txnCounts, txnBytes, ...flushed } = runtime.metrics.journal;
+    return ensemble.length === 1 ? { txns: txnCounts, txnBytes, ...flushed } : { txns: txnCounts, txnBytes };
   });
 }
 
 /** The number of transactions that each tree has applied in this epoch. */
-function txns({ peers }: LocalPeers): number[] {
-  return peers.map(({ runtime }) => runtime.replica.tree.lastZxid % 2 ** 32);
+function txnCounts({ servers: ensemble }: LocalEnsemble): number[] {
+  return ensemble.map(({ runtime }) => runtime.replica.tree.lastZxid % 2 ** 32);
 }
 
-async function awaitInSync(peers: LocalPeers): Promise<void> {
-  await eventually('all servers to be in sync', () => new Set(txns(peers)).size === 1);
+async function awaitInSync(ensemble: LocalEnsemble): Promise<void> {
+  await eventually('all servers to be in sync', () => new Set(txnCounts(ensemble)).size === 1);
 }
 
-check('an in-process client has the rights of its address and credentials', 1, async (peers) => {
-  const { inner } = peers.leader;
-  const admin = await onNetwork(peers.leader);
+testWithEnsemble('an in-process client has the rights of its address and credentials', 1, async (ensemble) => {
+  const { inProcessClients } = ensemble.leader;
+  const admin = await connectOverTcp(ensemble.leader);
   const aclOf = (scheme: string, id: string) => [{ perms: Perms.all, id: { scheme, id } }];
   await admin.create('/here', 'x', { acl: aclOf('ip', '127.0.0.1') });
   await admin.create('/browser', 'x', { acl: aclOf('ip', '10.0.0.7') });
-  await admin.create('/anna', 'x', { acl: aclOf('digest', digestOf('anna:secret', 'sha1')) });
-  const mayRead = async (client: Pick<ZooKeeperClient, 'getData'>): Promise<string[]> => {
-    const may: string[] = [];
+  await admin.create('/anna', 'x', { acl: aclOf('digest', computeAuthDigest('anna:secret', 'sha1')) });
+  const listReadable = async (client: Pick<ZooKeeperClient, 'getData'>): Promise<string[]> => {
+    const readable: string[] = [];
     for (const path of ['/here', '/browser', '/anna']) {
       await client.getData(path).then(
-        () => may.push(path),
+        () => readable.push(path),
         (error) => assert.ok(hasCode(error, ErrorCode.noAuth), String(error)),
       );
     }
-    return may;
+    return readable;
   };
-  assert.deepEqual(await mayRead(admin), ['/here']);
-  assert.deepEqual(await mayRead(inner.clientFor(BROWSER)), ['/browser']);
-  assert.deepEqual(await mayRead(inner.clientFor(ANNA)), ['/browser', '/anna']);
-  assert.deepEqual(await mayRead(inner.clientFor({ ...BROWSER, address: '10.0.0.8' })), []);
-  assert.deepEqual(await inner.clientFor(BROWSER).whoAmI(), [{ scheme: 'ip', id: '10.0.0.7' }]);
+  assert.deepEqual(await listReadable(admin), ['/here']);
+  assert.deepEqual(await listReadable(inProcessClients.clientFor(BROWSER)), ['/browser']);
+  assert.deepEqual(await listReadable(inProcessClients.clientFor(ANNA)), ['/browser', '/anna']);
+  assert.deepEqual(await listReadable(inProcessClients.clientFor({ ...BROWSER, address: '10.0.0.8' })), []);
+  assert.deepEqual(await inProcessClients.clientFor(BROWSER).whoAmI(), [{ scheme: 'ip', id: '10.0.0.7' }]);
 });
 
-check('invalid credentials fail every time, and only for their client', 1, async (peers) => {
-  const { inner } = peers.leader;
-  const wrong = { ...BROWSER, auth: [{ scheme: 'none', auth: 'x' }] };
+testWithEnsemble('invalid credentials fail every time, and only for their client', 1, async (ensemble) => {
+  const { inProcessClients } = ensemble.leader;
+  const invalidIdentity = { ...BROWSER, auth: [{ scheme: 'none', auth: 'x' }] };
   const clients = [];
   for (let time = 0; time < 2; time += 1) {
-    const client = inner.clientFor(wrong);
+    const client = inProcessClients.clientFor(invalidIdentity);
     await assert.rejects(client.getData('/'), { name: 'AuthFailed' });
     clients.push(client);
   }
   assert.notEqual(clients[0], clients[1], 'a failed client is not reused');
-  await inner.clientFor(BROWSER).getData('/');
+  await inProcessClients.clientFor(BROWSER).getData('/');
 });
 
 for (const [name, config] of [
@@ -119,60 +119,60 @@ for (const [name, config] of [
   ['upgrading', ['localSessionsEnabled=true', 'localSessionsUpgradingEnabled=true']],
 ] as const) {
   test(`reads cause no writes, with local sessions ${name}`, { timeout: 120_000 }, () =>
-    withPeers(4, { config, observers: 1 }, async (peers) => {
-      const roles = peers.peers.map(({ runtime }) => runtime.role).sort();
+    withEnsemble(4, { config, observers: 1 }, async (ensemble) => {
+      const roles = ensemble.servers.map(({ runtime }) => runtime.role).sort();
       assert.deepEqual(roles, ['following', 'following', 'leading', 'observing']);
-      await readsAndWrites(peers);
+      await checkReadsAndWrites(ensemble);
     }),
   );
 }
 
-check('reads cause no writes on a standalone server', 1, readsAndWrites);
+testWithEnsemble('reads cause no writes on a standalone server', 1, checkReadsAndWrites);
 
 /** On every server, runs a session that only reads and then one that writes. */
-async function readsAndWrites(peers: LocalPeers): Promise<void> {
-  for (const { inner, sid } of peers.peers) {
-    await awaitInSync(peers);
-    const before = { written: written(peers), txns: txns(peers) };
-    const reading = inner.clientFor(BROWSER);
+async function checkReadsAndWrites(ensemble: LocalEnsemble): Promise<void> {
+  for (const { inProcessClients, sid } of ensemble.servers) {
+    await awaitInSync(ensemble);
+    const before = { journalStats: journalStats(ensemble), txnCounts: txnCounts(ensemble) };
+    const reader = inProcessClients.clientFor(BROWSER);
     await Promise.all([
-      reading.getChildren('/', () => undefined),
-      reading.getData('/zookeeper', () => undefined),
-      reading.exists('/none', () => undefined),
-      reading.sync('/'),
-      reading.multiRead([{ type: 4, path: '/zookeeper' }]),
+      reader.getChildren('/', () => undefined),
+      reader.getData('/zookeeper', () => undefined),
+      reader.exists('/none', () => undefined),
+      reader.sync('/'),
+      reader.multiRead([{ type: 4, path: '/zookeeper' }]),
     ]);
-    assert.notEqual(reading.sessionId, 0n);
+    assert.notEqual(reader.sessionId, 0n);
     // Close the session as the idle timeout would.
-    await (reading as ZooKeeperClient).close();
-    await turns();
+    await (reader as ZooKeeperClient).close();
+    await runIterations();
     assert.deepEqual(
-      { written: written(peers), txns: txns(peers) },
+      { written: journalStats(ensemble), txns: txnCounts(ensemble) },
       before,
       `reads on server ${sid}`,
     );
 
-    const writing = inner.clientFor(BROWSER);
-    const [first = 0] = before.txns;
-    assert.equal(await writing.getData('/zookeeper').then(({ stat }) => stat.version), 0);
+    const writer = inProcessClients.clientFor(BROWSER);
+    const [first = 0] = before.txnCounts;
+    assert.equal(await writer.getData('/zookeeper').then(({ stat }) => stat.version), 0);
     await Promise.all([
-      writing.create(`/by-${sid}`, '', { flags: CreateMode.ephemeral }),
-      writing.setData(`/by-${sid}`, 'one'),
-      writing.getData(`/by-${sid}`).then(({ data }) => assert.equal(String(data), 'one')),
+      writer.create(`/by-${sid}`, '', { flags: CreateMode.ephemeral }),
+      writer.setData(`/by-${sid}`, 'one'),
+      writer.getData(`/by-${sid}`).then(({ data }) => assert.equal(String(data), 'one')),
     ]);
-    await awaitInSync(peers);
-    assert.equal(txns(peers)[0], first + 3, 'createSession and two writes were applied');
-    await (writing as ZooKeeperClient).close();
-    await awaitInSync(peers);
-    assert.equal(txns(peers)[0], first + 4, 'closeSession adds one transaction');
-    assert.equal(await inner.clientFor(BROWSER).exists(`/by-${sid}`), null);
+    await awaitInSync(ensemble);
+    assert.equal(txnCounts(ensemble)[0], first + 3, 'createSession and two writes were applied');
+    await (writer as ZooKeeperClient).close();
+    await awaitInSync(ensemble);
+    assert.equal(txnCounts(ensemble)[0], first + 4, 'closeSession adds one transaction');
+    assert.equal(await inProcessClients.clientFor(BROWSER).exists(`/by-${sid}`), null);
   }
 }
 
-check('statistics list an in-process connection under its address', 1, async (peers) => {
-  const { clientPort, inner } = peers.leader;
+testWithEnsemble('statistics list an in-process connection under its address', 1, async (ensemble) => {
+  const { clientPort, inProcessClients } = ensemble.leader;
   const baseline = await fourLetter(clientPort, 'dump');
-  const client = inner.clientFor(BROWSER);
+  const client = inProcessClients.clientFor(BROWSER);
   await client.getData('/zookeeper');
   const session = `0x${client.sessionId.toString(16)}`;
   assert.match(
@@ -188,30 +188,30 @@ check('statistics list an in-process connection under its address', 1, async (pe
   assert.equal(local.exec(await fourLetter(clientPort, 'dump'))?.[1], session);
   assert.match(await fourLetter(clientPort, 'mntr'), /^zk_local_sessions\t1$/m);
   await (client as ZooKeeperClient).close();
-  await turns();
-  const shape = (text: string): string => text.replace(/\d+ expire at .*|^\t.*/gm, '');
-  assert.equal(shape(await fourLetter(clientPort, 'dump')), shape(baseline));
+  await runIterations();
+  const normalize = (text: string): string => text.replace(/\d+ expire at .*|^\t.*/gm, '');
+  assert.equal(normalize(await fourLetter(clientPort, 'dump')), normalize(baseline));
 });
 
 test(
   'maxClientCnxns counts in-process connections with the others from an address',
   { timeout: 60_000 },
   () =>
-    withPeers(1, { config: ['maxClientCnxns=2'] }, async ({ leader }) => {
-      const { inner } = leader;
-      const here = { address: '127.0.0.1', auth: [] };
-      const other = await onNetwork(leader);
-      await inner.clientFor(here).getData('/');
+    withEnsemble(1, { config: ['maxClientCnxns=2'] }, async ({ leader }) => {
+      const { inProcessClients } = leader;
+      const localIdentity = { address: '127.0.0.1', auth: [] };
+      const other = await connectOverTcp(leader);
+      await inProcessClients.clientFor(localIdentity).getData('/');
       const isFull = (error: unknown): boolean => hasCode(error, ErrorCode.throttledOp);
-      assert.throws(() => inner.clientFor({ ...here, auth: ANNA.auth }), isFull);
+      assert.throws(() => inProcessClients.clientFor({ ...localIdentity, auth: ANNA.auth }), isFull);
       assert.equal(await fourLetter(leader.clientPort, 'ruok'), '', 'TCP clients are refused too');
-      await inner.clientFor(BROWSER).getData('/');
+      await inProcessClients.clientFor(BROWSER).getData('/');
       await other.close();
       await eventually(
         'a free slot',
         () => leader.runtime.clientPort.refusalReason('127.0.0.1') === null,
       );
-      await inner.clientFor({ ...here, auth: ANNA.auth }).getData('/');
+      await inProcessClients.clientFor({ ...localIdentity, auth: ANNA.auth }).getData('/');
       const { clientPort } = leader.runtime;
       // A dual-stack socket reports an IPv4 address with this prefix.
       for (const prefix of ['', '::ffff:']) clientPort.connectFor(`${prefix}10.0.0.9`);
@@ -222,26 +222,26 @@ test(
     }),
 );
 
-check('an oversized frame closes the connection, but not the session', 1, async (peers) => {
-  const client = peers.leader.inner.clientFor(BROWSER);
+testWithEnsemble('an oversized frame closes the connection, but not the session', 1, async (ensemble) => {
+  const client = ensemble.leader.inProcessClients.clientFor(BROWSER);
   await client.create('/a', Buffer.alloc(1_000_000, 7));
   const { sessionId } = client;
   assert.equal((await client.getData('/a')).data?.equals(Buffer.alloc(1_000_000, 7)), true);
   await assert.rejects(client.setData('/a', Buffer.alloc(2_000_000)), { name: 'ConnectionLoss' });
   assert.equal((await client.getData('/a')).stat.version, 0);
   assert.equal(client.sessionId, sessionId);
-  assert.equal(peers.leader.log.count(/closed the connection from \/10\.0\.0\.7:0: Len error/), 1);
+  assert.equal(ensemble.leader.log.count(/closed the connection from \/10\.0\.0\.7:0: Len error/), 1);
 });
 
-check('an in-process client survives a failover, and writes exactly once', 3, async (peers) => {
-  const { leader, followers } = peers;
-  const [home] = followers;
-  assert.ok(home !== undefined);
-  const client = home.inner.clientFor(BROWSER);
-  const reading = home.inner.clientFor(ANNA);
+testWithEnsemble('an in-process client survives a failover, and writes exactly once', 3, async (ensemble) => {
+  const { leader, followers } = ensemble;
+  const [follower] = followers;
+  assert.ok(follower !== undefined);
+  const client = follower.inProcessClients.clientFor(BROWSER);
+  const reader = follower.inProcessClients.clientFor(ANNA);
   await client.create('/counted', '');
-  await reading.getData('/counted');
-  const sessions = [client.sessionId, reading.sessionId];
+  await reader.getData('/counted');
+  const sessions = [client.sessionId, reader.sessionId];
   const versions: number[] = [];
   while (versions.length < 200) {
     versions.push((await client.setData('/counted', '')).version);
@@ -251,43 +251,43 @@ check('an in-process client survives a failover, and writes exactly once', 3, as
     versions,
     versions.map((_, index) => index + 1),
   );
-  assert.equal((await reading.getData('/counted')).stat.version, versions.length);
-  assert.deepEqual([client.sessionId, reading.sessionId], sessions);
+  assert.equal((await reader.getData('/counted')).stat.version, versions.length);
+  assert.deepEqual([client.sessionId, reader.sessionId], sessions);
 });
 
 test('a server without a client port still has in-process clients', { timeout: 60_000 }, () =>
-  withPeers(1, { hasClientPort: false }, async ({ leader: { runtime, inner } }) => {
-    await inner.clientFor(BROWSER).create('/a', '');
+  withEnsemble(1, { hasClientPort: false }, async ({ leader: { runtime, inProcessClients } }) => {
+    await inProcessClients.clientFor(BROWSER).create('/a', '');
     assert.equal(runtime.clientPort.port, 0);
     assert.equal(runtime.clientPort.connectionCount, 1);
   }),
 );
 
 test('in-process clients can read from a server in read-only mode', { timeout: 60_000 }, () =>
-  withPeers(3, { config: ['readonlymode.enabled=true'] }, async ({ followers, leader }) => {
+  withEnsemble(3, { config: ['readonlymode.enabled=true'] }, async ({ followers, leader }) => {
     const [last, other] = followers;
     assert.ok(last !== undefined && other !== undefined);
-    const { inner, runtime } = last;
-    await inner.clientFor(BROWSER).create('/a', 'x');
-    await Promise.all([leader, other].map((peer) => peer.stop()));
+    const { inProcessClients, runtime } = last;
+    await inProcessClients.clientFor(BROWSER).create('/a', 'x');
+    await Promise.all([leader, other].map((server) => server.stop()));
     await eventually('read-only mode', () => runtime.clients.isReadOnly);
-    assert.equal(String((await inner.clientFor(ANNA).getData('/a')).data), 'x');
-    await assert.rejects(inner.clientFor(ANNA).setData('/a', ''), { name: 'NotReadOnly' });
-    assert.equal(inner.clientFor(ANNA).state, 'CONNECTEDREADONLY');
+    assert.equal(String((await inProcessClients.clientFor(ANNA).getData('/a')).data), 'x');
+    await assert.rejects(inProcessClients.clientFor(ANNA).setData('/a', ''), { name: 'NotReadOnly' });
+    assert.equal(inProcessClients.clientFor(ANNA).state, 'CONNECTEDREADONLY');
     assert.equal(
-      String((await inner.clientFor(BROWSER).getData('/a')).data),
+      String((await inProcessClients.clientFor(BROWSER).getData('/a')).data),
       'x',
       'a client that has written can still read',
     );
-    inner.separateClient(BROWSER);
+    inProcessClients.separateClient(BROWSER);
     await eventually('a refusal', () => last.log.count(/refused .*does not allow read-only/) > 0);
     assert.equal(last.log.count(/^info: refused/), 0);
   }),
 );
 
-check("a leader with in-process clients rejects a closed session's write", 3, async (peers) => {
-  const { leader, followers } = peers;
-  for (const { inner } of followers) await inner.clientFor(BROWSER).getData('/');
+testWithEnsemble("a leader with in-process clients rejects a closed session's write", 3, async (ensemble) => {
+  const { leader, followers } = ensemble;
+  for (const { inProcessClients } of followers) await inProcessClients.clientFor(BROWSER).getData('/');
   leader.runtime.failStop('power loss');
   await eventually('another leader', () => {
     return followers.some(({ runtime }) => runtime.role === 'leading');
@@ -297,7 +297,7 @@ check("a leader with in-process clients rejects a closed session's write", 3, as
   const acl = [{ perms: Perms.all, id: { scheme: 'world', id: 'anyone' } }];
   const request = { path: '/late', data: null, acl, flags: CreateMode.persistent, ttlMs: 0 };
   encodeRequest(writer, { type: OpCode.create, ...request });
-  next?.runtime.leaderInfo?.fromLearner(0, leader.sid, {
+  next?.runtime.leaderService?.fromLearner(0, leader.sid, {
     type: 'request',
     session: new SessionId(leader.sid << 24, 1),
     cxid: 1,
@@ -305,30 +305,30 @@ check("a leader with in-process clients rejects a closed session's write", 3, as
     body: writer.take(),
     ids: [],
   });
-  const client = next?.inner.clientFor(BROWSER);
+  const client = next?.inProcessClients.clientFor(BROWSER);
   await client?.sync('/');
   assert.equal(await client?.exists('/late'), null);
 });
 
 describe('a stopping server', () => {
-  check('closes its in-process clients and deletes their ephemerals', 3, async (peers) => {
-    const [follower, witness] = peers.followers;
+  testWithEnsemble('closes its in-process clients and deletes their ephemerals', 3, async (ensemble) => {
+    const [follower, witness] = ensemble.followers;
     assert.ok(follower !== undefined && witness !== undefined);
-    for (const peer of [follower, peers.leader]) {
-      const client = peer.inner.clientFor(BROWSER);
+    for (const server of [follower, ensemble.leader]) {
+      const client = server.inProcessClients.clientFor(BROWSER);
       await client.create('/mine', '', { flags: CreateMode.ephemeral });
-      const other = witness.inner.clientFor(ANNA);
+      const other = witness.inProcessClients.clientFor(ANNA);
       await other.sync('/');
       let event = '';
       await other.exists('/mine', ({ type }) => {
         event = type;
       });
-      await peer.stop();
+      await server.stop();
       await eventually('the ephemeral to be deleted', () => event !== '');
       assert.equal(event, 'NodeDeleted');
       assert.equal(client.state, 'CLOSED');
       await assert.rejects(client.exists('/mine'), { name: 'SessionExpired' });
-      assert.throws(() => peer.inner.clientFor(BROWSER), { name: 'ConnectionLoss' });
+      assert.throws(() => server.inProcessClients.clientFor(BROWSER), { name: 'ConnectionLoss' });
     }
   });
 
@@ -337,6 +337,6 @@ describe('a stopping server', () => {
       `${REPO_DIR}/dist/test/helpers/clients/inner-program.js`,
     ]);
     await program.waitFor(/stopped without a quorum/);
-    await program.succeeded(20_000);
+    await program.awaitSuccess(20_000);
   });
 });

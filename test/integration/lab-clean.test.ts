@@ -3,16 +3,16 @@ import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, it } from 'node:test';
-import { MARK } from '../../node/lab/boards/cleanup/marked-processes.ts';
+import { RUN_MARKER_ENV } from '../../node/lab/boards/cleanup/marked-processes.ts';
 import { newRunName } from '../../node/lab/boards/cleanup/run-name.ts';
 import { PICKET_MAIN } from '../../node/lab/boards/commands.ts';
 import { killAll, Program } from '../helpers/system/processes.ts';
-import { killedRuns, localSubject } from '../lab/killed/killed-runs.ts';
+import { defineKillTests, localSubject } from '../lab/killed/killed-runs.ts';
 import { Scratch } from '../lab/killed/scratch.ts';
 
 const NOBODY = 65_534;
 
-describe('the guardian', () => killedRuns(localSubject('processes'), 'few'));
+describe('the guardian', () => defineKillTests(localSubject('processes'), 'few'));
 
 describe('picket lab clean', () => {
   let scratch: Scratch;
@@ -27,26 +27,26 @@ describe('picket lab clean', () => {
   /** The name of a dead run whose pid has been reused by this process. */
   const deadName = (): string => newRunName().replace(/(?<=^picket-lab-\d+-)\d+/, (it) => `${it}0`);
 
-  function folder(name: string): string {
+  function makeRunDir(name: string): string {
     fs.mkdirSync(path.join(scratch.runsDir, name), { mode: 0o700 });
     return path.join(scratch.runsDir, name);
   }
 
   async function clean(): Promise<string> {
     const program = new Program(process.execPath, [PICKET_MAIN, 'lab', 'clean'], scratch);
-    await program.ended;
+    await program.exited;
     return program.output;
   }
 
   it('removes a dead run whose pid was reused, and nothing else', async () => {
     const [dead, live, link] = [deadName(), newRunName(), deadName()];
-    const [ofDead, ...others] = [dead, live, 'picket-lab-notes'].map((name) => {
-      return new Program('cat', [], { cwd: folder(name), env: { ...scratch.env, [MARK]: name } });
+    const [deadRunProcess, ...others] = [dead, live, 'picket-lab-notes'].map((name) => {
+      return new Program('cat', [], { cwd: makeRunDir(name), env: { ...scratch.env, [RUN_MARKER_ENV]: name } });
     });
     fs.symlinkSync(live, path.join(scratch.runsDir, link));
     assert.match(await clean(), /skipped .*: it is not a directory/);
     assert.deepEqual(new Set(scratch.processes().keys()), new Set(others.map(({ pid }) => pid)));
-    assert.equal((await ofDead?.ended)?.signal, 'SIGKILL');
+    assert.equal((await deadRunProcess?.exited)?.signal, 'SIGKILL');
     assert.deepEqual(
       fs.readdirSync(scratch.runsDir).sort(),
       [live, link, 'picket-lab-notes'].sort(),
@@ -54,15 +54,15 @@ describe('picket lab clean', () => {
   });
 
   it('keeps the marker file of a relay that it cannot switch on', async () => {
-    const note = path.join(folder(deadName()), 'off-relay-2');
-    fs.writeFileSync(note, path.join(scratch.dir, 'missing.cfg'));
+    const markerFile = path.join(makeRunDir(deadName()), 'off-relay-2');
+    fs.writeFileSync(markerFile, path.join(scratch.dir, 'missing.cfg'));
     assert.match(await clean(), /board 2 may be off/);
-    assert.ok(fs.existsSync(note));
+    assert.ok(fs.existsSync(markerFile));
   });
 
   const skip = process.getuid?.() !== 0 && 'needs root';
   it('as root, reads nothing that another user could have written', { skip }, async () => {
-    const [owned, open] = [folder(deadName()), folder(deadName())];
+    const [owned, open] = [makeRunDir(deadName()), makeRunDir(deadName())];
     for (const dir of [owned, open]) fs.writeFileSync(path.join(dir, 'off-power-1'), 'believed');
     fs.chownSync(owned, NOBODY, NOBODY);
     fs.chmodSync(open, 0o777);

@@ -9,9 +9,9 @@ import { after, before, describe, it } from 'node:test';
 import { openBoards } from '../../node/lab/boards/open-boards.ts';
 import type { RunRecord } from '../../node/lab/record.ts';
 import { addressOf } from '../../node/lab/run/lab-tree.ts';
-import { boardOf, leaderAmong, withClient } from '../helpers/lab/lab-boards.ts';
+import { boardOf, awaitLeader, withClient } from '../helpers/lab/lab-boards.ts';
 import { REPO_DIR } from '../helpers/servers/picket.ts';
-import { killAll, killOnExit, until, within } from '../helpers/system/processes.ts';
+import { killAll, killOnExit, until, withTimeout } from '../helpers/system/processes.ts';
 
 const NOBODY = process.getuid?.() === 0 ? { uid: 65_534, gid: 65_534 } : {};
 const MINUTE_MS = 60_000;
@@ -38,7 +38,7 @@ class Lab {
       this.child[name].setEncoding('utf8').on('data', (text: string) => {
         this[name] += text;
       });
-    this.exitCode = within(
+    this.exitCode = withTimeout(
       MINUTE_MS,
       `lab ${args}`,
       once(this.child, 'close'),
@@ -74,9 +74,9 @@ describe('picket lab', () => {
   it('runs the introductory scenario within a minute and explains it', async () => {
     const lab = new Lab('run leader-unplugged --seed 5 --json');
     const { promises, events, command, report } = await lab.record(0);
-    const open = promises.filter(({ verdict }) => verdict !== 'held');
+    const notHeld = promises.filter(({ verdict }) => verdict !== 'held');
     assert.deepEqual(
-      open.map(({ promise, verdict }) => [promise, verdict]),
+      notHeld.map(({ promise, verdict }) => [promise, verdict]),
       [['acknowledged writes survive a power cut', 'not tried']],
     );
     const [affected] = events.flatMap((event) => (event.type === 'fault' ? event.boards : []));
@@ -109,17 +109,17 @@ describe('picket lab', () => {
     const ensemble = await openBoards({ kind: 'processes', layout: { boards: [{}, {}, {}] } });
     t.after(() => ensemble.close());
     await ensemble.start();
-    await leaderAmong(ensemble);
+    await awaitLeader(ensemble);
     const lab = new Lab(
       `run mine.yaml --json --boards real --addresses ${ensemble.all.map(addressOf).join()}`,
       'steps: [wait 200ms, unplug board 2]\n' +
         'must hold: [no acknowledged write is lost, every answer is right]',
     );
     await until('the unplug prompt', MINUTE_MS, () => /Unplug board 2/.test(lab.stderr));
-    const pulled = await ensemble.inject({ kind: 'power', sids: [2] });
+    const powerCut = await ensemble.inject({ kind: 'power', sids: [2] });
     lab.child.stdin.write('\n');
     await until('the reconnect prompt', MINUTE_MS, () => /Plug .*board 2/.test(lab.stderr));
-    await pulled.undo();
+    await powerCut.undo();
     lab.child.stdin.write('\n');
     const { promises, events } = await lab.record(0);
     assert.deepEqual(

@@ -5,7 +5,7 @@ import type { RunRecord } from '../../node/lab/record.ts';
 import { runCourse } from '../helpers/lab/lab-course.ts';
 
 /** Removes all kills except the leader's. */
-function shortened(text: string): string {
+function shortenScenario(text: string): string {
   return text.replace(/ {2}- 3 times:\n(?: {6}.*\n)+/, '').replace('wait 1s to 2s', 'wait 0.5s');
 }
 
@@ -15,12 +15,12 @@ function verdictsOf({ promises }: RunRecord): string {
 
 describe('course scenarios', { concurrency: 2, timeout: 600_000 }, () => {
   it('the vector keeps its sum only with coordination', async () => {
-    const run = await runCourse('vector', 'as expected', shortened);
+    const run = await runCourse('vector', 'as expected', shortenScenario);
     assert.equal(verdictsOf(run), 'held, held, held, broken');
   });
 
   it('state machine replicas stay equal when the leader is killed', async () => {
-    const run = await runCourse('state-machine', 'as expected', shortened);
+    const run = await runCourse('state-machine', 'as expected', shortenScenario);
     assert.equal(verdictsOf(run), 'held, held, held');
   });
 

@@ -20,10 +20,10 @@ test('the run aborts immediately if a server exits because the local disk is ful
     waitTimeoutMs: 60_000,
     signal: AbortSignal.timeout(30_000),
     listener: {
-      began: ignore,
-      asks: ignore,
-      ended: ignore,
-      happened: ({ type }) => {
+      onStart: ignore,
+      onPrompt: ignore,
+      onEnd: ignore,
+      onEvent: ({ type }) => {
         if (type === 'fault') t.mock.method(OsDisk.prototype, 'freeBytesSync', () => 0);
       },
     },

@@ -10,7 +10,7 @@ import { shellQuote } from '../../node/formats/shell-quote.ts';
 import { REGISTRY_SERVICE } from '../../node/isos/paths.ts';
 import type {
   Boards,
-  Injected,
+  InjectionHandle,
   Layout,
   OperatorPrompt,
   RealOptions,
@@ -24,7 +24,7 @@ import { parseScenario } from '../../node/lab/scenario/read-scenario.ts';
 import { boardsContract } from '../contract/boards-contract.ts';
 import {
   boardOf,
-  leaderAmong,
+  awaitLeader,
   sendFourLetterWord,
   WAIT_MS,
   withClient,
@@ -37,41 +37,41 @@ describe('real boards, by hand', () => {
   const scratch = new Scratch();
   let ensemble: Boards;
   let boards: Boards;
-  let pulled: Injected | undefined;
+  let activeFault: InjectionHandle | undefined;
 
-  const obey = async (request: string): Promise<void> => {
-    const [, verb, sid] = /(Unplug|Pull the network cable of) board (\d)/.exec(request) ?? [];
-    await pulled?.undo();
+  const followPrompt = async (prompt: string): Promise<void> => {
+    const [, verb, sid] = /(Unplug|Pull the network cable of) board (\d)/.exec(prompt) ?? [];
+    await activeFault?.undo();
     if (sid === undefined) return;
-    pulled = await ensemble.inject({
+    activeFault = await ensemble.inject({
       kind: verb === 'Unplug' ? 'power' : 'cable',
       sids: [Number(sid)],
     });
   };
-  let operator: OperatorPrompt = obey;
+  let operator: OperatorPrompt = followPrompt;
   const addressesOf = (...sids: number[]): string =>
     sids.map((sid) => formatHostPort(boardOf(ensemble, sid).client)).join();
-  const open = (from: RealOptions['from'], wanted: Layout = layout): Promise<Boards> => {
-    const ask: OperatorPrompt = (request, signal) => operator(request, signal);
+  const open = (from: RealOptions['from'], requestedLayout: Layout = layout): Promise<Boards> => {
+    const ask: OperatorPrompt = (prompt, signal) => operator(prompt, signal);
     return openBoards({
       kind: 'real',
-      layout: wanted,
+      layout: requestedLayout,
       real: { from, switching: { ask }, labZnode: '/own' },
     });
   };
-  const refused = (from: RealOptions['from'], why: RegExp): Promise<void> => {
+  const assertRefused = (from: RealOptions['from'], expectedError: RegExp): Promise<void> => {
     return assert.rejects(
       open(from).then((opened) => opened.close()),
-      why,
+      expectedError,
     );
   };
 
-  function inventory(ofFirst: object = {}): { inventory: string } {
+  function writeInventory(firstHostOverrides: object = {}): { inventory: string } {
     const hosts = ensemble.all.map(({ sid, client }) => {
       const place = { ansible_host: client.host, picket_settings: { clientPort: client.port } };
       return [
         `pi${sid}`,
-        { ...place, picket_id: sid, picket_supply: 'left', ...(sid === 1 && ofFirst) },
+        { ...place, picket_id: sid, picket_supply: 'left', ...(sid === 1 && firstHostOverrides) },
       ];
     });
     const hostvars = { ...Object.fromEntries(hosts), old: { picket_role: 'gone' } };
@@ -92,7 +92,7 @@ describe('real boards, by hand', () => {
   before(async () => {
     ensemble = await openBoards({ kind: 'processes', layout });
     await ensemble.start();
-    await leaderAmong(ensemble);
+    await awaitLeader(ensemble);
     boards = await open({ addresses: addressesOf(3, 1, 2) });
   });
   after(async () => {
@@ -101,7 +101,7 @@ describe('real boards, by hand', () => {
   });
 
   it('reads names and power supplies from an inventory', async () => {
-    const listed = await open(inventory());
+    const listed = await open(writeInventory());
     await listed.close();
     assert.deepEqual(
       listed.all.map(({ sid, name, domains }) => [sid, name, domains]),
@@ -110,43 +110,43 @@ describe('real boards, by hand', () => {
   });
 
   it("does not apply a scenario's power supplies to a different number of boards", async () => {
-    const five = { boards: [...'abbcc'].map((power) => ({ domains: { power } })) };
+    const fiveBoardLayout = { boards: [...'abbcc'].map((power) => ({ domains: { power } })) };
     const addresses = addressesOf(1, 2, 3);
     await assert.rejects(
-      open({ addresses }, five).then((opened) => opened.close()),
+      open({ addresses }, fiveBoardLayout).then((opened) => opened.close()),
       /are for 5 boards, but you have 3/,
     );
-    await (await open(inventory(), five)).close();
-    await (await open({ addresses }, { boards: five.boards.slice(0, 3) })).close();
+    await (await open(writeInventory(), fiveBoardLayout)).close();
+    await (await open({ addresses }, { boards: fiveBoardLayout.boards.slice(0, 3) })).close();
   });
 
   it('rejects a board list that does not match the ensemble', async () => {
-    await refused({ addresses: addressesOf(1, 2) }, /servers 1, 2, 3, but you listed 1, 2:/);
-    await refused({ addresses: addressesOf(1, 1, 2) }, /both server 1/);
-    await refused(inventory({ picket_id: 4 }), /pi1 is server 1, not 4/);
-    await refused(inventory({ picket_id: '{{ n }}' }), /picket_id of pi1 is a template/);
-    await refused({ inventory: import.meta.filename }, /not a JSON inventory.*ansible-inventory/);
+    await assertRefused({ addresses: addressesOf(1, 2) }, /servers 1, 2, 3, but you listed 1, 2:/);
+    await assertRefused({ addresses: addressesOf(1, 1, 2) }, /both server 1/);
+    await assertRefused(writeInventory({ picket_id: 4 }), /pi1 is server 1, not 4/);
+    await assertRefused(writeInventory({ picket_id: '{{ n }}' }), /picket_id of pi1 is a template/);
+    await assertRefused({ inventory: import.meta.filename }, /not a JSON inventory.*ansible-inventory/);
   });
 
   it('rejects a tree with application data', async () => {
     await withClient(boardOf(ensemble, 1), async (client) => {
-      let own = '';
+      let registryPath = '';
       for (const name of REGISTRY_SERVICE.split('/').slice(1))
-        own = await client.create(`${own}/${name}`, '');
-      for (const znode of ['/own', `${own}/server1`, `${own}/mine`, '/ISoS/Mine', '/patroni'])
+        registryPath = await client.create(`${registryPath}/${name}`, '');
+      for (const znode of ['/own', `${registryPath}/server1`, `${registryPath}/mine`, '/ISoS/Mine', '/patroni'])
         await client.create(znode, '', { flags: 1 });
-      await refused(inventory(), /application data \(\S+0\/mine, \/ISoS\/Mine, \/patroni\)/);
+      await assertRefused(writeInventory(), /application data \(\S+0\/mine, \/ISoS\/Mine, \/patroni\)/);
     });
   });
 
   boardsContract(() => boards);
 
   it('detects the wrong board, and timestamps a fault by probing instead of by Enter', async () => {
-    const requests: string[] = [];
+    const prompts: string[] = [];
     let [wrongMs, enterMs] = [0, 0];
-    operator = async (request) => {
-      const isFirst = requests.push(request) === 1;
-      await obey(isFirst ? request.replace('board 3', 'board 2') : request);
+    operator = async (prompt) => {
+      const isFirst = prompts.push(prompt) === 1;
+      await followPrompt(isFirst ? prompt.replace('board 3', 'board 2') : prompt);
       if (isFirst) wrongMs = performance.now();
       // The operator checks the board before pressing Enter, which takes half a second.
       await sendFourLetterWord(ensemble, 3);
@@ -154,39 +154,39 @@ describe('real boards, by hand', () => {
     };
     const { atMs, undo } = await boards.inject({ kind: 'cable', sids: [3] });
     assert.match(
-      requests[1] ?? '',
+      prompts[1] ?? '',
       /still reach board 3.*the wrong board\. Reconnect .* board 2 \S+ now/,
     );
-    assert.match(requests[2] ?? '', /^Pull the network cable of board 3/);
+    assert.match(prompts[2] ?? '', /^Pull the network cable of board 3/);
     assert.ok(wrongMs < atMs && atMs < enterMs);
     await undo();
   });
 
   it('aborts if a board is restored before the prompt', async () => {
-    operator = obey;
+    operator = followPrompt;
     const { undo } = await boards.inject({ kind: 'cable', sids: [3] });
-    await pulled?.undo();
+    await activeFault?.undo();
     await assert.rejects(undo(), /board 3 .* came back online too early/);
   });
 
   it('aborts if a second board goes offline too', async () => {
     operator = async () => {
-      pulled = await ensemble.inject({ kind: 'cable', sids: [2, 3] });
+      activeFault = await ensemble.inject({ kind: 'cable', sids: [2, 3] });
     };
     await assert.rejects(boards.inject({ kind: 'cable', sids: [3] }), /from board 2 .* either/);
-    await pulled?.undo();
+    await activeFault?.undo();
   });
 
   it('counts writes only after the last plug is pulled, and timestamps each plug', async () => {
-    await leaderAmong(ensemble);
-    const plugs: Injected[] = [];
-    let answered = (): number => 0;
-    const ask: OperatorPrompt = async (request) => {
+    await awaitLeader(ensemble);
+    const plugs: InjectionHandle[] = [];
+    let countResponses = (): number => 0;
+    const ask: OperatorPrompt = async (prompt) => {
       for (const plug of plugs.splice(0)) await plug.undo();
-      if (!request.startsWith('Unplug')) return;
+      if (!prompt.startsWith('Unplug')) return;
       plugs.push(await ensemble.inject({ kind: 'power', sids: [1] }));
-      const before = answered();
-      await until('the other two boards to serve', WAIT_MS, () => answered() > before + 200);
+      const before = countResponses();
+      await until('the other two boards to serve', WAIT_MS, () => countResponses() > before + 200);
       plugs.push(await ensemble.inject({ kind: 'power', sids: [2] }));
     };
     const text = `steps: unplug boards 1 and 2 for 100ms\nmust break: ${Guarantee.writesContinue}`;
@@ -197,10 +197,10 @@ describe('real boards, by hand', () => {
       boards: { kind: 'real', real: { from, switching: { ask }, labZnode: LAB_ZNODE } },
       signal: new AbortController().signal,
       listener: {
-        began: (_, now) => {
-          answered = () => now().clients.reduce((sum, it) => sum + it.answered, 0);
+        onStart: (_, now) => {
+          countResponses = () => now().clients.reduce((sum, it) => sum + it.answered, 0);
         },
-        ...{ happened: () => undefined, asks: () => undefined, ended: () => undefined },
+        ...{ onEvent: () => undefined, onPrompt: () => undefined, onEnd: () => undefined },
       },
     });
     assert.equal(promises.find((it) => it.promise === Guarantee.writesContinue)?.verdict, 'broken');
@@ -212,7 +212,7 @@ describe('real boards, by hand', () => {
 
   const skip = !isInstalled('script') && 'needs script, for a terminal';
   it('prompts on a terminal, and lists what to restore after Ctrl-C', { skip }, async (t) => {
-    await leaderAmong(ensemble);
+    await awaitLeader(ensemble);
     const steps = ['pull the cable of board 3 for 100ms', 'pull the cable of board 2 for 1m'];
     const command = scratch.command(steps, [
       '--boards',
@@ -223,21 +223,21 @@ describe('real boards, by hand', () => {
     const line = `exec ${[process.execPath, ...command].map(shellQuote).join(' ')}`;
     const lab = new Program('script', ['-qec', line, '/dev/null'], { env: scratch.env });
     t.after(() => lab.stop());
-    for (const request of [
+    for (const prompt of [
       /Pull the network cable of board 3/,
       /Reconnect the network cable of board 3/,
     ]) {
-      await obey((await lab.waitFor(request))[0]);
+      await followPrompt((await lab.waitFor(prompt))[0]);
       lab.write('\n');
     }
     await lab.waitFor(/Pull the network cable of board 2/);
-    await obey('Pull the network cable of board 1');
+    await followPrompt('Pull the network cable of board 1');
     lab.write('\n');
     await lab.waitFor(/the wrong board/);
     lab.write('\x03');
     await lab.waitFor(/picket lab: Reconnect the network cable of board 1 .*, if you have not/);
     await lab.waitFor(/picket lab: Reconnect the network cable of board 2 .*, if you have not/);
-    assert.equal((await lab.ended).code, 130);
-    await scratch.becomesClean();
+    assert.equal((await lab.exited).code, 130);
+    await scratch.awaitClean();
   });
 });

@@ -5,7 +5,7 @@ import type { BoardPlan } from '../../node/lab/boards/boards.ts';
 import { openBoards } from '../../node/lab/boards/open-boards.ts';
 import type { RunListener, RunRecord } from '../../node/lab/record.ts';
 import { addressOf, LAB_ZNODE } from '../../node/lab/run/lab-tree.ts';
-import { incompatibilityOf } from '../../node/lab/run/real-compatibility.ts';
+import { findIncompatibility } from '../../node/lab/run/real-compatibility.ts';
 import { runScenario } from '../../node/lab/run/run-scenario.ts';
 import { parseScenario } from '../../node/lab/scenario/read-scenario.ts';
 import { sendFourLetterWord, WAIT_MS } from '../helpers/lab/lab-boards.ts';
@@ -18,12 +18,12 @@ const RUN = {
   seed: 1,
   command: '',
   waitTimeoutMs: WAIT_MS,
-  listener: { began() {}, asks() {}, happened() {}, ended() {} } satisfies RunListener,
+  listener: { onStart() {}, onPrompt() {}, onEvent() {}, onEnd() {} } satisfies RunListener,
 };
 
-type Refuses = (text: string, why: RegExp) => Promise<RunRecord>;
+type AssertRefused = (text: string, expectedSummary: RegExp) => Promise<RunRecord>;
 
-async function startEnsemble(t: TestContext, boards: readonly BoardPlan[]): Promise<Refuses> {
+async function startEnsemble(t: TestContext, boards: readonly BoardPlan[]): Promise<AssertRefused> {
   const ensemble = await openBoards({ kind: 'processes', layout: { boards } });
   t.after(() => ensemble.close());
   await ensemble.start();
@@ -33,14 +33,14 @@ async function startEnsemble(t: TestContext, boards: readonly BoardPlan[]): Prom
     );
   const from = { addresses: ensemble.all.map(addressOf).join() };
   const switching = { ask: (request: string) => assert.fail(request) };
-  return async (text, why) => {
+  return async (text, expectedSummary) => {
     const record = await runScenario({
       ...RUN,
       scenario: parseScenario('f', text),
       boards: { kind: 'real', real: { from, switching, labZnode: LAB_ZNODE } },
       signal: t.signal,
     });
-    assert.match(record.summary, why);
+    assert.match(record.summary, expectedSummary);
     assert.equal(record.outcome, 'not tried');
     assert.deepEqual(record.requests, []);
     return record;
@@ -48,17 +48,17 @@ async function startEnsemble(t: TestContext, boards: readonly BoardPlan[]): Prom
 }
 
 test('scenarios that a single real board cannot run are "not tried"', async (t) => {
-  const refuses = await startEnsemble(t, [{}]);
-  await refuses(QUORUM, /needs at least 2 boards.*you have board 1/);
-  await refuses('steps: stop a follower', /There is no follower/);
-  await refuses('observers: board 3\nsteps: stop an observer', /There is no observer/);
-  await refuses('workload: election\nsteps: wait 1s', /captures election messages/);
-  await refuses('workload: digests\nsteps: wait 1s', /modifies a server's files/);
+  const assertRefused = await startEnsemble(t, [{}]);
+  await assertRefused(QUORUM, /needs at least 2 boards.*you have board 1/);
+  await assertRefused('steps: stop a follower', /There is no follower/);
+  await assertRefused('observers: board 3\nsteps: stop an observer', /There is no observer/);
+  await assertRefused('workload: election\nsteps: wait 1s', /captures election messages/);
+  await assertRefused('workload: digests\nsteps: wait 1s', /modifies a server's files/);
 });
 
 test('a real observer is recorded as one, and does not count as a voter', async (t) => {
-  const refuses = await startEnsemble(t, [{}, {}, { isObserver: true }]);
-  const { boards } = await refuses(FAILOVER, /for 3 voting boards. You have 2/);
+  const assertRefused = await startEnsemble(t, [{}, {}, { isObserver: true }]);
+  const { boards } = await assertRefused(FAILOVER, /for 3 voting boards. You have 2/);
   assert.deepEqual(
     boards.map(({ isObserver }) => isObserver),
     [false, false, true],
@@ -67,7 +67,7 @@ test('a real observer is recorded as one, and does not count as a voter', async 
 
 test('real boards may differ in count or ids if the scenario allows it', () => {
   const incompatibility = (text: string, ...sids: number[]): string | null =>
-    incompatibilityOf(
+    findIncompatibility(
       parseScenario('f', text),
       sids.map((sid) => ({ sid, isObserver: false })),
     );
@@ -90,6 +90,6 @@ test('the registry workload runs with the default four-letter word whitelist', a
     signal,
   });
   assert.equal(record.outcome, 'as expected', record.summary);
-  const silent = record.promises.find(({ promise }) => promise.startsWith('a silent service'));
-  assert.match(String(silent?.evidence), /add conf to 4lw.commands.whitelist/);
+  const expiryResult = record.promises.find(({ promise }) => promise.startsWith('a silent service'));
+  assert.match(String(expiryResult?.evidence), /add conf to 4lw.commands.whitelist/);
 });

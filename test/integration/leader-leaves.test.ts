@@ -8,7 +8,7 @@ import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import { after, before, test } from 'node:test';
-import { clientOf, readTree } from '../helpers/clients/client-tree.ts';
+import { connectClient, readTree } from '../helpers/clients/client-tree.ts';
 import { LOAD, Writer } from '../helpers/clients/writer.ts';
 import {
   awaitEqualZxids,
@@ -17,7 +17,7 @@ import {
   logsOf,
 } from '../helpers/servers/ensemble.ts';
 import { PicketEnsemble } from '../helpers/servers/picket.ts';
-import { until, within } from '../helpers/system/processes.ts';
+import { until, withTimeout } from '../helpers/system/processes.ts';
 
 const WAIT_MS = 60_000;
 const SIDS = [1, 2, 3];
@@ -46,10 +46,10 @@ after(async () => {
 });
 
 /**
- * Writes through the followers while `leave` removes the leader; returns the old and new leader.
+ * Writes through the followers while `removeLeader` removes the leader; returns the old and new leader.
  */
-async function whileWriting(leave: (leader: number) => Promise<void>): Promise<[number, number]> {
-  await ensemble.serving(SIDS);
+async function failOverUnderLoad(removeLeader: (leader: number) => Promise<void>): Promise<[number, number]> {
+  await ensemble.awaitServing(SIDS);
   const leader = await awaitLeader(ensemble);
   rounds += 1;
   const survivors = SIDS.filter((sid) => sid !== leader);
@@ -57,39 +57,39 @@ async function whileWriting(leave: (leader: number) => Promise<void>): Promise<[
     (sid) => new Writer(`${rounds}-${sid}`, connectStringOf(ensemble, [sid])),
   );
   await Promise.all(writers.map((writer) => writer.start()));
-  let isOver = false;
-  const runs = Promise.all(writers.map((writer) => writer.run(() => !isOver)));
-  const haveWritten = async (what: string): Promise<void> => {
+  let isDone = false;
+  const runs = Promise.all(writers.map((writer) => writer.run(() => !isDone)));
+  const awaitWrites = async (what: string): Promise<void> => {
     const counts = writers.map((writer) => writer.acknowledged + 20);
     await until(what, WAIT_MS, () => writers.every((w, i) => w.acknowledged >= (counts[i] ?? 0)));
   };
   try {
-    await haveWritten('writes before the failover');
-    await leave(leader);
+    await awaitWrites('writes before the failover');
+    await removeLeader(leader);
     const next = await awaitLeader(ensemble, leader);
-    await haveWritten('writes after the failover');
-    isOver = true;
-    await within(WAIT_MS, 'the writers to finish', runs);
-    const reader = await clientOf(ensemble, survivors);
+    await awaitWrites('writes after the failover');
+    isDone = true;
+    await withTimeout(WAIT_MS, 'the writers to finish', runs);
+    const reader = await connectClient(ensemble, survivors);
     const tree = await readTree(reader);
     await reader.close();
-    for (const writer of writers) writer.assertIn(tree);
+    for (const writer of writers) writer.assertAllApplied(tree);
     return [leader, next];
   } catch (error) {
     throw new Error(`${error}\n${logsOf(ensemble)}`, { cause: error });
   } finally {
-    isOver = true;
+    isDone = true;
     await Promise.all(writers.map((writer) => writer.client.close()));
   }
 }
 
 test('a leader transfers leadership before it shuts down', async () => {
-  const [leader, next] = await whileWriting((sid) => ensemble.kill(sid, 'SIGTERM'));
+  const [leader, next] = await failOverUnderLoad((sid) => ensemble.kill(sid, 'SIGTERM'));
   const log = ensemble.log(leader, 400);
-  const handedOver = log.indexOf('leadership transfer: this server is stopping');
-  assert.ok(handedOver !== -1, log);
+  const transferIndex = log.indexOf('leadership transfer: this server is stopping');
+  assert.ok(transferIndex !== -1, log);
   assert.ok(
-    log.indexOf(`"leader":${next}`, handedOver) !== -1,
+    log.indexOf(`"leader":${next}`, transferIndex) !== -1,
     'the old leader follows before it stops',
   );
   assert.match(log, /"exitCode":0/);
@@ -97,7 +97,7 @@ test('a leader transfers leadership before it shuts down', async () => {
 });
 
 test('a leader becomes a follower after a requested leadership transfer', async () => {
-  const [leader, next] = await whileWriting((sid) => ensemble.kill(sid, 'SIGUSR2'));
+  const [leader, next] = await failOverUnderLoad((sid) => ensemble.kill(sid, 'SIGUSR2'));
   assert.notEqual(leader, next);
   await until(
     'the former leader to follow',
@@ -119,7 +119,7 @@ test('a follower ignores a request for a leadership transfer', async () => {
 });
 
 test('a hung leader is detected long before syncLimit', async () => {
-  const [leader, next] = await whileWriting((sid) => ensemble.kill(sid, 'SIGSTOP'));
+  const [leader, next] = await failOverUnderLoad((sid) => ensemble.kill(sid, 'SIGSTOP'));
   assert.match(ensemble.log(next, 400), new RegExp(`leader ${leader} did not respond for \\d+ ms`));
   await ensemble.kill(leader, 'SIGCONT');
   await until(
@@ -131,10 +131,10 @@ test('a hung leader is detected long before syncLimit', async () => {
 });
 
 test('a leader that is losing power sends a dying gasp and exits with code 26', async () => {
-  const [leader, next] = await whileWriting((sid) => ensemble.kill(sid, 'SIGPWR'));
+  const [leader, next] = await failOverUnderLoad((sid) => ensemble.kill(sid, 'SIGPWR'));
   // The datagram and the TCP close travel separately, so either may arrive first.
-  const stops = `${leader} is stopping: SIGPWR: the power is failing`;
-  await until('the dying gasp', WAIT_MS, () => ensemble.log(next, 400).includes(stops));
+  const expectedLine = `${leader} is stopping: SIGPWR: the power is failing`;
+  await until('the dying gasp', WAIT_MS, () => ensemble.log(next, 400).includes(expectedLine));
   assert.equal(ensemble.exitCode(leader), 26);
   await ensemble.restart(leader);
   await awaitEqualZxids(ensemble);

@@ -10,7 +10,7 @@ import { CreateMode } from '../../node/core/request/requests.ts';
 import { Xid } from '../../node/jute/xids.ts';
 import { fourLetter } from '../helpers/admin/four-letter.ts';
 import {
-  createOf,
+  buildCreate,
   newSession,
   resume,
   SessionScenario,
@@ -31,7 +31,7 @@ const ENABLED = 'localSessionsEnabled=true';
 const UPGRADING = 'localSessionsUpgradingEnabled=true';
 
 /** Runs `body` on three voters and an observer. */
-async function withFour(
+async function withEnsemble(
   config: readonly string[],
   body: (ensemble: PicketEnsemble, leader: number, others: readonly number[]) => Promise<void>,
 ): Promise<void> {
@@ -51,20 +51,20 @@ async function withFour(
 }
 
 test('with upgrading, a session becomes global at its first ephemeral and can then move', () =>
-  withFour([ENABLED, UPGRADING], async (ensemble, leader, others) => {
-    for (const [home, away] of routes(leader, others)) {
-      const story = new SessionScenario(ensemble, home, away, `/from-${home}`);
-      assert.deepEqual(await story.run(), linesWithUpgrading(), `from ${home} to ${away}`);
+  withEnsemble([ENABLED, UPGRADING], async (ensemble, leader, others) => {
+    for (const [homeSid, otherSid] of routes(leader, others)) {
+      const scenario = new SessionScenario(ensemble, homeSid, otherSid, `/from-${homeSid}`);
+      assert.deepEqual(await scenario.run(), linesWithUpgrading(), `from ${homeSid} to ${otherSid}`);
     }
     await assertDeadClientExpires(ensemble, others[0] ?? leader);
     await assertSurviveElection(ensemble, leader, others);
   }));
 
 test('without upgrading, a local session cannot create an ephemeral but stays usable', () =>
-  withFour([ENABLED], async (ensemble, leader, others) => {
-    for (const [home, away] of routes(leader, others)) {
-      const story = new SessionScenario(ensemble, home, away, `/from-${home}`);
-      assert.deepEqual(await story.run(), linesWithoutUpgrading(), `from ${home} to ${away}`);
+  withEnsemble([ENABLED], async (ensemble, leader, others) => {
+    for (const [homeSid, otherSid] of routes(leader, others)) {
+      const scenario = new SessionScenario(ensemble, homeSid, otherSid, `/from-${homeSid}`);
+      assert.deepEqual(await scenario.run(), linesWithoutUpgrading(), `from ${homeSid} to ${otherSid}`);
     }
   }));
 
@@ -80,17 +80,17 @@ function routes(leader: number, others: readonly number[]): Array<readonly [numb
 }
 
 /** The leader expires an upgraded session although it did not create it. */
-async function assertDeadClientExpires(ensemble: PicketEnsemble, home: number): Promise<void> {
-  const before = await sessionCounts(ensemble, home);
-  const { connection } = await newSession(ensemble, home, 2 * TICK_MS);
-  const reply = await connection.call(1, createOf('/of-the-dead', CreateMode.ephemeral));
+async function assertDeadClientExpires(ensemble: PicketEnsemble, homeSid: number): Promise<void> {
+  const before = await sessionCounts(ensemble, homeSid);
+  const { connection } = await newSession(ensemble, homeSid, 2 * TICK_MS);
+  const reply = await connection.call(1, buildCreate('/of-the-dead', CreateMode.ephemeral));
   assert.equal(reply?.err, ErrorCode.ok);
   connection.drop();
   await until('the session to expire', WAIT_MS, async () => {
-    const { global } = await sessionCounts(ensemble, home);
+    const { global } = await sessionCounts(ensemble, homeSid);
     return global === before.global;
   });
-  const reader = await newSession(ensemble, home);
+  const reader = await newSession(ensemble, homeSid);
   const found = await reader.connection.call(1, {
     type: OpCode.exists,
     path: '/of-the-dead',
@@ -106,35 +106,35 @@ async function assertSurviveElection(
   leader: number,
   others: readonly number[],
 ): Promise<void> {
-  const made: Array<readonly [sid: number, session: WireSession, isUpgraded: boolean]> = [];
+  const sessions: Array<readonly [sid: number, session: WireSession, isUpgraded: boolean]> = [];
   for (const sid of others) {
     for (const isUpgraded of [false, true]) {
       const session = await newSession(ensemble, sid, 20_000);
       const flags = isUpgraded ? CreateMode.ephemeral : CreateMode.persistent;
       const path = `/spared-${sid}-${isUpgraded ? 'upgraded' : 'local'}`;
-      const reply = await session.connection.call(1, createOf(path, flags));
+      const reply = await session.connection.call(1, buildCreate(path, flags));
       assert.equal(reply?.err, ErrorCode.ok);
-      made.push([sid, session, isUpgraded]);
+      sessions.push([sid, session, isUpgraded]);
     }
   }
   const [sid = 0] = others;
   const closed = await newSession(ensemble, sid);
-  await closed.connection.call(1, createOf('/over', CreateMode.ephemeral));
+  await closed.connection.call(1, buildCreate('/over', CreateMode.ephemeral));
   await closed.connection.call(2, { type: OpCode.closeSession });
   await ensemble.kill(leader);
   const next = await awaitLeader(ensemble, leader);
-  await ensemble.serving([...others]);
-  for (const [sid, { credentials, connection }, isUpgraded] of made) {
+  await ensemble.awaitServing([...others]);
+  for (const [sid, { credentials, connection }, isUpgraded] of sessions) {
     const path = `/spared-${sid}-${isUpgraded ? 'upgraded' : 'local'}`;
     const request = { type: OpCode.setData, path, data: null, version: -1 } as const;
     assert.equal((await connection.call(2, request))?.err, ErrorCode.ok, 'on the same connection');
     connection.drop();
-    const elsewhere = others.find((other) => other !== sid) ?? 0;
-    const again = await resume(ensemble, isUpgraded ? elsewhere : sid, credentials);
+    const otherSid = others.find((other) => other !== sid) ?? 0;
+    const resumed = await resume(ensemble, isUpgraded ? otherSid : sid, credentials);
     const what = `${isUpgraded ? 'upgraded' : 'local'} session of ${sid}, ${next} leads`;
-    assert.ok(again !== null, what);
-    assert.equal((await again.call(3, request))?.err, ErrorCode.ok, what);
-    again.drop();
+    assert.ok(resumed !== null, what);
+    assert.equal((await resumed.call(3, request))?.err, ErrorCode.ok, what);
+    resumed.drop();
   }
   assert.equal(
     await resume(ensemble, sid, closed.credentials),
@@ -145,7 +145,7 @@ async function assertSurviveElection(
 }
 
 test('dump, cons and mntr report local and global sessions', () =>
-  withFour([ENABLED, UPGRADING], async (ensemble, leader, others) => {
+  withEnsemble([ENABLED, UPGRADING], async (ensemble, leader, others) => {
     for (const sid of [leader, others[0] ?? 0]) {
       const { clientPort } = ensemble.server(sid);
       const [local, global] = [await newSession(ensemble, sid), await newSession(ensemble, sid)];
@@ -155,7 +155,7 @@ test('dump, cons and mntr report local and global sessions', () =>
         await fourLetter(clientPort, 'cons'),
         new RegExp(`sid=${id},lop=SESS,est=\\d+,to=10000,lcxid=0x0,lzxid=0x`),
       );
-      const create = createOf(`/dumped-${sid}`, CreateMode.ephemeral);
+      const create = buildCreate(`/dumped-${sid}`, CreateMode.ephemeral);
       assert.equal((await global.connection.call(1, create))?.err, ErrorCode.ok);
       const dump = await fourLetter(clientPort, 'dump');
       const isLeader = sid === leader;
@@ -172,23 +172,23 @@ test('dump, cons and mntr report local and global sessions', () =>
       for (const { connection } of [local, global]) {
         assert.ok((await connection.call(Xid.ping, { type: OpCode.ping })) !== null);
         await connection.call(3, { type: OpCode.closeSession });
-        await connection.closed();
+        await connection.awaitClosed();
       }
     }
   }));
 
 test('pings keep a local session alive, and requests after closeSession are ignored', () =>
-  withFour([ENABLED], async (ensemble, _leader, others) => {
+  withEnsemble([ENABLED], async (ensemble, _leader, others) => {
     const [sid = 0] = others;
     const { connection } = await newSession(ensemble, sid, 2 * TICK_MS);
-    const silent = await newSession(ensemble, sid, 2 * TICK_MS);
-    while (silent.connection.isOpen) {
+    const idle = await newSession(ensemble, sid, 2 * TICK_MS);
+    while (idle.connection.isOpen) {
       const pong = await connection.call(Xid.ping, { type: OpCode.ping });
       assert.equal(pong?.xid, Xid.ping);
     }
-    connection.send(1, createOf('/before-the-end'));
+    connection.send(1, buildCreate('/before-the-end'));
     connection.send(2, { type: OpCode.closeSession });
-    connection.send(3, createOf('/after-the-end'));
+    connection.send(3, buildCreate('/after-the-end'));
     assert.equal((await connection.reply())?.xid, 1);
     assert.equal((await connection.reply())?.xid, 2);
     assert.equal(await connection.reply(), null);

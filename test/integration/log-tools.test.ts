@@ -9,10 +9,10 @@ import { ZooKeeperClient } from '../../node/client/zookeeper-client.ts';
 import { ExitCode } from '../../node/runtime/exit-codes.ts';
 import { fourLetter, parseMntr } from '../helpers/admin/four-letter.ts';
 import {
-  endOf,
+  awaitExit,
   flipByte,
   MAIN,
-  type ServerEnd,
+  type ServerExit,
   ServerHome,
 } from '../helpers/servers/server-home.ts';
 import { claimPorts, killAll, Program, SOURCE_MAPS } from '../helpers/system/processes.ts';
@@ -36,8 +36,8 @@ afterEach(async () => {
   home.remove();
 });
 
-function picket(...args: readonly string[]): Promise<ServerEnd> {
-  return endOf(new Program(process.execPath, [...SOURCE_MAPS, MAIN, ...args]));
+function picket(...args: readonly string[]): Promise<ServerExit> {
+  return awaitExit(new Program(process.execPath, [...SOURCE_MAPS, MAIN, ...args]));
 }
 
 async function verify(target = home.dataDir): Promise<{
@@ -50,7 +50,7 @@ async function verify(target = home.dataDir): Promise<{
 }
 
 /** Finds `text` in the journal and returns its segment and offset. */
-function find(text: string): { file: string; offset: number } {
+function findInJournal(text: string): { file: string; offset: number } {
   const directory = path.join(home.dataDir, 'journal');
   for (const name of fs.readdirSync(directory)) {
     const file = path.join(directory, name);
@@ -65,11 +65,11 @@ test('verify and dump work while the server is writing', async () => {
   await client.connect();
   let isWriting = true;
   const writing = (async () => {
-    const made: string[] = [];
+    const createdPaths: string[] = [];
     while (isWriting) {
-      made.push(await client.create(`/n${made.length}`, Buffer.alloc(3000, 'data ')));
+      createdPaths.push(await client.create(`/n${createdPaths.length}`, Buffer.alloc(3000, 'data ')));
     }
-    return made;
+    return createdPaths;
   })();
   for (let i = 0; i < 2; i += 1) {
     const { code, state } = await verify();
@@ -80,7 +80,7 @@ test('verify and dump work while the server is writing', async () => {
     assert.match(dump.output, new RegExp(`^process ${server.pid} is using this directory`, 'm'));
   }
   isWriting = false;
-  const made = await writing;
+  const createdPaths = await writing;
   await server.stop('SIGTERM');
   const { output } = await picket('log', 'dump', '--json', home.dataDir);
   const records = output
@@ -88,10 +88,10 @@ test('verify and dump work while the server is writing', async () => {
     .split('\n')
     .map((line) => JSON.parse(line));
   const created = records.filter(({ type }) => type === 'create').map((record) => record.path);
-  assert.deepEqual(created, made);
+  assert.deepEqual(created, createdPaths);
   assert.ok(new Set(records.map(({ place }) => place.split(':')[0])).size > 1, 'several segments');
   const { tree, history } = readPicketData({ dataDir: home.dataDir, dataLogDir: home.dataDir });
-  assert.ok(made.every((znode) => tree.get(znode) !== undefined));
+  assert.ok(createdPaths.every((znode) => tree.get(znode) !== undefined));
   assert.ok(history.txns.length < 10, 'applied transactions are not retained');
   const [, second = ''] = home.files('journal');
   const purged: unknown[] = [];
@@ -131,15 +131,15 @@ test('an interrupted write is reported as torn, and corrupt flushed data as dama
   await server.stop('SIGKILL');
   assert.deepEqual([(await verify()).code, (await verify()).state], [ExitCode.ok, 'whole']);
 
-  const last = find('the last');
-  const whole = fs.readFileSync(last.file);
-  fs.writeFileSync(last.file, Buffer.from(whole).fill(0, last.offset));
+  const last = findInJournal('the last');
+  const original = fs.readFileSync(last.file);
+  fs.writeFileSync(last.file, Buffer.from(original).fill(0, last.offset));
   const torn = await verify();
   assert.deepEqual([torn.code, torn.state], [ExitCode.ok, 'torn']);
   assert.equal((await verify(last.file)).state, 'torn');
 
-  fs.writeFileSync(last.file, whole);
-  flipByte(last.file, find('the second').offset);
+  fs.writeFileSync(last.file, original);
+  flipByte(last.file, findInJournal('the second').offset);
   const damaged = await verify();
   assert.deepEqual([damaged.code, damaged.state], [ExitCode.journalDamaged, 'damaged']);
   assert.equal(damaged.files.find(({ file }) => file === last.file)?.state, 'damaged');

@@ -11,7 +11,7 @@ import { Program, until } from '../helpers/system/processes.ts';
 
 const SOURCE = new URL('../../firmware-host/host/senses/', import.meta.url);
 
-class Watched {
+class Fixture {
   readonly programs: BoardPrograms;
   readonly timers = new ManualTimers();
   readonly log = new RecordingLog();
@@ -20,7 +20,7 @@ class Watched {
 
   constructor(gpiod: 1 | 2, isLostWhenHigh = true) {
     this.programs = new BoardPrograms(gpiod);
-    this.programs.use();
+    this.programs.install();
     const onChange = (): void => {
       this.changes += 1;
     };
@@ -40,13 +40,13 @@ class Watched {
 
   /** Waits until gpiomon is ready; an earlier edge could be missed. */
   async awaitMonitor(count = 1): Promise<void> {
-    await eventually('gpiomon to start', () => this.programs.monitors.length === count);
-    const pid = this.programs.monitors.at(-1) ?? 0;
-    await eventually('gpiomon to wait for an edge', () => nameOf(pid) === 'tail');
+    await eventually('gpiomon to start', () => this.programs.monitorPids.length === count);
+    const pid = this.programs.monitorPids.at(-1) ?? 0;
+    await eventually('gpiomon to wait for an edge', () => processName(pid) === 'tail');
   }
 }
 
-function nameOf(pid: number): string {
+function processName(pid: number): string {
   try {
     return fs.readFileSync(`/proc/${pid}/comm`, 'utf8').trim();
   } catch {
@@ -55,14 +55,14 @@ function nameOf(pid: number): string {
 }
 
 describe('the mains line of a UPS HAT', () => {
-  const all: Watched[] = [];
-  const watch = (...args: ConstructorParameters<typeof Watched>): Watched => {
-    const watched = new Watched(...args);
-    all.push(watched);
-    return watched;
+  const fixtures: Fixture[] = [];
+  const createFixture = (...args: ConstructorParameters<typeof Fixture>): Fixture => {
+    const fixture = new Fixture(...args);
+    fixtures.push(fixture);
+    return fixture;
   };
   afterEach(() => {
-    for (const { line, programs } of all.splice(0)) {
+    for (const { line, programs } of fixtures.splice(0)) {
       line.stop();
       programs.remove();
     }
@@ -70,48 +70,48 @@ describe('the mains line of a UPS HAT', () => {
 
   for (const gpiod of [1, 2] as const) {
     it(`is watched with gpiomon from libgpiod ${gpiod}`, async () => {
-      const watched = watch(gpiod);
-      await watched.line.start();
-      assert.equal(watched.text, 'present');
-      await watched.awaitMonitor();
-      watched.programs.edge('rising');
-      await watched.awaitText('lost');
-      watched.programs.edge('falling');
-      await watched.awaitText('present');
-      assert.equal(watched.changes, 3);
-      assert.equal(watched.programs.monitors.length, 1, 'gpiomon is started once');
+      const fixture = createFixture(gpiod);
+      await fixture.line.start();
+      assert.equal(fixture.text, 'present');
+      await fixture.awaitMonitor();
+      fixture.programs.emitEdge('rising');
+      await fixture.awaitText('lost');
+      fixture.programs.emitEdge('falling');
+      await fixture.awaitText('present');
+      assert.equal(fixture.changes, 3);
+      assert.equal(fixture.programs.monitorPids.length, 1, 'gpiomon is started once');
     });
   }
 
   it('reports an active-low outage that started before the host agent', async () => {
-    const watched = watch(2, false);
-    await watched.line.start();
-    assert.equal(watched.text, 'lost');
+    const fixture = createFixture(2, false);
+    await fixture.line.start();
+    assert.equal(fixture.text, 'lost');
   });
 
   it('is unknown while gpiomon is not running, and gpiomon is restarted', async () => {
-    const watched = watch(2);
-    await watched.line.start();
-    await watched.awaitMonitor();
-    process.kill(watched.programs.monitors[0] ?? 0);
-    await watched.awaitText('unknown');
-    watched.programs.level(true);
-    watched.timers.advance(10_000);
-    await watched.awaitText('lost');
-    assert.equal(watched.log.count(/cannot watch gpio6 for mains power: gpiomon exited/), 1);
+    const fixture = createFixture(2);
+    await fixture.line.start();
+    await fixture.awaitMonitor();
+    process.kill(fixture.programs.monitorPids[0] ?? 0);
+    await fixture.awaitText('unknown');
+    fixture.programs.setLevel(true);
+    fixture.timers.advance(10_000);
+    await fixture.awaitText('lost');
+    assert.equal(fixture.log.count(/cannot watch gpio6 for mains power: gpiomon exited/), 1);
   });
 
   it('logs once that the programs are missing', async () => {
-    const watched = watch(2);
+    const fixture = createFixture(2);
     setPath('/nowhere');
-    await watched.line.start();
-    await watched.line.start();
-    assert.equal(watched.text, 'unknown');
-    assert.equal(watched.log.count(/gpiomon .* is not installed: apt-get install gpiod/), 1);
+    await fixture.line.start();
+    await fixture.line.start();
+    assert.equal(fixture.text, 'unknown');
+    assert.equal(fixture.log.count(/gpiomon .* is not installed: apt-get install gpiod/), 1);
   });
 
   it('is released when the host agent is killed', async () => {
-    const { programs } = watch(2);
+    const { programs } = createFixture(2);
     const script = `
       const { MainsLine } = await import('${new URL('mains-line.js', SOURCE)}');
       const { runProgram: run } = await import('${new URL('run-program.js', SOURCE)}');
@@ -121,8 +121,8 @@ describe('the mains line of a UPS HAT', () => {
       await new MainsLine({ line, timers, log: console, run, onChange }).start();`;
     const host = new Program(process.execPath, ['--input-type=module', '-e', script]);
     await host.waitFor(/monitoring started/);
-    const pid = await until('gpiomon to run', 10_000, () => programs.monitors[0]);
+    const pid = await until('gpiomon to run', 10_000, () => programs.monitorPids[0]);
     process.kill(host.pid, 'SIGKILL');
-    await until('gpiomon to exit', 10_000, () => ['', 'Z'].includes(nameOf(pid)));
+    await until('gpiomon to exit', 10_000, () => ['', 'Z'].includes(processName(pid)));
   });
 });

@@ -23,19 +23,19 @@ const WATCHES = 200_000;
 const GROWTH_KIB_MAX = 160 * 1024;
 const PER_FRAME = 20_000;
 
-let peer: PicketEnsemble;
+let server: PicketEnsemble;
 let port: number;
 
 before(async () => {
-  peer = await PicketEnsemble.start(1, { config: ['minSessionTimeout=500'] });
-  port = peer.server(1).clientPort;
+  server = await PicketEnsemble.start(1, { config: ['minSessionTimeout=500'] });
+  port = server.server(1).clientPort;
 });
 
-after(() => peer.stop());
+after(() => server.stop());
 
-async function session(): Promise<WireClient> {
+async function openSession(): Promise<WireClient> {
   const client = await WireClient.open(port, WAIT_MS);
-  assert.ok(((await client.hello({ timeoutMs: 60_000 }))?.timeoutMs ?? 0) > 0);
+  assert.ok(((await client.handshake({ timeoutMs: 60_000 }))?.timeoutMs ?? 0) > 0);
   return client;
 }
 
@@ -44,7 +44,7 @@ async function watchCount(): Promise<number> {
 }
 
 function rssKib(): number {
-  const status = fs.readFileSync(`/proc/${peer.pid(1)}/status`, 'utf8');
+  const status = fs.readFileSync(`/proc/${server.pid(1)}/status`, 'utf8');
   return Number(/^VmRSS:\s+(\d+) kB$/m.exec(status)?.[1]);
 }
 
@@ -61,7 +61,7 @@ function setWatches(existWatches: readonly string[]) {
 }
 
 test('200,000 watches fit in memory, fire, and are removed with their connection', async () => {
-  const client = await session();
+  const client = await openSession();
   const before = rssKib();
   for (let from = 0; from < WATCHES; from += PER_FRAME) {
     const paths = Array.from({ length: PER_FRAME }, (_, i) => `/watched-${from + i}`);
@@ -70,7 +70,7 @@ test('200,000 watches fit in memory, fire, and are removed with their connection
   assert.equal(await watchCount(), WATCHES);
   const growth = rssKib() - before;
   assert.ok(growth < GROWTH_KIB_MAX, `the server has grown by ${growth} KiB`);
-  const other = await session();
+  const other = await openSession();
   const acl = [{ perms: 31, id: { scheme: 'world', id: 'anyone' } }];
   const path = '/watched-777';
   const node = { path, data: null, acl, flags: 0, ttlMs: 0 };
@@ -89,34 +89,34 @@ test('200,000 watches fit in memory, fire, and are removed with their connection
 const longPath = (i: number) => `/${i}-`.padEnd(PATH_LENGTH_MAX, 'x');
 
 test('a client over the watch limit gets errors, and other clients are unaffected', async () => {
-  const greedy = await session();
-  let set = 0;
+  const heavyClient = await openSession();
+  let watchesSet = 0;
   for (let xid = 1; ; xid += 1) {
     const request = { type: OpCode.exists, path: longPath(xid), watch: true } as const;
-    const err = (await greedy.call(xid, request))?.err;
+    const err = (await heavyClient.call(xid, request))?.err;
     if (err === ErrorCode.systemError) break;
     assert.equal(err, ErrorCode.noNode);
-    set += 1;
+    watchesSet += 1;
   }
   const watchBytes = WATCH_BYTES + WATCHED_PATH_BYTES + PATH_LENGTH_MAX;
-  assert.equal(set, Math.floor(LIMITS.connectionWatchBytesMax / watchBytes));
-  assert.equal(await watchCount(), set);
-  assert.match(peer.log(1), /refused a watch from \S+: watches use too much memory \(67108864 b/);
+  assert.equal(watchesSet, Math.floor(LIMITS.connectionWatchBytesMax / watchBytes));
+  assert.equal(await watchCount(), watchesSet);
+  assert.match(server.log(1), /refused a watch from \S+: watches use too much memory \(67108864 b/);
   // Reads still succeed without a watch, or with a watch that is already set.
   const unwatched = { type: OpCode.exists, path: longPath(9999), watch: false } as const;
-  assert.equal((await greedy.call(10_000, unwatched))?.err, ErrorCode.noNode);
-  const known = { type: OpCode.exists, path: longPath(1), watch: true } as const;
-  assert.equal((await greedy.call(10_001, known))?.err, ErrorCode.noNode);
+  assert.equal((await heavyClient.call(10_000, unwatched))?.err, ErrorCode.noNode);
+  const existingWatch = { type: OpCode.exists, path: longPath(1), watch: true } as const;
+  assert.equal((await heavyClient.call(10_001, existingWatch))?.err, ErrorCode.noNode);
   const mode = AddWatchMode.persistent;
   const add = { type: OpCode.addWatch, path: longPath(9999), mode } as const;
-  assert.equal((await greedy.call(10_002, add))?.err, ErrorCode.systemError);
-  const other = await session();
-  assert.equal((await other.call(1, { ...known, path: '/mine' }))?.err, ErrorCode.noNode);
-  assert.equal(await watchCount(), set + 1);
+  assert.equal((await heavyClient.call(10_002, add))?.err, ErrorCode.systemError);
+  const other = await openSession();
+  assert.equal((await other.call(1, { ...existingWatch, path: '/mine' }))?.err, ErrorCode.noNode);
+  assert.equal(await watchCount(), watchesSet + 1);
   // Clients ignore errors from setWatches, so this one must be disconnected.
-  greedy.send(Xid.setWatches, setWatches([longPath(9998)]));
-  await greedy.closed();
-  assert.match(peer.log(1), /closed the connection from \S+: watches use too much memory/);
+  heavyClient.send(Xid.setWatches, setWatches([longPath(9998)]));
+  await heavyClient.awaitClosed();
+  assert.match(server.log(1), /closed the connection from \S+: watches use too much memory/);
   await until('the client watches to be removed', WAIT_MS, async () => (await watchCount()) === 1);
   other.drop();
 });

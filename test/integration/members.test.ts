@@ -5,12 +5,12 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { test } from 'node:test';
 import { ExitCode } from '../../node/runtime/exit-codes.ts';
-import { clientOf } from '../helpers/clients/client-tree.ts';
+import { connectClient } from '../helpers/clients/client-tree.ts';
 import { PicketEnsemble } from '../helpers/servers/picket.ts';
-import { endOf, MAIN, ServerHome } from '../helpers/servers/server-home.ts';
+import { awaitExit, MAIN, ServerHome } from '../helpers/servers/server-home.ts';
 import { claimPorts, until } from '../helpers/system/processes.ts';
 
-function members(...args: readonly string[]) {
+function runMembers(...args: readonly string[]) {
   return spawnSync(process.execPath, [MAIN, 'members', ...args], { encoding: 'utf8' });
 }
 
@@ -21,7 +21,7 @@ test('a former ensemble member refuses to serve alone until it forgets its voter
     await ensemble.stop();
     home.remove();
   });
-  const client = await clientOf(ensemble, [1, 2, 3]);
+  const client = await connectClient(ensemble, [1, 2, 3]);
   await client.create('/kept', 'here');
   await client.close();
   const { dir, clientPort } = ensemble.server(1);
@@ -33,22 +33,22 @@ test('a former ensemble member refuses to serve alone until it forgets its voter
   for (const sid of [1, 2, 3]) await ensemble.kill(sid);
 
   home.configure(clientPort, ['server.1=127.0.0.1:2888:3888'], dataDir);
-  const refused = await home.end();
+  const refused = await home.runToExit();
   assert.equal(refused.code, ExitCode.invalidInvocation, refused.output);
   assert.match(refused.output, /last ran in an ensemble with other servers \(1, 2, 3\)/);
-  const shown = members(home.configFile);
-  assert.equal(shown.status, ExitCode.ok, shown.stderr);
-  assert.match(shown.stdout, /zoo\.cfg has +1\nlast served +with 1, 2, 3\n/);
+  const listing = runMembers(home.configFile);
+  assert.equal(listing.status, ExitCode.ok, listing.stderr);
+  assert.match(listing.stdout, /zoo\.cfg has +1\nlast served +with 1, 2, 3\n/);
 
-  const forgotten = members(home.configFile, '--forget');
-  assert.match(forgotten.stdout, /^Forgot .* 1, 2, 3\.\n[\s\S]*must never start again/);
-  const alone = await home.serve();
-  const reader = await clientOf(ensemble, [1]);
+  const forgetResult = runMembers(home.configFile, '--forget');
+  assert.match(forgetResult.stdout, /^Forgot .* 1, 2, 3\.\n[\s\S]*must never start again/);
+  const standalone = await home.serve();
+  const reader = await connectClient(ensemble, [1]);
   assert.equal(String((await reader.getData('/kept')).data), 'here');
   await reader.close();
-  const inUse = members(home.configFile, '--forget');
+  const inUse = runMembers(home.configFile, '--forget');
   assert.equal(inUse.status, ExitCode.dataDirInUse, inUse.stderr);
-  await alone.stop();
+  await standalone.stop();
 });
 
 test('a damaged voters file prevents startup', async (t) => {
@@ -57,9 +57,9 @@ test('a damaged voters file prevents startup', async (t) => {
   home.configure((await claimPorts(1))[0] ?? 0);
   fs.mkdirSync(home.dataDir, { recursive: true });
   fs.writeFileSync(path.join(home.dataDir, 'voters'), '# \0\0\0\n1:2:\n');
-  const end = await endOf(home.start());
-  assert.equal(end.code, ExitCode.dataDir, end.output);
-  assert.match(end.output, /valid list of the last known voters.*picket(\.js)? members --forget/);
-  assert.equal(members(home.configFile, '--forget').status, ExitCode.ok);
+  const exit = await awaitExit(home.start());
+  assert.equal(exit.code, ExitCode.dataDir, exit.output);
+  assert.match(exit.output, /valid list of the last known voters.*picket(\.js)? members --forget/);
+  assert.equal(runMembers(home.configFile, '--forget').status, ExitCode.ok);
   assert.ok(!fs.existsSync(path.join(home.dataDir, 'voters')));
 });

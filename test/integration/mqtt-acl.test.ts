@@ -2,14 +2,14 @@
 import assert from 'node:assert/strict';
 import { afterEach, describe, test } from 'node:test';
 import { OPEN_ACL_UNSAFE, Perms } from '../../node/core/tree/acl/acl.ts';
-import { FakeTree, retain, retained } from '../helpers/mqtt/mqtt.ts';
+import { FakeTree, retain, readRetained } from '../helpers/mqtt/mqtt.ts';
 import {
   BridgedServer,
   cleanUp,
-  cursorAt,
-  leadingBridge,
+  awaitCursor,
+  startLeadingBridge,
   listen,
-  retains,
+  awaitRetained,
   startAedes,
   startBridge,
 } from '../helpers/mqtt/mqtt-bridge.ts';
@@ -30,19 +30,19 @@ describe('MQTT bridge and ACLs', () => {
     for (const [name, acl] of Object.entries({ OWNER, LOOPBACK, WRITE_ONLY })) {
       await client.create(`/${name}`, 'secret', { acl });
       await client.setData(`/${name}`, 'secret too');
-      await retains(url, `picket/state/${name}`, OMITTED);
+      await awaitRetained(url, `picket/state/${name}`, OMITTED);
     }
     await client.create('/OWNER/child', 'open');
-    await retains(url, 'picket/state/OWNER/child', /"data":"open"/);
+    await awaitRetained(url, 'picket/state/OWNER/child', /"data":"open"/);
     await client.setAcl('/OWNER/child', OWNER);
-    await retains(url, 'picket/state/OWNER/child', OMITTED);
+    await awaitRetained(url, 'picket/state/OWNER/child', OMITTED);
     await client.setAcl('/OWNER/child', OPEN_ACL_UNSAFE);
-    await retains(url, 'picket/state/OWNER/child', /"data":"open"/);
+    await awaitRetained(url, 'picket/state/OWNER/child', /"data":"open"/);
     await client.delete('/OWNER/child');
     await listener.until('the deletion', () => listener.events().at(-1)?.event === 'deleted');
-    const ofChild = listener.events().filter(({ path }) => path === '/OWNER/child');
+    const childEvents = listener.events().filter(({ path }) => path === '/OWNER/child');
     assert.deepEqual(
-      ofChild.map(({ event }) => event),
+      childEvents.map(({ event }) => event),
       ['created', 'deleted'],
     );
     assert.doesNotMatch(JSON.stringify(listener.received), /secret|dataLength/);
@@ -53,19 +53,19 @@ describe('MQTT bridge and ACLs', () => {
     const server = new BridgedServer();
     const client = await server.start(url, 'picket.mqtt.publish=all');
     await client.create('/private', 'secret', { acl: LOOPBACK });
-    await retains(url, 'picket/state/private', /"data":"secret"/);
-    await retains(url, 'picket/cursor', /^(?!.*resync).*ensemble/);
+    await awaitRetained(url, 'picket/state/private', /"data":"secret"/);
+    await awaitRetained(url, 'picket/cursor', /^(?!.*resync).*ensemble/);
     await server.start(url);
-    await retains(url, 'picket/state/private', OMITTED);
-    await retains(url, 'picket/cursor', /^(?!.*resync).*"acl"/);
+    await awaitRetained(url, 'picket/state/private', OMITTED);
+    await awaitRetained(url, 'picket/cursor', /^(?!.*resync).*"acl"/);
     await server.start(url, 'skipACL=yes');
-    await retains(url, 'picket/state/private', /"data":"secret"/);
+    await awaitRetained(url, 'picket/state/private', /"data":"secret"/);
   });
 
   test('queued data is omitted once its ACL is restricted', async () => {
     const { url } = await startAedes();
     const tree = new FakeTree();
-    await leadingBridge(url, tree);
+    await startLeadingBridge(url, tree);
     const listener = await listen(url);
     // All in one event-loop iteration, so nothing is published in between.
     for (const path of ['/closed', '/deleted']) {
@@ -77,7 +77,7 @@ describe('MQTT bridge and ACLs', () => {
     tree.set('/closed', 'secret at its commit');
     tree.set('/closed', 'opened');
     tree.setPrivate('/closed', false);
-    await cursorAt(url, tree.zxid);
+    await awaitCursor(url, tree.zxid);
     await listener.until('the last state', () =>
       listener.received.some((it) => /"opened"/.test(it.payload)),
     );
@@ -103,8 +103,8 @@ describe('MQTT bridge and ACLs', () => {
     const cursor = { zxid: '0x100000002', epoch: 1, sid: 2, ensemble: tree.id };
     await retain(url, 'picket/cursor', JSON.stringify(cursor));
     startBridge(url, tree, 1).lead(2, tree.zxid);
-    await retains(url, 'picket/cursor', /"sid":1,"ensemble"/);
-    const state = await retained(url, 'picket/state/#');
+    await awaitRetained(url, 'picket/cursor', /"sid":1,"ensemble"/);
+    const state = await readRetained(url, 'picket/state/#');
     assert.deepEqual([...state.keys()], ['picket/state/private']);
     assert.match(state.get('picket/state/private') ?? '', OMITTED);
   });

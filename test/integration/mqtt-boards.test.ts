@@ -27,16 +27,16 @@ class ManualClock extends ManualTimers implements Clock {
 
 /** Longer than the leader's grace period for an offline board. */
 const LONG_MS = 10_000;
-const GONE: Partial<BoardView> = {
+const OFFLINE: Partial<BoardView> = {
   ...{ role: 'offline', health: null, celsius: null, card: null, behind: null },
 };
 
 /** The ensemble view of server `askedSid`, with overrides for board 3. */
-function seenBy(askedSid: number, third: Partial<BoardView> = {}): EnsembleView {
+function viewFrom(askedSid: number, third: Partial<BoardView> = {}): EnsembleView {
   return ensemble({ askedSid, boards: [board(1), board(2, { role: 'leading' }), board(3, third)] });
 }
 
-async function findsTopicFree(bridge: MqttBridge, clock: ManualClock): Promise<void> {
+async function awaitOwnership(bridge: MqttBridge, clock: ManualClock): Promise<void> {
   await until('the wait for a cursor to end', WAIT_MS, () => {
     clock.advance(LONG_MS);
     return bridge.status().ownership === 'own';
@@ -58,25 +58,25 @@ class BoardListener {
   }
 
   /** The payloads published for a board, in order. */
-  of(sid: number): string[] {
+  payloadsFor(sid: number): string[] {
     const topic = `picket/peer/${sid}/board`;
     return this.listener.received.filter((it) => it.topic === topic).map(({ payload }) => payload);
   }
 
   async expectMessages(sid: number, expected: readonly object[]): Promise<void> {
-    const wanted = expected.map((it) => JSON.stringify(it)).join('\n');
+    const expectedText = expected.map((it) => JSON.stringify(it)).join('\n');
     await until(
-      `the messages of board ${sid}: ${wanted}`,
+      `the messages of board ${sid}: ${expectedText}`,
       WAIT_MS,
-      () => this.of(sid).join('\n') === wanted,
+      () => this.payloadsFor(sid).join('\n') === expectedText,
     ).catch((error: Error) =>
-      assert.fail(`${error.message}; received:\n${this.of(sid).join('\n')}`),
+      assert.fail(`${error.message}; received:\n${this.payloadsFor(sid).join('\n')}`),
     );
   }
 
-  async peer(sid: number, clock: ManualClock): Promise<MqttBridge> {
+  async startServerBridge(sid: number, clock: ManualClock): Promise<MqttBridge> {
     const bridge = startBridge(this.broker.url, new FakeTree(), sid, { clock });
-    await findsTopicFree(bridge, clock);
+    await awaitOwnership(bridge, clock);
     return bridge;
   }
 }
@@ -86,37 +86,37 @@ const CARD = 'mmcblk0, 3 % used';
 describe('the board topic', () => {
   it('reports each health change, and is retained', async () => {
     const topics = await BoardListener.open();
-    const third = await topics.peer(3, new ManualClock());
+    const third = await topics.startServerBridge(3, new ManualClock());
     const healthy = { state: 'sound', sid: 3, celsius: 53, card: CARD };
-    third.boards(seenBy(3));
+    third.updateBoards(viewFrom(3));
     await topics.expectMessages(3, [healthy]);
-    third.boards(seenBy(3, { celsius: 54 }));
-    third.boards(
-      seenBy(3, { health: 'degraded', reason: 'overheating', sinceMs: 7, celsius: 85.5 }),
+    third.updateBoards(viewFrom(3, { celsius: 54 }));
+    third.updateBoards(
+      viewFrom(3, { health: 'degraded', reason: 'overheating', sinceMs: 7, celsius: 85.5 }),
     );
     const hot = { state: 'degraded', sid: 3, reason: 'overheating', since: 7, celsius: 85.5 };
     await topics.expectMessages(3, [healthy, { ...hot, card: CARD }]);
-    assert.deepEqual(topics.of(1), [], 'a follower reports only its own board');
-    const later = await listen(topics.broker.url, 'picket/peer/3/board');
-    await later.until('the retained message', () => later.received.length === 1);
+    assert.deepEqual(topics.payloadsFor(1), [], 'a follower reports only its own board');
+    const lateListener = await listen(topics.broker.url, 'picket/peer/3/board');
+    await lateListener.until('the retained message', () => lateListener.received.length === 1);
     assert.deepEqual(
-      [later.received[0]?.isRetained, later.received[0]?.payload],
-      [true, topics.of(3)[1]],
+      [lateListener.received[0]?.isRetained, lateListener.received[0]?.payload],
+      [true, topics.payloadsFor(3)[1]],
     );
   });
 
   it('tracks the temperature and includes the rejoin time', async () => {
     const topics = await BoardListener.open();
-    const third = await topics.peer(3, new ManualClock());
-    const waits = {
+    const third = await topics.startServerBridge(3, new ManualClock());
+    const waitingBoard = {
       role: 'waiting',
       health: 'failed',
       reason: 'cooling down',
       card: null,
     } as const;
-    third.boards(seenBy(3, { ...waits, celsius: 106 }));
-    third.boards(seenBy(3, { ...waits, celsius: 50 }));
-    third.boards(seenBy(3, { ...waits, celsius: 50, rejoinsAtMs: 90_000 }));
+    third.updateBoards(viewFrom(3, { ...waitingBoard, celsius: 106 }));
+    third.updateBoards(viewFrom(3, { ...waitingBoard, celsius: 50 }));
+    third.updateBoards(viewFrom(3, { ...waitingBoard, celsius: 50, rejoinsAtMs: 90_000 }));
     const failed = { state: 'failed', sid: 3, reason: 'cooling down' };
     await topics.expectMessages(3, [
       { ...failed, celsius: 106 },
@@ -127,9 +127,9 @@ describe('the board topic', () => {
 
   it('reports a dying gasp immediately, through the leader', async () => {
     const topics = await BoardListener.open();
-    const leader = await topics.peer(2, new ManualClock());
-    leader.boards(seenBy(2));
-    leader.boards(seenBy(2, { ...GONE, health: 'failed', reason: 'no power', sinceMs: 9 }));
+    const leader = await topics.startServerBridge(2, new ManualClock());
+    leader.updateBoards(viewFrom(2));
+    leader.updateBoards(viewFrom(2, { ...OFFLINE, health: 'failed', reason: 'no power', sinceMs: 9 }));
     await topics.expectMessages(3, [
       { state: 'failed', sid: 3, reason: 'no power', since: 9, by: 2 },
     ]);
@@ -138,18 +138,18 @@ describe('the board topic', () => {
   it('reports an offline board after a grace period, and only from the leader', async () => {
     const topics = await BoardListener.open();
     const clock = new ManualClock();
-    const [first, leader] = [await topics.peer(1, clock), await topics.peer(2, clock)];
-    for (const [peer, sid] of [
+    const [first, leader] = [await topics.startServerBridge(1, clock), await topics.startServerBridge(2, clock)];
+    for (const [bridge, sid] of [
       [first, 1],
       [leader, 2],
     ] as const) {
-      peer.boards(seenBy(sid, GONE));
-      peer.boards(seenBy(sid));
-      peer.boards(seenBy(sid, GONE));
+      bridge.updateBoards(viewFrom(sid, OFFLINE));
+      bridge.updateBoards(viewFrom(sid));
+      bridge.updateBoards(viewFrom(sid, OFFLINE));
     }
     await topics.expectMessages(1, [{ state: 'sound', sid: 1, celsius: 51, card: CARD }]);
     await topics.expectMessages(2, [{ state: 'sound', sid: 2, celsius: 52, card: CARD }]);
-    assert.deepEqual(topics.of(3), []);
+    assert.deepEqual(topics.payloadsFor(3), []);
     clock.advance(LONG_MS);
     await topics.expectMessages(3, [{ state: 'offline', sid: 3, by: 2 }]);
   });
@@ -157,11 +157,11 @@ describe('the board topic', () => {
   it('is overwritten by the board itself if it is still online', async () => {
     const topics = await BoardListener.open();
     const clock = new ManualClock();
-    const [leader, third] = [await topics.peer(2, clock), await topics.peer(3, clock)];
+    const [leader, third] = [await topics.startServerBridge(2, clock), await topics.startServerBridge(3, clock)];
     const healthy = { state: 'sound', sid: 3, celsius: 53, card: CARD };
-    third.boards(seenBy(3));
+    third.updateBoards(viewFrom(3));
     await topics.expectMessages(3, [healthy]);
-    leader.boards(seenBy(2, GONE));
+    leader.updateBoards(viewFrom(2, OFFLINE));
     clock.advance(LONG_MS);
     await topics.expectMessages(3, [healthy, { state: 'offline', sid: 3, by: 2 }, healthy]);
   });
@@ -169,27 +169,27 @@ describe('the board topic', () => {
   it('is cleared when a ZooKeeper server returns, because it never reports its health', async () => {
     const topics = await BoardListener.open();
     const clock = new ManualClock();
-    const leader = await topics.peer(2, clock);
-    leader.boards(seenBy(2, GONE));
+    const leader = await topics.startServerBridge(2, clock);
+    leader.updateBoards(viewFrom(2, OFFLINE));
     clock.advance(LONG_MS);
     await topics.expectMessages(3, [{ state: 'offline', sid: 3, by: 2 }]);
-    leader.boards(seenBy(2, { ...GONE, role: 'following' }));
+    leader.updateBoards(viewFrom(2, { ...OFFLINE, role: 'following' }));
     clock.advance(LONG_MS);
-    await until('the topic to be cleared', WAIT_MS, () => topics.of(3)[1] === '');
+    await until('the topic to be cleared', WAIT_MS, () => topics.payloadsFor(3)[1] === '');
   });
 
   it('is republished after a broker outage', async () => {
     const topics = await BoardListener.open();
     const clock = new ManualClock();
-    const third = await topics.peer(3, clock);
-    third.boards(seenBy(3));
+    const third = await topics.startServerBridge(3, clock);
+    third.updateBoards(viewFrom(3));
     const healthy = { state: 'sound', sid: 3, celsius: 53, card: CARD };
     await topics.expectMessages(3, [healthy]);
     const { port } = topics.broker;
     await topics.broker.stop();
-    const again = await startAedes({ port });
-    const listener = await listen(again.url, 'picket/peer/3/board');
-    await findsTopicFree(third, clock);
+    const restartedBroker = await startAedes({ port });
+    const listener = await listen(restartedBroker.url, 'picket/peer/3/board');
+    await awaitOwnership(third, clock);
     await listener.until('the status to be republished', () => listener.received.length > 0);
     assert.equal(listener.received[0]?.payload, JSON.stringify(healthy));
   });

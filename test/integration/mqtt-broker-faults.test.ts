@@ -7,10 +7,10 @@ import {
   assertRetainedEquals,
   cleanUp,
   cleanups,
-  cursorAt,
-  leadingBridge,
+  awaitCursor,
+  startLeadingBridge,
   listen,
-  published,
+  awaitPublished,
   startAedes,
   startBridge,
   WAIT_MS,
@@ -28,20 +28,20 @@ describe('MQTT bridge with a faulty broker', () => {
   test('nothing is lost if the broker restarts with its state', async () => {
     const broker = await startAedes();
     const listener = await listen(broker.url);
-    const one = startBridge(broker.url, tree, 1);
-    one.lead(1, tree.zxid);
+    const bridge = startBridge(broker.url, tree, 1);
+    bridge.lead(1, tree.zxid);
     tree.create('/a', '0');
-    await cursorAt(broker.url, tree.zxid);
+    await awaitCursor(broker.url, tree.zxid);
 
-    await broker.cut();
-    await until('the bridge to disconnect', WAIT_MS, () => !one.status().isConnected);
+    await broker.disconnect();
+    await until('the bridge to disconnect', WAIT_MS, () => !bridge.status().isConnected);
     for (let i = 0; i < 100; i += 1) tree.set('/a', `away ${i}`);
-    const again = await TestBroker.start({ port: broker.port, aedes: broker.aedes });
-    cleanups.push(() => again.cut());
-    await cursorAt(again.url, tree.zxid);
+    const restartedBroker = await TestBroker.start({ port: broker.port, aedes: broker.aedes });
+    cleanups.push(() => restartedBroker.disconnect());
+    await awaitCursor(restartedBroker.url, tree.zxid);
     // The listener was disconnected too, so check the retained state.
-    await assertRetainedEquals(again.url, tree);
-    assert.equal(one.status().resyncs, 1);
+    await assertRetainedEquals(restartedBroker.url, tree);
+    assert.equal(bridge.status().resyncs, 1);
     assert.ok(listener.received.length > 0);
   });
 
@@ -53,67 +53,67 @@ describe('MQTT bridge with a faulty broker', () => {
       if (!packet.topic.startsWith('picket/event/')) return;
       received.push(Number(JSON.parse(packet.payload.toString()).zxid));
     });
-    const one = startBridge(broker.url, tree, 1);
-    one.lead(1, tree.zxid);
+    const bridge = startBridge(broker.url, tree, 1);
+    bridge.lead(1, tree.zxid);
     tree.create('/a', '0');
-    await published(one, tree.zxid);
-    let again = broker;
+    await awaitPublished(bridge, tree.zxid);
+    let restartedBroker = broker;
     for (let round = 0; round < 4; round += 1) {
       for (let i = 0; i < 200; i += 1) tree.set('/a', `${round} ${i}`);
-      const seen = received.length;
-      await until('some events', WAIT_MS, () => received.length > seen + 20);
-      await again.cut();
-      again = await TestBroker.start({ port: broker.port, aedes: broker.aedes });
-      const current = again;
-      cleanups.push(() => current.cut());
+      const countBefore = received.length;
+      await until('some events', WAIT_MS, () => received.length > countBefore + 20);
+      await restartedBroker.disconnect();
+      restartedBroker = await TestBroker.start({ port: broker.port, aedes: broker.aedes });
+      const current = restartedBroker;
+      cleanups.push(() => current.disconnect());
     }
-    await published(one, tree.zxid);
+    await awaitPublished(bridge, tree.zxid);
     assert.deepEqual(
       [...new Set(received)].sort((a, b) => a - b),
       tree.log,
     );
-    assert.equal(one.status().refused, 0);
+    assert.equal(bridge.status().refused, 0);
   });
 
   test('the tree is republished if the broker loses its state', async () => {
     const broker = await TestBroker.start();
-    const one = startBridge(broker.url, tree, 1);
-    one.lead(1, tree.zxid);
+    const bridge = startBridge(broker.url, tree, 1);
+    bridge.lead(1, tree.zxid);
     for (let i = 0; i < 40; i += 1) tree.create(`/n${i}`, `${i}`);
-    await published(one, tree.zxid);
+    await awaitPublished(bridge, tree.zxid);
     await broker.stop();
-    await until('the bridge to disconnect', WAIT_MS, () => !one.status().isConnected);
-    const fresh = await startAedes({ port: broker.port });
-    const listener = await listen(fresh.url);
-    await cursorAt(fresh.url, tree.zxid);
-    await assertRetainedEquals(fresh.url, tree);
-    assert.equal(one.status().resyncs, 2);
+    await until('the bridge to disconnect', WAIT_MS, () => !bridge.status().isConnected);
+    const emptyBroker = await startAedes({ port: broker.port });
+    const listener = await listen(emptyBroker.url);
+    await awaitCursor(emptyBroker.url, tree.zxid);
+    await assertRetainedEquals(emptyBroker.url, tree);
+    assert.equal(bridge.status().resyncs, 2);
     // Subscribers already received these events; the broker needs only the state.
     assert.deepEqual(listener.zxids(), []);
   });
 
   test('an outage that outlasts the ring causes a resync, which clears orphans', async () => {
     const broker = await startAedes();
-    const one = startBridge(broker.url, tree, 1, { limits: { ringCountMax: 20 } });
-    one.lead(1, tree.zxid);
+    const bridge = startBridge(broker.url, tree, 1, { limits: { ringCountMax: 20 } });
+    bridge.lead(1, tree.zxid);
     const deep = '/d'.repeat(200);
     for (const path of ['/gone', '/stays', '/gone/child', deep, `${deep}/gone`]) {
       tree.create(path, 'x');
     }
-    await cursorAt(broker.url, tree.zxid);
+    await awaitCursor(broker.url, tree.zxid);
     await assertRetainedEquals(broker.url, tree);
 
-    await broker.cut();
-    await until('the bridge to disconnect', WAIT_MS, () => !one.status().isConnected);
+    await broker.disconnect();
+    await until('the bridge to disconnect', WAIT_MS, () => !bridge.status().isConnected);
     tree.delete('/gone/child', '/gone', `${deep}/gone`);
     for (let i = 0; i < 100; i += 1) tree.set('/stays', `${i}`);
-    assert.ok(one.status().ringCount < 20);
-    const again = await TestBroker.start({ port: broker.port, aedes: broker.aedes });
-    cleanups.push(() => again.cut());
-    const listener = await listen(again.url);
-    await cursorAt(again.url, tree.zxid);
-    await assertRetainedEquals(again.url, tree);
-    assert.equal(one.status().resyncs, 2);
+    assert.ok(bridge.status().ringCount < 20);
+    const restartedBroker = await TestBroker.start({ port: broker.port, aedes: broker.aedes });
+    cleanups.push(() => restartedBroker.disconnect());
+    const listener = await listen(restartedBroker.url);
+    await awaitCursor(restartedBroker.url, tree.zxid);
+    await assertRetainedEquals(restartedBroker.url, tree);
+    assert.equal(bridge.status().resyncs, 2);
     await listener.until('a resync event', () =>
       listener.events().some((e) => e.event === 'resync'),
     );
@@ -124,34 +124,34 @@ describe('MQTT bridge with a faulty broker', () => {
     broker.aedes.authorizePublish = (_client, packet, callback) => {
       callback(packet.topic.endsWith('/poison') ? new Error('not authorised') : null);
     };
-    const one = startBridge(broker.url, tree, 1);
-    one.lead(1, tree.zxid);
+    const bridge = startBridge(broker.url, tree, 1);
+    bridge.lead(1, tree.zxid);
     tree.create('/a', '1');
-    await cursorAt(broker.url, tree.zxid);
+    await awaitCursor(broker.url, tree.zxid);
     tree.create('/b', '1');
     tree.create('/poison', 'x');
     for (let i = 0; i < 30; i += 1) tree.set('/a', `${i}`);
-    await cursorAt(broker.url, tree.zxid);
+    await awaitCursor(broker.url, tree.zxid);
     // The broker refused the state and the event of /poison.
-    assert.equal(one.status().refused, 2);
+    assert.equal(bridge.status().refused, 2);
     tree.znodes.delete('/poison');
     await assertRetainedEquals(broker.url, tree);
   });
 
   test('status topics and subscriptions that make it disconnect do not block the stream', async () => {
     const broker = await startAedes();
-    const verdict = (isRefused: boolean) => (isRefused ? new Error('not authorised') : null);
-    broker.aedes.authorizePublish = (_client, { topic }, done) => done(verdict(/peer/.test(topic)));
-    broker.aedes.authorizeSubscribe = (_client, it, done) => done(verdict(/#/.test(it.topic)), it);
+    const errorIf = (isRefused: boolean) => (isRefused ? new Error('not authorised') : null);
+    broker.aedes.authorizePublish = (_client, { topic }, done) => done(errorIf(/peer/.test(topic)));
+    broker.aedes.authorizeSubscribe = (_client, it, done) => done(errorIf(/#/.test(it.topic)), it);
     tree.create('/a', '1');
-    const one = await leadingBridge(broker.url, tree, { limits: { cursorWaitMs: 20 } });
-    assert.equal(one.status().refused, 2);
+    const bridge = await startLeadingBridge(broker.url, tree, { limits: { cursorWaitMs: 20 } });
+    assert.equal(bridge.status().refused, 2);
     await assertRetainedEquals(broker.url, tree);
   });
 
   test('no change is dropped while the broker disconnects on every message', async () => {
     const broker = await startAedes();
-    const one = await leadingBridge(broker.url, tree);
+    const bridge = await startLeadingBridge(broker.url, tree);
     const listener = await listen(broker.url);
     let refusals = 0;
     broker.aedes.authorizePublish = (_client, { topic }, done) => {
@@ -159,38 +159,38 @@ describe('MQTT bridge with a faulty broker', () => {
       done(refusals <= 4 ? new Error('over quota') : null);
     };
     tree.create('/a', '1');
-    await published(one, tree.zxid);
+    await awaitPublished(bridge, tree.zxid);
     await listener.until('the event', () => listener.zxids().includes(tree.zxid));
-    await cursorAt(broker.url, tree.zxid);
+    await awaitCursor(broker.url, tree.zxid);
     await assertRetainedEquals(broker.url, tree);
   });
 
   test('a password with a trailing space is also tried untrimmed', async () => {
     const broker = await startAedes();
-    const tried: string[] = [];
+    const passwords: string[] = [];
     broker.aedes.authenticate = (_client, _username, password, done) => {
-      tried.push(String(password));
+      passwords.push(String(password));
       done(null, String(password) === 'pw ');
     };
-    await leadingBridge(broker.url, tree, {
+    await startLeadingBridge(broker.url, tree, {
       username: 'u',
       password: 'pw',
       verbatimPassword: 'pw ',
     });
-    assert.deepEqual(tried, ['pw', 'pw ']);
+    assert.deepEqual(passwords, ['pw', 'pw ']);
   });
 
   test('without a broker, memory stays bounded and stop returns promptly', async () => {
     const [port = 0] = await claimPorts(1);
-    const one = startBridge(`mqtt://127.0.0.1:${port}`, tree, 1, {
+    const bridge = startBridge(`mqtt://127.0.0.1:${port}`, tree, 1, {
       limits: { ringCountMax: 100, ringBytesMax: 50_000 },
     });
-    one.lead(1, tree.zxid);
+    bridge.lead(1, tree.zxid);
     tree.create('/a', '');
     const value = 'x'.repeat(2000);
     for (let i = 0; i < 5000; i += 1) tree.set('/a', value);
-    assert.ok(one.status().ringCount < 100 && one.status().ringBytes <= 50_000);
-    await one.stop();
+    assert.ok(bridge.status().ringCount < 100 && bridge.status().ringBytes <= 50_000);
+    await bridge.stop();
   });
 
   test('a connection to a broker that never responds times out and is retried', async () => {
@@ -203,13 +203,13 @@ describe('MQTT bridge with a faulty broker', () => {
     await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
     const address = server.address();
     const port = typeof address === 'object' && address !== null ? address.port : 0;
-    const one = startBridge(`mqtt://127.0.0.1:${port}`, tree, 1, {
+    const bridge = startBridge(`mqtt://127.0.0.1:${port}`, tree, 1, {
       limits: { connectTimeoutMs: 100 },
     });
-    one.lead(1, tree.zxid);
+    bridge.lead(1, tree.zxid);
     tree.create('/a', '');
     await until('a second attempt', WAIT_MS, () => connections >= 2);
-    await one.stop();
+    await bridge.stop();
     await new Promise((resolve) => server.close(resolve));
   });
 
@@ -220,10 +220,10 @@ describe('MQTT bridge with a faulty broker', () => {
       attempts += 1;
       done(null, attempts > 2 && username === 'u' && password?.toString() === 'secret');
     };
-    const one = startBridge(broker.url, tree, 1, { username: 'u', password: 'secret' });
-    one.lead(1, tree.zxid);
+    const bridge = startBridge(broker.url, tree, 1, { username: 'u', password: 'secret' });
+    bridge.lead(1, tree.zxid);
     tree.create('/a', '');
-    await published(one, tree.zxid);
+    await awaitPublished(bridge, tree.zxid);
     assert.ok(attempts > 2);
   });
 });

@@ -1,69 +1,69 @@
 /** Anyone can write the cursor, so it proves neither the broker's state nor who the leader is. */
 import assert from 'node:assert/strict';
 import { afterEach, describe, test } from 'node:test';
-import { FakeTree, mosquittoMissing, retain, retained } from '../helpers/mqtt/mqtt.ts';
+import { FakeTree, mosquittoSkipReason, retain, readRetained } from '../helpers/mqtt/mqtt.ts';
 import {
   assertRetainedEquals,
   BridgedServer,
   cleanUp,
-  cursorAt,
-  leadingBridge,
+  awaitCursor,
+  startLeadingBridge,
   listen,
-  mosquitto,
-  picket,
-  retains,
+  startTestMosquitto,
+  runPicket,
+  awaitRetained,
   WAIT_MS,
 } from '../helpers/mqtt/mqtt-bridge.ts';
 import { until } from '../helpers/system/processes.ts';
 
 const CURSOR = 'picket/cursor';
 
-async function publishing(limits = {}) {
-  const { url } = await mosquitto();
+async function startPublishing(limits = {}) {
+  const { url } = await startTestMosquitto();
   const tree = new FakeTree();
   for (const path of ['/a', '/b']) tree.create(path, 'x');
-  return { url, tree, bridge: await leadingBridge(url, tree, { limits }) };
+  return { url, tree, bridge: await startLeadingBridge(url, tree, { limits }) };
 }
 
-describe('MQTT bridge when other clients modify the cursor', { skip: mosquittoMissing() }, () => {
+describe('MQTT bridge when other clients modify the cursor', { skip: mosquittoSkipReason() }, () => {
   afterEach(cleanUp);
 
-  for (const [what, payload] of [
+  for (const [description, payload] of [
     ['cleared', ''],
     ['overwritten with text', 'hello'],
   ] as const) {
-    test(`a cursor that is ${what} starts a resync`, async () => {
-      const { url, tree } = await publishing();
+    test(`a cursor that is ${description} starts a resync`, async () => {
+      const { url, tree } = await startPublishing();
       for (const topic of ['state/a', 'state/b']) await retain(url, `picket/${topic}`, '');
       await retain(url, CURSOR, payload);
       tree.set('/a', 'y');
-      await cursorAt(url, tree.zxid);
+      await awaitCursor(url, tree.zxid);
       await assertRetainedEquals(url, tree);
     });
   }
 
   test('state and status that are cleared after the cursor are also restored', async () => {
-    const { url, tree } = await publishing({ sweepQuietMs: 1000 });
+    const { url, tree } = await startPublishing({ sweepQuietMs: 1000 });
     const listener = await listen(url, 'picket/state/b');
     await retain(url, CURSOR, '');
     await listener.until('the resync', () =>
       listener.received.some(({ isRetained }) => !isRetained),
     );
     await Promise.all(['state/b', 'peer/1/state'].map((it) => retain(url, `picket/${it}`, '')));
-    await cursorAt(url, tree.zxid);
+    await awaitCursor(url, tree.zxid);
     await assertRetainedEquals(url, tree);
-    await retains(url, 'picket/peer/1/state', /"sid":1/);
+    await awaitRetained(url, 'picket/peer/1/state', /"sid":1/);
   });
 
   for (const sid of [2, 1]) {
     test(`a leader that commits reclaims the topic from epoch 99 of server ${sid}`, async () => {
-      const { url, tree, bridge } = await publishing();
+      const { url, tree, bridge } = await startPublishing();
       const listener = await listen(url);
       await retain(url, CURSOR, JSON.stringify({ zxid: '0x6300000001', epoch: 99, sid }));
       await until('publishing to pause', WAIT_MS, () => !bridge.status().isPublishing);
       tree.set('/a', 'y');
       tree.delete('/b');
-      await cursorAt(url, tree.zxid);
+      await awaitCursor(url, tree.zxid);
       await assertRetainedEquals(url, tree);
       await listener.until('both events', () => listener.zxids().length === 2);
       assert.deepEqual(listener.zxids(), tree.log.slice(-2));
@@ -71,28 +71,28 @@ describe('MQTT bridge when other clients modify the cursor', { skip: mosquittoMi
   }
 
   test("a forged cursor with the leader's sid and a future zxid is corrected", async () => {
-    const { url, tree } = await publishing();
+    const { url, tree } = await startPublishing();
     await retain(url, CURSOR, JSON.stringify({ zxid: '0x100000009', epoch: 1, sid: 1 }));
-    await cursorAt(url, tree.zxid);
+    await awaitCursor(url, tree.zxid);
   });
 
   test('picket mqtt resync restores cleared state, and fails if no leader responds', async () => {
-    const { url } = await mosquitto();
+    const { url } = await startTestMosquitto();
     const server = new BridgedServer();
     await (await server.start(url)).create('/a', 'x');
-    const cursor = await retains(url, CURSOR, /^(?!.*resync).*ensemble/);
-    await retains(url, 'picket/state/a', /"x"/);
+    const cursor = await awaitRetained(url, CURSOR, /^(?!.*resync).*ensemble/);
+    await awaitRetained(url, 'picket/state/a', /"x"/);
     await retain(url, 'picket/state/a', '');
-    const resync = (...more: string[]) => picket('mqtt', 'resync', server.home.configFile, ...more);
-    const done = await resync();
-    assert.deepEqual([done.code, /has been republished/.test(done.output)], [0, true]);
-    assert.equal((await retained(url, 'picket/state/a')).size, 1);
+    const resync = (...extraArgs: string[]) => runPicket('mqtt', 'resync', server.home.configFile, ...extraArgs);
+    const result = await resync();
+    assert.deepEqual([result.code, /has been republished/.test(result.output)], [0, true]);
+    assert.equal((await readRetained(url, 'picket/state/a')).size, 1);
     assert.equal((await resync('--ensemble', '0'.repeat(16))).code, 2);
 
     await server.process?.stop('SIGTERM');
-    const before = await retained(url, CURSOR);
-    const unanswered = await resync('--ensemble', JSON.parse(cursor).ensemble);
-    assert.deepEqual([unanswered.code, /no leader responded/.test(unanswered.output)], [1, true]);
-    assert.deepEqual(await retained(url, CURSOR), before);
+    const before = await readRetained(url, CURSOR);
+    const failedResult = await resync('--ensemble', JSON.parse(cursor).ensemble);
+    assert.deepEqual([failedResult.code, /no leader responded/.test(failedResult.output)], [1, true]);
+    assert.deepEqual(await readRetained(url, CURSOR), before);
   });
 });

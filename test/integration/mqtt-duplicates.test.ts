@@ -15,8 +15,8 @@ import { FakeTree, type ReceivedEvent } from '../helpers/mqtt/mqtt.ts';
 import {
   BridgedServer,
   cleanUp,
-  cursorAt,
-  leadingBridge,
+  awaitCursor,
+  startLeadingBridge,
   listen,
   startAedes,
   startBridge,
@@ -25,7 +25,7 @@ import { blocksOf } from '../manual/pages.ts';
 import { readFile } from '../tidy/source-files.ts';
 
 /** The changes that the rule keeps. */
-function kept(events: readonly ReceivedEvent[]): string[] {
+function deduplicate(events: readonly ReceivedEvent[]): string[] {
   const rule = blocksOf(readFile('docs/mqtt.md')).find(({ language }) => language === 'js');
   const isNew: (event: ReceivedEvent) => boolean = runInNewContext(`${rule?.text}; isNew`);
   return events.filter((event) => isNew(event)).map(({ event, path }) => path ?? event);
@@ -49,10 +49,10 @@ describe("the manual's deduplication rule", () => {
       [0, 1, 2, 0, 1, 2],
     );
     for (let cut = 1; cut <= events.length; cut += 1) {
-      assert.deepEqual(kept([...events.slice(0, cut), ...events]), [...paths, ...paths]);
+      assert.deepEqual(deduplicate([...events.slice(0, cut), ...events]), [...paths, ...paths]);
     }
     const withoutIndex = events.map(({ index: _, ...event }) => event);
-    assert.deepEqual(kept(withoutIndex), [...paths, ...paths]);
+    assert.deepEqual(deduplicate(withoutIndex), [...paths, ...paths]);
   });
 
   test('keeps working in epoch 16, and after a restore to lower zxids', async () => {
@@ -61,19 +61,19 @@ describe("the manual's deduplication rule", () => {
     const [tree, restored] = [new FakeTree(), new FakeTree()];
     restored.id = tree.id;
     tree.epoch = 15;
-    const bridge = await leadingBridge(url, tree);
+    const bridge = await startLeadingBridge(url, tree);
     tree.create('/in-15');
-    await cursorAt(url, tree.zxid);
+    await awaitCursor(url, tree.zxid);
     bridge.stopLeading();
     bridge.lead(16, tree.zxid);
     tree.epoch = 16;
     tree.create('/in-16');
     await listener.until('both messages', () => listener.zxids().length === 2);
     await bridge.stop();
-    await leadingBridge(url, restored);
+    await startLeadingBridge(url, restored);
     restored.create('/restored');
     await listener.until('the third event', () => listener.zxids().length === 3);
-    assert.deepEqual(kept(listener.events()), [
+    assert.deepEqual(deduplicate(listener.events()), [
       'resync',
       '/in-15',
       '/in-16',
@@ -84,13 +84,13 @@ describe("the manual's deduplication rule", () => {
 
   test('loses nothing when two leaders delete the ephemerals of a session in different orders', async () => {
     const paths = Array.from({ length: 100 }, (_, i) => `/${'e'.repeat(50)}${i}`);
-    const [first, second] = [await deletions(paths), await deletions(paths.toReversed())];
-    assert.deepEqual(kept([...first.slice(0, 30), ...second]).sort(), paths.sort());
+    const [first, second] = [await collectDeletions(paths), await collectDeletions(paths.toReversed())];
+    assert.deepEqual(deduplicate([...first.slice(0, 30), ...second]).sort(), paths.sort());
   });
 });
 
 /** The events from closing a session on a server that loaded its ephemerals in this order. */
-async function deletions(paths: readonly string[]): Promise<ReceivedEvent[]> {
+async function collectDeletions(paths: readonly string[]): Promise<ReceivedEvent[]> {
   const { url } = await startAedes();
   const listener = await listen(url);
   const session = new SessionId(1, 2);
@@ -107,7 +107,7 @@ async function deletions(paths: readonly string[]): Promise<ReceivedEvent[]> {
   const numbering = new ChangeNumbering();
   const replica = new Replica(tree, (...change) => bridge.observe(numbering.change(...change)));
   replica.tree.apply(header(paths.length + 1), { type: OpCode.closeSession, paths: null });
-  await cursorAt(url, tree.lastZxid);
+  await awaitCursor(url, tree.lastZxid);
   await listener.until('all deletions', () => listener.zxids().length === paths.length);
   return listener.events().filter(({ event }) => event === 'deleted');
 }

@@ -3,16 +3,16 @@ import assert from 'node:assert/strict';
 import os from 'node:os';
 import { afterEach, describe, test } from 'node:test';
 import { FullQueueRelay } from '../helpers/mqtt/full-queue-relay.ts';
-import { FakeTree, mosquittoMissing, retained } from '../helpers/mqtt/mqtt.ts';
+import { FakeTree, mosquittoSkipReason, readRetained } from '../helpers/mqtt/mqtt.ts';
 import {
   assertRetainedEquals,
   cleanUp,
   cleanups,
-  cursorAt,
-  leadingBridge,
+  awaitCursor,
+  startLeadingBridge,
   listen,
-  mosquitto,
-  published,
+  startTestMosquitto,
+  awaitPublished,
   startBridge,
   WAIT_MS,
 } from '../helpers/mqtt/mqtt-bridge.ts';
@@ -25,12 +25,12 @@ const hasIpv6 = Object.values(os.networkInterfaces())
 
 afterEach(cleanUp);
 
-describe('a broker with a packet size limit', { skip: mosquittoMissing() }, () => {
+describe('a broker with a packet size limit', { skip: mosquittoSkipReason() }, () => {
   test('large data is omitted, the limit is learned once, and every event is delivered', async () => {
-    const { url, clientIds } = await mosquitto('max_packet_size 100000');
+    const { url, clientIds } = await startTestMosquitto('max_packet_size 100000');
     const tree = new FakeTree();
     const listener = await listen(url, 'picket/event/#');
-    const bridge = await leadingBridge(url, tree);
+    const bridge = await startLeadingBridge(url, tree);
     for (let i = 0; i < 60; i += 1) {
       if (i % 20 === 0) tree.create(`/big${i}`, 'y'.repeat(200_000 + i));
       tree.create(`/small${i}`, 'x');
@@ -39,73 +39,73 @@ describe('a broker with a packet size limit', { skip: mosquittoMissing() }, () =
     await listener.until('the last event', () => listener.zxids().at(-1) === tree.zxid);
     assert.deepEqual([...new Set(listener.zxids())], tree.log);
     assert.equal(listener.events().at(-1)?.data?.length, 90_000);
-    const [state = ''] = (await retained(url, 'picket/state/big40')).values();
+    const [state = ''] = (await readRetained(url, 'picket/state/big40')).values();
     assert.match(state, /"data":null,"dataOmitted":true,"dataLength":200040/);
 
     const before = clientIds();
     assert.deepEqual([...new Set(before)], ['picket-1']);
     tree.set('/big0', 'y'.repeat(300_000));
-    await published(bridge, tree.zxid);
+    await awaitPublished(bridge, tree.zxid);
     assert.deepEqual(clientIds(), before, 'no further connection');
   });
 
   test('a path that is too long even without data is skipped, also in a resync', async () => {
-    const { url } = await mosquitto('max_packet_size 1000');
+    const { url } = await startTestMosquitto('max_packet_size 1000');
     const tree = new FakeTree();
     const long = `/${'p'.repeat(600)}`;
     for (const path of ['/a', long, '/b']) tree.create(path, 'x'.repeat(500));
-    await leadingBridge(url, tree);
+    await startLeadingBridge(url, tree);
     tree.znodes.delete(long);
     await assertRetainedEquals(url, tree);
   });
 });
 
-describe('a broker that drops packets when its queue is full', { skip: mosquittoMissing() }, () => {
+describe('a broker that drops packets when its queue is full', { skip: mosquittoSkipReason() }, () => {
   const QUEUE_MAX = 30;
 
-  /** The broker retains `paths`; the ring has missed the deletion of `gone`. */
-  async function resync(paths: string[], gone: string[], isObserved: boolean): Promise<void> {
-    const { url, port } = await mosquitto();
+  /** The broker retains `paths`; the ring has missed the deletion of `deletedPaths`. */
+  async function resync(paths: string[], deletedPaths: string[], isObserved: boolean): Promise<void> {
+    const { url, port } = await startTestMosquitto();
     const tree = new FakeTree();
     for (const path of paths) tree.create(path, 'x');
-    await (await leadingBridge(url, tree)).stop();
+    await (await startLeadingBridge(url, tree)).stop();
     const relay = new FullQueueRelay();
     await relay.listen(port, QUEUE_MAX);
     cleanups.push(() => relay.stop());
-    if (!isObserved) tree.delete(...gone);
-    const next = startBridge(relay.url, tree, 2, { limits: { sweepListingMax: QUEUE_MAX } });
-    if (isObserved) tree.delete(...gone);
-    next.restart(tree.zxid);
-    next.lead(2, tree.zxid);
+    if (!isObserved) tree.delete(...deletedPaths);
+    const newLeader = startBridge(relay.url, tree, 2, { limits: { sweepListingMax: QUEUE_MAX } });
+    if (isObserved) tree.delete(...deletedPaths);
+    newLeader.restart(tree.zxid);
+    newLeader.lead(2, tree.zxid);
     tree.create('/meanwhile', 'x');
-    await cursorAt(url, tree.zxid);
+    await awaitCursor(url, tree.zxid);
     await assertRetainedEquals(url, tree);
     assert.ok(relay.dropped > 0);
     assert.equal(relay.connections, 1);
   }
 
-  function family(parent: string, children: number): string[] {
+  function parentWithChildren(parent: string, children: number): string[] {
     return [parent, ...Array.from({ length: children }, (_, i) => `${parent}/${i}`)];
   }
 
   test('the sweep lists subtrees and finds the orphans that a truncated listing omits', async () => {
-    const paths = ['/app', ...['a', 'b', 'c', 'd'].flatMap((it) => family(`/app/${it}`, 20))];
-    await resync([...paths, ...family('/old', 70)], ['/app/d/19', ...family('/old', 70)], false);
+    const paths = ['/app', ...['a', 'b', 'c', 'd'].flatMap((it) => parentWithChildren(`/app/${it}`, 20))];
+    await resync([...paths, ...parentWithChildren('/old', 70)], ['/app/d/19', ...parentWithChildren('/old', 70)], false);
   });
 
   test('with too many siblings to list, the deletions that the server saw are cleared', async () => {
-    await resync(family('/queue', 100), ['/queue/99'], true);
+    await resync(parentWithChildren('/queue', 100), ['/queue/99'], true);
   });
 });
 
-describe('URLs that the MQTT library mishandles', { skip: mosquittoMissing() }, () => {
+describe('URLs that the MQTT library mishandles', { skip: mosquittoSkipReason() }, () => {
   test('a WebSocket on an IPv6 address works', { skip: !hasIpv6 }, async () => {
     const [port] = await claimPorts(1);
-    const { url } = await mosquitto(`listener ${port} ::1`, 'protocol websockets');
+    const { url } = await startTestMosquitto(`listener ${port} ::1`, 'protocol websockets');
     const tree = new FakeTree();
     tree.create('/a', 'x');
     startBridge(`ws://[::1]:${port}`, tree, 1).lead(1, tree.zxid);
-    await cursorAt(url, tree.zxid);
+    await awaitCursor(url, tree.zxid);
     await assertRetainedEquals(url, tree);
   });
 

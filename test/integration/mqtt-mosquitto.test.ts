@@ -3,17 +3,17 @@ import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import fs from 'node:fs';
 import { after, describe, test } from 'node:test';
-import { FakeTree, mosquittoMissing, startMosquitto } from '../helpers/mqtt/mqtt.ts';
+import { FakeTree, mosquittoSkipReason, startMosquitto } from '../helpers/mqtt/mqtt.ts';
 import {
   assertAscending,
   assertRetainedEquals,
   cleanUp,
   cleanups,
-  cursorAt,
-  leadingBridge,
+  awaitCursor,
+  startLeadingBridge,
   listen,
-  mosquitto,
-  published,
+  startTestMosquitto,
+  awaitPublished,
   startBridge,
 } from '../helpers/mqtt/mqtt-bridge.ts';
 import { run } from '../helpers/system/processes.ts';
@@ -29,46 +29,46 @@ describe('MQTT bridge with mosquitto', () => {
     cleanups.push(broker.stop);
     const tree = new FakeTree();
     const listener = await listen(broker.url);
-    const one = startBridge(broker.url, tree, 1);
-    const two = startBridge(broker.url, tree, 2);
-    one.lead(1, tree.zxid);
+    const bridge1 = startBridge(broker.url, tree, 1);
+    const bridge2 = startBridge(broker.url, tree, 2);
+    bridge1.lead(1, tree.zxid);
     tree.create('/osgi', 'hello');
     tree.create('/\ufdd0\u0416 a', 'noncharacter');
     tree.create('/gone', '');
     for (let i = 0; i < 200; i += 1) tree.set('/osgi', `${i}`);
     tree.delete('/gone');
-    await cursorAt(broker.url, tree.zxid);
-    one.stopLeading();
+    await awaitCursor(broker.url, tree.zxid);
+    bridge1.stopLeading();
     for (let i = 0; i < 100; i += 1) tree.set('/osgi', `again ${i}`);
     tree.epoch = 2;
     tree.counter = 0;
-    two.lead(2, tree.zxid);
+    bridge2.lead(2, tree.zxid);
     tree.create('/last', 'x');
-    await published(two, tree.zxid);
-    await cursorAt(broker.url, tree.zxid);
+    await awaitPublished(bridge2, tree.zxid);
+    await awaitCursor(broker.url, tree.zxid);
     await listener.until('the last event', () => listener.zxids().at(-1) === tree.zxid);
     assertAscending(listener.zxids());
     assert.deepEqual(listener.zxids(), tree.log);
     await assertRetainedEquals(broker.url, tree);
 
     if (!fs.existsSync('/usr/bin/mosquitto_sub')) return;
-    const shown = execFileSync('/usr/bin/mosquitto_sub', [
+    const output = execFileSync('/usr/bin/mosquitto_sub', [
       ...['-v', '-h', '127.0.0.1', '-p', String(broker.port)],
       ...['-t', 'picket/state/last', '-C', '1', '-W', '10'],
     ]).toString();
-    assert.match(shown, /^picket\/state\/last \{"path":"\/last",.*"data":"x"\}\n$/);
+    assert.match(output, /^picket\/state\/last \{"path":"\/last",.*"data":"x"\}\n$/);
   });
 
-  const skip = mosquittoMissing() || !fs.existsSync('/usr/bin/mosquitto_sub');
+  const skip = mosquittoSkipReason() || !fs.existsSync('/usr/bin/mosquitto_sub');
   test("the manual's options keep events for an offline subscriber", { skip }, async () => {
-    const { url, port } = await mosquitto();
+    const { url, port } = await startTestMosquitto();
     const tree = new FakeTree();
-    await leadingBridge(url, tree);
+    await startLeadingBridge(url, tree);
     const [, options = ''] = /`(-i NAME[^`]*)`/.exec(readFile('docs/mqtt.md').text) ?? [];
     const args = `-h 127.0.0.1 -p ${port} -t picket/event/lamp ${options}`.split(' ');
     await run('mosquitto_sub', [...args, '-E']);
     for (const path of ['/other', '/lamp']) tree.create(path, 'on');
-    await cursorAt(url, tree.zxid);
+    await awaitCursor(url, tree.zxid);
     const received = await run('mosquitto_sub', [...args, '-C', '1', '-W', '10']);
     assert.match(received, /^\{"event":"created","path":"\/lamp"/);
   });

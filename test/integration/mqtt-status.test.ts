@@ -10,18 +10,18 @@ import {
   cleanUp,
   cleanups,
   connect,
-  cursorAt,
-  leadingBridge,
+  awaitCursor,
+  startLeadingBridge,
   startAedes,
   startBridge,
-  statusShows,
+  awaitStatus,
   WAIT_MS,
 } from '../helpers/mqtt/mqtt-bridge.ts';
 import { awaitLeader, hostPort } from '../helpers/servers/ensemble.ts';
 import { PicketEnsemble } from '../helpers/servers/picket.ts';
 import { claimPorts, until } from '../helpers/system/processes.ts';
 
-function reports(bridge: MqttBridge, pattern: RegExp): Promise<unknown> {
+function awaitReport(bridge: MqttBridge, pattern: RegExp): Promise<unknown> {
   return until(String(pattern), WAIT_MS, () => {
     const { state, lag, reason } = bridge.report();
     return pattern.test(`${state} ${lag} ${reason}`);
@@ -47,11 +47,11 @@ describe('the state of the MQTT bridge', () => {
     for (const path of ['/a', '/b']) await client.create(path, 'x');
     assert.deepEqual(await metrics(), ['5', '0', '2']);
     const address = `127.0.0.1:${server.port}`;
-    await statusShows(address, /needs attention.*disconnected, lag 2 changes.*Not authorized/);
+    await awaitStatus(address, /needs attention.*disconnected, lag 2 changes.*Not authorized/);
     assert.equal(server.process?.output.match(/Not authorized/g)?.length, 1);
     isRefusing = false;
     await until('recovery', 2 * WAIT_MS, async () => (await metrics()).join() === '0,1,0');
-    await statusShows(address, /^Healthy(?!.*needs attention).*publishing, lag 0 changes\. $/);
+    await awaitStatus(address, /^Healthy(?!.*needs attention).*publishing, lag 0 changes\. $/);
   });
 
   test('any server shows the bridge of the leader, or paused if it has none', async () => {
@@ -59,46 +59,46 @@ describe('the state of the MQTT bridge', () => {
     const configOf = (sid: number) => (sid === 3 ? [] : [`picket.mqtt.url=${url}`]);
     const ensemble = await PicketEnsemble.start(3, { configOf, clientAddresses: true });
     cleanups.push(() => ensemble.stop());
-    const lead = (isWanted: (sid: number) => boolean) =>
+    const electLeader = (isAcceptable: (sid: number) => boolean) =>
       until('the leadership transfer', WAIT_MS, async () => {
         const sid = await awaitLeader(ensemble);
-        if (!isWanted(sid)) await ensemble.kill(sid, 'SIGUSR2');
-        return isWanted(sid) && sid;
+        if (!isAcceptable(sid)) await ensemble.kill(sid, 'SIGUSR2');
+        return isAcceptable(sid) && sid;
       });
-    const leader = await lead((sid) => sid !== 3);
+    const leader = await electLeader((sid) => sid !== 3);
     const follower = ensemble.server(3 - leader);
-    await statusShows(hostPort(follower), new RegExp(`server ${leader}: publishing, lag 0`));
-    await lead((sid) => sid === 3);
+    await awaitStatus(hostPort(follower), new RegExp(`server ${leader}: publishing, lag 0`));
+    await electLeader((sid) => sid === 3);
     await (await connect(follower.clientPort)).create('/a', 'x');
-    await statusShows(hostPort(follower), /paused, lag 1 change\..*the leader is not publishing/);
+    await awaitStatus(hostPort(follower), /paused, lag 1 change\..*the leader is not publishing/);
   });
 
   test('a follower reports a leader that leaks private data or stops publishing', async () => {
     const { url } = await startAedes();
     const tree = new FakeTree();
-    const leader = await leadingBridge(url, tree, { publishesAll: true });
+    const leader = await startLeadingBridge(url, tree, { publishesAll: true });
     const follower = startBridge(url, tree, 2, { limits: { ackTimeoutMs: 500 } });
     follower.setRole('following', 1);
-    await reports(follower, /^standby 0 the leader publishes data that ACLs protect/);
+    await awaitReport(follower, /^standby 0 the leader publishes data that ACLs protect/);
     await leader.stop();
     tree.create('/a');
-    await reports(follower, /^paused 1 the leader is not publishing/);
+    await awaitReport(follower, /^paused 1 the leader is not publishing/);
   });
 
   test('a broker that acknowledges but discards messages is reported, and resynced later', async () => {
     const { url, aedes } = await startAedes();
     const tree = new FakeTree();
-    const bridge = await leadingBridge(url, tree, { limits: { ackTimeoutMs: 500 } });
+    const bridge = await startLeadingBridge(url, tree, { limits: { ackTimeoutMs: 500 } });
     let isDiscarding = true;
     aedes.authorizePublish = (_client, packet, done) => {
       if (isDiscarding) packet.topic = 'discarded';
       done(null);
     };
     tree.create('/a', 'x');
-    await reports(bridge, /acknowledges the cursor but does not deliver it/);
+    await awaitReport(bridge, /acknowledges the cursor but does not deliver it/);
     isDiscarding = false;
-    await reports(bridge, /^publishing 0 $/);
-    await cursorAt(url, tree.zxid);
+    await awaitReport(bridge, /^publishing 0 $/);
+    await awaitCursor(url, tree.zxid);
     await assertRetainedEquals(url, tree);
   });
 });

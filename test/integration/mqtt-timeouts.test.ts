@@ -9,7 +9,7 @@ import {
   assertRetainedEquals,
   cleanUp,
   cleanups,
-  cursorAt,
+  awaitCursor,
   startAedes,
   startBridge,
   WAIT_MS,
@@ -20,7 +20,7 @@ import { until } from '../helpers/system/processes.ts';
 const [CONNACK, PUBLISH, PUBACK, SUBACK, UNSUBACK, PINGRESP] = [2, 3, 4, 9, 11, 13];
 
 /** Drops the broker's packets of these types on the first `count` connections. */
-async function relay(port: number, dropped: readonly number[], count: number): Promise<string> {
+async function startRelay(port: number, dropped: readonly number[], count: number): Promise<string> {
   let connections = 0;
   const server = net.createServer({ noDelay: true }, (client) => {
     connections += 1;
@@ -69,11 +69,11 @@ describe('the MQTT bridge reconnects if the broker does not respond to', () => {
         keepaliveS: 1,
         backoffMaxMs: 2000,
       };
-      const url = await relay(broker.port, dropped, count);
+      const url = await startRelay(broker.port, dropped, count);
       startBridge(url, tree, 1, { log, limits }).lead(1, tree.zxid);
       await until(String(reason), WAIT_MS, () => reason.test(warnings.join()));
       tree.set('/a', 'y');
-      await cursorAt(broker.url, tree.zxid);
+      await awaitCursor(broker.url, tree.zxid);
       await assertRetainedEquals(broker.url, tree);
       assert.doesNotMatch(warnings.join(), /another client/);
     });

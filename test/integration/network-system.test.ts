@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { systemNetwork } from '../../node/net/system-network.ts';
 import { datagramContract } from '../contract/datagram-contract.ts';
 import { type NetworkUnderTest, networkContract } from '../contract/network-contract.ts';
-import { eventually, turns } from '../helpers/net/ports.ts';
+import { eventually, runIterations } from '../helpers/net/ports.ts';
 import { claimPorts } from '../helpers/system/processes.ts';
 
 const HOST = '127.0.0.1';
@@ -16,7 +16,7 @@ const ON_LOOPBACK: NetworkUnderTest = {
   host: HOST,
   clientHost: HOST,
   until: eventually,
-  settle: () => turns(),
+  settle: () => runIterations(),
 };
 
 networkContract('real network', () => ON_LOOPBACK);
@@ -26,7 +26,7 @@ datagramContract('real network', async () => {
 });
 
 /** Unread bytes in the kernel's receive queue of a UDP port on loopback. */
-function waitingAt(port: number): number {
+function receiveQueueBytes(port: number): number {
   const hex = port.toString(16).toUpperCase().padStart(4, '0');
   const sockets = fs.readFileSync('/proc/net/udp', 'utf8');
   const [, bytes] =
@@ -37,13 +37,13 @@ function waitingAt(port: number): number {
 
 test('a datagram has been sent when `send` returns', async () => {
   const [to = 0, from = 0] = await claimPorts(2);
-  const there = { host: HOST, port: to };
-  const receiver = await systemNetwork.bindDatagrams(there, [], () => undefined);
-  const sender = await systemNetwork.bindDatagrams({ host: HOST, port: from }, [there], () => {});
+  const destination = { host: HOST, port: to };
+  const receiver = await systemNetwork.bindDatagrams(destination, [], () => undefined);
+  const sender = await systemNetwork.bindDatagrams({ host: HOST, port: from }, [destination], () => {});
   try {
-    assert.equal(waitingAt(to), 0);
-    sender.send(Buffer.from('the dying gasp'), there);
-    assert.ok(waitingAt(to) > 0);
+    assert.equal(receiveQueueBytes(to), 0);
+    sender.send(Buffer.from('the dying gasp'), destination);
+    assert.ok(receiveQueueBytes(to) > 0);
   } finally {
     sender.close();
     receiver.close();

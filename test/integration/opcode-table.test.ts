@@ -14,7 +14,7 @@ import { OPEN_ACL_UNSAFE } from '../../node/core/tree/acl/acl.ts';
 import { encodeRequestFrame } from '../../node/jute/requests.ts';
 import { JuteWriter } from '../../node/jute/writer.ts';
 import { Xid } from '../../node/jute/xids.ts';
-import { ApacheEnsemble, apacheMissing } from '../helpers/apache/apache.ts';
+import { ApacheEnsemble, apacheUnavailableReason } from '../helpers/apache/apache.ts';
 import { WireClient } from '../helpers/clients/wire-client.ts';
 import type { Ensemble } from '../helpers/servers/ensemble.ts';
 import { PicketEnsemble, REPO_DIR } from '../helpers/servers/picket.ts';
@@ -27,7 +27,7 @@ const ROWS = [
 ] as const;
 type Claim = (typeof ROWS)[number][0];
 
-interface Answer {
+interface OpcodeResponse {
   readonly err: number | null;
   readonly body: string;
   readonly isOpen: boolean;
@@ -39,7 +39,7 @@ const NODE = '/table';
 const NO_OPCODE = 99;
 
 test('the table in docs/compatibility.md lists each opcode once, with its number', () => {
-  const claims = claimsOf(page());
+  const claims = parseClaims(readPage());
   const numbers = Object.values(OpCode).sort((a, b) => a - b);
   assert.deepEqual(
     [...claims.keys()].sort((a, b) => a - b),
@@ -57,7 +57,7 @@ test('Picket handles every opcode as docs/compatibility.md states', async () => 
 });
 
 test('ZooKeeper handles every opcode as docs/compatibility.md states', {
-  skip: apacheMissing() ?? false,
+  skip: apacheUnavailableReason() ?? false,
 }, async () => {
   const ensemble = await ApacheEnsemble.start(1, {
     jvmFlags: ['-Dzookeeper.extendedTypesEnabled=true'],
@@ -77,21 +77,21 @@ async function checkAll(
   expected: (claim: Claim) => Claim | undefined,
 ): Promise<void> {
   const port = ensemble.servers[0]?.clientPort ?? 0;
-  const setUp = await connected(port);
-  assert.equal((await setUp.call(1, createOf(OpCode.create, NODE, 0)))?.err, ErrorCode.ok);
-  const claims = new Map([...claimsOf(page()), [NO_OPCODE, 'unknown'] as const]);
+  const setUp = await openSession(port);
+  assert.equal((await setUp.call(1, buildCreate(OpCode.create, NODE, 0)))?.err, ErrorCode.ok);
+  const claims = new Map([...parseClaims(readPage()), [NO_OPCODE, 'unknown'] as const]);
   for (const [opCode, claim] of claims) {
-    const answer = await sendOpcode(port, opCode);
-    const wanted = expected(claim);
+    const response = await sendOpcode(port, opCode);
+    const expectedClaim = expected(claim);
     const what = `opcode ${opCode}`;
-    if (wanted !== undefined) assert.deepEqual(answer, answerOf(wanted, opCode, answer), what);
-    else assert.notEqual(answer.err, ErrorCode.unimplemented, what);
+    if (expectedClaim !== undefined) assert.deepEqual(response, expectedResponse(expectedClaim, opCode, response), what);
+    else assert.notEqual(response.err, ErrorCode.unimplemented, what);
   }
   setUp.drop();
 }
 
 /** The response that a row requires. Other tests check the bodies of served requests. */
-function answerOf(claim: Claim, opCode: number, { body }: Answer): Answer {
+function expectedResponse(claim: Claim, opCode: number, { body }: OpcodeResponse): OpcodeResponse {
   switch (claim) {
     case 'served':
       return { err: ErrorCode.ok, body, isOpen: opCode !== OpCode.closeSession };
@@ -105,13 +105,13 @@ function answerOf(claim: Claim, opCode: number, { body }: Answer): Answer {
   }
 }
 
-async function sendOpcode(port: number, opCode: number): Promise<Answer> {
-  const connection = await connected(port);
+async function sendOpcode(port: number, opCode: number): Promise<OpcodeResponse> {
+  const connection = await openSession(port);
   const watch = await connection.call(1, { type: OpCode.getData, path: NODE, watch: true });
   assert.equal(watch?.err, ErrorCode.ok);
-  connection.sendRaw(probe(opCode));
+  connection.sendRaw(buildProbe(opCode));
   const frame = await nextReply(connection);
-  const answer = { err: frame?.readInt32BE(12) ?? null, body: frame?.toString('hex', 16) ?? '' };
+  const response = { err: frame?.readInt32BE(12) ?? null, body: frame?.toString('hex', 16) ?? '' };
   // ZooKeeper may respond to a few pings between a rejection and closing the connection.
   let isOpen = true;
   for (let ping = 0; isOpen && ping < PINGS; ping += 1) {
@@ -119,7 +119,7 @@ async function sendOpcode(port: number, opCode: number): Promise<Answer> {
     isOpen = (await nextReply(connection)) !== null;
   }
   connection.drop();
-  return { ...answer, isOpen };
+  return { ...response, isOpen };
 }
 
 /** The next frame that is not a watch event. */
@@ -130,20 +130,20 @@ async function nextReply(connection: WireClient): Promise<Buffer | null> {
   }
 }
 
-async function connected(port: number): Promise<WireClient> {
+async function openSession(port: number): Promise<WireClient> {
   const connection = await WireClient.open(port);
-  const answer = await connection.hello();
-  assert.ok(answer !== null && answer.timeoutMs > 0);
+  const response = await connection.handshake();
+  assert.ok(response !== null && response.timeoutMs > 0);
   return connection;
 }
 
 /** A valid request for the opcode. Those that no client sends are built from raw bytes. */
-function probe(opCode: number): Buffer {
+function buildProbe(opCode: number): Buffer {
   switch (opCode) {
     case OpCode.check:
-      return rawRequest(opCode, pathOf('/absent'), '00000000');
+      return rawRequest(opCode, encodePathHex('/absent'), '00000000');
     case OpCode.deleteContainer:
-      return rawRequest(opCode, pathOf('/absent'));
+      return rawRequest(opCode, encodePathHex('/absent'));
     case OpCode.reconfig:
       return rawRequest(opCode, 'ffffffff'.repeat(3), 'f'.repeat(16));
     case OpCode.sasl:
@@ -156,7 +156,7 @@ function probe(opCode: number): Buffer {
   return Buffer.from(writer.take());
 }
 
-function createOf(type: CreateRequest['type'], path: string, flags: number): CreateRequest {
+function buildCreate(type: CreateRequest['type'], path: string, flags: number): CreateRequest {
   const ttlMs = type === OpCode.createTtl ? 60_000 : 0;
   return { type, path, data: Buffer.from('data'), acl: OPEN_ACL_UNSAFE, flags, ttlMs };
 }
@@ -171,10 +171,10 @@ const NO_WATCHES = {
 };
 
 const REQUESTS: readonly Request[] = [
-  createOf(OpCode.create, '/created', 0),
-  createOf(OpCode.create2, '/created2', 1),
-  createOf(OpCode.createContainer, '/container', 4),
-  createOf(OpCode.createTtl, '/ttl', 5),
+  buildCreate(OpCode.create, '/created', 0),
+  buildCreate(OpCode.create2, '/created2', 1),
+  buildCreate(OpCode.createContainer, '/container', 4),
+  buildCreate(OpCode.createTtl, '/ttl', 5),
   { type: OpCode.delete, path: '/created', version: -1 },
   { type: OpCode.exists, path: NODE, watch: true },
   { type: OpCode.getData, path: NODE, watch: true },
@@ -189,10 +189,10 @@ const REQUESTS: readonly Request[] = [
     type: OpCode.multi,
     ops: [
       { type: OpCode.check, path: NODE, version: -1 },
-      createOf(OpCode.create, '/multi', 0),
-      createOf(OpCode.create2, '/multi/2', 0),
-      createOf(OpCode.createContainer, '/multi/container', 4),
-      createOf(OpCode.createTtl, '/multi/ttl', 5),
+      buildCreate(OpCode.create, '/multi', 0),
+      buildCreate(OpCode.create2, '/multi/2', 0),
+      buildCreate(OpCode.createContainer, '/multi/container', 4),
+      buildCreate(OpCode.createTtl, '/multi/ttl', 5),
       { type: OpCode.setData, path: '/multi', data: null, version: 0 },
       { type: OpCode.delete, path: '/multi/2', version: 0 },
     ],
@@ -217,7 +217,7 @@ const REQUESTS: readonly Request[] = [
   { type: OpCode.closeSession },
 ];
 
-function pathOf(text: string): string {
+function encodePathHex(text: string): string {
   const bytes = Buffer.from(text);
   return bytes.length.toString(16).padStart(8, '0') + bytes.toString('hex');
 }
@@ -231,22 +231,22 @@ function rawRequest(opCode: number, ...hex: string[]): Buffer {
   return Buffer.concat([head, body]);
 }
 
-function page(): string {
+function readPage(): string {
   return fs.readFileSync(path.join(REPO_DIR, PAGE), 'utf8');
 }
 
 /** Maps each opcode to its row. Each name must be ZooKeeper's name for that number. */
-function claimsOf(text: string): Map<number, Claim> {
+function parseClaims(text: string): Map<number, Claim> {
   const claims = new Map<number, Claim>();
   for (const line of text.split('\n')) {
-    const [, answer = '', opcodes = ''] = line.split('|').map((cell) => cell.trim());
-    const claim = ROWS.find(([, row]) => row.test(answer))?.[0];
+    const [, response = '', opcodes = ''] = line.split('|').map((cell) => cell.trim());
+    const claim = ROWS.find(([, row]) => row.test(response))?.[0];
     if (claim === undefined) continue;
     for (const [, name = '', number] of opcodes.matchAll(/`(\w+)` (-?\d+)/g)) {
       const opCode = Number(number);
       assert.equal(claims.has(opCode), false, `${name} ${opCode} appears in the table twice`);
-      const known = Object.entries(OpCode).find(([, value]) => value === opCode)?.[0];
-      assert.equal(known?.toLowerCase(), name.toLowerCase(), `the name of opcode ${opCode}`);
+      const knownName = Object.entries(OpCode).find(([, value]) => value === opCode)?.[0];
+      assert.equal(knownName?.toLowerCase(), name.toLowerCase(), `the name of opcode ${opCode}`);
       claims.set(opCode, claim);
     }
   }

@@ -6,7 +6,7 @@ import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { serverReport } from '../helpers/admin/four-letter.ts';
 import { NO_SOCAT, SerialCable } from '../helpers/boards/serial-cable.ts';
-import { shell, useAsPrinted } from '../helpers/commands/as-printed.ts';
+import { runInShell, runPrintedCommands } from '../helpers/commands/as-printed.ts';
 import { REPO_DIR } from '../helpers/servers/picket.ts';
 import { claimPorts, Program, run, until } from '../helpers/system/processes.ts';
 
@@ -34,36 +34,36 @@ describe('the package', { timeout: 300_000 }, () => {
       packages.filter((name) => !name.startsWith('.')),
       ['picket-zk'],
     );
-    await useAsPrinted(folder, 'npx picket');
+    await runPrintedCommands(folder, 'npx picket');
   });
 
   test('works when installed globally, and reports the same version everywhere', async (context) => {
     const prefix = path.join(root, 'global');
     await run('npm', [...INSTALL, '-g', '--prefix', prefix, tarball]);
     const bin = [path.join(prefix, 'bin')];
-    assert.equal(await shell(root, 'picket --version', bin).succeeded(), `${version}\n`);
+    assert.equal(await runInShell(root, 'picket --version', bin).awaitSuccess(), `${version}\n`);
 
     const [port = 0] = await claimPorts(1);
     const lines = [`dataDir=${root}/data`, `clientPort=${port}`, 'clientPortAddress=127.0.0.1'];
     fs.writeFileSync(path.join(root, 'zoo.cfg'), `${lines.join('\n')}\n`);
-    const peer = shell(root, 'exec picket server zoo.cfg', bin);
-    context.after(() => peer.stop());
-    await peer.waitFor(/picket is up/);
+    const server = runInShell(root, 'exec picket server zoo.cfg', bin);
+    context.after(() => server.stop());
+    await server.waitFor(/picket is up/);
     const report = await until('the server to serve', 10_000, () => serverReport(port));
     assert.match(report.version, new RegExp(`-picket-${version.replaceAll('.', '\\.')}\\b`));
     const installed = path.join(prefix, 'lib/node_modules/picket-zk');
     const list = `${installed}/deploy/bin/zkCli.sh -server 127.0.0.1:${port} ls /`;
-    assert.match(await shell(root, list).succeeded(), /^\[zookeeper\]$/m);
+    assert.match(await runInShell(root, list).awaitSuccess(), /^\[zookeeper\]$/m);
 
     // Without flock, the lock heartbeat runs in a worker thread whose file is loaded by name.
-    await peer.stop('SIGTERM');
+    await server.stop('SIGTERM');
     const command = [`${installed}/deploy/bin/picket.js`, 'server', `${root}/zoo.cfg`];
     const lockless = new Program(process.execPath, command, { env: { PATH: '/nowhere' } });
     context.after(() => lockless.stop());
     await lockless.waitFor(/there is no flock command.*picket is up/s);
-    const beat = (): string => fs.readFileSync(`${root}/data/picket.flock`, 'utf8');
-    const first = beat();
-    await until('a heartbeat', 30_000, () => beat() !== first);
+    const readHeartbeat = (): string => fs.readFileSync(`${root}/data/picket.flock`, 'utf8');
+    const first = readHeartbeat();
+    await until('a heartbeat', 30_000, () => readHeartbeat() !== first);
 
     const changes = fs.readFileSync(path.join(installed, 'CHANGELOG.md'), 'utf8');
     const [, newest] = /^## (\d\S*) - /m.exec(changes) ?? [];
@@ -96,6 +96,6 @@ describe('the package', { timeout: 300_000 }, () => {
     context.after(() => host.stop());
     await until('the data from the serial port', 10_000, () => received === 'here');
     cable.send(Buffer.from('x'));
-    await host.succeeded();
+    await host.awaitSuccess();
   });
 });

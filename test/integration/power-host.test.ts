@@ -4,7 +4,7 @@ import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, it } from 'node:test';
-import { picketPower } from '../helpers/boards/power-boards.ts';
+import { runPicketPower } from '../helpers/boards/power-boards.ts';
 import type { StatusOutput } from '../helpers/commands/status-command.ts';
 import { claimPorts, killAll, Program } from '../helpers/system/processes.ts';
 
@@ -59,18 +59,18 @@ function relayCommands(): string[] {
 /** No server can confirm that the board is safe to take down, so this overrides the refusal. */
 async function switchOff(sid: number, board: number): Promise<StatusOutput> {
   const off = ['off', board, '--now', '--for', '3h'] as const;
-  const refused = await picketPower(configOf(sid), ...off);
-  assert.equal(refused.code, 35, refused.text);
-  const [, number = ''] = /--anyway (\d+)$/m.exec(refused.text) ?? [];
-  return await picketPower(configOf(sid), ...off, '--anyway', number);
+  const refusal = await runPicketPower(configOf(sid), ...off);
+  assert.equal(refusal.code, 35, refusal.text);
+  const [, number = ''] = /--anyway (\d+)$/m.exec(refusal.text) ?? [];
+  return await runPicketPower(configOf(sid), ...off, '--anyway', number);
 }
 
 /** Simulates `ms` passing while no host agent runs. */
-function letPass(ms: number): void {
+function advanceTime(ms: number): void {
   const file = path.join(dir, 'data1/picket-power.json');
   const times: { sinceMs: number }[] = JSON.parse(fs.readFileSync(file, 'utf8'));
-  const moved = times.map((time) => ({ ...time, sinceMs: time.sinceMs - ms }));
-  fs.writeFileSync(file, JSON.stringify(moved));
+  const shifted = times.map((time) => ({ ...time, sinceMs: time.sinceMs - ms }));
+  fs.writeFileSync(file, JSON.stringify(shifted));
 }
 
 it('a killed host agent restores overdue power when it restarts', async () => {
@@ -78,13 +78,13 @@ it('a killed host agent restores overdue power when it restarts', async () => {
   const { code, text } = await switchOff(1, 2);
   assert.equal(code, 0, text);
   await first.stop('SIGKILL');
-  letPass(2 * HOUR_MS);
+  advanceTime(2 * HOUR_MS);
 
   const second = await startHost(1, 2);
-  assert.match((await picketPower(configOf(1), 'status')).text, /^2 +\S+ +off +2 h.* +60 min /m);
+  assert.match((await runPicketPower(configOf(1), 'status')).text, /^2 +\S+ +off +2 h.* +60 min /m);
   await second.stop('SIGKILL');
   assert.deepEqual(relayCommands(), ['off']);
-  letPass(HOUR_MS);
+  advanceTime(HOUR_MS);
 
   const third = await startHost(1, 2);
   await third.waitFor(/restored power to board 2/, WAIT_MS);
@@ -95,15 +95,15 @@ it('a killed host agent restores overdue power when it restarts', async () => {
 });
 
 it('a hung host agent does not block commands', { timeout: 45_000 }, async () => {
-  const asked = await startHost(1, 2);
-  const hanging = await startHost(2, 3);
-  process.kill(hanging.pid, 'SIGSTOP');
-  const elsewhere = await picketPower(configOf(1), 'on', 3);
-  assert.equal(elsewhere.code, 36);
-  assert.match(elsewhere.text, /no relay is configured for board 3: .* board 2 does not respond\./);
-  const here = await picketPower(configOf(2), 'status');
-  assert.equal(here.code, 36);
-  assert.match(here.text, /the local host agent has stopped responding/);
-  await hanging.stop('SIGKILL');
-  await asked.stop('SIGKILL');
+  const healthyHost = await startHost(1, 2);
+  const hungHost = await startHost(2, 3);
+  process.kill(hungHost.pid, 'SIGSTOP');
+  const remoteResult = await runPicketPower(configOf(1), 'on', 3);
+  assert.equal(remoteResult.code, 36);
+  assert.match(remoteResult.text, /no relay is configured for board 3: .* board 2 does not respond\./);
+  const localResult = await runPicketPower(configOf(2), 'status');
+  assert.equal(localResult.code, 36);
+  assert.match(localResult.text, /the local host agent has stopped responding/);
+  await hungHost.stop('SIGKILL');
+  await healthyHost.stop('SIGKILL');
 });

@@ -22,7 +22,7 @@ import {
   FROM_LEARNER,
   RecordingImage,
   SESSIONS,
-  sourceOf,
+  createSnapshotSource,
   TREE,
   znode,
 } from '../helpers/net/quorum-samples.ts';
@@ -45,7 +45,7 @@ class Peer {
   activity = 0;
   onMessage: (link: number, message: ZabMessage) => void = () => undefined;
 
-  constructor(over: Partial<QuorumPortOptions> = {}) {
+  constructor(overrides: Partial<QuorumPortOptions> = {}) {
     this.port = new QuorumPort({
       sid: 1,
       listenHost: '127.0.0.1',
@@ -75,18 +75,18 @@ class Peer {
         onDown: (_, reason) => this.events.push(`down: ${reason}`),
       },
       log: this.log,
-      ...over,
+      ...overrides,
     });
     cleanups.push(() => this.port.closeAll());
   }
 }
 
 /** An accepting leader and a learner connected to it. */
-async function connected(
-  over: Partial<QuorumPortOptions> = {},
-  ofLearner: Partial<QuorumPortOptions> = {},
+async function connectPair(
+  overrides: Partial<QuorumPortOptions> = {},
+  learnerOverrides: Partial<QuorumPortOptions> = {},
 ): Promise<[Peer, Peer]> {
-  const [leader, learner] = [new Peer(over), new Peer(ofLearner)];
+  const [leader, learner] = [new Peer(overrides), new Peer(learnerOverrides)];
   await leader.port.start();
   leader.port.accepting = true;
   learner.peers.set(1, { host: '127.0.0.1', port: leader.port.port });
@@ -100,7 +100,7 @@ function encode(message: ZabMessage): Buffer {
 }
 
 test('every message arrives, in order, both ways', async () => {
-  const [leader, learner] = await connected();
+  const [leader, learner] = await connectPair();
   for (const message of FROM_LEADER) leader.port.send(leader.link, message);
   for (const message of FROM_LEARNER) learner.port.send(learner.link, message);
   await eventually(
@@ -119,7 +119,7 @@ test('every message arrives, in order, both ways', async () => {
 
 test('an oversized transaction from an old journal reaches a learner', async () => {
   const bounds = { packetBytesMax: 1024, journaledBytesMax: 4_000_000, outboundBytesMax: 100_000 };
-  const [leader, learner] = await connected(bounds, bounds);
+  const [leader, learner] = await connectPair(bounds, bounds);
   const txn = Buffer.alloc(3_000_000, 7);
   leader.port.send(leader.link, { type: 'proposal', zxid: 1, txn });
   leader.port.send(leader.link, { type: 'commit', zxid: 1 });
@@ -157,10 +157,10 @@ test('messages sent before a dial completes are delivered', async () => {
 });
 
 test('a snapshot is streamed, and messages sent in the meantime follow it', async () => {
-  const [leader, learner] = await connected();
+  const [leader, learner] = await connectPair();
   const zxid = makeZxid(3, 9);
   const nodes = [...TREE, ...Array.from({ length: 20_000 }, (_, i) => znode(`/a/n${i}`))];
-  const source = sourceOf(nodes, zxid);
+  const source = createSnapshotSource(nodes, zxid);
   leader.port.send(leader.link, { type: 'commit', zxid: 1 });
   leader.port.sendSnapshot(leader.link, zxid, source);
   for (let i = 2; i < 50; i += 1) leader.port.send(leader.link, { type: 'commit', zxid: i });
@@ -189,56 +189,56 @@ test('a snapshot is read only as fast as the learner consumes it', async () => {
   const raw = await RawSocket.connect(leader.port.port);
   raw.socket.pause();
   await eventually('the connection to be accepted', () => leader.link > 0);
-  let asked = 0;
+  let readCount = 0;
   const data = new Uint8Array(1000);
   const source = {
-    ...sourceOf([], 1),
+    ...createSnapshotSource([], 1),
     acls: [znode('/').acl],
     next: (limit: number) => {
-      asked += limit;
-      return Array.from({ length: limit }, (_, i) => znode(`/n${asked + i}`, { data }));
+      readCount += limit;
+      return Array.from({ length: limit }, (_, i) => znode(`/n${readCount + i}`, { data }));
     },
   };
   leader.port.sendSnapshot(leader.link, 1, source);
   let before = -1;
   await eventually('the sender to pause', () => {
-    const isStill = asked === before;
-    before = asked;
-    return isStill;
+    const isStalled = readCount === before;
+    before = readCount;
+    return isStalled;
   });
-  assert.ok(asked < 100_000, `${asked} znodes were read`);
+  assert.ok(readCount < 100_000, `${readCount} znodes were read`);
   raw.socket.destroy();
   await eventually('the link to go down', () => leader.events.length === 2);
   assert.equal(source.closed, 1);
 });
 
 test('the snapshot source is closed when its link is closed or unknown', async () => {
-  const [leader] = await connected();
+  const [leader] = await connectPair();
   const nodes = Array.from({ length: 20_000 }, (_, i) => znode(i === 0 ? '/' : `/n${i}`));
-  const started = sourceOf(nodes, 1);
-  leader.port.sendSnapshot(leader.link, 1, started);
+  const activeSource = createSnapshotSource(nodes, 1);
+  leader.port.sendSnapshot(leader.link, 1, activeSource);
   leader.port.close(leader.link);
-  assert.equal(started.closed, 1);
-  const late = sourceOf(nodes, 1);
-  leader.port.sendSnapshot(leader.link, 1, late);
-  assert.equal(late.closed, 1);
+  assert.equal(activeSource.closed, 1);
+  const lateSource = createSnapshotSource(nodes, 1);
+  leader.port.sendSnapshot(leader.link, 1, lateSource);
+  assert.equal(lateSource.closed, 1);
 });
 
 test('a SNAP without a tree, or two snapshots at a time, violate an invariant', async () => {
-  const [leader] = await connected();
+  const [leader] = await connectPair();
   const snap: ZabMessage = { type: 'snap', zxid: 1, image: null };
   assert.throws(() => leader.port.send(leader.link, snap), InvariantError);
   const nodes = Array.from({ length: 20_000 }, (_, i) => znode(i === 0 ? '/' : `/n${i}`));
-  leader.port.sendSnapshot(leader.link, 1, sourceOf(nodes, 1));
-  const second = sourceOf(nodes, 1);
+  leader.port.sendSnapshot(leader.link, 1, createSnapshotSource(nodes, 1));
+  const second = createSnapshotSource(nodes, 1);
   assert.throws(() => leader.port.sendSnapshot(leader.link, 1, second), InvariantError);
 });
 
 test('a port that stops accepting refuses new learners and keeps existing ones', async () => {
-  const [leader, learner] = await connected();
+  const [leader, learner] = await connectPair();
   leader.port.accepting = false;
   const raw = await RawSocket.connect(leader.port.port);
-  await raw.closed();
+  await raw.awaitClosed();
   learner.port.send(learner.link, { type: 'ack', zxid: 5 });
   await eventually('a message on the existing link', () => leader.messages.length === 1);
   assert.deepEqual(leader.events, ['accept']);
@@ -252,7 +252,7 @@ test('closed unidentified connections are logged by address, once per burst', as
     const raw = await RawSocket.connect(leader.port.port);
     await eventually('the connection to be accepted', () => leader.events.length === i);
     leader.port.close(leader.link, 'it was silent for 12 ms');
-    await raw.closed();
+    await raw.awaitClosed();
   }
   const pattern =
     /warn: closed the link from 127.0.0.1:\d+, which has not identified.*silent for 12 ms/;
@@ -260,13 +260,13 @@ test('closed unidentified connections are logged by address, once per burst', as
 });
 
 test('the number of learners is limited', async () => {
-  const [leader] = await connected({ learnersMax: 1 });
+  const [leader] = await connectPair({ learnersMax: 1 });
   const raw = await RawSocket.connect(leader.port.port);
-  await raw.closed();
+  await raw.awaitClosed();
   assert.equal(leader.log.count(/warn: refused a learner from 127.0.0.1:\d+: 1 are connected/), 1);
   leader.port.close(leader.link);
-  await RawSocket.connect(leader.port.port).then((again) =>
-    cleanups.push(() => again.socket.destroy()),
+  await RawSocket.connect(leader.port.port).then((retry) =>
+    cleanups.push(() => retry.socket.destroy()),
   );
   await eventually('a slot to become free', () => leader.events.length === 2);
 });
@@ -278,13 +278,13 @@ test('nothing is delivered after close, even from the same chunk', async () => {
   leader.onMessage = (link) => leader.port.close(link);
   const raw = await RawSocket.connect(leader.port.port);
   raw.write(Buffer.concat(FROM_LEARNER.map(encode)));
-  await raw.closed();
+  await raw.awaitClosed();
   assert.deepEqual(leader.messages, [FROM_LEARNER[0]]);
   assert.deepEqual(leader.events, ['accept']);
 });
 
 test('link numbers are not reused', async () => {
-  const [leader, learner] = await connected();
+  const [leader, learner] = await connectPair();
   const first = learner.link;
   learner.port.close(first);
   const second = learner.port.dial(1);
@@ -307,7 +307,7 @@ for (const [what, bytes, reason] of [
     leader.port.accepting = true;
     const raw = await RawSocket.connect(leader.port.port);
     raw.write(bytes);
-    await raw.closed();
+    await raw.awaitClosed();
     await eventually('the link to go down', () => leader.events.length === 2);
     assert.match(leader.events[1] ?? '', reason);
     assert.deepEqual(leader.messages, []);
@@ -326,19 +326,19 @@ test('a stream that ends in the middle of a packet counts as a normal disconnect
 });
 
 test('a snapshot that the sink rejects closes the link', async () => {
-  class Refusing extends RecordingImage {
+  class RejectingImage extends RecordingImage {
     override addNode(): void {
       throw new Error('bad tree image: no');
     }
   }
   const leader = new Peer();
-  const learner = new Peer({ newImage: () => new Refusing() });
+  const learner = new Peer({ newImage: () => new RejectingImage() });
   await leader.port.start();
   leader.port.accepting = true;
   learner.peers.set(1, { host: '127.0.0.1', port: leader.port.port });
   learner.port.dial(1);
   await eventually('both ends to be connected', () => leader.link > 0 && learner.link > 0);
-  leader.port.sendSnapshot(leader.link, 1, sourceOf(TREE, 1));
+  leader.port.sendSnapshot(leader.link, 1, createSnapshotSource(TREE, 1));
   await eventually('the link to go down', () => learner.events.length === 2);
   assert.equal(learner.events[1], 'down: malformed stream: bad tree image: no');
 });
@@ -397,7 +397,7 @@ test('the error names a port that is in use', async () => {
 });
 
 test('closeAll closes every link without further events', async () => {
-  const [leader, learner] = await connected();
+  const [leader, learner] = await connectPair();
   leader.port.send(leader.link, { type: 'commit', zxid: 1 });
   await leader.port.closeAll();
   await eventually('the learner to detect the disconnect', () => learner.events.length === 2);

@@ -14,7 +14,7 @@ import { OpCode } from '../../node/core/request/op-code.ts';
 import { CreateMode } from '../../node/core/request/requests.ts';
 import { OPEN_ACL_UNSAFE } from '../../node/core/tree/acl/acl.ts';
 import { fourLetter, parseMntr } from '../helpers/admin/four-letter.ts';
-import { clientOf } from '../helpers/clients/client-tree.ts';
+import { connectClient } from '../helpers/clients/client-tree.ts';
 import { WireClient } from '../helpers/clients/wire-client.ts';
 import { awaitEqualZxids, awaitLeader, connectStringOf } from '../helpers/servers/ensemble.ts';
 import { PicketEnsemble } from '../helpers/servers/picket.ts';
@@ -39,22 +39,22 @@ before(async () => {
 
 after(() => ensemble.stop());
 
-function word(sid: number, name: string): Promise<string> {
+function sendWord(sid: number, name: string): Promise<string> {
   return fourLetter(ensemble.server(sid).clientPort, name);
 }
 
-async function isReadOnly(sid: number): Promise<void> {
+async function awaitReadOnly(sid: number): Promise<void> {
   await until(`server ${sid} to be read-only`, WAIT_MS, async () => {
-    return (await word(sid, 'isro')) === 'ro';
+    return (await sendWord(sid, 'isro')) === 'ro';
   });
 }
 
-async function gauge(sid: number, name: string): Promise<string | undefined> {
-  return parseMntr(await word(sid, 'mntr')).get(`zk_${name}`);
+async function readGauge(sid: number, name: string): Promise<string | undefined> {
+  return parseMntr(await sendWord(sid, 'mntr')).get(`zk_${name}`);
 }
 
 /** A client that allows read-only mode. Resolves when it has its first session. */
-async function reader(sids: readonly number[] = SIDS): Promise<ZooKeeperClient> {
+async function connectReader(sids: readonly number[] = SIDS): Promise<ZooKeeperClient> {
   const client = new ZooKeeperClient({
     connectString: connectStringOf(ensemble, sids),
     sessionTimeoutMs: 30_000,
@@ -66,7 +66,7 @@ async function reader(sids: readonly number[] = SIDS): Promise<ZooKeeperClient> 
 }
 
 /** A hash of the names and contents of a server's journal and snapshot files. */
-function diskHashOf(sid: number): string {
+function hashDataFiles(sid: number): string {
   const hash = createHash('sha1');
   const data = path.join(ensemble.server(sid).dir, 'data');
   for (const folder of ['journal', 'snapshots']) {
@@ -78,23 +78,23 @@ function diskHashOf(sid: number): string {
 }
 
 test('one server of three serves reads, rejects writes, and recovers with the quorum', async () => {
-  const owner = await clientOf(ensemble, [1]);
+  const owner = await connectClient(ensemble, [1]);
   await owner.create('/a', 'one');
   await owner.create('/e', 'mine', { flags: CreateMode.ephemeral });
   await awaitEqualZxids(ensemble);
-  const real = owner.sessionId;
+  const globalSessionId = owner.sessionId;
   await ensemble.kill(2);
   await ensemble.kill(3);
-  await isReadOnly(1);
-  const diskHash = diskHashOf(1);
+  await awaitReadOnly(1);
+  const diskHash = hashDataFiles(1);
   assert.equal(owner.state, 'CONNECTING', 'a read-write client is not served');
 
-  const client = await reader();
+  const client = await connectReader();
   assert.equal(client.state, 'CONNECTEDREADONLY');
   const events: string[] = [];
   const { data } = await client.getData('/a', ({ type }) => events.push(type));
   assert.equal(data?.toString(), 'one');
-  assert.equal((await client.getData('/e')).stat.ephemeralOwner.toBigInt(), real);
+  assert.equal((await client.getData('/e')).stat.ephemeralOwner.toBigInt(), globalSessionId);
   for (const write of [
     () => client.create('/b', ''),
     () => client.setData('/a', 'two'),
@@ -104,38 +104,38 @@ test('one server of three serves reads, rejects writes, and recovers with the qu
   ]) {
     await assert.rejects(write(), (error) => hasCode(error, ErrorCode.notReadOnly));
   }
-  const fake = client.sessionId;
+  const readOnlySessionId = client.sessionId;
 
-  assert.equal(await gauge(1, 'server_state'), 'read-only');
-  assert.equal(await gauge(1, 'global_sessions'), '1');
-  assert.match(await word(1, 'srvr'), /^READ-ONLY mode; serving only read-only clients\n/m);
-  assert.match(await word(1, 'dump'), /^Local Session Sets \(1\)\/\(1\):$/m);
-  const silent = await WireClient.open(ensemble.server(1).clientPort);
-  assert.equal((await silent.hello({ readOnly: true, timeoutMs: 1 }))?.readOnly, true);
-  assert.equal(await gauge(1, 'local_sessions'), '2');
-  await silent.closed();
-  assert.equal(await gauge(1, 'local_sessions'), '1', 'an idle session expires');
-  assert.equal(diskHashOf(1), diskHash, 'nothing was written to disk');
+  assert.equal(await readGauge(1, 'server_state'), 'read-only');
+  assert.equal(await readGauge(1, 'global_sessions'), '1');
+  assert.match(await sendWord(1, 'srvr'), /^READ-ONLY mode; serving only read-only clients\n/m);
+  assert.match(await sendWord(1, 'dump'), /^Local Session Sets \(1\)\/\(1\):$/m);
+  const idle = await WireClient.open(ensemble.server(1).clientPort);
+  assert.equal((await idle.handshake({ readOnly: true, timeoutMs: 1 }))?.readOnly, true);
+  assert.equal(await readGauge(1, 'local_sessions'), '2');
+  await idle.awaitClosed();
+  assert.equal(await readGauge(1, 'local_sessions'), '1', 'an idle session expires');
+  assert.equal(hashDataFiles(1), diskHash, 'nothing was written to disk');
 
   await ensemble.restart(2, false);
   await ensemble.restart(3, false);
   await until('the client to reach a read-write server', WAIT_MS, () => {
     return client.state === 'CONNECTED';
   });
-  assert.notEqual(client.sessionId, fake);
+  assert.notEqual(client.sessionId, readOnlySessionId);
   await client.setData('/a', 'two');
   await until('the restored watch to fire', WAIT_MS, () => events.length > 0);
   assert.deepEqual(events, ['NodeDataChanged']);
   assert.equal((await owner.getData('/e')).data?.toString(), 'mine');
-  assert.equal(owner.sessionId, real, 'the new leader restarted its timeout');
+  assert.equal(owner.sessionId, globalSessionId, 'the new leader restarted its timeout');
   await Promise.all([client.close(), owner.close()]);
 });
 
 test('picket cli -r keeps reading, and writes when the quorum returns', async () => {
-  await ensemble.serving();
+  await ensemble.awaitServing();
   await ensemble.kill(2);
   await ensemble.kill(3);
-  await isReadOnly(1);
+  await awaitReadOnly(1);
   const hosts = connectStringOf(ensemble, SIDS);
   const cli = new Program(process.execPath, [MAIN, 'cli', '-server', hosts, '-r']);
   await cli.waitFor(/^WatchedEvent state:ConnectedReadOnly type:None path:null$/m);
@@ -149,34 +149,34 @@ test('picket cli -r keeps reading, and writes when the quorum returns', async ()
   cli.write('set /a three\nget /a\nquit\n');
   cli.closeInput();
   await cli.waitFor(/^three$/m);
-  await cli.succeeded();
+  await cli.awaitSuccess();
 });
 
 test('a global session is not served without a quorum, and is still valid afterwards', async () => {
-  await ensemble.serving();
-  const client = await reader([1]);
-  const real = client.sessionId;
+  await ensemble.awaitServing();
+  const client = await connectReader([1]);
+  const globalSessionId = client.sessionId;
   await client.create('/f', 'mine', { flags: CreateMode.ephemeral });
   await awaitEqualZxids(ensemble);
   await ensemble.kill(2);
   await ensemble.kill(3);
-  await isReadOnly(1);
-  const other = await reader([1]);
+  await awaitReadOnly(1);
+  const other = await connectReader([1]);
   assert.equal(client.state, 'CONNECTING');
   await other.close();
   await ensemble.restart(2, false);
   await ensemble.restart(3, false);
   assert.equal((await client.getData('/f')).data?.toString(), 'mine');
-  assert.equal(client.sessionId, real);
+  assert.equal(client.sessionId, globalSessionId);
   await client.close();
 });
 
 test('an uncommitted proposal is not readable, even after a restart', async () => {
-  await ensemble.serving();
+  await ensemble.awaitServing();
   const leader = await awaitLeader(ensemble);
   const others = SIDS.filter((sid) => sid !== leader);
   const writer = await WireClient.open(ensemble.server(leader).clientPort);
-  assert.ok(((await writer.hello({ timeoutMs: 10_000 }))?.timeoutMs ?? 0) > 0);
+  assert.ok(((await writer.handshake({ timeoutMs: 10_000 }))?.timeoutMs ?? 0) > 0);
   const create = { type: OpCode.create, data: null, acl: OPEN_ACL_UNSAFE, ttlMs: 0, flags: 0 };
   assert.equal((await writer.call(1, { ...create, path: '/sure' }))?.err, ErrorCode.ok);
   for (const sid of others) await ensemble.kill(sid, 'SIGSTOP');
@@ -187,12 +187,12 @@ test('an uncommitted proposal is not readable, even after a restart', async () =
       await ensemble.kill(leader);
       await ensemble.restart(leader, false);
     }
-    await isReadOnly(leader);
-    const client = await reader([leader]);
+    await awaitReadOnly(leader);
+    const client = await connectReader([leader]);
     assert.notEqual(await client.exists('/sure'), null, `${when} a restart`);
     assert.equal(await client.exists('/unsure'), null, `${when} a restart`);
     await client.close();
   }
   for (const sid of others) await ensemble.kill(sid, 'SIGCONT');
-  await ensemble.serving();
+  await ensemble.awaitServing();
 });

@@ -14,7 +14,7 @@ import { type RelayUnderTest, relayContract } from '../contract/relay-contract.t
 import { FakeSupervisor } from '../helpers/boards/fake-supervisor.ts';
 import { NO_SOCAT, SerialCable } from '../helpers/boards/serial-cable.ts';
 import { SupervisorBoard } from '../helpers/boards/supervisor-board.ts';
-import { missing } from '../helpers/boards/supervisor-programs.ts';
+import { supervisorSkipReason } from '../helpers/boards/supervisor-programs.ts';
 import { quietLog, startMosquitto, TestBroker } from '../helpers/mqtt/mqtt.ts';
 import { RawServer } from '../helpers/net/ports.ts';
 import { Shelly, Shelly1, Tasmota } from '../helpers/relays/network-devices.ts';
@@ -32,14 +32,14 @@ const context: RelayContext = {
 };
 
 /** Shortens the timeouts for responses that never arrive. */
-const quickly: Timers['after'] = (ms, action) => systemTimers.after(ms / 100, action);
+const fastTimeout: Timers['after'] = (ms, action) => systemTimers.after(ms / 100, action);
 
 /** Drops commands that change nothing. A board starts with power. */
-function changesIn(orders: readonly boolean[]): boolean[] {
-  return orders.filter((hasPower, index) => hasPower !== (orders[index - 1] ?? true));
+function stateChanges(commands: readonly boolean[]): boolean[] {
+  return commands.filter((hasPower, index) => hasPower !== (commands[index - 1] ?? true));
 }
 
-async function underTest(
+async function createSubject(
   device: RelayDevice,
   line: PowerLine,
   contact: Contact,
@@ -48,14 +48,14 @@ async function underTest(
   return {
     relay: await openRelay(line, context),
     hasPower: () => hasPower(device.isOn),
-    changes: () => changesIn(device.commands.map(hasPower)),
-    leave: () => device.disconnect(),
-    comeBack: () => device.reconnect(),
+    changes: () => stateChanges(device.commands.map(hasPower)),
+    disconnect: () => device.disconnect(),
+    reconnect: () => device.reconnect(),
     stop: () => device.stop(),
   };
 }
 
-function accessTo(device: { url: string; topic: string | undefined }): NetworkAccess {
+function accessOf(device: { url: string; topic: string | undefined }): NetworkAccess {
   return { url: device.url, topic: device.topic, username: undefined, passwordFile: undefined };
 }
 
@@ -70,7 +70,7 @@ describe('USB relays', { skip: NO_SOCAT }, () => {
     relayContract(`${kind}, ${contact}`, async () => {
       const device = await UsbDevice.start(kind);
       device.states[1] = contact === 'no';
-      return await underTest(device, lines[kind](device.cable.path, contact), contact);
+      return await createSubject(device, lines[kind](device.cable.path, contact), contact);
     });
   }
 
@@ -113,22 +113,22 @@ describe('network relays', () => {
   });
   after(() => broker.stop());
 
-  for (const over of ['MQTT', 'HTTP'] as const) {
-    const place = (): string | undefined => (over === 'MQTT' ? broker.url : undefined);
+  for (const transport of ['MQTT', 'HTTP'] as const) {
+    const brokerUrl = (): string | undefined => (transport === 'MQTT' ? broker.url : undefined);
     for (const contact of ['no', 'nc'] as const) {
-      relayContract(`Tasmota over ${over}, ${contact}`, async () => {
-        const device = new Tasmota(place());
+      relayContract(`Tasmota over ${transport}, ${contact}`, async () => {
+        const device = new Tasmota(brokerUrl());
         device.output.isOn = contact === 'no';
         await device.reconnect();
-        const line = { driver: 'tasmota', access: accessTo(device), relay: 1, contact } as const;
-        return await underTest(device, line, contact);
+        const line = { driver: 'tasmota', access: accessOf(device), relay: 1, contact } as const;
+        return await createSubject(device, line, contact);
       });
     }
-    relayContract(`Shelly over ${over}`, async () => {
-      const device = new Shelly(place());
+    relayContract(`Shelly over ${transport}`, async () => {
+      const device = new Shelly(brokerUrl());
       await device.reconnect();
       const line = { driver: 'shelly', relay: 0, contact: 'no', generation: 2 } as const;
-      return await underTest(device, { ...line, access: accessTo(device) }, 'no');
+      return await createSubject(device, { ...line, access: accessOf(device) }, 'no');
     });
   }
 
@@ -136,16 +136,16 @@ describe('network relays', () => {
     const device = new Shelly1();
     await device.reconnect();
     const line = { driver: 'shelly', relay: 0, contact: 'no', generation: 1 } as const;
-    return await underTest(device, { ...line, access: accessTo(device) }, 'no');
+    return await createSubject(device, { ...line, access: accessOf(device) }, 'no');
   });
 
   it('report a Tasmota that is too old for timers, without switching it', async (test) => {
     for (const device of [new Tasmota(broker.url), new Tasmota()]) {
       await device.reconnect();
       test.after(() => device.stop());
-      device.isOld = true;
+      device.isLegacyVersion = true;
       const line = { driver: 'tasmota', relay: 1, contact: 'no' } as const;
-      const relay = await openRelay({ ...line, access: accessTo(device) }, context);
+      const relay = await openRelay({ ...line, access: accessOf(device) }, context);
       await assert.rejects(async () => relay.checkOff?.(), /does not support TimedPower/);
       await assert.rejects(
         relay.off(1000),
@@ -160,7 +160,7 @@ describe('network relays', () => {
       await device.reconnect();
       test.after(() => device.stop());
       const line = { driver: 'tasmota', relay: 1, contact: 'no' } as const;
-      const relay = await openRelay({ ...line, access: accessTo(device) }, context);
+      const relay = await openRelay({ ...line, access: accessOf(device) }, context);
       device.status.PowerLock = '10';
       await relay.checkOff?.();
       device.status.PowerLock = '01';
@@ -174,13 +174,13 @@ describe('network relays', () => {
   it('time out on a broker that stops responding after the login', {
     timeout: 20_000,
   }, async (test) => {
-    const silent = await RawServer.listen();
-    test.after(() => silent.close());
-    const access = accessTo({ url: `mqtt://127.0.0.1:${silent.port}`, topic: 'plug4' });
-    const timers = { ...systemTimers, after: quickly };
+    const unresponsive = await RawServer.listen();
+    test.after(() => unresponsive.close());
+    const access = accessOf({ url: `mqtt://127.0.0.1:${unresponsive.port}`, topic: 'plug4' });
+    const timers = { ...systemTimers, after: fastTimeout };
     const line = { driver: 'tasmota', relay: 1, contact: 'no', access } as const;
     const state = (await openRelay(line, { ...context, timers })).isOn();
-    const { socket } = await until('the connection', 10_000, () => silent.accepted[0]);
+    const { socket } = await until('the connection', 10_000, () => unresponsive.accepted[0]);
     const CONNACK = Uint8Array.of(0x20, 2, 0, 0);
     socket.write(CONNACK);
     await assert.rejects(state, /does not respond \(timed out after 5 s\)/);
@@ -197,27 +197,27 @@ describe('network relays', () => {
     const line = { driver: 'shelly', relay: 0, contact: 'no', generation: 2 } as const;
     const after: Timers['after'] = (ms, action) => systemTimers.after(ms < 5000 ? 1 : ms, action);
     const relay = await openRelay(
-      { ...line, access: { ...accessTo(device), passwordFile } },
+      { ...line, access: { ...accessOf(device), passwordFile } },
       { ...context, timers: { ...systemTimers, after } },
     );
     for (let count = 0; count < 6; count += 1) await relay.on();
     assert.deepEqual([...device.nonces.values()], [12]);
 
     device.nonces.clear();
-    device.throttles = 3;
+    device.throttledRequests = 3;
     await relay.off(60_000);
     assert.equal(device.isOn, false);
 
     device.nonces.clear();
-    device.throttles = 100;
+    device.throttledRequests = 100;
     await assert.rejects(relay.on(), /stays busy \(status 429\)/);
   });
 
   it('warn that an unresponsive device may have switched after a command', async (test) => {
-    const silent = await RawServer.listen();
-    test.after(() => silent.close());
-    const timers = { ...systemTimers, after: quickly };
-    const access = accessTo({ url: `http://127.0.0.1:${silent.port}`, topic: undefined });
+    const unresponsive = await RawServer.listen();
+    test.after(() => unresponsive.close());
+    const timers = { ...systemTimers, after: fastTimeout };
+    const access = accessOf({ url: `http://127.0.0.1:${unresponsive.port}`, topic: undefined });
     for (const options of [
       { driver: 'tasmota', relay: 1, contact: 'no' },
       { driver: 'shelly', relay: 0, contact: 'no', generation: 1 },
@@ -242,7 +242,7 @@ describe('network relays', () => {
     const { set } = device.output;
     device.output.set = (isOn, forMs) => set.call(device.output, isOn, forMs || 60_000);
     const line = { driver: 'shelly', relay: 0, contact: 'no', generation: 2 } as const;
-    const relay = await openRelay({ ...line, access: accessTo(device) }, context);
+    const relay = await openRelay({ ...line, access: accessOf(device) }, context);
     await assert.rejects(
       relay.on(),
       /will switch back by itself; disable its Auto-ON and Auto-OFF/,
@@ -260,9 +260,9 @@ describe('network relays', () => {
       await device.reconnect();
       test.after(() => device.stop());
       device.password = 'open & sesame';
-      const access = accessTo(device);
-      const without = await openRelay({ ...options, access }, context);
-      await assert.rejects(without.off(1000), { name: 'RelayError', message: /password/ });
+      const access = accessOf(device);
+      const relayWithoutPassword = await openRelay({ ...options, access }, context);
+      await assert.rejects(relayWithoutPassword.off(1000), { name: 'RelayError', message: /password/ });
       fs.writeFileSync(passwordFile, 'wrong one\n');
       const line = { ...options, access: { ...access, passwordFile } };
       await assert.rejects((await openRelay(line, context)).off(1000), (error: Error) => {
@@ -277,7 +277,7 @@ describe('network relays', () => {
 });
 
 /** Plugs in the cable and waits until the link is up. */
-async function supervisorOn(cable: SerialCable) {
+async function connectSupervisor(cable: SerialCable) {
   await cable.plug();
   const events = { onPowerLoss: () => undefined, onState: () => undefined };
   const options = { path: cable.path, sid: 1, timers: systemTimers, log: quietLog };
@@ -289,8 +289,8 @@ async function supervisorOn(cable: SerialCable) {
   await awaitLink();
   return {
     relay: await openRelay({ driver: 'supervisor', board: 2 }, { ...context, supervisor: link }),
-    leave: () => cable.pull(),
-    comeBack: async () => {
+    disconnect: () => cable.unplug(),
+    reconnect: async () => {
       await until('the link to time out', 20_000, () => link.state === null);
       await cable.plug();
       await awaitLink();
@@ -307,19 +307,19 @@ describe('the supervisor', { skip: NO_SOCAT }, () => {
     const cable = new SerialCable();
     const supervisor = new FakeSupervisor(cable);
     return {
-      ...(await supervisorOn(cable)),
+      ...(await connectSupervisor(cable)),
       hasPower: () => supervisor.states[1] !== 3,
-      changes: () => changesIn(supervisor.switched.map(([, isOff]) => isOff === 0)),
+      changes: () => stateChanges(supervisor.switched.map(([, isOff]) => isOff === 0)),
     };
   });
 
   it('is not trusted when it sends but no longer receives', async (test) => {
     const cable = new SerialCable();
     const supervisor = new FakeSupervisor(cable);
-    const { relay, stop } = await supervisorOn(cable);
+    const { relay, stop } = await connectSupervisor(cable);
     test.after(stop);
-    supervisor.isSilent = true;
-    const reports = setInterval(() => supervisor.status(), 100);
+    supervisor.isUnresponsive = true;
+    const reports = setInterval(() => supervisor.sendStatus(), 100);
     test.after(() => clearInterval(reports));
     const problem = () => relay.isOn().then(() => undefined, String);
     assert.match(
@@ -337,26 +337,26 @@ describe('the supervisor', { skip: NO_SOCAT }, () => {
       await plug.call(cable);
       execFileSync('stty', ['-F', cable.path, 'hupcl']);
     };
-    const { stop } = await supervisorOn(cable);
+    const { stop } = await connectSupervisor(cable);
     test.after(stop);
     const flags = () => execFileSync('stty', ['-F', cable.path, '-a'], { encoding: 'utf8' });
     assert.match(flags(), /-hupcl/);
   });
 
   it('cannot be opened without the link', async () => {
-    const opened = openRelay({ driver: 'supervisor', board: 2 }, context);
-    await assert.rejects(opened, /only the host agent can connect to the supervisor/);
+    const opening = openRelay({ driver: 'supervisor', board: 2 }, context);
+    await assert.rejects(opening, /only the host agent can connect to the supervisor/);
   });
 });
 
-describe("the supervisor's firmware", { skip: NO_SOCAT || missing('board') }, () => {
+describe("the supervisor's firmware", { skip: NO_SOCAT || supervisorSkipReason('board') }, () => {
   relayContract('in a simulated chip', async () => {
     const board = await SupervisorBoard.start();
     const changes: boolean[] = [];
     board.on('relay', (number, isOn) => {
       if (number === 2) changes.push(isOn);
     });
-    const { stop, ...on } = await supervisorOn(new SerialCable(board.ports[0]));
+    const { stop, ...on } = await connectSupervisor(new SerialCable(board.ports[0]));
     return {
       ...on,
       hasPower: () => board.relayOf(2) === 'on',

@@ -12,8 +12,8 @@ import { fourLetter } from '../helpers/admin/four-letter.ts';
 import { RELEASES } from '../helpers/apache/released.ts';
 import {
   asSeenByClients,
-  contentOf,
-  type PeerContent,
+  extractContent,
+  type ServerContent,
   readZnodes,
 } from '../helpers/servers/peer-content.ts';
 import { PicketEnsemble, REPO_DIR } from '../helpers/servers/picket.ts';
@@ -26,18 +26,18 @@ const folders = RELEASES.flatMap(({ version }) => {
   return names.filter((name) => name !== 'README.md').map((name) => `released-${version}/${name}`);
 });
 
-function expectedOf(folder: string): PeerContent {
+function readExpected(folder: string): ServerContent {
   return JSON.parse(fs.readFileSync(path.join(FIXTURES, folder, 'expected.json'), 'utf8'));
 }
 
 /** A server home with a copy of the fixture, because the server writes to it. */
-function homeWith(folder: string): ServerHome {
+function createHomeFromFixture(folder: string): ServerHome {
   const home = new ServerHome();
   fs.cpSync(path.join(FIXTURES, folder, 'data'), home.dataDir, { recursive: true });
   return home;
 }
 
-async function clientAt(port: number): Promise<ZooKeeperClient> {
+async function connectClient(port: number): Promise<ZooKeeperClient> {
   const client = new ZooKeeperClient({ connectString: `127.0.0.1:${port}` });
   await client.connect();
   await client.addAuth('digest', 'pi:secret');
@@ -57,7 +57,7 @@ test('the voters and the ages that 0.2.0 stored are read', () => {
 for (const { version } of RELEASES) {
   test(`a member of ${version} passes its data on to two empty servers`, async (context) => {
     const folder = `released-${version}/after-kill`;
-    const homes = [new ServerHome(), new ServerHome(), homeWith(folder)];
+    const homes = [new ServerHome(), new ServerHome(), createHomeFromFixture(folder)];
     const dataDirs = homes.map(({ dataDir }) => dataDir);
     // The member needs one more vote for a quorum.
     const [first = ''] = dataDirs;
@@ -72,9 +72,9 @@ for (const { version } of RELEASES) {
       for (const home of homes) home.remove();
     });
     for (const port of ensemble.clientPorts) {
-      const client = await clientAt(port);
+      const client = await connectClient(port);
       const znodes = await readZnodes(client).finally(() => client.close());
-      assert.deepEqual(znodes, asSeenByClients(expectedOf(folder).znodes));
+      assert.deepEqual(znodes, asSeenByClients(readExpected(folder).znodes));
     }
   });
 }
@@ -82,39 +82,39 @@ for (const { version } of RELEASES) {
 for (const folder of folders) {
   describe(folder, { timeout: 60_000 }, () => {
     test('the tools read the same content as that release', (context) => {
-      const home = homeWith(folder);
+      const home = createHomeFromFixture(folder);
       context.after(() => home.remove());
       const { dataDir } = home;
       const { tree } = readPicketData({ dataDir, dataLogDir: dataDir });
-      assert.deepEqual(contentOf(tree), expectedOf(folder));
+      assert.deepEqual(extractContent(tree), readExpected(folder));
     });
 
     test('a server starts from it, serves all of it and accepts writes', async (context) => {
-      const home = homeWith(folder);
+      const home = createHomeFromFixture(folder);
       context.after(() => home.remove());
       const [port = 0] = await claimPorts(1);
       home.configure(port, ['4lw.commands.whitelist=*', 'maxSessionTimeout=86400000']);
-      const { znodes: kept, sessions } = expectedOf(folder);
-      const znodes = asSeenByClients(kept);
+      const { znodes: storedZnodes, sessions } = readExpected(folder);
+      const znodes = asSeenByClients(storedZnodes);
 
-      const peer = await home.serve();
-      context.after(() => peer.stop());
-      const client = await clientAt(port);
+      const server = await home.serve();
+      context.after(() => server.stop());
+      const client = await connectClient(port);
       assert.deepEqual(await readZnodes(client), znodes);
       const dump = await fourLetter(port, 'dump');
       for (const id of Object.keys(sessions)) assert.ok(dump.includes(id), `${id} in ${dump}`);
       await client.setData('/long', 'written by this version');
       await client.close();
-      assert.deepEqual(await peer.stop('SIGTERM'), { code: 0, signal: null });
+      assert.deepEqual(await server.stop('SIGTERM'), { code: 0, signal: null });
 
-      const again = await home.serve();
-      context.after(() => again.stop());
-      const later = await clientAt(port);
-      const { '/long': changed, ...others } = await readZnodes(later);
+      const restarted = await home.serve();
+      context.after(() => restarted.stop());
+      const secondClient = await connectClient(port);
+      const { '/long': changed, ...others } = await readZnodes(secondClient);
       const { '/long': _old, ...untouched } = znodes;
       assert.deepEqual(others, untouched);
       assert.equal(changed?.data, 'written by this version');
-      await later.close();
+      await secondClient.close();
     });
   });
 }

@@ -9,13 +9,13 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { afterEach, beforeEach, test } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
-import { checkConfig, findingLine, listFindings } from '../../node/cli/check/check-command.ts';
-import type { Names } from '../../node/net/names.ts';
+import { checkConfig, formatFinding, listFindings } from '../../node/cli/check/check-command.ts';
+import type { NameResolver } from '../../node/net/names.ts';
 import { MAIN, ServerHome } from '../helpers/servers/server-home.ts';
 import { claimPorts } from '../helpers/system/processes.ts';
 
 const NAME_ON_LOOPBACK = /^warning: .*server\.\d+: \S+ leads to \S+ here/m;
-const NAME_NOT_OURS = new RegExp(
+const NAME_UNAVAILABLE = new RegExp(
   [
     /the name (\S+) is not known/,
     /no name server answers for ([^\s;]+)/,
@@ -37,30 +37,30 @@ function picket(...args: string[]) {
 }
 
 /** Checks the zoo.cfg of board1 with a fake resolver. Returns the warning about its host name. */
-async function hostWarning(lookUp: Names['lookUp'], isOwn: boolean) {
+async function hostWarning(lookUp: NameResolver['lookUp'], isOwn: boolean) {
   const servers = [1, 2, 3].map((sid) => `server.${sid}=board${sid}:${quorumPort}:${electionPort}`);
   home.configure(port, ['picket.trial=true', 'initLimit=5', 'syncLimit=2', ...servers]);
   fs.mkdirSync(home.dataDir);
   fs.writeFileSync(path.join(home.dataDir, 'myid'), '1');
-  const names: Names = {
+  const names: NameResolver = {
     lookUp: async (host) => (host === 'board1' ? lookUp(host) : [host]),
     isOwn: async (address) => isOwn || address === '127.0.0.1',
   };
   const findings = listFindings(await checkConfig(home.configFile, names));
   const finding = findings.find(({ key }) => key === 'server.1') ?? assert.fail('no warning');
   const { text: _, ...fields } = finding;
-  return { line: findingLine(finding), fields };
+  return { line: formatFinding(finding), fields };
 }
 
 for (const [cause, lookUp] of [
   ['is unknown', () => Promise.reject(Object.assign(new Error(), { code: 'ENOTFOUND' }))],
   ['lookup times out', () => delay(2500, ['127.0.0.2'])],
   ['belongs to another machine', async () => ['127.0.0.2']],
-] satisfies [string, Names['lookUp']][]) {
+] satisfies [string, NameResolver['lookUp']][]) {
   test(`check: the host name ${cause}`, async () => {
     const { line, fields } = await hostWarning(lookUp, false);
     assert.match(line, /^warning: .*a start would wait for it/);
-    assert.ok(NAME_NOT_OURS.exec(line)?.slice(1).includes('board1'), line);
+    assert.ok(NAME_UNAVAILABLE.exec(line)?.slice(1).includes('board1'), line);
     const code = 'address-unavailable';
     assert.deepEqual(fields, { severity: 'warning', key: 'server.1', code, host: 'board1' });
   });

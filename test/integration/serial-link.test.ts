@@ -23,7 +23,7 @@ describe('the link to the supervisor', { skip: NO_SOCAT, timeout: 120_000 }, () 
   let cable: SerialCable;
   let supervisor: FakeSupervisor;
   let link: SupervisorLink;
-  let fallen: number[];
+  let lostBoards: number[];
   let states: (SupervisorState | null)[];
 
   const awaitLink = () => until('the supervisor to respond', WAIT_MS, () => link.state !== null);
@@ -35,14 +35,14 @@ describe('the link to the supervisor', { skip: NO_SOCAT, timeout: 120_000 }, () 
     cable = new SerialCable();
     await cable.plug();
     supervisor = new FakeSupervisor(cable);
-    fallen = [];
+    lostBoards = [];
     states = [];
     link = new SupervisorLink({
       path: cable.path,
       sid: 3,
       timers: systemTimers,
       log: quietLog,
-      onPowerLoss: (board) => fallen.push(board),
+      onPowerLoss: (board) => lostBoards.push(board),
       onState: (state) => states.push(state),
     });
     link.start();
@@ -57,10 +57,10 @@ describe('the link to the supervisor', { skip: NO_SOCAT, timeout: 120_000 }, () 
   it('switches a board off for a given time, and on again', async () => {
     await link.off(2, 60_000);
     assert.equal(link.state?.boards[1]?.state, 'off');
-    const [, boot, valid = 0, board, isOff, back = 0] = supervisor.commands[0] ?? [];
+    const [, boot, expiresAt = 0, board, isOff, restoreAt = 0] = supervisor.commands[0] ?? [];
     assert.deepEqual([boot, board, isOff], [supervisor.boot, 2, 1]);
     const now = supervisor.now;
-    assert.ok(Math.abs(back - now - 60_000) < 1000 && valid > now - 1000 && valid < now + 3000);
+    assert.ok(Math.abs(restoreAt - now - 60_000) < 1000 && expiresAt > now - 1000 && expiresAt < now + 3000);
     await link.on(2);
     assert.deepEqual(supervisor.switched, [
       [2, 1],
@@ -95,47 +95,47 @@ describe('the link to the supervisor', { skip: NO_SOCAT, timeout: 120_000 }, () 
   });
 
   it('reports a power loss once, amid garbage and partial frames', async () => {
-    const half = encodeFrame(encodeItems([1, 16, 0, 0, supervisor.boot, 5, 0, 1])).subarray(0, 9);
+    const partialFrame = encodeFrame(encodeItems([1, 16, 0, 0, supervisor.boot, 5, 0, 1])).subarray(0, 9);
     cable.send(Buffer.from('55aa17ff0102', 'hex'));
-    cable.send(half);
-    supervisor.fell(4);
-    cable.send(half);
+    cable.send(partialFrame);
+    supervisor.reportPowerLoss(4);
+    cable.send(partialFrame);
     await roundTrip();
-    assert.deepEqual(fallen, [4]);
+    assert.deepEqual(lostBoards, [4]);
   });
 
   it('requests a status immediately when an unknown incarnation reports a power loss', async () => {
     supervisor.restart();
-    supervisor.fell(3);
-    await until('the power loss', WAIT_MS, () => fallen.length > 0);
+    supervisor.reportPowerLoss(3);
+    await until('the power loss', WAIT_MS, () => lostBoards.length > 0);
     await roundTrip();
-    assert.deepEqual(fallen, [3]);
-    const { helloTimesMs: greetedMs } = supervisor;
-    const pauses = greetedMs.slice(1).map((atMs, index) => atMs - (greetedMs[index] ?? 0));
-    assert.ok(Math.min(...pauses) < 400, `${pauses}`);
+    assert.deepEqual(lostBoards, [3]);
+    const { helloTimesMs } = supervisor;
+    const intervals = helloTimesMs.slice(1).map((atMs, index) => atMs - (helloTimesMs[index] ?? 0));
+    assert.ok(Math.min(...intervals) < 400, `${intervals}`);
   });
 
   it('ignores a report from another incarnation', async () => {
-    const asked = states.length;
+    const stateCount = states.length;
     supervisor.send([1, 17, supervisor.boot - 1, 0, 5, supervisor.now]);
-    await until('another status', WAIT_MS, () => states.length > asked);
+    await until('another status', WAIT_MS, () => states.length > stateCount);
     await roundTrip();
-    assert.deepEqual(fallen, []);
+    assert.deepEqual(lostBoards, []);
   });
 
   it('rejects commands to an unresponsive supervisor, and never sends them later', async () => {
-    supervisor.isSilent = true;
+    supervisor.isUnresponsive = true;
     await isSilent();
     assert.deepEqual(states.at(-1), null);
     await assert.rejects(link.off(1, 1000), {
       ...RELAY_ERROR,
       message: /does not respond; check its power supply/,
     });
-    supervisor.isSilent = false;
+    supervisor.isUnresponsive = false;
     await awaitLink();
     await roundTrip();
     assert.deepEqual(supervisor.switched, [[6, 0]]);
-    assert.deepEqual(fallen, []);
+    assert.deepEqual(lostBoards, []);
   });
 
   it('drops a command that was in progress when the cable was pulled', async () => {
@@ -143,7 +143,7 @@ describe('the link to the supervisor', { skip: NO_SOCAT, timeout: 120_000 }, () 
     const command = link.off(1, 60_000);
     command.catch(() => undefined);
     await until('the command to arrive', WAIT_MS, () => supervisor.commands.length === 1);
-    await cable.pull();
+    await cable.unplug();
     await assert.rejects(command, RELAY_ERROR);
     await isSilent();
     await cable.plug();

@@ -35,7 +35,7 @@ function start(name: string, text: string): Program {
   return program;
 }
 
-async function clientAt(connectString: string): Promise<ZooKeeperClient> {
+async function connectClient(connectString: string): Promise<ZooKeeperClient> {
   const client = new ZooKeeperClient({ connectString, sessionTimeoutMs: 1000 });
   await client.connect();
   // The session timeout is bounded by 2 and 20 ticks of 2000 ms.
@@ -48,7 +48,7 @@ test('the standalone configuration starts', async () => {
   const dataDir = path.join(root, 'zookeeper');
   const program = start('zoo.cfg', `tickTime=2000\ndataDir=${dataDir}\nclientPort=${clientPort}\n`);
   await program.waitFor(/picket is up/);
-  const client = await clientAt(`127.0.0.1:${clientPort}`);
+  const client = await connectClient(`127.0.0.1:${clientPort}`);
   await client.create('/zk_test', 'my_data');
   assert.equal(String((await client.getData('/zk_test')).data), 'my_data');
   await client.close();
@@ -79,17 +79,17 @@ test('the three-server configuration starts without initLimit and syncLimit', as
   assert.match(programs[2]?.output ?? '', /syncLimit: is not set; 5 ticks are assumed/);
   const modes = await until('all servers to serve', WAIT_MS, async () => {
     const reports = await Promise.all(clientPorts.map(serverReport));
-    const all = reports.map((report) => report?.mode);
-    return all.includes(undefined) ? undefined : all;
+    const reportedModes = reports.map((report) => report?.mode);
+    return reportedModes.includes(undefined) ? undefined : reportedModes;
   });
   assert.deepEqual(modes.toSorted(), ['follower', 'follower', 'leader']);
 
   const list = clientPorts.map((port) => `127.0.0.1:${port}`);
-  const writer = await clientAt(list.join(','));
+  const writer = await connectClient(list.join(','));
   await writer.create('/zk_test', 'my_data');
   await writer.close();
   for (const server of list) {
-    const reader = await clientAt(server);
+    const reader = await connectClient(server);
     await reader.sync('/');
     assert.equal(String((await reader.getData('/zk_test')).data), 'my_data');
     await reader.close();

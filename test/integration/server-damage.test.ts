@@ -4,19 +4,19 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { afterEach, beforeEach, test } from 'node:test';
 import { ZooKeeperClient } from '../../node/client/zookeeper-client.ts';
-import { layBatch } from '../../node/log/journal/batch.ts';
+import { encodeBatch } from '../../node/log/journal/batch.ts';
 import { findJournal } from '../../node/log/journal/journal-files.ts';
 import { RecordType } from '../../node/log/journal/record.ts';
 import { segmentName } from '../../node/log/journal/segment-header.ts';
 import { openSegment, scanSegment } from '../../node/log/journal/segment-reader.ts';
 import { OsDisk } from '../../node/log/os-disk.ts';
 import { ExitCode } from '../../node/runtime/exit-codes.ts';
-import { assertEqualTrees, clientOf } from '../helpers/clients/client-tree.ts';
+import { assertEqualTrees, connectClient } from '../helpers/clients/client-tree.ts';
 import { PicketEnsemble } from '../helpers/servers/picket.ts';
 import {
-  endOf,
+  awaitExit,
   flipByte,
-  mountMissing,
+  mountSkipReason,
   mountTmpfs,
   remount,
   ServerHome,
@@ -25,7 +25,7 @@ import {
 import { claimPorts, until } from '../helpers/system/processes.ts';
 
 const SEGMENT_BYTES = 65_536;
-const noMount = mountMissing();
+const mountSkip = mountSkipReason();
 
 let home: ServerHome;
 let connectString: string;
@@ -52,9 +52,9 @@ function tearBatch(file: string): void {
   const { end, lastCrc, batch } = scanSegment(openSegment(file, bytes), null);
   const body = { type: RecordType.txn, payload: Buffer.alloc(1000, 7) };
   const chain = { seed: header.seed, offset: end, lastCrc, batch };
-  const laid = layBatch([body], 0, chain, { blockBytes: 4096, isPacked: false });
+  const encoded = encodeBatch([body], 0, chain, { blockBytes: 4096, isPacked: false });
   const fd = fs.openSync(file, 'r+');
-  fs.writeSync(fd, laid.bytes, 0, 512, end);
+  fs.writeSync(fd, encoded.bytes, 0, 512, end);
   fs.closeSync(fd);
 }
 
@@ -69,7 +69,7 @@ async function withClient<T>(body: (client: ZooKeeperClient) => Promise<T>): Pro
 }
 
 /** Runs a server until it has acknowledged `count` znodes of `bytes` each. */
-async function filled(count: number, bytes: number): Promise<void> {
+async function fillServer(count: number, bytes: number): Promise<void> {
   const program = await home.serve();
   await withClient(async (client) => {
     for (let i = 0; i < count; i += 1) await client.create(`/n${i}`, Buffer.alloc(bytes, i));
@@ -86,7 +86,7 @@ async function assertFilled(count: number): Promise<void> {
 }
 
 test('a journal damaged before its tail is refused, with the location and the remedy', async () => {
-  await filled(40, 5000);
+  await fillServer(40, 5000);
   const files = segments();
   assert.ok(files.length > 3);
   for (const [file = '', offset] of [
@@ -95,7 +95,7 @@ test('a journal damaged before its tail is refused, with the location and the re
     [files.at(-3), SEGMENT_BYTES / 3],
   ] as const) {
     flipByte(file, Math.floor(offset));
-    const { code, output } = await home.end();
+    const { code, output } = await home.runToExit();
     assert.equal(code, ExitCode.journalDamaged, output);
     assert.ok(output.includes(`the journal is damaged: ${file} at byte`), output);
     assert.match(output, /Move the journal and snapshots directories/);
@@ -103,7 +103,7 @@ test('a journal damaged before its tail is refused, with the location and the re
   }
   const [, missing = ''] = files;
   fs.renameSync(missing, `${home.dir}/kept`);
-  assert.equal((await home.end()).code, ExitCode.journalDamaged);
+  assert.equal((await home.runToExit()).code, ExitCode.journalDamaged);
   fs.renameSync(`${home.dir}/kept`, missing);
   const program = await home.serve();
   await assertFilled(40);
@@ -111,7 +111,7 @@ test('a journal damaged before its tail is refused, with the location and the re
 });
 
 test('a torn tail is truncated without losing acknowledged writes', async () => {
-  await filled(10, 100);
+  await fillServer(10, 100);
   tearBatch(segments().at(-1) ?? '');
   const program = await home.serve();
   assert.match(program.output, /truncated a torn journal tail/);
@@ -144,18 +144,18 @@ test('a damaged snapshot falls back to the previous one; with none left, startup
   });
   await second.stop('SIGTERM');
   for (const snapshot of home.files('snapshots')) flipByte(snapshot, 300);
-  const { code, output } = await home.end();
+  const { code, output } = await home.runToExit();
   assert.equal(code, ExitCode.journalDamaged, output);
   assert.match(output, /damaged/);
 });
 
-test('a server does not start on a full disk', { skip: noMount }, async () => {
+test('a server does not start on a full disk', { skip: mountSkip }, async () => {
   // Test with no space at all, then with space for the lock but not for the journal.
   for (const filledPages of [2, 1]) {
     mountTmpfs(home.dataDir, 'size=8k');
     try {
       fs.writeFileSync(`${home.dataDir}/filler`, Buffer.alloc(filledPages * 4096));
-      const { code, output } = await home.end();
+      const { code, output } = await home.runToExit();
       assert.equal(code, ExitCode.journalIo, output);
       assert.match(output, /not enough free space to write/);
     } finally {
@@ -165,7 +165,7 @@ test('a server does not start on a full disk', { skip: noMount }, async () => {
 });
 
 test('a disk that fills up stops the server without losing data', {
-  skip: noMount,
+  skip: mountSkip,
 }, async () => {
   mountTmpfs(home.dataDir, 'size=1m');
   try {
@@ -179,22 +179,22 @@ test('a disk that fills up stops the server without losing data', {
       }
     });
     await client.close();
-    const { code, output } = await endOf(program);
+    const { code, output } = await awaitExit(program);
     assert.equal(code, ExitCode.journalIo, output);
     assert.match(output, /"level":"error"[^\n]*not enough free space to write/);
     assert.ok(acknowledged.length > 20);
     remount(home.dataDir, 'size=16m');
-    const again = await home.serve();
+    const restarted = await home.serve();
     await assertFilled(acknowledged.length);
     await withClient((it) => it.create('/more', ''));
-    await again.stop();
+    await restarted.stop();
   } finally {
     unmount(home.dataDir);
   }
 });
 
 test('with one of three disks full, the others keep serving and the server rejoins', {
-  skip: noMount,
+  skip: mountSkip,
 }, async () => {
   const config = [`picket.journal.segmentBytes=${SEGMENT_BYTES}`];
   const ensemble = await PicketEnsemble.start(3, { config });
@@ -228,7 +228,7 @@ test('with one of three disks full, the others keep serving and the server rejoi
 /** Writes through the other servers until `sid` has exited, and then once more. */
 async function fillUp(ensemble: PicketEnsemble, sid: number): Promise<void> {
   const others = [1, 2, 3].filter((it) => it !== sid);
-  const client = await clientOf(ensemble, others);
+  const client = await connectClient(ensemble, others);
   try {
     await client.create(`/full-${sid}`, '');
     for (let i = 0; ensemble.pid(sid) !== undefined; i += 1) {

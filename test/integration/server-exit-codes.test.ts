@@ -7,15 +7,15 @@ import path from 'node:path';
 import { afterEach, beforeEach, test } from 'node:test';
 import { ExitCode } from '../../node/runtime/exit-codes.ts';
 import {
-  endOf,
+  awaitExit,
   MAIN,
-  mountMissing,
+  mountSkipReason,
   mountTmpfs,
-  type ServerEnd,
+  type ServerExit,
   ServerHome,
   unmount,
 } from '../helpers/servers/server-home.ts';
-import { serverAs } from '../helpers/system/other-user.ts';
+import { startServerAsUser } from '../helpers/system/other-user.ts';
 import { claimPorts, Program } from '../helpers/system/processes.ts';
 
 /** The conventional uid and gid of the user nobody. */
@@ -32,7 +32,7 @@ beforeEach(async () => {
 afterEach(() => home.remove());
 
 /** Configuration lines for an ensemble of three in which this is server 1. */
-async function members(own: { quorumPort?: number; electionPort?: number } = {}) {
+async function ensembleLines(own: { quorumPort?: number; electionPort?: number } = {}) {
   const ports = await claimPorts(6);
   const [quorumPort = 0, electionPort = 0, ...others] = ports;
   fs.mkdirSync(home.dataDir, { recursive: true });
@@ -46,10 +46,10 @@ async function members(own: { quorumPort?: number; electionPort?: number } = {})
   ];
 }
 
-function assertExit(end: ServerEnd, code: ExitCode, ...expected: readonly RegExp[]): void {
-  assert.equal(end.code, code, end.output);
-  for (const pattern of expected) assert.match(end.output, pattern);
-  assert.doesNotMatch(end.output, /\n +at |\\n +at /, 'an operator error has no stack trace');
+function assertExit(exit: ServerExit, code: ExitCode, ...expected: readonly RegExp[]): void {
+  assert.equal(exit.code, code, exit.output);
+  for (const pattern of expected) assert.match(exit.output, pattern);
+  assert.doesNotMatch(exit.output, /\n +at |\\n +at /, 'an operator error has no stack trace');
 }
 
 async function withPortInUse(port: number, body: () => Promise<void>): Promise<void> {
@@ -71,27 +71,27 @@ test('SIGTERM and SIGINT exit with code 0 in any state', async () => {
   }
   assert.ok(!fs.existsSync(path.join(home.dataDir, 'picket.lock')));
   // The other two servers are offline, so it keeps looking for a leader.
-  home.configure(clientPort, await members());
-  const lonely = home.start();
-  await lonely.waitFor(/looking for a leader/);
-  await lonely.waitFor(/picket is up/);
-  assert.deepEqual(await lonely.stop('SIGTERM'), { code: 0, signal: null });
+  home.configure(clientPort, await ensembleLines());
+  const isolated = home.start();
+  await isolated.waitFor(/looking for a leader/);
+  await isolated.waitFor(/picket is up/);
+  assert.deepEqual(await isolated.stop('SIGTERM'), { code: 0, signal: null });
 });
 
 test('a missing or invalid configuration is reported with file, line and remedy', async () => {
   const missing = path.join(home.dir, 'none.cfg');
-  assertExit(await home.end(missing), ExitCode.invalidInvocation, /none\.cfg.*cannot be read/);
+  assertExit(await home.runToExit(missing), ExitCode.invalidInvocation, /none\.cfg.*cannot be read/);
   home.configure('abc', ['tickTime=-1']);
-  const end = await home.end();
+  const exit = await home.runToExit();
   assertExit(
-    end,
+    exit,
     ExitCode.invalidInvocation,
     /zoo\.cfg:3: clientPort.*abc/,
     /zoo\.cfg:5: tickTime/,
   );
   home.configure(clientPort);
   const env = { PICKET_LOG_LEVEL: 'loud' };
-  assertExit(await home.end(home.configFile, env), ExitCode.invalidInvocation, /PICKET_LOG_LEVEL/);
+  assertExit(await home.runToExit(home.configFile, env), ExitCode.invalidInvocation, /PICKET_LOG_LEVEL/);
 });
 
 test('invalid arguments exit with code 2', async () => {
@@ -101,15 +101,15 @@ test('invalid arguments exit with code 2', async () => {
     ['serve'],
     ['server', '--port', '1', 'a'],
   ]) {
-    const end = await endOf(new Program(process.execPath, [MAIN, ...args]));
-    assertExit(end, ExitCode.invalidInvocation, /error: /);
+    const exit = await awaitExit(new Program(process.execPath, [MAIN, ...args]));
+    assertExit(exit, ExitCode.invalidInvocation, /error: /);
   }
 });
 
 test('picket check and the server report an unknown four-letter word in the whitelist', async () => {
   home.configure(clientPort, ['4lw.commands.whitelist=mntr,rouk']);
   const expected = /4lw\.commands\.whitelist: unknown command: rouk/;
-  const check = await endOf(new Program(process.execPath, [MAIN, 'check', home.configFile]));
+  const check = await awaitExit(new Program(process.execPath, [MAIN, 'check', home.configFile]));
   assertExit(check, ExitCode.ok, expected);
   const program = await home.serve();
   assert.match(program.output, expected);
@@ -119,7 +119,7 @@ test('picket check and the server report an unknown four-letter word in the whit
 test('a lock that is not a file is reported', async () => {
   home.configure(clientPort);
   fs.mkdirSync(path.join(home.dataDir, 'picket.lock'), { recursive: true });
-  assertExit(await home.end(), ExitCode.dataDir, /picket\.lock is not a regular file/);
+  assertExit(await home.runToExit(), ExitCode.dataDir, /picket\.lock is not a regular file/);
 });
 
 test('a wildcard client port that is in use is reported as on all addresses', async () => {
@@ -128,7 +128,7 @@ test('a wildcard client port that is in use is reported as on all addresses', as
     const text = fs.readFileSync(home.configFile, 'utf8');
     fs.writeFileSync(home.configFile, text.replace(/^clientPortAddress=.*$/m, ''));
     const expected = new RegExp(`the client port ${clientPort} on all addresses is in use`);
-    assertExit(await home.end(), ExitCode.clientPort, expected);
+    assertExit(await home.runToExit(), ExitCode.clientPort, expected);
   });
 });
 
@@ -136,28 +136,28 @@ test('a client port that is in use is reported, standalone and in an ensemble', 
   await withPortInUse(clientPort, async () => {
     const expected = new RegExp(`the client port ${clientPort} on 127\\.0\\.0\\.1 is in use`);
     home.configure(clientPort);
-    assertExit(await home.end(), ExitCode.clientPort, expected, /clientPort/);
-    home.configure(clientPort, await members());
-    assertExit(await home.end(), ExitCode.clientPort, expected);
+    assertExit(await home.runToExit(), ExitCode.clientPort, expected, /clientPort/);
+    home.configure(clientPort, await ensembleLines());
+    assertExit(await home.runToExit(), ExitCode.clientPort, expected);
   });
   assert.ok(!fs.existsSync(path.join(home.dataDir, 'picket.lock')), 'the lock is released');
 });
 
 test('a quorum port or an election port that is in use is reported', async () => {
-  const [taken = 0] = await claimPorts(1);
-  await withPortInUse(taken, async () => {
-    home.configure(clientPort, await members({ quorumPort: taken }));
-    const quorum = new RegExp(`the quorum port ${taken} .* is in use.*server\\.1`);
-    assertExit(await home.end(), ExitCode.quorumPort, quorum);
-    home.configure(clientPort, await members({ electionPort: taken }));
-    const election = new RegExp(`the election port ${taken} .* is in use.*server\\.1`);
-    assertExit(await home.end(), ExitCode.electionPort, election);
+  const [busyPort = 0] = await claimPorts(1);
+  await withPortInUse(busyPort, async () => {
+    home.configure(clientPort, await ensembleLines({ quorumPort: busyPort }));
+    const quorum = new RegExp(`the quorum port ${busyPort} .* is in use.*server\\.1`);
+    assertExit(await home.runToExit(), ExitCode.quorumPort, quorum);
+    home.configure(clientPort, await ensembleLines({ electionPort: busyPort }));
+    const election = new RegExp(`the election port ${busyPort} .* is in use.*server\\.1`);
+    assertExit(await home.runToExit(), ExitCode.electionPort, election);
   });
 });
 
 test('a non-local address is an error if electionPortBindRetry sets a limit', async () => {
   // 192.0.2.0/24 is reserved for documentation, so no machine has it.
-  const [, , , ...others] = await members();
+  const [, , , ...others] = await ensembleLines();
   const own = 'server.1=192.0.2.1:2888:3888';
   home.configure(clientPort, [
     'initLimit=10',
@@ -166,14 +166,14 @@ test('a non-local address is an error if electionPortBindRetry sets a limit', as
     own,
     ...others,
   ]);
-  assertExit(await home.end(), ExitCode.electionPort, /not an address of this machine/);
+  assertExit(await home.runToExit(), ExitCode.electionPort, /not an address of this machine/);
 });
 
 test('an unreachable broker does not block the exit', async () => {
   const [broker = 0] = await claimPorts(1);
   home.configure(clientPort, [`picket.mqtt.url=mqtt://127.0.0.1:${broker}`]);
   await withPortInUse(clientPort, async () => {
-    assertExit(await home.end(), ExitCode.clientPort, /is in use/);
+    assertExit(await home.runToExit(), ExitCode.clientPort, /is in use/);
   });
 });
 
@@ -182,20 +182,20 @@ test('a dataDir is refused if it, its parent or one of its subdirectories is a f
   fs.writeFileSync(file, '');
   for (const dataDir of [path.join(file, 'below'), file]) {
     home.configure(clientPort, [], dataDir);
-    assertExit(await home.end(), ExitCode.dataDir, /cannot use .*file/, /not a directory/);
+    assertExit(await home.runToExit(), ExitCode.dataDir, /cannot use .*file/, /not a directory/);
   }
   for (const name of ['journal', 'snapshots']) {
     const dataDir = path.join(home.dir, name);
     fs.mkdirSync(dataDir);
     fs.writeFileSync(path.join(dataDir, name), '');
     home.configure(clientPort, [], dataDir);
-    assertExit(await home.end(), ExitCode.dataDir, new RegExp(`cannot use .*${name}`));
+    assertExit(await home.runToExit(), ExitCode.dataDir, new RegExp(`cannot use .*${name}`));
   }
 });
 
 /** Root bypasses permissions, so the server switches to nobody after loading its modules. */
-function runAsNobody(): Promise<ServerEnd> {
-  return endOf(serverAs(NOBODY, home.configFile));
+function runAsNobody(): Promise<ServerExit> {
+  return awaitExit(startServerAsUser(NOBODY, home.configFile));
 }
 
 test('a permission error names the inaccessible path, at any level', async () => {
@@ -209,7 +209,7 @@ test('a permission error names the inaccessible path, at any level', async () =>
   if (process.getuid?.() === 0) {
     for (const file of [home.dir, top, dataDir, journal, lock]) fs.chownSync(file, NOBODY, NOBODY);
   }
-  const denied = async (file: string, mode: number, remedy: string): Promise<void> => {
+  const assertDenied = async (file: string, mode: number, remedy: string): Promise<void> => {
     const { mode: before } = fs.statSync(file);
     fs.chmodSync(file, mode);
     try {
@@ -218,15 +218,15 @@ test('a permission error names the inaccessible path, at any level', async () =>
       fs.chmodSync(file, before);
     }
   };
-  await denied(top, 0, 'enter');
-  await denied(dataDir, 0o500, 'full access to');
-  await denied(lock, 0, 'full access to');
-  await denied(journal, 0o500, 'full access to');
+  await assertDenied(top, 0, 'enter');
+  await assertDenied(dataDir, 0o500, 'full access to');
+  await assertDenied(lock, 0, 'full access to');
+  await assertDenied(journal, 0o500, 'full access to');
   home.configure(clientPort, [], path.join(top, 'not/there/yet'));
   fs.chmodSync(top, 0o500);
-  const end = await runAsNobody();
+  const exit = await runAsNobody();
   fs.chmodSync(top, 0o700);
-  assertExit(end, ExitCode.dataDir, new RegExp(`sudo install -d -o \\d+ ${top}/not/there/yet"`));
+  assertExit(exit, ExitCode.dataDir, new RegExp(`sudo install -d -o \\d+ ${top}/not/there/yet"`));
 });
 
 test('read-only journal files are reported before the server starts serving', async () => {
@@ -248,7 +248,7 @@ test('read-only journal files are reported before the server starts serving', as
 });
 
 test('an unreadable myid is not reported as missing', async () => {
-  home.configure(clientPort, await members());
+  home.configure(clientPort, await ensembleLines());
   const file = path.join(home.dataDir, 'myid');
   fs.chmodSync(home.dir, 0o755);
   fs.chmodSync(file, 0);
@@ -259,11 +259,11 @@ test('an unreadable myid is not reported as missing', async () => {
   );
 });
 
-test('a dataDir on a read-only file system is refused', { skip: mountMissing() }, async () => {
+test('a dataDir on a read-only file system is refused', { skip: mountSkipReason() }, async () => {
   mountTmpfs(home.dataDir, 'size=1m,ro');
   try {
     home.configure(clientPort);
-    assertExit(await home.end(), ExitCode.dataDir, /cannot use/, /EROFS.*read-only/);
+    assertExit(await home.runToExit(), ExitCode.dataDir, /cannot use/, /EROFS.*read-only/);
   } finally {
     unmount(home.dataDir);
   }
@@ -272,13 +272,13 @@ test('a dataDir on a read-only file system is refused', { skip: mountMissing() }
 test('a dataDir in use by another process is refused, and that process keeps running', async () => {
   home.configure(clientPort);
   const first = await home.serve();
-  assertExit(await home.end(), ExitCode.dataDirInUse, new RegExp(`process ${first.pid} is using`));
+  assertExit(await home.runToExit(), ExitCode.dataDirInUse, new RegExp(`process ${first.pid} is using`));
   assert.deepEqual(await first.stop('SIGTERM'), { code: 0, signal: null });
   // A killed server leaves a stale lock, which needs no manual removal.
   const killed = await home.serve();
   await killed.stop('SIGKILL');
-  const again = await home.serve();
-  assert.deepEqual(await again.stop('SIGTERM'), { code: 0, signal: null });
+  const restarted = await home.serve();
+  assert.deepEqual(await restarted.stop('SIGTERM'), { code: 0, signal: null });
 });
 
 test('a dataDir in use by another container is refused until that container is killed', async (t) => {
@@ -290,10 +290,10 @@ test('a dataDir in use by another container is refused until that container is k
   const server = [process.execPath, MAIN, 'server', home.configFile];
   const first = new Program('unshare', [...namespace, ...server]);
   await first.waitFor(/picket is up/);
-  assertExit(await home.end(), ExitCode.dataDirInUse, /is using this directory/);
+  assertExit(await home.runToExit(), ExitCode.dataDirInUse, /is using this directory/);
   const third = new Program('unshare', [...namespace, ...server]);
   assertExit(
-    await endOf(third),
+    await awaitExit(third),
     ExitCode.dataDirInUse,
     /in another container or on another board is using/,
   );
@@ -302,13 +302,13 @@ test('a dataDir in use by another container is refused until that container is k
 });
 
 test("another server's dataDir is refused", async () => {
-  home.configure(clientPort, await members());
+  home.configure(clientPort, await ensembleLines());
   const program = home.start();
   await program.waitFor(/picket is up/);
   await program.stop('SIGTERM');
   fs.writeFileSync(path.join(home.dataDir, 'myid'), '2\n');
   assertExit(
-    await home.end(),
+    await home.runToExit(),
     ExitCode.dataDir,
     /belongs to server 1, but this is server 2/,
     /myid/,
@@ -320,7 +320,7 @@ test('an Apache ZooKeeper dataDir is refused', async () => {
   const version2 = path.join(home.dataDir, 'version-2');
   fs.mkdirSync(version2, { recursive: true });
   fs.writeFileSync(path.join(version2, 'log.100000001'), 'ZKLG');
-  assertExit(await home.end(), ExitCode.dataDir, /Apache ZooKeeper/, /contains only this myid/);
+  assertExit(await home.runToExit(), ExitCode.dataDir, /Apache ZooKeeper/, /contains only this myid/);
   assert.deepEqual(
     fs.readdirSync(home.dataDir),
     ['version-2'],

@@ -6,14 +6,14 @@ import path from 'node:path';
 import { afterEach, beforeEach, test } from 'node:test';
 import { fourLetter, parseMntr, serverReport } from '../helpers/admin/four-letter.ts';
 import {
-  endOf,
+  awaitExit,
   MAIN,
-  mountMissing,
+  mountSkipReason,
   mountTmpfs,
   ServerHome,
   unmount,
 } from '../helpers/servers/server-home.ts';
-import { NotifySocket, notifyMissing } from '../helpers/system/notify-socket.ts';
+import { NotifySocket, notifySkipReason } from '../helpers/system/notify-socket.ts';
 import { claimPorts, killAll, Program, until } from '../helpers/system/processes.ts';
 
 const skip = process.platform !== 'linux' && 'needs Linux';
@@ -39,13 +39,13 @@ function start(command: string, file: string, env: Record<string, string> = {}):
   return new Program('sh', ['-c', 'exec "$@" >>"$0" 2>&1', ...args], { env });
 }
 
-async function serving(): Promise<void> {
+async function awaitServing(): Promise<void> {
   await until('the server to serve', 20_000, () => serverReport(port));
 }
 
 async function stop(program: Program): Promise<void> {
   process.kill(program.pid, 'SIGTERM');
-  assert.equal((await endOf(program)).code, 0);
+  assert.equal((await awaitExit(program)).code, 0);
 }
 
 function fill(fd: number, code: string): void {
@@ -58,7 +58,7 @@ function fill(fd: number, code: string): void {
 }
 
 test('a full log disk drops lines, which are counted and reported later', {
-  skip: mountMissing(),
+  skip: mountSkipReason(),
 }, async () => {
   mountTmpfs(log, 'size=64k');
   try {
@@ -67,7 +67,7 @@ test('a full log disk drops lines, which are counted and reported later', {
     fill(fd, 'ENOSPC');
     fs.closeSync(fd);
     const server = start('server', out);
-    await serving();
+    await awaitServing();
     fs.rmSync(filler);
     const [notice = ''] = await until('the notice', 20_000, () => {
       return /^.*dropped.*\n/.exec(fs.readFileSync(out, 'utf8')) ?? undefined;
@@ -90,7 +90,7 @@ for (const command of ['server', 'host']) {
     try {
       fill(fd, 'EAGAIN');
       const program = start(command, log);
-      await serving();
+      await awaitServing();
       await stop(program);
       assert.equal(await serverReport(port), undefined);
     } finally {
@@ -104,7 +104,7 @@ async function logOfFailedStart(env: Record<string, string>): Promise<string[]> 
   home.configure('none', ['noSuchKey=1', 'tickTim=1']);
   fs.writeFileSync(log, '');
   const { dev, ino } = fs.statSync(log, { bigint: true });
-  await endOf(start('server', log, { JOURNAL_STREAM: `${dev}:${ino}`, ...env }));
+  await awaitExit(start('server', log, { JOURNAL_STREAM: `${dev}:${ino}`, ...env }));
   return fs.readFileSync(log, 'utf8').trimEnd().split('\n');
 }
 
@@ -122,7 +122,7 @@ test('a redirected log gets no priorities from an inherited JOURNAL_STREAM', { s
 });
 
 test('the helper for systemd has a short command line', {
-  skip: notifyMissing() ?? false,
+  skip: notifySkipReason() ?? false,
 }, async (t) => {
   const socket = await NotifySocket.listen();
   t.after(() => socket.close());
@@ -139,6 +139,6 @@ test('a systemd-notify that hangs does not keep a failed start alive', { skip },
   home.configure('none');
   const { PATH } = process.env;
   const server = start('server', log, { NOTIFY_SOCKET: log, PATH: `${home.dir}:${PATH}` });
-  assert.equal((await endOf(server)).code, 2);
+  assert.equal((await awaitExit(server)).code, 2);
   process.kill(-server.pid, 'SIGKILL');
 });

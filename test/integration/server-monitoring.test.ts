@@ -6,18 +6,18 @@ import { afterEach, beforeEach, test } from 'node:test';
 import { fourLetter, serverReport } from '../helpers/admin/four-letter.ts';
 import { REPO_DIR } from '../helpers/servers/picket.ts';
 import { ServerHome } from '../helpers/servers/server-home.ts';
-import { serverAs } from '../helpers/system/other-user.ts';
+import { startServerAsUser } from '../helpers/system/other-user.ts';
 import { claimPorts, killAll, Program, until } from '../helpers/system/processes.ts';
 
 const UID_WITHOUT_ENTRY = 54_321;
-const WORDS = ['4lw.commands.whitelist=*', 'admin.enableServer=false'];
+const CONFIG = ['4lw.commands.whitelist=*', 'admin.enableServer=false'];
 let home: ServerHome;
 let port: number;
 
 beforeEach(async () => {
   home = new ServerHome();
   [port = 0] = await claimPorts(1);
-  home.configure(port, WORDS);
+  home.configure(port, CONFIG);
 });
 
 afterEach(() => {
@@ -25,26 +25,26 @@ afterEach(() => {
   home.remove();
 });
 
-const ask = (word: string): Promise<string> => fourLetter(port, word, 20_000);
-const serving = (): Promise<unknown> =>
+const send = (word: string): Promise<string> => fourLetter(port, word, 20_000);
+const awaitServing = (): Promise<unknown> =>
   until('the server to start serving', 20_000, () => serverReport(port));
 
 test('envi works for a user with no passwd entry and no HOME', {
   skip: process.getuid?.() !== 0 && 'needs root',
 }, async () => {
   fs.chownSync(home.dir, UID_WITHOUT_ENTRY, UID_WITHOUT_ENTRY);
-  serverAs(UID_WITHOUT_ENTRY, home.configFile);
-  await serving();
-  assert.match(await ask('envi'), /^user\.name=54321\nuser\.home=<NA>$/m);
+  startServerAsUser(UID_WITHOUT_ENTRY, home.configFile);
+  await awaitServing();
+  assert.match(await send('envi'), /^user\.name=54321\nuser\.home=<NA>$/m);
 });
 
 test('a failing four-letter word returns an error and is logged', async () => {
   const server = await home.serve();
-  await serving();
+  await awaitServing();
   fs.renameSync(path.join(home.dataDir, 'snapshots'), path.join(home.dataDir, 'moved'));
-  assert.equal(await ask('dirs'), "dirs failed; see the server's log.\n");
+  assert.equal(await send('dirs'), "dirs failed; see the server's log.\n");
   await server.waitFor(/ENOENT.*the four-letter word dirs failed/);
-  assert.equal(await ask('ruok'), 'imok');
+  assert.equal(await send('ruok'), 'imok');
 });
 
 test('four-letter words work after an upgrade removes the installed files', async () => {
@@ -55,7 +55,7 @@ test('four-letter words work after an upgrade removes the installed files', asyn
   }
   const main = path.join(copy, 'dist/node/cli/main.js');
   await new Program(process.execPath, [main, 'server', home.configFile]).waitFor(/picket is up/);
-  await serving();
+  await awaitServing();
   fs.rmSync(copy, { recursive: true });
-  assert.match(await ask('srvr'), /Mode: standalone/);
+  assert.match(await send('srvr'), /Mode: standalone/);
 });

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { describe, type TestContext, test } from 'node:test';
 import { fourLetter } from '../helpers/admin/four-letter.ts';
 import { claimMembers, PicketEnsemble } from '../helpers/servers/picket.ts';
-import { endOf, MAIN } from '../helpers/servers/server-home.ts';
+import { awaitExit, MAIN } from '../helpers/servers/server-home.ts';
 import { Program, until } from '../helpers/system/processes.ts';
 
 function picket(t: TestContext, line: string): Program {
@@ -13,7 +13,7 @@ function picket(t: TestContext, line: string): Program {
 }
 
 /** Starts one server of three, and waits until its `srvr` response matches `state`. */
-async function alone(t: TestContext, state: RegExp, config: string[] = []): Promise<string> {
+async function startWithoutQuorum(t: TestContext, state: RegExp, config: string[] = []): Promise<string> {
   const foreign = await claimMembers(2, 2);
   const ensemble = await PicketEnsemble.start(1, { foreign, config, wait: false });
   t.after(() => ensemble.stop());
@@ -34,22 +34,22 @@ describe('commands that take a server', { concurrency: true }, () => {
       [`spare 7 -server=${server}`, /\b7\b/],
       [`bench -server ${server} nothing`, /unknown workload 'nothing'/],
     ];
-    for (const [line, printed] of lines) {
-      assert.match((await endOf(picket(t, line))).output, printed, line);
+    for (const [line, expected] of lines) {
+      assert.match((await awaitExit(picket(t, line))).output, expected, line);
     }
   });
 
   test('cli and bench report a missing quorum', async (t) => {
-    const server = await alone(t, /Reason/);
+    const server = await startWithoutQuorum(t, /Reason/);
     const reason = /the server has no quorum \(1 of 3 servers reachable/;
     const cli = picket(t, `cli -server ${server} ls /`);
     await cli.waitFor(/still trying/);
     assert.match(cli.output, reason);
-    assert.match((await endOf(picket(t, `bench --server ${server}`))).output, reason);
+    assert.match((await awaitExit(picket(t, `bench --server ${server}`))).output, reason);
   });
 
   test('cli reports read-only mode', async (t) => {
-    const server = await alone(t, /Mode: read-only/, ['readonlymode.enabled=true']);
+    const server = await startWithoutQuorum(t, /Mode: read-only/, ['readonlymode.enabled=true']);
     const cli = picket(t, `cli -server ${server} ls /`);
     await cli.waitFor(/still trying/);
     assert.match(cli.output, /no quorum and accepts only read-only clients/);

@@ -4,8 +4,8 @@ import { execSync } from 'node:child_process';
 import fs from 'node:fs';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, it } from 'node:test';
-import { endOf, ServerHome } from '../helpers/servers/server-home.ts';
-import { serverAs } from '../helpers/system/other-user.ts';
+import { awaitExit, ServerHome } from '../helpers/servers/server-home.ts';
+import { startServerAsUser } from '../helpers/system/other-user.ts';
 import { claimPorts, killAll } from '../helpers/system/processes.ts';
 
 const USER = 65_534;
@@ -28,19 +28,19 @@ describe('a service user', { skip: process.getuid?.() !== 0 && 'needs root' }, (
   });
 
   async function serveAsUser(): Promise<void> {
-    const server = serverAs(USER, home.configFile);
+    const server = startServerAsUser(USER, home.configFile);
     await server.waitFor(/picket is up/);
     await server.stop('SIGTERM');
   }
 
-  async function refusal(): Promise<string> {
-    const { code, output } = await endOf(serverAs(USER, home.configFile));
+  async function readRefusal(): Promise<string> {
+    const { code, output } = await awaitExit(startServerAsUser(USER, home.configFile));
     assert.equal(code, 3, output);
     return JSON.parse(output.trimEnd().split('\n').at(-1) ?? '').msg;
   }
 
   async function followRemedy(): Promise<void> {
-    const message = await refusal();
+    const message = await readRefusal();
     const [, command] = /sudo (chown -R .*)/.exec(message) ?? [];
     assert.ok(command !== undefined, message);
     execSync(command);
@@ -64,9 +64,9 @@ describe('a service user', { skip: process.getuid?.() !== 0 && 'needs root' }, (
     await (await home.serve()).stop('SIGTERM');
     const other = path.join(home.dataDir, 'dpkg');
     fs.mkdirSync(other);
-    assert.doesNotMatch(await refusal(), /chown/);
+    assert.doesNotMatch(await readRefusal(), /chown/);
     fs.rmdirSync(other);
     fs.chownSync(home.dataDir, USER - 1, USER - 1);
-    assert.doesNotMatch(await refusal(), /chown/);
+    assert.doesNotMatch(await readRefusal(), /chown/);
   });
 });

@@ -6,7 +6,7 @@ import path from 'node:path';
 import { test } from 'node:test';
 import { Writer } from '../helpers/clients/writer.ts';
 import { statusJson } from '../helpers/commands/status-command.ts';
-import { retained, TestBroker } from '../helpers/mqtt/mqtt.ts';
+import { readRetained, TestBroker } from '../helpers/mqtt/mqtt.ts';
 import { awaitLeader, connectStringOf } from '../helpers/servers/ensemble.ts';
 import { PicketEnsemble } from '../helpers/servers/picket.ts';
 import { MAIN, ServerHome } from '../helpers/servers/server-home.ts';
@@ -36,7 +36,7 @@ test('server 0 votes, leads, publishes, sends a dying gasp and can be exported',
     await client.create('/zero', '');
     await client.close();
     await until('the bridge to publish', WAIT_MS, async () => {
-      return (await retained(broker.url, 'picket/state/#')).has('picket/state/zero');
+      return (await readRetained(broker.url, 'picket/state/#')).has('picket/state/zero');
     });
     const { boards } = await statusJson(ensemble.server(0).clientPort);
     assert.deepEqual(

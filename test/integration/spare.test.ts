@@ -19,25 +19,25 @@ afterEach(async () => {
 });
 
 /** Starts a fake server with this view; null makes it a server without board views. */
-async function server(view: EnsembleView | null, more = {}): Promise<FourLetterStub> {
+async function startServer(view: EnsembleView | null, overrides = {}): Promise<FourLetterStub> {
   const boards = view === null ? {} : { boards: boardsView(view) };
-  const started = await FourLetterStub.start({ ...boards, ...more }, view !== null);
-  cleanups.push(() => started.stop());
-  return started;
+  const stub = await FourLetterStub.start({ ...boards, ...overrides }, view !== null);
+  cleanups.push(() => stub.stop());
+  return stub;
 }
 
 /** Starts a fake leader, server 1, with this view of the others. */
-async function leader(others: readonly Partial<BoardView>[], more = {}): Promise<FourLetterStub> {
+async function startLeader(others: readonly Partial<BoardView>[], overrides = {}): Promise<FourLetterStub> {
   const boards = [
     board(1, { role: 'leading', isSpare: true }),
     ...others.map((each, index) => board(index + 2, { host: `board${index + 2}.local`, ...each })),
   ];
-  return await server(ensemble({ leaderSid: 1, boards }), more);
+  return await startServer(ensemble({ leaderSid: 1, boards }), overrides);
 }
 
 describe('picket spare', () => {
   it('reports the remaining servers and the failure that would cost the quorum', async () => {
-    const { clientPort } = await leader([{}, {}]);
+    const { clientPort } = await startLeader([{}, {}]);
     for (const name of ['2', 'board2', 'Board2.local']) {
       const { code, text } = await picketSpare(name, clientPort);
       assert.equal(code, 0);
@@ -50,7 +50,7 @@ describe('picket spare', () => {
   });
 
   it('explains how to take the leader down', async () => {
-    const { clientPort } = await leader([{}, {}]);
+    const { clientPort } = await startLeader([{}, {}]);
     const { code, text } = await picketSpare(1, clientPort);
     assert.equal(code, 0);
     assert.match(
@@ -60,7 +60,7 @@ describe('picket spare', () => {
   });
 
   it('exits with code 35 and lists offline servers if the others are not a quorum', async () => {
-    const { clientPort } = await leader([{ isSpare: false }, { role: 'offline' }]);
+    const { clientPort } = await startLeader([{ isSpare: false }, { role: 'offline' }]);
     const { code, text } = await picketSpare(2, clientPort);
     assert.equal(code, 35);
     assert.equal(
@@ -71,14 +71,14 @@ describe('picket spare', () => {
   });
 
   it('trusts the leader when a server is online but not in sync', async () => {
-    const { clientPort } = await leader([{ isSpare: false }, {}]);
+    const { clientPort } = await startLeader([{ isSpare: false }, {}]);
     const { code, text } = await picketSpare(2, clientPort);
     assert.equal(code, 35);
     assert.match(text, /^No\. Some of the other servers are not in sync yet, /);
   });
 
   it('names the shared failure domain when one more failure is tolerated', async () => {
-    const { clientPort } = await leader([{}, {}, {}, {}]);
+    const { clientPort } = await startLeader([{}, {}, {}, {}]);
     assert.match(
       (await picketSpare(2, clientPort)).text,
       /tolerate 1 more failure; a failure of servers 1 and 3 together would cost the quorum\.$/m,
@@ -95,23 +95,23 @@ describe('picket spare', () => {
         },
       },
     );
-    const known = await FourLetterStub.start({ boards: view });
-    cleanups.push(() => known.stop());
+    const stub = await FourLetterStub.start({ boards: view });
+    cleanups.push(() => stub.stop());
     assert.match(
-      (await picketSpare(2, known.clientPort)).text,
+      (await picketSpare(2, stub.clientPort)).text,
       /a failure of power=ups1 \(servers 4 and 5\) would cost the quorum\.$/m,
     );
   });
 
   it('queries the leader, whose view is current', async () => {
-    const fresh = [board(1), board(2, { role: 'leading' }), board(3, { isSpare: false })];
-    const second = await server(ensemble({ askedSid: 2, boards: fresh }));
+    const currentViews = [board(1), board(2, { role: 'leading' }), board(3, { isSpare: false })];
+    const second = await startServer(ensemble({ askedSid: 2, boards: currentViews }));
     const boards = [
       board(1),
       board(2, { role: 'leading', clientPort: second.clientPort }),
       board(3),
     ];
-    const { clientPort } = await server(ensemble({ boards }));
+    const { clientPort } = await startServer(ensemble({ boards }));
     assert.equal((await spareJson(3, clientPort)).code, 35);
     await second.stop();
     assert.equal((await spareJson(3, clientPort)).code, 0);
@@ -119,23 +119,23 @@ describe('picket spare', () => {
 
   it('refuses while there is no leader', async () => {
     const boards = [1, 2, 3].map((sid) => board(sid, { role: 'looking', isSpare: true }));
-    const { clientPort } = await server(ensemble({ leaderSid: null, mayFail: null, boards }));
+    const { clientPort } = await startServer(ensemble({ leaderSid: null, mayFail: null, boards }));
     const { code, text } = await picketSpare(3, clientPort);
     assert.equal(code, 35);
     assert.match(text, /^No\. The ensemble has no leader/);
   });
 
   it('counts ZooKeeper servers by `srvr`, and unreachable ones as missing', async () => {
-    const old = { version: APACHE_VERSION };
-    const ledBy = await server(null, { ...old, mode: 'leader' });
-    const follower = await server(null, { ...old, mode: 'follower' });
+    const zooKeeper = { version: APACHE_VERSION };
+    const leaderStub = await startServer(null, { ...zooKeeper, mode: 'leader' });
+    const follower = await startServer(null, { ...zooKeeper, mode: 'follower' });
     const unknown = { role: null, health: null, isSpare: null };
     const boards = [
       board(1, { isSpare: null }),
-      board(2, { ...unknown, clientPort: ledBy.clientPort }),
+      board(2, { ...unknown, clientPort: leaderStub.clientPort }),
       board(3, { ...unknown, clientPort: follower.clientPort }),
     ];
-    const { clientPort } = await server(ensemble({ boards, mayFail: null }));
+    const { clientPort } = await startServer(ensemble({ boards, mayFail: null }));
     assert.equal((await spareJson(1, clientPort)).code, 0);
     await follower.stop();
     const { code, left, missing } = await spareJson(1, clientPort);
@@ -144,14 +144,14 @@ describe('picket spare', () => {
   });
 
   it('exits with code 32 if no server lists the others, and 2 for an unknown board', async () => {
-    const old = await server(null, { version: APACHE_VERSION, mode: 'leader' });
-    const { code, text } = await picketSpare(1, old.clientPort);
+    const zooKeeper = await startServer(null, { version: APACHE_VERSION, mode: 'leader' });
+    const { code, text } = await picketSpare(1, zooKeeper.clientPort);
     assert.equal(code, 32);
     assert.match(text, /cannot list the other servers/);
-    const { clientPort } = await server(ensemble());
-    const wrong = await picketSpare('board9', clientPort);
-    assert.equal(wrong.code, 2);
-    assert.match(wrong.text, /unknown board board9: the boards are 1 \(127\.0\.0\.1\), 2 /);
+    const { clientPort } = await startServer(ensemble());
+    const unknownResult = await picketSpare('board9', clientPort);
+    assert.equal(unknownResult.code, 2);
+    assert.match(unknownResult.text, /unknown board board9: the boards are 1 \(127\.0\.0\.1\), 2 /);
     const shared = await picketSpare('127.0.0.1', clientPort);
     assert.equal(shared.code, 2);
     assert.match(shared.text, /is the host of servers 1, 2 and 3; specify the server id/);
@@ -160,19 +160,19 @@ describe('picket spare', () => {
 
 describe('three servers', () => {
   it('allow any one to be taken down, but not a second', async () => {
-    const peers = await PicketEnsemble.start(3, {
+    const cluster = await PicketEnsemble.start(3, {
       clientAddresses: true,
       config: ['picket.trial=true'],
     });
-    cleanups.push(() => peers.stop());
-    const [first = 0, second = 0, third = 0] = peers.clientPorts;
+    cleanups.push(() => cluster.stop());
+    const [first = 0, second = 0, third = 0] = cluster.clientPorts;
     for (const sid of [1, 2, 3]) assert.equal((await spareJson(sid, second)).code, 0);
-    await peers.kill(3);
+    await cluster.kill(3);
     await until('server 3 to be offline', WAIT_MS, async () => {
       return (await spareJson(1, second)).code === 35;
     });
     assert.equal((await spareJson(3, first)).code, 0);
-    await peers.restart(3);
+    await cluster.restart(3);
     await until('server 3 to be in sync', WAIT_MS, async () => {
       return (await spareJson(1, third)).code === 0;
     });

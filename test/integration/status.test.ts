@@ -20,11 +20,11 @@ afterEach(async () => {
 });
 
 /** Starts a stub server that reports this view. With null, it does not support `brds`. */
-async function server(view: EnsembleView | null, more = {}): Promise<FourLetterStub> {
+async function startStub(view: EnsembleView | null, overrides = {}): Promise<FourLetterStub> {
   const boards = view === null ? {} : { boards: boardsView(view) };
-  const started = await FourLetterStub.start({ ...boards, ...more }, view !== null);
-  cleanups.push(() => started.stop());
-  return started;
+  const stub = await FourLetterStub.start({ ...boards, ...overrides }, view !== null);
+  cleanups.push(() => stub.stop());
+  return stub;
 }
 
 /** A port that accepts connections and never responds. */
@@ -38,7 +38,7 @@ const UNKNOWN: Partial<BoardView> = { role: null, health: null, celsius: null, c
 
 describe('picket status', () => {
   it('queries one server and exits with code 0 if the ensemble is healthy', async () => {
-    const { clientPort } = await server(ensemble());
+    const { clientPort } = await startStub(ensemble());
     const { code, text } = await picketStatus(clientPort);
     assert.equal(code, 0);
     assert.match(text, /^Healthy\. Leader: server 2\. Tolerates 1 failure\.\n/);
@@ -48,27 +48,27 @@ describe('picket status', () => {
   it('exits with code 30 if a board is degraded or missing', async () => {
     for (const unhealthy of [board(3, { health: 'degraded' }), board(3, { role: 'offline' })]) {
       const boards = [board(1), board(2, { role: 'leading' }), unhealthy];
-      const { clientPort } = await server(ensemble({ boards, mayFail: 0 }));
+      const { clientPort } = await startStub(ensemble({ boards, mayFail: 0 }));
       assert.equal((await picketStatus(clientPort)).code, 30);
     }
   });
 
   it('queries each server directly if there is no leader, and exits with code 31', async () => {
-    const alone = { leaderSid: null, mayFail: null };
+    const leaderless = { leaderSid: null, mayFail: null };
     const own = board(2, {
       role: 'waiting',
       health: 'failed',
       reason: 'hot',
       sinceMs: 999_940_000,
     });
-    const second = await server(ensemble({ ...alone, askedSid: 2, boards: [own] }));
+    const second = await startStub(ensemble({ ...leaderless, askedSid: 2, boards: [own] }));
     const boards = [
       board(1, { role: 'looking' }),
       // Its dying gasp is out of date.
       board(2, { role: 'looking', health: 'failed', clientPort: second.clientPort }),
       board(3, { ...UNKNOWN, role: 'looking', clientPort: await unresponsivePort() }),
     ];
-    const first = await server(ensemble({ ...alone, boards }));
+    const first = await startStub(ensemble({ ...leaderless, boards }));
     const status = await statusJson(first.clientPort);
     assert.deepEqual([status.code, status.state, status.leaderSid], [31, 'noQuorum', null]);
     const actual = status.boards.map(({ role, health, reason, forMs }) => [
@@ -85,14 +85,14 @@ describe('picket status', () => {
   });
 
   it('finds the leader when the queried server has lost it', async () => {
-    const seen = [board(1, { behind: 5 }), board(2, { role: 'leading' }), board(3)];
-    const second = await server(ensemble({ askedSid: 2, boards: seen }));
+    const leaderView = [board(1, { behind: 5 }), board(2, { role: 'leading' }), board(3)];
+    const second = await startStub(ensemble({ askedSid: 2, boards: leaderView }));
     const boards = [
       board(1, { role: 'looking', behind: null }),
       board(2, { ...UNKNOWN, clientPort: second.clientPort }),
       board(3, { ...UNKNOWN, clientPort: await unresponsivePort() }),
     ];
-    const first = await server(ensemble({ leaderSid: null, mayFail: null, boards }));
+    const first = await startStub(ensemble({ leaderSid: null, mayFail: null, boards }));
     const status = await statusJson(first.clientPort);
     assert.deepEqual(
       [status.code, status.toldBySid, status.leaderSid, status.mayFail],
@@ -109,8 +109,8 @@ describe('picket status', () => {
   it('counts ZooKeeper servers, including a leader, by their `srvr` responses', async () => {
     const version = { version: APACHE_VERSION };
     const [leader, follower] = [
-      await server(null, { ...version, mode: 'leader' }),
-      await server(null, { ...version, mode: 'follower' }),
+      await startStub(null, { ...version, mode: 'leader' }),
+      await startStub(null, { ...version, mode: 'follower' }),
     ];
     const boards = [
       board(1),
@@ -119,7 +119,7 @@ describe('picket status', () => {
       board(3, { ...UNKNOWN, role: 'looking', clientPort: follower.clientPort }),
     ];
     const view = ensemble({ boards, mayFail: null });
-    const { clientPort } = await server(view);
+    const { clientPort } = await startStub(view);
     const status = await statusJson(clientPort);
     const actual = status.boards.map(({ role, health }) => [role, health]);
     assert.deepEqual(actual, [
@@ -133,17 +133,17 @@ describe('picket status', () => {
       /health of servers 2 and 3 is unknown: Apache ZooKeeper/,
     );
     await follower.stop();
-    const less = await statusJson(clientPort);
-    assert.deepEqual([less.code, less.boards[2]?.role, less.mayFail], [30, 'offline', 0]);
+    const degradedStatus = await statusJson(clientPort);
+    assert.deepEqual([degradedStatus.code, degradedStatus.boards[2]?.role, degradedStatus.mayFail], [30, 'offline', 0]);
   });
 
   it('does not confuse servers that share a host', async () => {
-    const shared = await server(null, { mode: 'follower' });
+    const shared = await startStub(null, { mode: 'follower' });
     for (const clientPort of [null, shared.clientPort]) {
       const [second, third] = [2, 3].map((sid) => board(sid, { ...UNKNOWN, clientPort }));
       assert.ok(second !== undefined && third !== undefined);
-      const asked = await server(ensemble({ boards: [board(1), second, third] }));
-      const status = await statusJson(asked.clientPort);
+      const queried = await startStub(ensemble({ boards: [board(1), second, third] }));
+      const status = await statusJson(queried.clientPort);
       assert.deepEqual(
         [status.code, status.boards.map(({ role }) => role)],
         [30, ['following', null, null]],
@@ -153,7 +153,7 @@ describe('picket status', () => {
 
   it('prints the `srvr` response of an older server and exits with code 32', async () => {
     const version = '3.9.5-picket-0.1.0, built on 2026-01-01';
-    const { clientPort } = await server(null, { version });
+    const { clientPort } = await startStub(null, { version });
     const { code, text } = await picketStatus(clientPort);
     assert.equal(code, 32);
     assert.match(text, /runs Picket 0\.1\.0\.\nIt does not report board health/);
@@ -161,16 +161,16 @@ describe('picket status', () => {
   });
 
   it('queries all given servers in parallel and does not wait for an unresponsive one', async () => {
-    const { clientPort } = await server(ensemble());
+    const { clientPort } = await startStub(ensemble());
     const unresponsive = await unresponsivePort();
-    const timeOf = async (servers: string): Promise<number> => {
+    const measureMs = async (servers: string): Promise<number> => {
       const startMs = performance.now();
       await picketStatus(servers);
       return performance.now() - startMs;
     };
-    const timeoutMs = await timeOf(`127.0.0.1:${unresponsive}`);
-    const takenMs = await timeOf(`127.0.0.1:${unresponsive},127.0.0.1:${clientPort}`);
-    assert.ok(takenMs < timeoutMs - 1000, `${takenMs} of ${timeoutMs} ms`);
+    const timeoutMs = await measureMs(`127.0.0.1:${unresponsive}`);
+    const elapsedMs = await measureMs(`127.0.0.1:${unresponsive},127.0.0.1:${clientPort}`);
+    assert.ok(elapsedMs < timeoutMs - 1000, `${elapsedMs} of ${timeoutMs} ms`);
   });
 
   it('reports that no server responds and exits with code 32', async () => {
@@ -188,21 +188,21 @@ describe('picket status', () => {
 describe('three real servers', () => {
   it('report the loss of one server and then of the quorum', async () => {
     const config = ['picket.trial=true'];
-    const peers = await PicketEnsemble.start(3, { clientAddresses: true, config });
-    cleanups.push(() => peers.stop());
-    const leader = (await peers.leader()) ?? 0;
+    const cluster = await PicketEnsemble.start(3, { clientAddresses: true, config });
+    cleanups.push(() => cluster.stop());
+    const leader = (await cluster.leader()) ?? 0;
     const [first = 0, last = 0] = [1, 2, 3].filter((sid) => sid !== leader);
-    const queryLast = () => statusJson(peers.server(last).clientPort);
+    const queryLast = () => statusJson(cluster.server(last).clientPort);
     const healthy = await queryLast();
     assert.deepEqual([healthy.code, healthy.leaderSid, healthy.mayFail], [0, leader, 1]);
 
-    await peers.kill(first);
+    await cluster.kill(first);
     await until('the status to show one server offline', WAIT_MS, async () => {
       const { code, mayFail, boards } = await queryLast();
       return code === 30 && mayFail === 0 && boards[first - 1]?.role === 'offline';
     });
 
-    await peers.kill(leader, 'SIGPWR');
+    await cluster.kill(leader, 'SIGPWR');
     await until('the status to show the lost quorum', WAIT_MS, async () => {
       const { code, boards } = await queryLast();
       const roles = [first, leader, last].map((sid) => boards[sid - 1]?.role);

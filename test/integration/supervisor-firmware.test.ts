@@ -5,10 +5,10 @@
 import assert from 'node:assert/strict';
 import { afterEach, beforeEach, describe, it } from 'node:test';
 import { SupervisorBoard, type SupervisorOutput } from '../helpers/boards/supervisor-board.ts';
-import { built, missing } from '../helpers/boards/supervisor-programs.ts';
+import { buildProgram, supervisorSkipReason } from '../helpers/boards/supervisor-programs.ts';
 
 const STATUS = 16;
-const FELL = 17;
+const POWER_LOSS = 17;
 const REFUSED = 18;
 const NO_POWER_YET = 0;
 const HAS_POWER = 1;
@@ -16,25 +16,25 @@ const HAS_LOST_POWER = 2;
 const IS_OFF = 3;
 const WIRE_IS_BROKEN = 4;
 
-const UNTIL_MS = 1000;
+const TTL_MS = 1000;
 
 let supervisor: SupervisorBoard;
 let seq = 0;
 
-const ofKind = (kind: number, messages: readonly SupervisorOutput[]) =>
+const filterByKind = (kind: number, messages: readonly SupervisorOutput[]) =>
   messages.filter(({ items }) => items[1] === kind);
 
 /** Sends a hello and returns the supervisor's response. */
-async function report(host = 1) {
+async function requestStatus(host = 1) {
   seq += 1;
   supervisor.sendMessage(host, 1, 1, host, seq);
-  return answerIn(await supervisor.run(30), host);
+  return findResponse(await supervisor.run(30), host);
 }
 
-function answerIn(messages: readonly SupervisorOutput[], host: number) {
-  const answer = messages.find(({ items }) => items[2] === host && items[3] === seq)?.items;
-  assert.ok(answer, `no response to ${seq} in ${JSON.stringify(messages)}`);
-  const [, kind, , , boot = 0, now = 0, last = 0, ...rest] = answer;
+function findResponse(messages: readonly SupervisorOutput[], host: number) {
+  const response = messages.find(({ items }) => items[2] === host && items[3] === seq)?.items;
+  assert.ok(response, `no response to ${seq} in ${JSON.stringify(messages)}`);
+  const [, kind, , , boot = 0, now = 0, last = 0, ...rest] = response;
   const boards = [0, 1, 2, 3, 4, 5].map((index) => {
     const [state, millivolts = 0, back] = rest.slice(3 * index);
     return { state, millivolts, back };
@@ -42,8 +42,8 @@ function answerIn(messages: readonly SupervisorOutput[], host: number) {
   return { kind, boot, now, errors: last, reason: last, boards };
 }
 
-async function stateOf(board: number) {
-  return (await report()).boards[board - 1]?.state;
+async function readState(board: number) {
+  return (await requestStatus()).boards[board - 1]?.state;
 }
 
 interface Command {
@@ -57,21 +57,21 @@ interface Command {
 }
 
 /** Sends a command and returns the response. */
-async function command({ host = 1, untilMs = UNTIL_MS, board = 2, ...more }: Command) {
-  const { boot, now } = await report();
-  const { isOff = 1, backMs = 60_000 } = more;
+async function command({ host = 1, untilMs = TTL_MS, board = 2, ...overrides }: Command) {
+  const { boot, now } = await requestStatus();
+  const { isOff = 1, backMs = 60_000 } = overrides;
   const back = isOff === 1 ? (now + backMs) >>> 0 : 0;
   seq += 1;
   const until = (now + untilMs) >>> 0;
-  supervisor.sendMessage(host, 1, 2, host, seq, more.boot ?? boot, until, board, isOff, back);
-  return answerIn(await supervisor.run(30), host);
+  supervisor.sendMessage(host, 1, 2, host, seq, overrides.boot ?? boot, until, board, isOff, back);
+  return findResponse(await supervisor.run(30), host);
 }
 
-const relays = () => [1, 2, 3, 4, 5, 6].map((board) => supervisor.relayOf(board)).join(' ');
+const relayStates = () => [1, 2, 3, 4, 5, 6].map((board) => supervisor.relayOf(board)).join(' ');
 const ALL_ON = 'on on on on on on';
 const SECOND_OFF = 'on off on on on on';
 
-describe('the supervisor firmware', { skip: missing('board') }, () => {
+describe('the supervisor firmware', { skip: supervisorSkipReason('board') }, () => {
   beforeEach(async () => {
     supervisor = await SupervisorBoard.start({ isStopped: true });
     await supervisor.run(100);
@@ -79,69 +79,69 @@ describe('the supervisor firmware', { skip: missing('board') }, () => {
   afterEach(() => supervisor.stop());
 
   it('detects a power loss within 2 ms, and has reported it within 5 ms', async (t) => {
-    const seen: number[] = [];
-    const reported: number[] = [];
+    const detectionMs: number[] = [];
+    const reportMs: number[] = [];
     // Unpowered boards are probed repeatedly, which also takes time.
-    supervisor.barePin(5);
-    supervisor.volts(6, 0);
+    supervisor.disconnectPin(5);
+    supervisor.setVoltage(6, 0);
     await supervisor.run(100);
     for (let round = 0; round < 200; round += 1) {
       const board = 1 + (round % 4);
       // Vary the moment of the power loss, often during the transmission of a long message.
       supervisor.sendMessage(1, 1, 1, 1, round);
       await supervisor.run(1 + ((round * 0.17) % 12));
-      const fellUs = supervisor.nowUs;
-      supervisor.volts(board, 0);
-      const falls = ofKind(FELL, await supervisor.run(20));
+      const lossUs = supervisor.nowUs;
+      supervisor.setVoltage(board, 0);
+      const lossMessages = filterByKind(POWER_LOSS, await supervisor.run(20));
       assert.deepEqual(
-        falls.map(({ items }) => items.slice(3, 5)),
+        lossMessages.map(({ items }) => items.slice(3, 5)),
         [0, 1, 2].map((count) => [count, board]),
       );
-      seen.push(((falls[0]?.fromUs ?? 0) - fellUs) / 1000);
-      reported.push(((falls[0]?.toUs ?? 0) - fellUs) / 1000);
-      supervisor.volts(board, 5100);
+      detectionMs.push(((lossMessages[0]?.fromUs ?? 0) - lossUs) / 1000);
+      reportMs.push(((lossMessages[0]?.toUs ?? 0) - lossUs) / 1000);
+      supervisor.setVoltage(board, 5100);
       await supervisor.run(80);
     }
     t.diagnostic(
-      `detected within ${Math.max(...seen)} ms, reported within ${Math.max(...reported)} ms`,
+      `detected within ${Math.max(...detectionMs)} ms, reported within ${Math.max(...reportMs)} ms`,
     );
-    assert.ok(Math.max(...seen) <= 2, `the report started after ${Math.max(...seen)} ms`);
-    assert.ok(Math.max(...reported) <= 5, `the report finished after ${Math.max(...reported)} ms`);
+    assert.ok(Math.max(...detectionMs) <= 2, `the report started after ${Math.max(...detectionMs)} ms`);
+    assert.ok(Math.max(...reportMs) <= 5, `the report finished after ${Math.max(...reportMs)} ms`);
   });
 
   it('reports each of several simultaneous power losses before repeating any', async () => {
-    for (const board of [2, 4, 5]) supervisor.volts(board, 0);
-    const falls = ofKind(FELL, await supervisor.run(40)).map(({ items }) => [items[3], items[4]]);
+    for (const board of [2, 4, 5]) supervisor.setVoltage(board, 0);
+    const lossMessages = filterByKind(POWER_LOSS, await supervisor.run(40)).map(({ items }) => [items[3], items[4]]);
     const counts = [0, 1, 2].flatMap((count) => [2, 4, 5].map((board) => [count, board]));
-    assert.deepEqual(falls.toSorted(), counts.toSorted());
-    assert.deepEqual(new Set(falls.slice(0, 3).map(([, board]) => board)), new Set([2, 4, 5]));
+    assert.deepEqual(lossMessages.toSorted(), counts.toSorted());
+    assert.deepEqual(new Set(lossMessages.slice(0, 3).map(([, board]) => board)), new Set([2, 4, 5]));
   });
 
   it('ignores a short dip, and does not count flickering power as restored', async () => {
     // Shorter than the interval between two readings of one board, and at varying phases.
     for (let dip = 0; dip < 20; dip += 1) {
-      supervisor.volts(3, 3000);
+      supervisor.setVoltage(3, 3000);
       await supervisor.run(0.3);
-      supervisor.volts(3, 5100);
-      assert.deepEqual(ofKind(FELL, await supervisor.run(5.05)), []);
+      supervisor.setVoltage(3, 5100);
+      assert.deepEqual(filterByKind(POWER_LOSS, await supervisor.run(5.05)), []);
     }
-    supervisor.volts(3, 3400);
-    assert.equal(ofKind(FELL, await supervisor.run(20)).length, 3);
-    supervisor.volts(3, 4200);
+    supervisor.setVoltage(3, 3400);
+    assert.equal(filterByKind(POWER_LOSS, await supervisor.run(20)).length, 3);
+    supervisor.setVoltage(3, 4200);
     await supervisor.run(200);
-    assert.equal(await stateOf(3), HAS_LOST_POWER);
-    supervisor.volts(3, 4400);
+    assert.equal(await readState(3), HAS_LOST_POWER);
+    supervisor.setVoltage(3, 4400);
     await supervisor.run(10);
-    assert.equal(await stateOf(3), HAS_LOST_POWER);
+    assert.equal(await readState(3), HAS_LOST_POWER);
     await supervisor.run(50);
-    assert.equal(await stateOf(3), HAS_POWER);
+    assert.equal(await readState(3), HAS_POWER);
   });
 
   it("measures a board's voltage to within 1 %", async () => {
     for (const millivolts of [3600, 4650, 4990]) {
-      supervisor.volts(6, millivolts);
+      supervisor.setVoltage(6, millivolts);
       await supervisor.run(5);
-      const measured = (await report()).boards[5]?.millivolts ?? 0;
+      const measured = (await requestStatus()).boards[5]?.millivolts ?? 0;
       assert.ok(Math.abs(measured - millivolts) < millivolts / 100, `${millivolts}: ${measured}`);
     }
   });
@@ -149,68 +149,68 @@ describe('the supervisor firmware', { skip: missing('board') }, () => {
   it('distinguishes a broken wire from a dead board', async () => {
     supervisor.breakWire(1);
     supervisor.breakWire(2);
-    assert.deepEqual(ofKind(FELL, await supervisor.run(50)), []);
-    assert.equal(await stateOf(1), WIRE_IS_BROKEN);
-    assert.equal(await stateOf(2), WIRE_IS_BROKEN);
+    assert.deepEqual(filterByKind(POWER_LOSS, await supervisor.run(50)), []);
+    assert.equal(await readState(1), WIRE_IS_BROKEN);
+    assert.equal(await readState(2), WIRE_IS_BROKEN);
     supervisor.repairWire(1);
-    supervisor.volts(2, 0);
+    supervisor.setVoltage(2, 0);
     supervisor.repairWire(2);
-    assert.deepEqual(ofKind(FELL, await supervisor.run(200)), []);
-    assert.equal(await stateOf(1), HAS_POWER);
-    assert.equal(await stateOf(2), HAS_LOST_POWER);
+    assert.deepEqual(filterByKind(POWER_LOSS, await supervisor.run(200)), []);
+    assert.equal(await readState(1), HAS_POWER);
+    assert.equal(await readState(2), HAS_LOST_POWER);
   });
 
   it('does not report a running board with disconnected ground wires as dead', async () => {
-    const before = supervisor.messages.length;
+    const startIndex = supervisor.messages.length;
     for (const picofarad of [100, 500, 2000]) {
       for (const microampere of [0, 10, 40, 200]) {
-        const about = `${picofarad} pF, ${microampere} µA`;
+        const label = `${picofarad} pF, ${microampere} µA`;
         // At a different mains phase each time.
         await supervisor.run(1.7);
-        supervisor.loseGround(1, picofarad, microampere);
-        supervisor.loseGround(2, picofarad, microampere);
+        supervisor.disconnectGround(1, picofarad, microampere);
+        supervisor.disconnectGround(2, picofarad, microampere);
         for (let sample = 0; sample < 10; sample += 1) {
           await supervisor.run(31);
-          const { boards } = await report();
+          const { boards } = await requestStatus();
           const states = boards.slice(0, 3).map(({ state }) => state);
-          assert.deepEqual(states, [WIRE_IS_BROKEN, WIRE_IS_BROKEN, HAS_POWER], about);
+          assert.deepEqual(states, [WIRE_IS_BROKEN, WIRE_IS_BROKEN, HAS_POWER], label);
         }
-        supervisor.joinGround(1);
-        supervisor.joinGround(2);
+        supervisor.connectGround(1);
+        supervisor.connectGround(2);
         await supervisor.run(60);
-        assert.equal(await stateOf(1), HAS_POWER, about);
+        assert.equal(await readState(1), HAS_POWER, label);
       }
     }
-    assert.deepEqual(ofKind(FELL, supervisor.messages.slice(before)), []);
+    assert.deepEqual(filterByKind(POWER_LOSS, supervisor.messages.slice(startIndex)), []);
   });
 
   it('does not report a board with a loose contact as dead', async () => {
-    const before = supervisor.messages.length;
-    for (let time = 0; time < 40; time += 1) {
-      if (time % 2 === 0) supervisor.breakWire(1);
-      else supervisor.loseGround(1, 1000, 10);
-      await supervisor.run(3 + time);
+    const startIndex = supervisor.messages.length;
+    for (let attempt = 0; attempt < 40; attempt += 1) {
+      if (attempt % 2 === 0) supervisor.breakWire(1);
+      else supervisor.disconnectGround(1, 1000, 10);
+      await supervisor.run(3 + attempt);
       supervisor.repairWire(1);
-      supervisor.joinGround(1);
+      supervisor.connectGround(1);
       for (let sample = 0; sample < 3; sample += 1)
-        assert.notEqual(await stateOf(1), HAS_LOST_POWER);
+        assert.notEqual(await readState(1), HAS_LOST_POWER);
     }
-    assert.deepEqual(ofKind(FELL, supervisor.messages.slice(before)), []);
+    assert.deepEqual(filterByKind(POWER_LOSS, supervisor.messages.slice(startIndex)), []);
   });
 
   it('detects a pin with nothing connected, not even a resistor', async () => {
-    for (const bare of [
+    for (const disconnectedPins of [
       [4, 5, 6],
       [1, 2, 3, 4, 5, 6],
     ]) {
-      const fresh = await SupervisorBoard.start({ isStopped: true });
+      const newSupervisor = await SupervisorBoard.start({ isStopped: true });
       await supervisor.stop();
-      supervisor = fresh;
-      for (const board of bare) supervisor.barePin(board);
+      supervisor = newSupervisor;
+      for (const board of disconnectedPins) supervisor.disconnectPin(board);
       for (let sample = 0; sample < 10; sample += 1) {
         await supervisor.run(100);
-        const { boards } = await report();
-        for (const board of bare) {
+        const { boards } = await requestStatus();
+        for (const board of disconnectedPins) {
           const { state, millivolts } = boards[board - 1] ?? {};
           assert.deepEqual({ state, millivolts }, { state: WIRE_IS_BROKEN, millivolts: 0 });
         }
@@ -219,113 +219,113 @@ describe('the supervisor firmware', { skip: missing('board') }, () => {
   });
 
   it('detects a board that never had power, and terminals without a board', async () => {
-    const fresh = await SupervisorBoard.start({ isStopped: true });
+    const newSupervisor = await SupervisorBoard.start({ isStopped: true });
     await supervisor.stop();
-    supervisor = fresh;
-    supervisor.volts(1, 0);
+    supervisor = newSupervisor;
+    supervisor.setVoltage(1, 0);
     supervisor.breakWire(2);
     await supervisor.run(100);
-    assert.equal(await stateOf(1), NO_POWER_YET);
-    assert.equal(await stateOf(2), WIRE_IS_BROKEN);
-    assert.equal(await stateOf(3), HAS_POWER);
+    assert.equal(await readState(1), NO_POWER_YET);
+    assert.equal(await readState(2), WIRE_IS_BROKEN);
+    assert.equal(await readState(3), HAS_POWER);
   });
 
   it('switches a board off, confirms it, and restores its power on time', async () => {
-    const answer = await command({ backMs: 3000 });
-    assert.equal(answer.kind, STATUS);
+    const response = await command({ backMs: 3000 });
+    assert.equal(response.kind, STATUS);
     assert.deepEqual(
-      { ...answer.boards[1], millivolts: 0 },
+      { ...response.boards[1], millivolts: 0 },
       { state: IS_OFF, millivolts: 0, back: 3 },
     );
-    assert.equal(relays(), SECOND_OFF);
-    assert.equal(ofKind(FELL, supervisor.messages).length, 3);
+    assert.equal(relayStates(), SECOND_OFF);
+    assert.equal(filterByKind(POWER_LOSS, supervisor.messages).length, 3);
     await supervisor.run(2900);
-    assert.equal(relays(), SECOND_OFF);
+    assert.equal(relayStates(), SECOND_OFF);
     await supervisor.run(100);
-    assert.equal(relays(), ALL_ON);
+    assert.equal(relayStates(), ALL_ON);
     await supervisor.run(60);
-    assert.equal(await stateOf(2), HAS_POWER);
+    assert.equal(await readState(2), HAS_POWER);
   });
 
   it('handles a repeated command idempotently', async () => {
-    const { boot, now } = await report();
-    for (let time = 0; time < 3; time += 1) {
+    const { boot, now } = await requestStatus();
+    for (let attempt = 0; attempt < 3; attempt += 1) {
       seq += 1;
       supervisor.sendMessage(1, 1, 2, 1, seq, boot, now + 1000, 2, 1, now + 5000);
-      assert.equal(answerIn(await supervisor.run(30), 1).boards[1]?.state, IS_OFF);
+      assert.equal(findResponse(await supervisor.run(30), 1).boards[1]?.state, IS_OFF);
     }
-    assert.equal(relays(), SECOND_OFF);
+    assert.equal(relayStates(), SECOND_OFF);
     await command({ isOff: 0 });
     await command({ isOff: 0 });
-    assert.equal(relays(), ALL_ON);
+    assert.equal(relayStates(), ALL_ON);
   });
 
   it('rejects late, out-of-range and wrong-incarnation commands, with a reason', async () => {
-    const { boot } = await report();
-    const reasonOf = async (given: Command) => {
-      const { kind, reason } = await command(given);
-      assert.equal(kind, REFUSED, JSON.stringify(given));
+    const { boot } = await requestStatus();
+    const rejectionReason = async (overrides: Command) => {
+      const { kind, reason } = await command(overrides);
+      assert.equal(kind, REFUSED, JSON.stringify(overrides));
       return reason;
     };
-    assert.equal(await reasonOf({ boot: boot + 1 }), 1);
-    assert.equal(await reasonOf({ untilMs: -1 }), 2);
-    assert.equal(await reasonOf({ backMs: -1 }), 2);
-    assert.equal(await reasonOf({ board: 0 }), 3);
-    assert.equal(await reasonOf({ board: 7 }), 3);
-    assert.equal(await reasonOf({ board: 258 }), 3);
-    assert.equal(await reasonOf({ untilMs: 10_100 }), 4);
-    assert.equal(await reasonOf({ backMs: 86_400_100 }), 4);
-    assert.equal(await reasonOf({ backMs: 40 }), 5);
-    assert.equal(await reasonOf({ backMs: 490 }), 5);
-    assert.equal(relays(), ALL_ON);
+    assert.equal(await rejectionReason({ boot: boot + 1 }), 1);
+    assert.equal(await rejectionReason({ untilMs: -1 }), 2);
+    assert.equal(await rejectionReason({ backMs: -1 }), 2);
+    assert.equal(await rejectionReason({ board: 0 }), 3);
+    assert.equal(await rejectionReason({ board: 7 }), 3);
+    assert.equal(await rejectionReason({ board: 258 }), 3);
+    assert.equal(await rejectionReason({ untilMs: 10_100 }), 4);
+    assert.equal(await rejectionReason({ backMs: 86_400_100 }), 4);
+    assert.equal(await rejectionReason({ backMs: 40 }), 5);
+    assert.equal(await rejectionReason({ backMs: 490 }), 5);
+    assert.equal(relayStates(), ALL_ON);
     assert.equal((await command({ untilMs: 9900, backMs: 86_400_000 })).kind, STATUS);
-    assert.equal(relays(), SECOND_OFF);
+    assert.equal(relayStates(), SECOND_OFF);
   });
 
   it('leaves every board on when it is reset, hangs, or has no firmware', async () => {
     await command({});
-    assert.equal(relays(), SECOND_OFF);
+    assert.equal(relayStates(), SECOND_OFF);
     supervisor.pressReset();
     await supervisor.run(0.1);
-    assert.equal(relays(), ALL_ON);
+    assert.equal(relayStates(), ALL_ON);
     await supervisor.run(100);
 
     await command({});
-    assert.equal(relays(), SECOND_OFF);
+    assert.equal(relayStates(), SECOND_OFF);
     const hungUs = supervisor.nowUs;
     supervisor.hang();
     const resets: number[] = [];
     supervisor.on('reset', (atUs) => resets.push(atUs - hungUs));
     await supervisor.run(500);
-    assert.equal(relays(), ALL_ON);
+    assert.equal(relayStates(), ALL_ON);
     assert.equal(resets.length, 1);
     assert.ok((resets[0] ?? 0) < 300_000, `the watchdog took ${resets[0]} µs`);
-    assert.equal((await report()).boards[1]?.state, HAS_POWER);
+    assert.equal((await requestStatus()).boards[1]?.state, HAS_POWER);
 
-    const empty = await SupervisorBoard.start({ isStopped: true, firmware: null });
+    const blankChip = await SupervisorBoard.start({ isStopped: true, firmware: null });
     await supervisor.stop();
-    supervisor = empty;
+    supervisor = blankChip;
     assert.deepEqual(await supervisor.run(100), []);
-    assert.equal(relays(), ALL_ON);
+    assert.equal(relayStates(), ALL_ON);
   });
 
   it('has a different id in every incarnation', async () => {
-    const names = new Set([(await report()).boot]);
+    const incarnationIds = new Set([(await requestStatus()).boot]);
     for (let run = 0; run < 5; run += 1) {
       supervisor.pressReset();
       await supervisor.run(10);
-      names.add((await report()).boot);
+      incarnationIds.add((await requestStatus()).boot);
     }
     // A new chip, or one whose counter was erased.
     await supervisor.stop();
     supervisor = await SupervisorBoard.start({ isStopped: true });
     await supervisor.run(10);
-    names.add((await report()).boot);
-    assert.equal(names.size, 7);
+    incarnationIds.add((await requestStatus()).boot);
+    assert.equal(incarnationIds.size, 7);
   });
 
   it('accepts commands from two host agents in turn, and discards collisions', async () => {
-    const { boot, now, errors } = await report();
+    const { boot, now, errors } = await requestStatus();
     seq += 1;
     // Two commands collide: the mixed bytes must not be accepted as a command.
     supervisor.sendMessage(1, 1, 2, 1, seq, boot, now + 1000, 2, 1, now + 5000);
@@ -335,31 +335,31 @@ describe('the supervisor firmware', { skip: missing('board') }, () => {
       messages.filter(({ items }) => items[3] !== 0),
       [],
     );
-    assert.equal(relays(), ALL_ON);
-    assert.ok((await report()).errors > errors);
+    assert.equal(relayStates(), ALL_ON);
+    assert.ok((await requestStatus()).errors > errors);
     await command({ host: 2, board: 3 });
     await command({ host: 1, board: 2 });
-    assert.equal(relays(), 'on off off on on on');
+    assert.equal(relayStates(), 'on off off on on on');
   });
 
   it('sends an unsolicited status twice a second', async () => {
-    const reports = ofKind(STATUS, await supervisor.run(10_000));
+    const reports = filterByKind(STATUS, await supervisor.run(10_000));
     assert.equal(reports.length, 20);
     for (const { items } of reports) assert.deepEqual(items.slice(2, 4), [0, 0]);
   });
 
-  it('switches on time when its clock wraps around', { skip: missing('firmware') }, async () => {
+  it('switches on time when its clock wraps around', { skip: supervisorSkipReason('firmware') }, async () => {
     await supervisor.stop();
-    const firmware = built('firmware', [`CLOCK_START=${2 ** 32 - 2000}`]);
+    const firmware = buildProgram('firmware', [`CLOCK_START=${2 ** 32 - 2000}`]);
     supervisor = await SupervisorBoard.start({ isStopped: true, firmware });
     await supervisor.run(1000);
     const { now } = await command({ backMs: 3000 });
     assert.ok(now > 2 ** 31);
     await supervisor.run(2900);
-    assert.equal(relays(), SECOND_OFF);
+    assert.equal(relayStates(), SECOND_OFF);
     await supervisor.run(100);
-    assert.equal(relays(), ALL_ON);
-    assert.ok((await report()).now < 10_000);
+    assert.equal(relayStates(), ALL_ON);
+    assert.ok((await requestStatus()).now < 10_000);
     assert.equal((await command({})).kind, STATUS);
   });
 
@@ -367,12 +367,12 @@ describe('the supervisor firmware', { skip: missing('board') }, () => {
     const garbage = Buffer.from(Array.from({ length: 11_000 }, () => Math.random() * 256));
     supervisor.send(2, garbage);
     await supervisor.run(500);
-    supervisor.volts(4, 0);
-    assert.equal(ofKind(FELL, await supervisor.run(20)).length, 3);
+    supervisor.setVoltage(4, 0);
+    assert.equal(filterByKind(POWER_LOSS, await supervisor.run(20)).length, 3);
     await supervisor.run(600);
-    const { boards, errors } = await report();
+    const { boards, errors } = await requestStatus();
     assert.equal(boards[3]?.state, HAS_LOST_POWER);
     assert.ok(errors > 10);
-    assert.equal(relays(), ALL_ON);
+    assert.equal(relayStates(), ALL_ON);
   });
 });

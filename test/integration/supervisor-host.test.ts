@@ -8,13 +8,13 @@ import path from 'node:path';
 import { after, before, test } from 'node:test';
 import { startHost } from '../helpers/boards/board-host.ts';
 import { SupervisorBoard } from '../helpers/boards/supervisor-board.ts';
-import { missing } from '../helpers/boards/supervisor-programs.ts';
+import { supervisorSkipReason } from '../helpers/boards/supervisor-programs.ts';
 import { PicketEnsemble } from '../helpers/servers/picket.ts';
 import { ServerHome } from '../helpers/servers/server-home.ts';
 import { claimPorts, type Program, until } from '../helpers/system/processes.ts';
 
 const WAIT_MS = 30_000;
-const skip = missing('board');
+const skip = supervisorSkipReason('board');
 /** Long enough for the supervisor to see each change. */
 const CHANGE_MS = 300;
 
@@ -57,7 +57,7 @@ test("the supervisor's report of a power loss reaches the other servers", { skip
   // loss until it does.
   await until('the dying gasp', WAIT_MS, () => {
     const isDown = Math.floor(performance.now() / CHANGE_MS) % 2 === 0;
-    supervisor.volts(3, isDown ? 0 : 5100);
+    supervisor.setVoltage(3, isDown ? 0 : 5100);
     return /sent a dying gasp for server 3: its board lost power/.test(host.output);
   });
   for (const sid of [1, 2]) {

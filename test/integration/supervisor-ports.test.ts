@@ -5,12 +5,12 @@ import fs from 'node:fs';
 import { it } from 'node:test';
 import tty from 'node:tty';
 import { SupervisorBoard } from '../helpers/boards/supervisor-board.ts';
-import { missing } from '../helpers/boards/supervisor-programs.ts';
+import { supervisorSkipReason } from '../helpers/boards/supervisor-programs.ts';
 import { until } from '../helpers/system/processes.ts';
 
 /** The messages `[1, 1, 2, 7]` and `[1, 17, …]`, from hw/vectors.json. */
 const HELLO = Buffer.from('00088401010207eddb00', 'hex');
-const FELL_BEGINS = Buffer.from('8601111a', 'hex');
+const POWER_LOSS_PREFIX = Buffer.from('8601111a', 'hex');
 
 /** Opens a port as a host agent does. Received bytes accumulate in `received`. */
 function open(port: string) {
@@ -28,25 +28,25 @@ function open(port: string) {
 }
 
 it('both ports receive the same messages, and each gets its response', {
-  skip: missing('board'),
+  skip: supervisorSkipReason('board'),
 }, async () => {
   const supervisor = await SupervisorBoard.start();
   try {
     const hosts = supervisor.ports.map(open);
     assert.equal(hosts.length, 2);
     for (const host of hosts) {
-      const answered = supervisor.messages.length;
+      const startIndex = supervisor.messages.length;
       host.send(HELLO);
       await until('the response', 5000, () =>
-        supervisor.messages.slice(answered).some(({ items }) => items[2] === 2 && items[3] === 7),
+        supervisor.messages.slice(startIndex).some(({ items }) => items[2] === 2 && items[3] === 7),
       );
     }
     for (const host of hosts) host.received = Buffer.alloc(0);
-    const fell = once(supervisor, 'said');
-    supervisor.volts(3, 0);
-    await fell;
+    const lossMessage = once(supervisor, 'said');
+    supervisor.setVoltage(3, 0);
+    await lossMessage;
     for (const host of hosts) {
-      await until('the power loss', 5000, () => host.received.includes(FELL_BEGINS.subarray(0, 2)));
+      await until('the power loss', 5000, () => host.received.includes(POWER_LOSS_PREFIX.subarray(0, 2)));
       host.stream.destroy();
     }
   } finally {

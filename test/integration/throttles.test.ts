@@ -18,14 +18,14 @@ import { until } from '../helpers/system/processes.ts';
 const WAIT_MS = 30_000;
 const OPEN = [{ perms: 31, id: { scheme: 'world', id: 'anyone' } }];
 
-let peer: PicketEnsemble | null = null;
+let running: PicketEnsemble | null = null;
 
 afterEach(async () => {
-  await peer?.stop();
-  peer = null;
+  await running?.stop();
+  running = null;
 });
 
-class Peer {
+class TestServer {
   readonly port: number;
   readonly ensemble: PicketEnsemble;
 
@@ -34,10 +34,10 @@ class Peer {
     this.port = ensemble.server(1).clientPort;
   }
 
-  async session(): Promise<WireClient> {
+  async openSession(): Promise<WireClient> {
     const client = await WireClient.open(this.port);
-    const answer = await client.hello();
-    assert.ok(answer !== null && answer.timeoutMs > 0);
+    const response = await client.handshake();
+    assert.ok(response !== null && response.timeoutMs > 0);
     return client;
   }
 
@@ -50,9 +50,9 @@ class Peer {
   }
 }
 
-async function started(...config: string[]): Promise<Peer> {
-  peer = await PicketEnsemble.start(1, { config });
-  return new Peer(peer);
+async function startServer(...config: string[]): Promise<TestServer> {
+  running = await PicketEnsemble.start(1, { config });
+  return new TestServer(running);
 }
 
 /** The name length of the children in the large list. */
@@ -67,34 +67,34 @@ function create(path: string, data: Buffer | null = null): Request {
 }
 
 test('the connection throttle refuses handshakes when it runs out of tokens', async () => {
-  const at = await started(
+  const server = await startServer(
     'connection_throttle_tokens=5',
     'connection_throttle_fill_time=1000000',
     'connection_throttle_weight_enabled=true',
   );
-  const { port } = at;
+  const { port } = server;
   // A new session costs three tokens, and a resumed one two.
   const first = await WireClient.open(port);
-  const answer = await first.hello();
-  assert.ok(answer !== null);
-  const { session, password } = answer;
+  const response = await first.handshake();
+  assert.ok(response !== null);
+  const { session: openSession, password } = response;
   const refused = await WireClient.open(port);
-  assert.equal(await refused.hello(), null);
-  const back = await WireClient.open(port);
-  assert.equal((await back.hello({ session, password }))?.timeoutMs, answer.timeoutMs);
+  assert.equal(await refused.handshake(), null);
+  const resumed = await WireClient.open(port);
+  assert.equal((await resumed.handshake({ session: openSession, password }))?.timeoutMs, response.timeoutMs);
   const late = await WireClient.open(port);
-  assert.equal(await late.hello({ session, password }), null);
-  assert.equal(await at.metric('connection_rejected'), 2);
-  const lines = at.log.match(/[^\n]*raise connection_throttle_tokens[^\n]*/g);
+  assert.equal(await late.handshake({ session: openSession, password }), null);
+  assert.equal(await server.metric('connection_rejected'), 2);
+  const lines = server.log.match(/[^\n]*raise connection_throttle_tokens[^\n]*/g);
   assert.equal(lines?.length, 1, 'a burst is logged once');
-  assert.equal(await at.metric('connection_request_count'), 2);
-  assert.equal(await at.metric('max_connection_token_deficit'), 5);
-  assert.equal((await back.call(1, create('/still')))?.err, ErrorCode.ok);
+  assert.equal(await server.metric('connection_request_count'), 2);
+  assert.equal(await server.metric('max_connection_token_deficit'), 5);
+  assert.equal((await resumed.call(1, create('/still')))?.err, ErrorCode.ok);
 });
 
 test('a request that waits too long in the throttler gets ThrottledOp, in order', async () => {
-  const at = await started('request_throttle_max_requests=1', 'throttled_op_wait_time=1');
-  const client = await at.session();
+  const server = await startServer('request_throttle_max_requests=1', 'throttled_op_wait_time=1');
+  const client = await server.openSession();
   const count = 300;
   for (let xid = 1; xid <= count; xid += 1) client.send(xid, create(`/n${xid}`));
   let throttled = 0;
@@ -105,7 +105,7 @@ test('a request that waits too long in the throttler gets ThrottledOp, in order'
     else assert.equal(reply.err, ErrorCode.ok);
   }
   assert.ok(throttled > 0 && throttled < count, `${throttled} of ${count}`);
-  assert.equal(await at.metric('throttled_ops'), throttled);
+  assert.equal(await server.metric('throttled_ops'), throttled);
   const names = await client.call(count + 1, {
     type: OpCode.getChildren,
     path: '/',
@@ -116,42 +116,42 @@ test('a request that waits too long in the throttler gets ThrottledOp, in order'
 });
 
 test('a request that exceeds largeRequestMaxBytes closes its connection', async () => {
-  const at = await started('largeRequestThreshold=1000', 'largeRequestMaxBytes=5000');
-  const client = await at.session();
+  const server = await startServer('largeRequestThreshold=1000', 'largeRequestMaxBytes=5000');
+  const client = await server.openSession();
   assert.equal((await client.call(1, create('/large', Buffer.alloc(4000))))?.err, ErrorCode.ok);
   assert.equal((await client.call(2, create('/again', Buffer.alloc(4000))))?.err, ErrorCode.ok);
   client.send(3, create('/too-large', Buffer.alloc(6000)));
-  await client.closed();
-  assert.equal(await at.metric('large_requests_rejected'), 1);
-  assert.match(at.log, /pending large requests exceed 5000 bytes/);
+  await client.awaitClosed();
+  assert.equal(await server.metric('large_requests_rejected'), 1);
+  assert.match(server.log, /pending large requests exceed 5000 bytes/);
 });
 
 test('a connection without a session is closed after nio.sessionlessCnxnTimeout', async () => {
-  const at = await started('nio.sessionlessCnxnTimeout=100');
-  const silent = await WireClient.open(at.port);
-  await silent.closed();
+  const server = await startServer('nio.sessionlessCnxnTimeout=100');
+  const idle = await WireClient.open(server.port);
+  await idle.awaitClosed();
   await until('the timeout to be counted', WAIT_MS, async () => {
-    return (await at.metric('sessionless_connections_expired')) > 0;
+    return (await server.metric('sessionless_connections_expired')) > 0;
   });
-  assert.equal((await (await at.session()).call(1, create('/a')))?.err, ErrorCode.ok);
+  assert.equal((await (await server.openSession()).call(1, create('/a')))?.err, ErrorCode.ok);
 });
 
 test('a list larger than jute.maxbuffer is sent, as in ZooKeeper, and logged', async () => {
-  const at = await started('jute.maxbuffer=4096');
-  const client = await at.session();
+  const server = await startServer('jute.maxbuffer=4096');
+  const client = await server.openSession();
   for (let xid = 1; xid <= 100; xid += 1) client.send(xid, create(`/${'x'.repeat(50)}-${xid}`));
   for (let xid = 1; xid <= 100; xid += 1) assert.equal((await client.reply())?.err, ErrorCode.ok);
   const list = await client.call(101, { type: OpCode.getChildren, path: '/', watch: false });
   assert.equal(list === null ? 0 : readStrings(list.body).length, 101);
   assert.match(
-    at.log,
+    server.log,
     /"level":"warn"[^\n]*getChildren of \/ for [^\n]* is \d+ bytes, more than jute\.maxbuffer/,
   );
 });
 
 test('a child list may exceed the frame size, but not the reply limit', async () => {
-  const at = await started();
-  const client = await at.session();
+  const server = await startServer();
+  const client = await server.openSession();
   assert.equal((await client.call(1, create('/many')))?.err, ErrorCode.ok);
   const list = { type: OpCode.getChildren, path: '/many', watch: false } as const;
   let children = 0;
@@ -166,85 +166,85 @@ test('a child list may exceed the frame size, but not the reply limit', async ()
   while (children * NAME_BYTES < 1024 * 1024) await add(900);
   const reply = await client.call(100_000, list);
   assert.equal(reply === null ? 0 : readStrings(reply.body).length, children);
-  assert.match(at.log, /"level":"warn"[^\n]*getChildren of \/many for [^\n]* is \d+ bytes, more/);
+  assert.match(server.log, /"level":"warn"[^\n]*getChildren of \/many for [^\n]* is \d+ bytes, more/);
   while (children * NAME_BYTES < LIMITS.replyBytesMax) await add(900);
   assert.equal((await client.call(100_001, list))?.err, ErrorCode.marshallingError);
-  assert.match(at.log, /"level":"error"[^\n]*getChildren of \/many for [^\n]* an error was sent/);
+  assert.match(server.log, /"level":"error"[^\n]*getChildren of \/many for [^\n]* an error was sent/);
   // This session and others still work.
   const count = { type: OpCode.getAllChildrenNumber, path: '/many' } as const;
   assert.equal((await client.call(100_002, count))?.body.int(), children);
-  assert.equal((await (await at.session()).call(1, create('/other')))?.err, ErrorCode.ok);
+  assert.equal((await (await server.openSession()).call(1, create('/other')))?.err, ErrorCode.ok);
 });
 
 const SECRET = 'user:correct-horse';
 
 test('failed authentication is counted, and logged without the secret', async () => {
-  const at = await started();
+  const server = await startServer();
   const hash = createHash('sha1').update(SECRET).digest('base64');
   for (const [scheme, auth] of [
     ['nobody', Buffer.from(SECRET)],
     ['super', Buffer.from(SECRET)],
     ['digest', null],
   ] as const) {
-    const client = await at.session();
+    const client = await server.openSession();
     const request = { type: OpCode.auth, scheme, auth } as const;
     assert.equal((await client.call(Xid.auth, request))?.err, ErrorCode.authFailed, scheme);
-    await client.closed();
+    await client.awaitClosed();
   }
-  const known = await at.session();
-  const right = { type: OpCode.auth, scheme: 'digest', auth: Buffer.from(SECRET) } as const;
-  assert.equal((await known.call(Xid.auth, right))?.err, ErrorCode.ok);
+  const authenticated = await server.openSession();
+  const validAuth = { type: OpCode.auth, scheme: 'digest', auth: Buffer.from(SECRET) } as const;
+  assert.equal((await authenticated.call(Xid.auth, validAuth))?.err, ErrorCode.ok);
   // A length that exceeds the frame closes the connection, and the reason is logged.
   const frame = new JuteWriter().int(Xid.auth).int(OpCode.auth).int(0).string('digest');
-  known.sendRaw(framed(frame.int(1000).raw(Buffer.from(SECRET)).take()));
-  await known.closed();
-  assert.equal(await at.metric('auth_failed_count'), 3);
-  assert.equal(at.log.match(/authentication failed for \/127\.0\.0\.1:\d+/g)?.length, 3);
-  assert.match(at.log, /bad request/);
+  authenticated.sendRaw(framed(frame.int(1000).raw(Buffer.from(SECRET)).take()));
+  await authenticated.awaitClosed();
+  assert.equal(await server.metric('auth_failed_count'), 3);
+  assert.equal(server.log.match(/authentication failed for \/127\.0\.0\.1:\d+/g)?.length, 3);
+  assert.match(server.log, /bad request/);
   const encoded = [SECRET, 'correct-horse', hash, Buffer.from(SECRET).toString('hex')];
   for (const secret of [...encoded, Buffer.from(SECRET).toString('base64')]) {
-    assert.ok(!at.log.includes(secret), `the log holds ${secret}`);
+    assert.ok(!server.log.includes(secret), `the log holds ${secret}`);
   }
 });
 
 for (const dropsStale of [true, false]) {
   const outcome = dropsStale ? 'dropped' : 'done';
   test(`with request_throttle_drop_stale=${dropsStale} stale requests are ${outcome}`, async () => {
-    const at = await started(
+    const server = await startServer(
       'request_throttle_max_requests=1',
       'request_stale_connection_check=true',
       `request_throttle_drop_stale=${dropsStale}`,
     );
-    const client = await at.session();
+    const client = await server.openSession();
     const count = 300;
     for (let xid = 1; xid <= count; xid += 1) client.send(xid, create(`/n${xid}`));
     // The first has started; the rest are still queued when the connection closes.
     assert.equal((await client.reply())?.xid, 1);
     client.drop();
     const name = dropsStale ? 'stale_requests_dropped' : 'stale_requests';
-    await until('stale requests', WAIT_MS, async () => (await at.metric(name)) > 0);
-    const reader = await at.session();
-    const made = { type: OpCode.getAllChildrenNumber, path: '/' } as const;
-    const numberOf = async (xid: number) => (await reader.call(xid, made))?.body.int() ?? 0;
-    const before = await numberOf(1);
+    await until('stale requests', WAIT_MS, async () => (await server.metric(name)) > 0);
+    const reader = await server.openSession();
+    const countRequest = { type: OpCode.getAllChildrenNumber, path: '/' } as const;
+    const countZnodes = async (xid: number) => (await reader.call(xid, countRequest))?.body.int() ?? 0;
+    const before = await countZnodes(1);
     if (dropsStale) {
       assert.ok(before < count, `${before} znodes`);
-      assert.equal(await at.metric('stale_requests'), 0);
+      assert.equal(await server.metric('stale_requests'), 0);
       return;
     }
     // The count includes the /zookeeper subtree.
     let xid = 1;
     await until('all znodes to be created', WAIT_MS, async () => {
       xid += 1;
-      return (await numberOf(xid)) > count;
+      return (await countZnodes(xid)) > count;
     });
-    assert.equal(await at.metric('stale_requests_dropped'), 0);
+    assert.equal(await server.metric('stale_requests_dropped'), 0);
   });
 }
 
 test('a multiRead that would exhaust memory gets an error', async () => {
-  const at = await started();
-  const client = await at.session();
+  const server = await startServer();
+  const client = await server.openSession();
   const path = '/big';
   assert.equal((await client.call(1, create(path, Buffer.alloc(900_000))))?.err, ErrorCode.ok);
   const op = { type: OpCode.getData, path, watch: false } as const;
@@ -253,7 +253,7 @@ test('a multiRead that would exhaust memory gets an error', async () => {
   const reply = await client.call(2, { type: OpCode.multiRead, ops });
   assert.equal(reply?.err, ErrorCode.marshallingError);
   assert.match(
-    at.log,
+    server.log,
     /"level":"error"[^\n]*multiRead of 20000 operations for [^\n]* an error was/,
   );
   // The session still works.
@@ -261,8 +261,8 @@ test('a multiRead that would exhaust memory gets an error', async () => {
 });
 
 test('reads queued behind a write all get replies, in order, whatever their size', async () => {
-  const at = await started();
-  const client = await at.session();
+  const server = await startServer();
+  const client = await server.openSession();
   const path = '/big';
   assert.equal((await client.call(0, create(path)))?.err, ErrorCode.ok);
   // Pipelined requests for 80 MB of data that is not written yet.
@@ -282,8 +282,8 @@ test('reads queued behind a write all get replies, in order, whatever their size
 });
 
 test('child lists with long names queued behind a write all get replies', async () => {
-  const at = await started();
-  const client = await at.session();
+  const server = await startServer();
+  const client = await server.openSession();
   const path = '/long';
   assert.equal((await client.call(0, create(path)))?.err, ErrorCode.ok);
   for (let child = 0; child < 1000; child += 1) {

@@ -5,12 +5,12 @@ import path from 'node:path';
 import { after, before, test } from 'node:test';
 import { ZooKeeperClient } from '../../node/client/zookeeper-client.ts';
 import { shellQuote } from '../../node/formats/shell-quote.ts';
-import { endOf, MAIN, ServerHome } from '../helpers/servers/server-home.ts';
+import { awaitExit, MAIN, ServerHome } from '../helpers/servers/server-home.ts';
 import { claimPorts, Program, run } from '../helpers/system/processes.ts';
 
 const HOSTILE = '\u001b]0;owned\u0007\u009b2J\rover';
 const home = new ServerHome();
-let peer: Program;
+let serverProcess: Program;
 let client: ZooKeeperClient;
 let server: string;
 
@@ -18,7 +18,7 @@ before(async () => {
   const [port = 0] = await claimPorts(1);
   server = `127.0.0.1:${port}`;
   home.configure(port);
-  peer = await home.serve();
+  serverProcess = await home.serve();
   client = new ZooKeeperClient({ connectString: server });
   await client.connect();
   await client.create('/hostile', `${HOSTILE}\nsecond line`);
@@ -26,22 +26,22 @@ before(async () => {
 });
 after(async () => {
   await client.close();
-  await peer.stop();
+  await serverProcess.stop();
   home.remove();
 });
 
 function picket(...args: string[]) {
-  return endOf(new Program(process.execPath, [MAIN, ...args]));
+  return awaitExit(new Program(process.execPath, [MAIN, ...args]));
 }
 
 async function shell(input: string | Buffer): Promise<string> {
   const file = path.join(home.dir, 'commands');
   fs.writeFileSync(file, input);
   const command = [process.execPath, MAIN, 'cli', '-server', server];
-  return (await endOf(new Program('sh', ['-c', '"$@" < "$0"', file, ...command]))).output;
+  return (await awaitExit(new Program('sh', ['-c', '"$@" < "$0"', file, ...command]))).output;
 }
 
-function onTerminal(...args: string[]): Promise<string> {
+function runOnTerminal(...args: string[]): Promise<string> {
   const command = [process.execPath, MAIN, 'cli', '-server', server, ...args];
   return run('script', ['-qec', command.map(shellQuote).join(' '), '/dev/null']);
 }
@@ -71,15 +71,15 @@ test('suggests quotes for data that consists of two words', async () => {
 test('runs commands from a file saved by Notepad', async () => {
   const text = '\ufeffcreate -s /saved Küche\r\n';
   for (const encoding of ['utf8', 'utf16le'] as const) {
-    const [, made = ''] = /^Created (.*)$/m.exec(await shell(Buffer.from(text, encoding))) ?? [];
-    assert.equal(String((await client.getData(made)).data), 'Küche');
+    const [, createdPath = ''] = /^Created (.*)$/m.exec(await shell(Buffer.from(text, encoding))) ?? [];
+    assert.equal(String((await client.getData(createdPath)).data), 'Küche');
   }
 });
 
 test('data and names are escaped on a terminal, and raw in a pipe', async () => {
-  const shown = await onTerminal('get', '/hostile');
-  assert.ok(shown.includes('\\u001b]0;owned\\u0007\\u009b2J\\rover\r\nsecond line'), shown);
-  assert.ok((await onTerminal('ls', '/hostile')).includes('[\\u202egpj.exe]'));
+  const terminalOutput = await runOnTerminal('get', '/hostile');
+  assert.ok(terminalOutput.includes('\\u001b]0;owned\\u0007\\u009b2J\\rover\r\nsecond line'), terminalOutput);
+  assert.ok((await runOnTerminal('ls', '/hostile')).includes('[\\u202egpj.exe]'));
   assert.ok((await shell('get /hostile\n')).includes(HOSTILE));
 });
 

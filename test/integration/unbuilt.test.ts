@@ -7,8 +7,8 @@ import { afterEach, beforeEach, test } from 'node:test';
 import { REPO_DIR } from '../helpers/servers/picket.ts';
 import { Program, run } from '../helpers/system/processes.ts';
 
-const OF_AN_INSTALLATION = ['package.json', 'deploy'];
-const OF_A_CLONE = [...OF_AN_INSTALLATION, 'package-lock.json', 'scripts'];
+const INSTALLED_FILES = ['package.json', 'deploy'];
+const CLONE_FILES = [...INSTALLED_FILES, 'package-lock.json', 'scripts'];
 
 let root = '';
 beforeEach(() => {
@@ -17,63 +17,63 @@ beforeEach(() => {
 afterEach(() => fs.rmSync(root, { recursive: true, force: true }));
 
 /** Copies these files of the repository into a folder in `root`. */
-function folderOf(files: readonly string[], name = 'picket'): string {
+function copyFiles(files: readonly string[], name = 'picket'): string {
   for (const file of files) {
     fs.cpSync(path.join(REPO_DIR, file), path.join(root, name, file), { recursive: true });
   }
   return path.join(root, name);
 }
 
-async function complaint(home: string, cwd = home): Promise<string> {
+async function runAndGetError(home: string, cwd = home): Promise<string> {
   const program = new Program(process.execPath, [`${home}/deploy/bin/picket.js`, 'up'], { cwd });
-  assert.equal((await program.ended).code, 2);
+  assert.equal((await program.exited).code, 2);
   return program.output;
 }
 
 test('a clone installed with npm ci --omit=dev suggests installing the build tools', async () => {
-  const clone = folderOf(OF_A_CLONE);
+  const clone = copyFiles(CLONE_FILES);
   await run('npm', ['ci', '--omit=dev', '--offline', '--no-audit'], { cwd: clone });
   const steps = 'npm ci --include=dev --ignore-scripts && npm run build\n';
-  assert.equal(await complaint(clone), `Picket is not built yet: ${steps}`);
-  assert.equal(await complaint(clone, root), `Picket is not built yet: cd picket && ${steps}`);
+  assert.equal(await runAndGetError(clone), `Picket is not built yet: ${steps}`);
+  assert.equal(await runAndGetError(clone, root), `Picket is not built yet: cd picket && ${steps}`);
 });
 
 test('a clone with build tools suggests npm run build', async () => {
-  const clone = folderOf(OF_A_CLONE);
+  const clone = copyFiles(CLONE_FILES);
   fs.mkdirSync(path.join(clone, 'node_modules/.bin'), { recursive: true });
   fs.writeFileSync(path.join(clone, 'node_modules/.bin/tsc'), '');
-  assert.equal(await complaint(clone), 'Picket is not built yet: npm run build\n');
+  assert.equal(await runAndGetError(clone), 'Picket is not built yet: npm run build\n');
 });
 
 test('an installation from a git URL without scripts suggests reinstalling', async () => {
-  const home = folderOf(OF_AN_INSTALLATION, 'node_modules/picket-zk');
-  assert.match(await complaint(home), /install it again with --ignore-scripts=false$/m);
+  const home = copyFiles(INSTALLED_FILES, 'node_modules/picket-zk');
+  assert.match(await runAndGetError(home), /install it again with --ignore-scripts=false$/m);
   const packages = { 'node_modules/picket-zk': { resolved: 'git+https://example.org/it.git#1' } };
   fs.writeFileSync(`${root}/node_modules/.package-lock.json`, JSON.stringify({ packages }));
   const flags = '--ignore-scripts=false --allow-git=root';
   const install = `npm install ${flags} 'git+https://example.org/it.git#1'`;
   const expected = `Install it again: npm uninstall picket-zk && ${install}\n`;
-  assert.ok((await complaint(home)).endsWith(expected));
+  assert.ok((await runAndGetError(home)).endsWith(expected));
 });
 
 test('the command and the build reject a Node.js version that is too old', async () => {
-  const home = folderOf(OF_A_CLONE);
+  const home = copyFiles(CLONE_FILES);
   const manifest = path.join(home, 'package.json');
   const text = fs.readFileSync(manifest, 'utf8').replace('>=20.19', '>=99.1');
   fs.writeFileSync(manifest, text);
   const { node } = process.versions;
   const expected = `Picket needs Node.js 99.1 or newer; this is ${node}, ${process.execPath}\n`;
-  assert.equal(await complaint(home), expected);
+  assert.equal(await runAndGetError(home), expected);
   const start = new Program('npm', ['start', '--silent'], { cwd: home });
-  assert.deepEqual([(await start.ended).code, start.output], [2, expected]);
+  assert.deepEqual([(await start.exited).code, start.output], [2, expected]);
 });
 
 test('the program is rebuilt when its sources change, and only then', async () => {
-  const clone = folderOf([...OF_A_CLONE, 'node', 'firmware-host', 'tsconfig.json']);
+  const clone = copyFiles([...CLONE_FILES, 'node', 'firmware-host', 'tsconfig.json']);
   fs.symlinkSync(path.join(REPO_DIR, 'node_modules'), path.join(clone, 'node_modules'));
   const build = async (): Promise<[number | null, string]> => {
     const program = new Program(process.execPath, ['scripts/build.js', 'program'], { cwd: clone });
-    return [(await program.ended).code, program.output];
+    return [(await program.exited).code, program.output];
   };
   const main = path.join(clone, 'node/cli/main.ts');
   assert.deepEqual(await build(), [0, 'Building the program (not built yet)...\n']);

@@ -5,12 +5,12 @@ import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import { test } from 'node:test';
-import { MOSQUITTO_PROGRAM, mosquittoMissing } from '../helpers/mqtt/mqtt.ts';
-import { endOf, MAIN } from '../helpers/servers/server-home.ts';
+import { MOSQUITTO_PROGRAM, mosquittoSkipReason } from '../helpers/mqtt/mqtt.ts';
+import { awaitExit, MAIN } from '../helpers/servers/server-home.ts';
 import { Program } from '../helpers/system/processes.ts';
 
 const hasNamespaces = spawnSync('unshare', ['-n', 'ip', 'link']).status === 0;
-const skip = mosquittoMissing() || (!hasNamespaces && 'needs root and iproute2');
+const skip = mosquittoSkipReason() || (!hasNamespaces && 'needs root and iproute2');
 
 test('starts next to a running mosquitto and another ensemble', { skip }, async (context) => {
   const root = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-up-'));
@@ -20,22 +20,22 @@ test('starts next to a running mosquitto and another ensemble', { skip }, async 
     '-c',
     `ip link set lo up; ${MOSQUITTO_PROGRAM}; true`,
   ]);
-  const started = [broker];
+  const programs = [broker];
   context.after(async () => {
-    for (const program of started.reverse()) await program.stop('SIGTERM');
+    for (const program of programs.reverse()) await program.stop('SIGTERM');
     fs.rmSync(root, { recursive: true, force: true });
   });
   await broker.waitFor(/running/);
   const start = (dir: string, ...options: string[]): Program => {
-    const words = [MAIN, 'up', '--peers', '1', '--dir', path.join(root, dir), ...options];
+    const args = [MAIN, 'up', '--peers', '1', '--dir', path.join(root, dir), ...options];
     const program = new Program('nsenter', [
       '-n',
       '-t',
       `${broker.pid}`,
       process.execPath,
-      ...words,
+      ...args,
     ]);
-    started.push(program);
+    programs.push(program);
     return program;
   };
   const up = async (dir: string, ...options: string[]): Promise<Program> => {
@@ -51,17 +51,17 @@ test('starts next to a running mosquitto and another ensemble', { skip }, async 
   assert.match(second.output, /client port of server 1 is on 2191\.\n.*another Picket server/);
   assert.match(second.output, /127\.0\.0\.1:8090\/.* -p 1903 /s);
   await second.stop('SIGTERM');
-  const asked = await endOf(start('b', '--base-port', '2181'));
-  assert.equal(asked.code, 2);
-  assert.match(asked.output, /port 2181 \(client port of server 1\) is in use/);
+  const explicitPort = await awaitExit(start('b', '--base-port', '2181'));
+  assert.equal(explicitPort.code, 2);
+  assert.match(explicitPort.output, /port 2181 \(client port of server 1\) is in use/);
   await first.stop('SIGTERM');
   assert.doesNotMatch(broker.output, /New connection/, 'no connection without --mqtt');
 
-  const again = await up('b', '--mqtt', 'mqtt://127.0.0.1', '--mqtt-topic', 'trial');
-  assert.match(again.output, /is on 2191, as last time\.\n.*find nothing there/);
-  assert.match(again.output, /-p 1883 -t 'trial\/#'/);
+  const restarted = await up('b', '--mqtt', 'mqtt://127.0.0.1', '--mqtt-topic', 'trial');
+  assert.match(restarted.output, /is on 2191, as last time\.\n.*find nothing there/);
+  assert.match(restarted.output, /-p 1883 -t 'trial\/#'/);
   await broker.waitFor(/ as trial-1 /);
   const login = /password \w+/;
-  assert.equal(login.exec(again.output)?.[0], login.exec(second.output)?.[0]);
-  assert.notEqual(login.exec(again.output)?.[0], login.exec(first.output)?.[0]);
+  assert.equal(login.exec(restarted.output)?.[0], login.exec(second.output)?.[0]);
+  assert.notEqual(login.exec(restarted.output)?.[0], login.exec(first.output)?.[0]);
 });

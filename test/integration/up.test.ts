@@ -32,17 +32,17 @@ async function freePlan(peers: number): Promise<UpPlan & { basePort: number }> {
 function up(plan: UpPlan & { basePort: number }): Program {
   const { peers, dir, basePort } = plan;
   const count = ['--peers', String(peers.length)];
-  const place = ['--dir', dir, '--base-port', String(basePort)];
-  return new Program(process.execPath, [...SOURCE_MAPS, MAIN, 'up', ...count, ...place]);
+  const locationArgs = ['--dir', dir, '--base-port', String(basePort)];
+  return new Program(process.execPath, [...SOURCE_MAPS, MAIN, 'up', ...count, ...locationArgs]);
 }
 
-async function cli(plan: UpPlan, ...words: string[]): Promise<string> {
-  const args = [...SOURCE_MAPS, MAIN, 'cli', '-server', plan.connectString, ...words];
-  return await new Program(process.execPath, args).succeeded();
+async function cli(plan: UpPlan, ...commandArgs: string[]): Promise<string> {
+  const args = [...SOURCE_MAPS, MAIN, 'cli', '-server', plan.connectString, ...commandArgs];
+  return await new Program(process.execPath, args).awaitSuccess();
 }
 
 /** Runs `picket up` in-process, expecting it to fail. Returns its exit code and output. */
-async function refused(
+async function runExpectingFailure(
   options: UpArguments,
   command?: readonly string[],
 ): Promise<{ code: number; text: string }> {
@@ -71,11 +71,11 @@ describe('picket up', () => {
     await subscriber.until('the event', () => subscriber.events().some((e) => e.path === '/osgi'));
 
     process.kill(Number(pidText), 'SIGKILL');
-    const died = await first.waitFor(
+    const killMatch = await first.waitFor(
       /server (\d) \(pid (\d+)\) was killed by SIGKILL; servers (\d), (\d) keep running/,
     );
-    assert.equal(died[2], pidText);
-    const dead = plan.peers.find(({ sid }) => String(sid) === died[1]);
+    assert.equal(killMatch[2], pidText);
+    const dead = plan.peers.find(({ sid }) => String(sid) === killMatch[1]);
     assert.ok(dead !== undefined);
     await first.waitFor(/restart it in another terminal: .* server .*zoo\.cfg/);
     await first.waitFor(/server \d is now the leader/, WAIT_MS);
@@ -90,10 +90,10 @@ describe('picket up', () => {
       first.output,
       new RegExp(`server ${dead.sid} was started manually and is left running: kill ${manual.pid}`),
     );
-    for (const peer of plan.peers) {
-      if (peer !== dead) assert.equal(await serverReport(peer.clientPort), undefined);
+    for (const server of plan.peers) {
+      if (server !== dead) assert.equal(await serverReport(server.clientPort), undefined);
     }
-    const blocked = await refused({ peers: 3, dir: plan.dir, basePort: plan.basePort });
+    const blocked = await runExpectingFailure({ peers: 3, dir: plan.dir, basePort: plan.basePort });
     assert.equal(blocked.code, 2);
     assert.match(
       blocked.text,
@@ -144,14 +144,14 @@ describe('picket up', () => {
       for (const pid of pids) process.kill(pid, 'SIGKILL');
     });
     await running.stop('SIGKILL');
-    const again = await refused({
+    const retry = await runExpectingFailure({
       peers: 3,
       dir: plan.dir,
       basePort: (await freePlan(3)).basePort,
     });
-    assert.equal(again.code, 2);
-    const each = pids.map((pid, i) => `server ${i + 1} \\(pid ${pid}\\)`).join(', ');
-    assert.match(again.text, new RegExp(`${each} .*kill ${pids.join(' ')}$`, 's'));
+    assert.equal(retry.code, 2);
+    const serverList = pids.map((pid, i) => `server ${i + 1} \\(pid ${pid}\\)`).join(', ');
+    assert.match(retry.text, new RegExp(`${serverList} .*kill ${pids.join(' ')}$`, 's'));
   });
 
   test('when the output is closed, up stops its servers and cli exits, both silently', async () => {
@@ -163,7 +163,7 @@ describe('picket up', () => {
       // Print the exit code last, because the program may exit before head prints.
       const piped = `{ ${program}; echo $? >&3; } | head -n 1 >&4`;
       const line = `exec 4>&1; echo "end $({ ${piped}; } 3>&1)"`;
-      return new Program('sh', ['-c', line]).succeeded(WAIT_MS);
+      return new Program('sh', ['-c', line]).awaitSuccess(WAIT_MS);
     };
     assert.equal(await run(`up ${args}`), 'Starting 3 servers ...\nend 0\n');
     for (const { clientPort } of peers) assert.equal(await serverReport(clientPort), undefined);
@@ -177,7 +177,7 @@ describe('picket up', () => {
     context.after(() => server.close());
     const port = plan.peers[1]?.electionPort;
     await new Promise<void>((resolve) => server.listen(port, '127.0.0.1', resolve));
-    const { code, text } = await refused({ peers: 3, dir: plan.dir, basePort: plan.basePort });
+    const { code, text } = await runExpectingFailure({ peers: 3, dir: plan.dir, basePort: plan.basePort });
     assert.equal(code, 2);
     assert.match(text, new RegExp(`port ${port} \\(election port of server 2\\) is in use`));
     assert.match(text, /--base-port/);
@@ -193,7 +193,7 @@ describe('picket up', () => {
       [{ mqttUsername: 'u' }, /--mqtt-username requires --mqtt$/],
       [{ ...login, mqttPasswordFile: path.join(root, 'none') }, /none/],
     ] as const) {
-      const { code, text } = await refused({ dir, basePort, ...options });
+      const { code, text } = await runExpectingFailure({ dir, basePort, ...options });
       assert.equal(code, 2);
       assert.match(text, message);
       assert.ok(!text.includes('sesame') && !fs.existsSync(dir));
@@ -206,7 +206,7 @@ describe('picket up', () => {
       fs.mkdirSync(dataDir, { recursive: true });
       fs.writeFileSync(path.join(dataDir, 'myid'), String(sid));
     }
-    const { code, text } = await refused({ peers: 2, dir: plan.dir, basePort: plan.basePort });
+    const { code, text } = await runExpectingFailure({ peers: 2, dir: plan.dir, basePort: plan.basePort });
     assert.equal(code, 2);
     assert.match(text, /holds the data of 3 servers/);
     assert.match(text, /Continue with 3: .* up --dir \S+ --base-port \d+$/m);
@@ -216,7 +216,7 @@ describe('picket up', () => {
   test('prints the log of a server that exits immediately, and stops the others', async () => {
     const plan = await freePlan(2);
     const failing = [process.execPath, '-e', 'console.error("no such card"); process.exit(22)'];
-    const { code, text } = await refused(
+    const { code, text } = await runExpectingFailure(
       { peers: 2, dir: plan.dir, basePort: plan.basePort },
       failing,
     );
@@ -228,28 +228,28 @@ describe('picket up', () => {
 
   test('a second Ctrl-C kills a server that ignores the stop request during startup', async () => {
     const plan = await freePlan(1);
-    const stubborn =
+    const ignoreSigterm =
       'process.on("SIGTERM", () => {}); console.log("deaf"); setInterval(() => {}, 1e6)';
     const printed: string[] = [];
     const stop = new AbortController();
     const kill = new AbortController();
-    const ended = runUp(
+    const exit = runUp(
       { peers: 1, dir: plan.dir, basePort: plan.basePort },
       {
-        command: () => [process.execPath, '-e', stubborn],
+        command: () => [process.execPath, '-e', ignoreSigterm],
         print: (text) => printed.push(text),
         stop: stop.signal,
         kill: kill.signal,
       },
     );
-    const [peer] = plan.peers;
-    assert.ok(peer !== undefined);
-    const isReady = () => fs.existsSync(peer.logFile) && fs.readFileSync(peer.logFile).length > 0;
+    const [server] = plan.peers;
+    assert.ok(server !== undefined);
+    const isReady = () => fs.existsSync(server.logFile) && fs.readFileSync(server.logFile).length > 0;
     await until('the server to ignore SIGTERM', WAIT_MS, isReady);
     stop.abort();
     await until('the first attempt', WAIT_MS, () => printed.some((line) => /Stopping/.test(line)));
     kill.abort();
-    assert.equal(await ended, 0);
+    assert.equal(await exit, 0);
     assert.ok(printed.includes('server 1 did not stop: sending SIGKILL'));
   });
 });

@@ -29,7 +29,7 @@ beforeEach(async () => {
     report: (readings) => {
       sent = readings;
     },
-    powerFails: (reason) => reasons.push(reason),
+    onPowerFailure: (reason) => reasons.push(reason),
   });
 });
 afterEach(async () => {
@@ -43,7 +43,7 @@ async function readingTexts(): Promise<string[]> {
   return sent.map(({ signal, state, text }) => `${signal} ${state}: ${text}`);
 }
 
-async function status(text: string): Promise<string> {
+async function pollWithStatus(text: string): Promise<string> {
   service.variables = { ...HEALTHY, 'ups.status': text };
   return (await readingTexts())[0] ?? '';
 }
@@ -51,9 +51,9 @@ async function status(text: string): Promise<string> {
 describe('a UPS', () => {
   it('reports its mains state and battery charge', async () => {
     assert.deepEqual(await readingTexts(), ['mains known: present', 'battery known: 84 %']);
-    assert.equal(await status('OB DISCHRG'), 'mains known: lost');
-    assert.equal(await status('OL CHRG LB'), 'mains known: present');
-    assert.equal(await status('OFF'), 'mains unknown: the UPS does not report it');
+    assert.equal(await pollWithStatus('OB DISCHRG'), 'mains known: lost');
+    assert.equal(await pollWithStatus('OL CHRG LB'), 'mains known: present');
+    assert.equal(await pollWithStatus('OFF'), 'mains unknown: the UPS does not report it');
     assert.equal(service.connections, 1, 'the connection is reused');
   });
 
@@ -74,38 +74,38 @@ describe('a UPS', () => {
   });
 
   it('halts the server once, after two consecutive reports that it is nearly empty', async () => {
-    await status('OB LB');
-    await status('OB');
-    await status('OB LB');
+    await pollWithStatus('OB LB');
+    await pollWithStatus('OB');
+    await pollWithStatus('OB LB');
     assert.deepEqual(reasons, []);
-    await status('OB DISCHRG LB');
-    await status('OB LB');
+    await pollWithStatus('OB DISCHRG LB');
+    await pollWithStatus('OB LB');
     assert.deepEqual(reasons, ['mains power is lost, and the UPS is nearly empty']);
   });
 
   it('does not halt the server while it is charging or calibrating', async () => {
     for (const text of ['OL LB', 'OL CHRG LB', 'OB OL LB', 'OB CAL LB', 'LB']) {
-      await status(text);
-      await status(text);
+      await pollWithStatus(text);
+      await pollWithStatus(text);
     }
     assert.deepEqual(reasons, []);
   });
 
   it('has mains power during a calibration', async () => {
-    assert.equal(await status('OB DISCHRG LB CAL'), 'mains known: present');
+    assert.equal(await pollWithStatus('OB DISCHRG LB CAL'), 'mains known: present');
   });
 
   it('is critical whenever upsmon considers it critical', async () => {
     const texts = ['OB CHRG LB', 'OL OB LB', 'ob lb', 'FSD OB LB CAL'];
-    for (const text of texts) for (const next of [text, text, 'OL']) await status(next);
+    for (const text of texts) for (const next of [text, text, 'OL']) await pollWithStatus(next);
     assert.equal(reasons.length, texts.length);
   });
 
   it('keeps its alarm until it reports another state, or for 30 s', async () => {
     const readings = new HostReadings(timers);
     const alarmAfter = async (text: string): Promise<number | undefined> => {
-      await status(text);
-      readings.take(sent);
+      await pollWithStatus(text);
+      readings.update(sent);
       return readings.alarm?.count;
     };
     assert.deepEqual([await alarmAfter('OB LB'), await alarmAfter('OB LB')], [1, 2]);
@@ -118,21 +118,21 @@ describe('a UPS', () => {
   });
 
   it('can be shut down by its service, with or without mains power', async () => {
-    await status('FSD OL');
-    await status('FSD OL');
+    await pollWithStatus('FSD OL');
+    await pollWithStatus('FSD OL');
     assert.deepEqual(reasons, ['the UPS service has announced a shutdown']);
   });
 });
 
 describe('a UPS service', () => {
-  const none = 'mains unknown: no Network UPS Tools service responds at that address';
+  const noServiceText = 'mains unknown: no Network UPS Tools service responds at that address';
 
   it('that hangs times out, and is queried again on a new connection', async () => {
     service.fixedResponse = '';
-    const asked = readingTexts();
+    const pendingPoll = readingTexts();
     await eventually('the request', () => service.connections === 1);
     timers.advance(1500);
-    assert.equal((await asked)[0], none);
+    assert.equal((await pendingPoll)[0], noServiceText);
     service.fixedResponse = null;
     assert.deepEqual(await readingTexts(), ['mains known: present', 'battery known: 84 %']);
     assert.equal(service.connections, 2);
@@ -144,8 +144,8 @@ describe('a UPS service', () => {
     const { port } = service.ups;
     await readingTexts();
     await service.stop();
-    assert.equal((await readingTexts())[0], none);
-    assert.equal((await readingTexts())[0], none);
+    assert.equal((await readingTexts())[0], noServiceText);
+    assert.equal((await readingTexts())[0], noServiceText);
     assert.equal(log.count(/cannot read the UPS/), 1);
     service = await UpsServer.start(HEALTHY, port);
     assert.equal((await readingTexts())[0], 'mains known: present');
@@ -162,14 +162,14 @@ describe('a UPS service', () => {
   ]) {
     it(`that responds ${JSON.stringify(garbage.slice(0, 45))} is rejected`, async () => {
       service.fixedResponse = garbage;
-      assert.equal((await readingTexts())[0], none);
-      assert.equal((await readingTexts())[0], none);
+      assert.equal((await readingTexts())[0], noServiceText);
+      assert.equal((await readingTexts())[0], noServiceText);
       assert.deepEqual(reasons, []);
     });
   }
 
   it('that has lost its UPS reports an error', async () => {
-    assert.equal(await status('ERR DATA-STALE'), 'mains unknown: the service reports DATA-STALE');
+    assert.equal(await pollWithStatus('ERR DATA-STALE'), 'mains unknown: the service reports DATA-STALE');
     service.fixedResponse = 'ERR UNKNOWN-UPS\n';
     assert.equal((await readingTexts())[0], 'mains unknown: the service has no UPS with that name');
   });

@@ -3,14 +3,14 @@ import { after, before, test } from 'node:test';
 import type { ZooKeeperClient } from '../../node/client/zookeeper-client.ts';
 import { CreateMode } from '../../node/core/request/requests.ts';
 import { OPEN_ACL_UNSAFE, Perms, READ_ACL_UNSAFE } from '../../node/core/tree/acl/acl.ts';
-import { digestOf } from '../../node/sessions/authentication.ts';
-import { adminPortOf, loggedIn, SUPER_LOGIN } from '../helpers/admin/admin-port.ts';
+import { computeAuthDigest } from '../../node/sessions/authentication.ts';
+import { awaitAdminPort, withLogin, SUPER_LOGIN } from '../helpers/admin/admin-port.ts';
 import { serverReport } from '../helpers/admin/four-letter.ts';
 import {
   ANA,
-  anasClient,
+  connectAsAna,
   ONLY_ANA,
-  textAt,
+  readText,
   WEB_UI_CONFIG,
   WebUiClient,
 } from '../helpers/admin/web-ui.ts';
@@ -26,9 +26,9 @@ let anonymous: WebUiClient;
 
 before(async () => {
   ensemble = await PicketEnsemble.start(1, { config: [...WEB_UI_CONFIG, 'jute.maxbuffer=100000'] });
-  client = await anasClient(ensemble);
-  port = await adminPortOf(ensemble, 1);
-  ana = new WebUiClient(port, loggedIn(ANA));
+  client = await connectAsAna(ensemble);
+  port = await awaitAdminPort(ensemble, 1);
+  ana = new WebUiClient(port, withLogin(ANA));
   anonymous = new WebUiClient(port);
 });
 
@@ -41,9 +41,9 @@ async function lastZxid(): Promise<unknown> {
   return (await serverReport(ensemble.server(1).clientPort))?.zxid ?? assert.fail('no zxid');
 }
 
-/** The query parameters for the newest change in the subtree at `top`. */
-async function newest(top: string): Promise<string> {
-  const [{ id, path }] = (await ana.get(`changes?path=${top}`)).changes;
+/** The query parameters for the newest change in the subtree at `root`. */
+async function newestChangeQuery(root: string): Promise<string> {
+  const [{ id, path }] = (await ana.get(`changes?path=${root}`)).changes;
   return `id=${id}&path=${path}`;
 }
 
@@ -58,7 +58,7 @@ test('reads write nothing, and reveal nothing about a protected znode to anonymo
     assert.equal((await ana.get(`${call}?path=/ana&text=a`)).status, 200, call);
     assert.equal((await anonymous.get(`${call}?path=/ana&text=a`)).status, 403, call);
   }
-  assert.equal((await anonymous.get(`change?${await newest('/ana')}`)).status, 404);
+  assert.equal((await anonymous.get(`change?${await newestChangeQuery('/ana')}`)).status, 404);
   assert.deepEqual((await anonymous.get('subtree?path=/')).skipped, ['/zookeeper', '/ana']);
   assert.equal(await lastZxid(), zxid);
 });
@@ -78,23 +78,23 @@ test('writes need a login, and errors name the invalid input', async () => {
   for (const call of ['znode', 'data', 'acl', 'subtree', 'undo']) {
     assert.equal((await anonymous.put(`${call}?path=/plain&version=0`)).status, 401, call);
   }
-  const at = 'path=/plain&version=0';
-  const refused: [call: string, body: unknown, error: RegExp][] = [
+  const query = 'path=/plain&version=0';
+  const invalidRequests: [call: string, body: unknown, error: RegExp][] = [
     ['data?path=/plain', {}, /version is missing/],
     ['data?path=/plain&version=-1', {}, /version must be/],
     ['data?path=/a/../plain&version=0', {}, /relative name/],
-    [`data?${at}&czxid=0x1`, {}, /deleted and recreated/],
-    [`data?${at}`, { data: 'x' }, /only the keys text, base64/],
-    [`data?${at}`, { base64: '!' }, /valid base64/],
-    [`data?${at}`, { text: 'x'.repeat(100_000) }, /jute.maxbuffer/],
-    [`acl?${at}`, { acl: [{ scheme: 'world', id: 'anyone', perms: 1 }] }, /lock you out/],
-    [`acl?${at}`, { acl: [{ scheme: 'world', id: 'anyone', perms: 32 }] }, /acl\[0\]/],
-    [`subtree?${at}`, { znodes: [{ path: '../ana' }] }, /znodes\[0\].path/],
-    [`subtree?${at}`, { znodes: [{ path: 'a' }, { path: 'a' }] }, /repeats the path/],
-    [`subtree?${at}`, { znodes: [{ path: 'a/b' }] }, /\/plain\/a does not exist/],
+    [`data?${query}&czxid=0x1`, {}, /deleted and recreated/],
+    [`data?${query}`, { data: 'x' }, /only the keys text, base64/],
+    [`data?${query}`, { base64: '!' }, /valid base64/],
+    [`data?${query}`, { text: 'x'.repeat(100_000) }, /jute.maxbuffer/],
+    [`acl?${query}`, { acl: [{ scheme: 'world', id: 'anyone', perms: 1 }] }, /lock you out/],
+    [`acl?${query}`, { acl: [{ scheme: 'world', id: 'anyone', perms: 32 }] }, /acl\[0\]/],
+    [`subtree?${query}`, { znodes: [{ path: '../ana' }] }, /znodes\[0\].path/],
+    [`subtree?${query}`, { znodes: [{ path: 'a' }, { path: 'a' }] }, /repeats the path/],
+    [`subtree?${query}`, { znodes: [{ path: 'a/b' }] }, /\/plain\/a does not exist/],
     ['constructor', {}, /Not found/],
   ];
-  for (const [call, body, error] of refused) assert.match((await ana.put(call, body)).error, error);
+  for (const [call, body, error] of invalidRequests) assert.match((await ana.put(call, body)).error, error);
   assert.equal(await lastZxid(), zxid);
 });
 
@@ -107,20 +107,20 @@ test('a new znode inherits the ACL of its parent, and hashes need ADMIN', async 
   for (const call of [
     'znode?path=/shared',
     'subtree?path=/shared',
-    `change?${await newest('/shared')}`,
+    `change?${await newestChangeQuery('/shared')}`,
   ]) {
-    const answer = await anonymous.get(call);
-    assert.equal(answer.status, 200);
-    assert.ok(!JSON.stringify(answer).includes(hash), call);
+    const response = await anonymous.get(call);
+    assert.equal(response.status, 200);
+    assert.ok(!JSON.stringify(response).includes(hash), call);
     assert.ok(JSON.stringify(await ana.get(call)).includes(hash), call);
   }
 });
 
 test('an undo is conditional on the version, also for a change within a multi', async () => {
   await client.create('/u', 'one');
-  const created = await newest('/u');
+  const created = await newestChangeQuery('/u');
   await client.multi([setData('/u', 'two'), setData('/u', 'three')]);
-  const changed = await newest('/u');
+  const changed = await newestChangeQuery('/u');
   await client.setData('/u', 'four');
   const detail = await ana.get(`change?${changed}`);
   assert.deepEqual(
@@ -129,9 +129,9 @@ test('an undo is conditional on the version, also for a change within a multi', 
   );
   assert.equal((await ana.put(`undo?${changed}&version=2`)).status, 409);
   await ana.put(`undo?${changed}&version=${detail.version}`);
-  assert.equal(await textAt(client, '/u'), 'two');
+  assert.equal(await readText(client, '/u'), 'two');
   await client.setAcl('/u', ONLY_ANA);
-  await ana.put(`undo?${await newest('/u')}&version=1`);
+  await ana.put(`undo?${await newestChangeQuery('/u')}&version=1`);
   assert.deepEqual((await client.getAcl('/u')).acl, OPEN_ACL_UNSAFE);
   await ana.put(`undo?${created}&version=4`);
   await client.create('/u', 'another');
@@ -150,15 +150,15 @@ test('a subtree is the same after delete and undo, and after export and import',
   assert.equal((await ana.get('count?path=/t')).isUndoable, true);
   await deleteAll('/t');
   assert.equal(await client.exists('/t'), null);
-  assert.equal((await ana.get(`change?${await newest('/t')}`)).isPartial, false);
-  await ana.put(`undo?${await newest('/t')}&version=0`);
+  assert.equal((await ana.get(`change?${await newestChangeQuery('/t')}`)).isPartial, false);
+  await ana.put(`undo?${await newestChangeQuery('/t')}&version=0`);
   assert.deepEqual((await ana.get('subtree?path=/t')).znodes, znodes);
 
   const { plan } = await ana.put('subtree?path=/copy', { znodes });
   assert.equal(await client.exists('/copy'), null);
   await ana.put(`subtree?path=/copy&plan=${plan}`, { znodes });
   assert.deepEqual((await ana.get('subtree?path=/copy')).znodes, znodes);
-  assert.equal(await textAt(client, '/copy/1'), '\ufeffü');
+  assert.equal(await readText(client, '/copy/1'), '\ufeffü');
   assert.equal((await ana.put(`subtree?path=/copy&plan=${plan}`, { znodes })).status, 409);
 });
 
@@ -214,12 +214,12 @@ test('a warning about a znode does not reveal its path', async () => {
 });
 
 test('an undo does not restore an ACL that would lock the caller out', async () => {
-  const admin = new WebUiClient(port, loggedIn(SUPER_LOGIN));
+  const admin = new WebUiClient(port, withLogin(SUPER_LOGIN));
   await client.create('/was-shut', '', { acl: READ_ACL_UNSAFE });
   await admin.put('acl?path=/was-shut&version=0', {
     acl: [{ scheme: 'world', id: 'anyone', perms: 31 }],
   });
-  const { error } = await ana.put(`undo?${await newest('/was-shut')}&version=1`);
+  const { error } = await ana.put(`undo?${await newestChangeQuery('/was-shut')}&version=1`);
   assert.match(error, /lock you out/);
 });
 
@@ -228,18 +228,18 @@ test('a delete that exceeds the history is flagged, both before and after', asyn
   await Promise.all(Array.from({ length: 2100 }, (_, i) => client.create(`/many/${i}`, '')));
   assert.equal((await ana.get('count?path=/many')).isUndoable, false);
   await deleteAll('/many');
-  const { below, isPartial } = await ana.get(`change?${await newest('/many')}`);
+  const { below, isPartial } = await ana.get(`change?${await newestChangeQuery('/many')}`);
   assert.deepEqual([below, isPartial], [1999, true]);
-  const undo = `undo?${await newest('/many')}&version=0&below=${below}`;
+  const undo = `undo?${await newestChangeQuery('/many')}&version=0&below=${below}`;
   await client.create('/meanwhile', '');
   assert.match((await ana.put(undo)).error, /Nothing was undone.* only 1998/);
   assert.equal(await client.exists('/many'), null);
 });
 
 test('a count reports if a delete would invalidate the login or could not be undone', async () => {
-  const id = { scheme: 'digest', id: digestOf('dora:x', 'sha1') };
+  const id = { scheme: 'digest', id: computeAuthDigest('dora:x', 'sha1') };
   const acl = [{ perms: Perms.all, id }];
-  const dora = new WebUiClient(port, loggedIn('dora:x'));
+  const dora = new WebUiClient(port, withLogin('dora:x'));
   const endsLogin = async () => (await dora.get('count?path=/dora')).endsLogin;
   await client.create('/dora', '', { acl });
   assert.equal(await endsLogin(), true);

@@ -6,12 +6,12 @@ import os from 'node:os';
 import path from 'node:path';
 import { after, afterEach, before, describe, it } from 'node:test';
 import { fourLetter } from '../helpers/admin/four-letter.ts';
-import { picketMissing, REPO_DIR } from '../helpers/servers/picket.ts';
+import { picketSkipReason, REPO_DIR } from '../helpers/servers/picket.ts';
 import { claimPorts, Program, until } from '../helpers/system/processes.ts';
 
 const BIN = path.join(REPO_DIR, 'deploy/bin');
 const ZK_SERVER = path.join(BIN, 'zkServer.sh');
-const skip = picketMissing() ?? (spawnSync('bash', ['-c', 'true']).status !== 0 && 'no bash');
+const skip = picketSkipReason() ?? (spawnSync('bash', ['-c', 'true']).status !== 0 && 'no bash');
 
 interface Outcome {
   readonly code: number;
@@ -143,16 +143,16 @@ describe('zkServer.sh', { skip, timeout: 240_000 }, () => {
   });
 
   it("starts, queries, restarts and stops a server with ZooKeeper's output", async () => {
-    const using = `Using config: ${config}\n`;
-    const found = `Client port found: ${port}. Client address: 127.0.0.1. Client SSL: false.\n`;
+    const configLine = `Using config: ${config}\n`;
+    const portLine = `Client port found: ${port}. Client address: 127.0.0.1. Client SSL: false.\n`;
     const notRunning = 'Error contacting service. It is probably not running.\n';
     assert.deepEqual(await zkServer('status', config), {
       code: 1,
-      out: found + notRunning,
-      err: using,
+      out: portLine + notRunning,
+      err: configLine,
     });
     const start = await zkServer('start', config);
-    assert.deepEqual(start, { code: 0, out: 'Starting zookeeper ... STARTED\n', err: using });
+    assert.deepEqual(start, { code: 0, out: 'Starting zookeeper ... STARTED\n', err: configLine });
     const first = recordedPid();
     await until(
       'the server to serve',
@@ -161,29 +161,29 @@ describe('zkServer.sh', { skip, timeout: 240_000 }, () => {
     );
     assert.deepEqual(await zkServer('status', config), {
       code: 0,
-      out: `${found}Mode: standalone\n`,
-      err: using,
+      out: `${portLine}Mode: standalone\n`,
+      err: configLine,
     });
     assert.deepEqual(await zkServer('start', config), {
       code: 1,
       out: `Starting zookeeper ... already running as process ${first}.\n`,
-      err: using,
+      err: configLine,
     });
     const restart = await zkServer('restart', config);
-    const both = 'Stopping zookeeper ... STOPPED\nStarting zookeeper ... STARTED\n';
-    assert.deepEqual(restart, { code: 0, out: both, err: using });
+    const restartOutput = 'Stopping zookeeper ... STOPPED\nStarting zookeeper ... STARTED\n';
+    assert.deepEqual(restart, { code: 0, out: restartOutput, err: configLine });
     const second = recordedPid();
     assert.ok(second !== first && isAlive(second) && !isAlive(first));
     assert.deepEqual(await zkServer('stop', config), {
       code: 0,
       out: 'Stopping zookeeper ... STOPPED\n',
-      err: using,
+      err: configLine,
     });
     assert.ok(!isAlive(second) && !fs.existsSync(pidFile()));
     assert.deepEqual(await zkServer('stop', config), {
       code: 0,
       out: `Stopping zookeeper ... no zookeeper to stop (could not find file ${pidFile()})\n`,
-      err: using,
+      err: configLine,
     });
   });
 
@@ -213,8 +213,8 @@ describe('zkServer.sh', { skip, timeout: 240_000 }, () => {
 
   it('prints the log tail of a server that failed to start', async () => {
     const other = path.join(dir, 'other');
-    const taken = new Program(ZK_SERVER, ['start-foreground', config]);
-    await taken.waitFor(/picket is up/);
+    const portOwner = new Program(ZK_SERVER, ['start-foreground', config]);
+    await portOwner.waitFor(/picket is up/);
     fs.mkdirSync(other);
     const second = path.join(other, 'zoo.cfg');
     const text = fs.readFileSync(config, 'utf8').replace(/^dataDir=.*$/m, `dataDir=${other}`);
@@ -222,44 +222,44 @@ describe('zkServer.sh', { skip, timeout: 240_000 }, () => {
     const { code, out, err } = await zkServer('start', second);
     assert.deepEqual([code, out], [1, 'Starting zookeeper ... FAILED TO START\n']);
     assert.match(err, /the client port \d+ on 127\.0\.0\.1 is in use/);
-    await taken.stop('SIGTERM');
+    await portOwner.stop('SIGTERM');
   });
 
   it('execs the server in the foreground', async () => {
-    const peer = new Program(ZK_SERVER, ['start-foreground', config]);
-    await peer.waitFor(/picket is up/);
-    process.kill(peer.pid, 'SIGTERM');
-    assert.deepEqual(await peer.ended, { code: 0, signal: null });
+    const server = new Program(ZK_SERVER, ['start-foreground', config]);
+    await server.waitFor(/picket is up/);
+    process.kill(server.pid, 'SIGTERM');
+    assert.deepEqual(await server.exited, { code: 0, signal: null });
   });
 
   it("does not kill a process that reuses the server's pid", async () => {
     fs.mkdirSync(path.dirname(pidFile()), { recursive: true });
     fs.writeFileSync(pidFile(), String(process.pid));
     const { code, out } = await zkServer('stop', config);
-    const gone = `no zookeeper to stop (process ${process.pid} is not running)`;
-    assert.deepEqual([code, out], [0, `Stopping zookeeper ... ${gone}\n`]);
+    const notRunning = `no zookeeper to stop (process ${process.pid} is not running)`;
+    assert.deepEqual([code, out], [0, `Stopping zookeeper ... ${notRunning}\n`]);
     assert.ok(!fs.existsSync(pidFile()));
   });
 
   it('identifies its server by the lock, regardless of the pid file', async () => {
-    const others = new Program(process.execPath, ['-e', 'setInterval(() => {}, 1000)', ' server ']);
+    const unrelated = new Program(process.execPath, ['-e', 'setInterval(() => {}, 1000)', ' server ']);
     fs.mkdirSync(path.dirname(pidFile()), { recursive: true });
-    fs.writeFileSync(pidFile(), String(others.pid));
+    fs.writeFileSync(pidFile(), String(unrelated.pid));
     assert.equal((await zkServer('start', config)).out, 'Starting zookeeper ... STARTED\n');
     const pid = recordedPid();
-    assert.notEqual(pid, others.pid);
-    fs.writeFileSync(pidFile(), String(others.pid));
-    const elsewhere = await zkServer('stop', config);
-    assert.equal(elsewhere.code, 1);
-    assert.match(elsewhere.out, new RegExp(`cannot stop it from here: process ${pid} uses`));
+    assert.notEqual(pid, unrelated.pid);
+    fs.writeFileSync(pidFile(), String(unrelated.pid));
+    const stopResult = await zkServer('stop', config);
+    assert.equal(stopResult.code, 1);
+    assert.match(stopResult.out, new RegExp(`cannot stop it from here: process ${pid} uses`));
     fs.rmSync(pidFile());
-    const again = await zkServer('start', config);
+    const secondStart = await zkServer('start', config);
     const running = `Starting zookeeper ... already running as process ${pid}.\n`;
-    assert.deepEqual([again.code, again.out], [1, running]);
+    assert.deepEqual([secondStart.code, secondStart.out], [1, running]);
     fs.writeFileSync(pidFile(), String(pid));
     assert.equal((await zkServer('stop', config)).out, 'Stopping zookeeper ... STOPPED\n');
-    assert.ok(!isAlive(pid) && isAlive(others.pid));
-    await others.stop();
+    assert.ok(!isAlive(pid) && isAlive(unrelated.pid));
+    await unrelated.stop();
   });
 
   it("finds the client port in the server's own line", async () => {
@@ -315,9 +315,9 @@ describe('the scripts', { skip, timeout: 60_000 }, () => {
     fs.cpSync(BIN, copies, { recursive: true });
     const script = path.join(copies, 'zkServer.sh');
     const PATH = `${copies}:/usr/bin:/bin`;
-    const without = await runScript(script, ['version'], { PATH });
-    assert.equal(without.code, 1);
-    assert.match(without.err, /not built here, and there is no picket in the PATH/);
+    const withoutPicket = await runScript(script, ['version'], { PATH });
+    assert.equal(withoutPicket.code, 1);
+    assert.match(withoutPicket.err, /not built here, and there is no picket in the PATH/);
     const picket = path.join(copies, 'picket');
     fs.writeFileSync(picket, '#!/bin/sh\necho "called with $*"\n', { mode: 0o755 });
     const { out } = await runScript(script, ['version'], { PATH });
@@ -329,19 +329,19 @@ describe('the scripts', { skip, timeout: 60_000 }, () => {
   });
 
   it('report the same version as the server', async () => {
-    const peer = new Program(ZK_SERVER, ['start-foreground', config]);
-    await peer.waitFor(/picket is up/);
-    const answer = await until('the server to serve', 10_000, async () => {
+    const server = new Program(ZK_SERVER, ['start-foreground', config]);
+    await server.waitFor(/picket is up/);
+    const response = await until('the server to serve', 10_000, async () => {
       const text = await fourLetter(port, 'srvr');
       return text.includes('Mode:') ? text : undefined;
     });
     const { out } = await zkServer('version');
     const [, version = '?'] = /version (\S+)/.exec(out) ?? [];
-    assert.ok(answer.startsWith(`Zookeeper version: ${version}, built on`), `${out}${answer}`);
+    assert.ok(response.startsWith(`Zookeeper version: ${version}, built on`), `${out}${response}`);
     const script = path.join(BIN, 'zkCli.sh');
     const cli = await runScript(script, ['-server', `127.0.0.1:${port}`, 'ls', '/']);
     assert.deepEqual([cli.code, cli.out.trimEnd().split('\n').at(-1)], [0, '[zookeeper]']);
-    await peer.stop('SIGTERM');
+    await server.stop('SIGTERM');
   });
 
   it('pass shellcheck', (t) => {

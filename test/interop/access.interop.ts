@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict';
 import type { ZooKeeperClient } from '../../node/client/zookeeper-client.ts';
 import { ApacheEnsemble } from '../helpers/apache/apache.ts';
-import { clientOf } from '../helpers/clients/client-tree.ts';
+import { connectClient } from '../helpers/clients/client-tree.ts';
 import type { Ensemble } from '../helpers/servers/ensemble.ts';
 import { PicketEnsemble } from '../helpers/servers/picket.ts';
 import { ServerHome } from '../helpers/servers/server-home.ts';
@@ -16,36 +16,36 @@ const DIGEST = 'DigestAuthenticationProvider';
 /** `geheim`, hashed by SHA-1 and by SHA-256. */
 const SHA1 = `${DIGEST}.superDigest=super:4CwTK01Cpcq3wARRnmeuNO3K/U8=`;
 const SHA256 = `${DIGEST}.superDigest=super:qD91EIkhWo8Z3m/lZycYPqlrg8F7+yDmBD1zYTjhBXM=`;
-const OWNERS = [{ perms: 31, id: { scheme: 'auth', id: '' } }];
+const CREATOR_ACL = [{ perms: 31, id: { scheme: 'auth', id: '' } }];
 
 /** The outcome of each attempt: `yes` or the error name. */
-async function rightsOn(ensemble: Ensemble): Promise<Readonly<Record<string, string>>> {
-  const rights: Record<string, string> = {};
+async function probePermissions(ensemble: Ensemble): Promise<Readonly<Record<string, string>>> {
+  const outcomes: Record<string, string> = {};
   const attempt = async (
-    what: string,
+    description: string,
     credentials: string | null,
-    act: (client: ZooKeeperClient) => Promise<unknown>,
+    action: (client: ZooKeeperClient) => Promise<unknown>,
   ): Promise<void> => {
-    const client = await clientOf(ensemble, [1]);
+    const client = await connectClient(ensemble, [1]);
     try {
       if (credentials !== null) await client.addAuth('digest', credentials);
-      await act(client);
-      rights[what] = 'yes';
+      await action(client);
+      outcomes[description] = 'yes';
     } catch (error) {
-      rights[what] = error instanceof Error ? error.message.replace(/ for .*/, '') : 'no';
+      outcomes[description] = error instanceof Error ? error.message.replace(/ for .*/, '') : 'no';
     } finally {
       await client.close().catch(() => {});
     }
   };
   await attempt('anonymous exists', null, (it) => it.exists('/'));
-  await attempt('an owner creates', 'ann:secret', (it) => it.create('/own', '', { acl: OWNERS }));
+  await attempt('an owner creates', 'ann:secret', (it) => it.create('/own', '', { acl: CREATOR_ACL }));
   await attempt('the owner reads', 'ann:secret', (it) => it.getData('/own'));
   await attempt('anonymous getData', null, (it) => it.getData('/own'));
   await attempt('the superuser reads', 'super:geheim', (it) => it.getData('/own'));
-  return rights;
+  return outcomes;
 }
 
-const SAME: Readonly<Record<string, readonly string[]>> = {
+const CONFIGS: Readonly<Record<string, readonly string[]>> = {
   'default settings': [SHA1],
   'skipACL=yes': ['skipACL=yes'],
   'skipACL=true': ['skipACL=true'],
@@ -57,23 +57,23 @@ const SAME: Readonly<Record<string, readonly string[]>> = {
   'ip authentication is enforced': ['enforce.auth.enabled=true', 'enforce.auth.schemes=ip', SHA1],
 };
 
-for (const [what, config] of Object.entries(SAME)) {
-  interopTest(`access: ${what}`, ['zookeeper'], async () => {
-    const rights: unknown[] = [];
-    for (const starting of [
+for (const [description, config] of Object.entries(CONFIGS)) {
+  interopTest(`access: ${description}`, ['zookeeper'], async () => {
+    const outcomes: unknown[] = [];
+    for (const pendingEnsemble of [
       ApacheEnsemble.start(1, { config }),
       PicketEnsemble.start(1, { config }),
     ]) {
-      await withEnsemble(starting, async (it) => void rights.push(await rightsOn(it)));
+      await withEnsemble(pendingEnsemble, async (it) => void outcomes.push(await probePermissions(it)));
     }
-    assert.deepEqual(rights[1], rights[0]);
+    assert.deepEqual(outcomes[1], outcomes[0]);
   });
 }
 
 interopTest('access: neither admits unauthenticated clients', ['zookeeper'], async () => {
   const config = ['enforce.auth.enabled=true', 'enforce.auth.schemes=digest'];
   await withEnsemble(ApacheEnsemble.start(1, { config }), async (apache) => {
-    const client = await clientOf(apache, [1]);
+    const client = await connectClient(apache, [1]);
     await assert.rejects(client.exists('/'));
     await client.close().catch(() => {});
   });
@@ -81,7 +81,7 @@ interopTest('access: neither admits unauthenticated clients', ['zookeeper'], asy
   try {
     const [clientPort = 0] = await claimPorts(1);
     home.configure(clientPort, config);
-    const { code, output } = await home.end();
+    const { code, output } = await home.runToExit();
     assert.equal(code, 2, output);
     assert.match(output, /enforce\.auth\.enabled=true: .*this protection would be missing/);
   } finally {

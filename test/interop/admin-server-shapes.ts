@@ -10,7 +10,7 @@ const ABSENT_METRICS = rowsOf(readFile('docs/metrics.md').text, 'ZooKeeper metri
 );
 
 /** A difference has the form `MODE COMMAND lacks|adds PATH:TYPE`. */
-const KNOWN: readonly RegExp[] = [
+const KNOWN_DIFFERENCES: readonly RegExp[] = [
   /^\w+ environment (lacks \.java\.|adds \.(node|v8)\.)/,
   /^\w+ system_properties (lacks \.(?!os\.|user\.(name|home|dir))|adds \.(node|v8)\.)/,
   /^\w+ monitor adds /,
@@ -21,21 +21,21 @@ const KNOWN: readonly RegExp[] = [
 ];
 
 export function isKnownDifference(difference: string): boolean {
-  return KNOWN.some((pattern) => pattern.test(difference));
+  return KNOWN_DIFFERENCES.some((pattern) => pattern.test(difference));
 }
 
 /** `PATH:TYPE` of every value. Numeric keys collapse to one, and doubles are a separate type. */
-export function shapeOf(json: string): Set<string> {
+export function computeShape(json: string): Set<string> {
   const marked = json.replace(/ : -?\d+\.\d+(E-?\d+)?(,?)$/gm, ' : 0.5$2');
-  return new Set(pathsOf(JSON.parse(marked), ''));
+  return new Set(listPaths(JSON.parse(marked), ''));
 }
 
-function* pathsOf(value: unknown, path: string): Generator<string> {
+function* listPaths(value: unknown, path: string): Generator<string> {
   if (typeof value === 'number') yield `${path}:${Number.isInteger(value) ? 'long' : 'double'}`;
   else if (value === null) yield `${path}:null`;
   else yield `${path}:${Array.isArray(value) ? 'array' : typeof value}`;
   if (typeof value !== 'object' || value === null) return;
-  for (const [key, inner] of Object.entries(value)) {
-    yield* pathsOf(inner, `${path}.${key.replace(/^-?\d+$/, 'N')}`);
+  for (const [key, child] of Object.entries(value)) {
+    yield* listPaths(child, `${path}.${key.replace(/^-?\d+$/, 'N')}`);
   }
 }

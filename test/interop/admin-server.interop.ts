@@ -7,22 +7,22 @@ import { spawnSync } from 'node:child_process';
 import { COMMAND_NAMES } from '../../node/admin/commands/command-site.ts';
 import { ZooKeeperClient } from '../../node/client/zookeeper-client.ts';
 import { CreateMode } from '../../node/core/request/requests.ts';
-import { ADMIN_CONFIG, adminPortOf, httpRequest } from '../helpers/admin/admin-port.ts';
+import { ADMIN_CONFIG, awaitAdminPort, httpRequest } from '../helpers/admin/admin-port.ts';
 import { ApacheEnsemble } from '../helpers/apache/apache.ts';
 import type { Ensemble } from '../helpers/servers/ensemble.ts';
 import { PicketEnsemble } from '../helpers/servers/picket.ts';
 import { claimPorts, until } from '../helpers/system/processes.ts';
-import { isKnownDifference, shapeOf } from './admin-server-shapes.ts';
+import { isKnownDifference, computeShape } from './admin-server-shapes.ts';
 import { interopTest, withEnsemble } from './harness.ts';
 import { SERVLET_API } from './software.ts';
 
 const JETTY = ['server', 'servlet', 'util', 'util-ajax', 'http', 'io', 'security'];
 const JARS = [SERVLET_API, ...JETTY.map((part) => `/usr/share/java/jetty9-${part}.jar`)];
 /** Added in ZooKeeper 3.9. */
-const NEWER = /^(snap|rest)/;
+const ADDED_IN_3_9 = /^(snap|rest)/;
 const CALLS = [...COMMAND_NAMES.flat(), 'stmk?traceMask=306', 'stmk?traceMask=x', 'RUOK', 'ruok/'];
-const SAME_TO_THE_BYTE = /^(ruok|RUOK|isro|[gs]tmk|[cso]rst|wchs)/;
-const SAME_BUT_FOR_NUMBERS = /^(wch[cp]|voting_view|lead|dirs|obsr)/;
+const BYTE_IDENTICAL = /^(ruok|RUOK|isro|[gs]tmk|[cso]rst|wchs)/;
+const IDENTICAL_EXCEPT_NUMBERS = /^(wch[cp]|voting_view|lead|dirs|obsr)/;
 
 /** Each check, and whether it passes without a quorum. */
 const HEALTH_CHECKS: ReadonlyArray<readonly [script: string, passesAlways: boolean]> = [
@@ -35,7 +35,7 @@ const HEALTH_CHECKS: ReadonlyArray<readonly [script: string, passesAlways: boole
   [`curl -s $URL/commands/mntr | grep '"server_state" : "[a-z]*"'`, false],
 ];
 
-interface Side {
+interface Target {
   readonly ensemble: Ensemble;
   readonly ports: readonly number[];
 }
@@ -43,10 +43,10 @@ interface Side {
 interopTest('AdminServer: standalone', ['zookeeper', 'adminServer'], () =>
   withBoth(1, async (apache, picket) => {
     await compareAs('standalone', apache, picket);
-    const index = async ({ ports: [port = 0] }: Side) =>
+    const index = async ({ ports: [port = 0] }: Target) =>
       (await httpRequest(port, '/commands')).text;
-    const ours = (await index(picket)).replace(/.*>(snapshot|restore)<.*\n.*\n/g, '');
-    assert.equal(ours, await index(apache));
+    const picketResult = (await index(picket)).replace(/.*>(snapshot|restore)<.*\n.*\n/g, '');
+    assert.equal(picketResult, await index(apache));
   }),
 );
 
@@ -61,15 +61,15 @@ interopTest('AdminServer: in an ensemble', ['zookeeper', 'adminServer'], () =>
   }),
 );
 
-async function withBoth(count: number, body: (apache: Side, picket: Side) => Promise<void>) {
+async function withBoth(count: number, body: (apache: Target, picket: Target) => Promise<void>) {
   const options = { observers: count === 1 ? 0 : 1 };
   const adminPorts = await claimPorts(count);
-  const theirs = ApacheEnsemble.start(count, { ...options, adminPorts, jars: JARS });
-  await withEnsemble(theirs, async (apache) => {
+  const apacheResult = ApacheEnsemble.start(count, { ...options, adminPorts, jars: JARS });
+  await withEnsemble(apacheResult, async (apache) => {
     const ensemble = await PicketEnsemble.start(count, { ...options, config: ADMIN_CONFIG });
     await withEnsemble(Promise.resolve(ensemble), async () => {
       const ports = await Promise.all(
-        ensemble.servers.map(({ sid }) => adminPortOf(ensemble, sid)),
+        ensemble.servers.map(({ sid }) => awaitAdminPort(ensemble, sid)),
       );
       await body({ ensemble: apache, ports: adminPorts }, { ensemble, ports });
     });
@@ -77,9 +77,9 @@ async function withBoth(count: number, body: (apache: Side, picket: Side) => Pro
 }
 
 /** Both servers get a client with an ephemeral, a watch and enough writes for a digest. */
-async function compareAs(mode: string, apache: Side, picket: Side): Promise<void> {
+async function compareAs(mode: string, apache: Target, picket: Target): Promise<void> {
   const clients: ZooKeeperClient[] = [];
-  const prepare = async ({ ensemble, ports }: Side): Promise<number> => {
+  const prepare = async ({ ensemble, ports }: Target): Promise<number> => {
     const modes = await Promise.all(ensemble.servers.map(({ sid }) => ensemble.mode(sid)));
     const index = modes.indexOf(mode);
     const connectString = `127.0.0.1:${ensemble.servers[index]?.clientPort}`;
@@ -100,24 +100,24 @@ async function compareAs(mode: string, apache: Side, picket: Side): Promise<void
 
 async function compare(mode: string, apachePort: number, picketPort: number): Promise<void> {
   const differences = new Set<string>();
-  for (const call of CALLS.filter((name) => !NEWER.test(name))) {
-    const theirs = await httpRequest(apachePort, `/commands/${call}`);
-    const ours = await httpRequest(picketPort, `/commands/${call}`);
-    assert.deepEqual([ours.status, ours.headers['content-type']], [200, 'application/json']);
+  for (const call of CALLS.filter((name) => !ADDED_IN_3_9.test(name))) {
+    const apacheResult = await httpRequest(apachePort, `/commands/${call}`);
+    const picketResult = await httpRequest(picketPort, `/commands/${call}`);
+    assert.deepEqual([picketResult.status, picketResult.headers['content-type']], [200, 'application/json']);
     const name = COMMAND_NAMES.find((names) => names.includes(call))?.[0] ?? call;
-    if (theirs.status !== 200) {
-      differences.add(`${mode} ${name} status ${theirs.status}`);
+    if (apacheResult.status !== 200) {
+      differences.add(`${mode} ${name} status ${apacheResult.status}`);
       continue;
     }
-    if (SAME_TO_THE_BYTE.test(call) || JSON.parse(theirs.text).error !== null) {
-      assert.equal(ours.text, theirs.text);
+    if (BYTE_IDENTICAL.test(call) || JSON.parse(apacheResult.text).error !== null) {
+      assert.equal(picketResult.text, apacheResult.text);
     }
-    if (SAME_BUT_FOR_NUMBERS.test(call)) {
-      assert.equal(ours.text.replace(/-?\d+/g, 'N'), theirs.text.replace(/-?\d+/g, 'N'));
+    if (IDENTICAL_EXCEPT_NUMBERS.test(call)) {
+      assert.equal(picketResult.text.replace(/-?\d+/g, 'N'), apacheResult.text.replace(/-?\d+/g, 'N'));
     }
-    const [wanted, got] = [shapeOf(theirs.text), shapeOf(ours.text)];
-    for (const it of wanted) if (!got.has(it)) differences.add(`${mode} ${name} lacks ${it}`);
-    for (const it of got) if (!wanted.has(it)) differences.add(`${mode} ${name} adds ${it}`);
+    const [expected, actual] = [computeShape(apacheResult.text), computeShape(picketResult.text)];
+    for (const it of expected) if (!actual.has(it)) differences.add(`${mode} ${name} lacks ${it}`);
+    for (const it of actual) if (!expected.has(it)) differences.add(`${mode} ${name} adds ${it}`);
   }
   const unknown = [...differences].filter((it) => !isKnownDifference(it));
   assert.deepEqual(unknown, []);

@@ -5,33 +5,33 @@
 import assert from 'node:assert/strict';
 import { ApacheEnsemble } from '../helpers/apache/apache.ts';
 import { BadClient, type BadRecord, badRecords, TREE } from '../helpers/clients/bad-records.ts';
-import { clientOf } from '../helpers/clients/client-tree.ts';
+import { connectClient } from '../helpers/clients/client-tree.ts';
 import type { Ensemble } from '../helpers/servers/ensemble.ts';
 import { PicketEnsemble } from '../helpers/servers/picket.ts';
 import { DIFFERENCES, isSkipped } from './bad-record-differences.ts';
 import { interopTest, withEnsemble } from './harness.ts';
 
-async function outcomes(
-  starting: Promise<Ensemble>,
+async function collectOutcomes(
+  pendingEnsemble: Promise<Ensemble>,
   records: readonly BadRecord[],
 ): Promise<string[]> {
-  const found: string[] = [];
-  await withEnsemble(starting, async (ensemble) => {
-    const client = await clientOf(ensemble, [1]);
+  const results: string[] = [];
+  await withEnsemble(pendingEnsemble, async (ensemble) => {
+    const client = await connectClient(ensemble, [1]);
     for (const path of TREE) await client.create(path, '');
     await client.close();
-    const bad = new BadClient(ensemble.server(1).clientPort);
-    for (const record of records) found.push(await bad.outcome(record));
-    await bad.close();
+    const badClient = new BadClient(ensemble.server(1).clientPort);
+    for (const record of records) results.push(await badClient.outcome(record));
+    await badClient.close();
   });
-  return found;
+  return results;
 }
 
 interopTest('bad records are rejected as by ZooKeeper', ['zookeeper'], async () => {
   const records = [...badRecords()].filter((record) => !isSkipped(record));
   const jvmFlags = ['-Dzookeeper.extendedTypesEnabled=true'];
-  const expected = await outcomes(ApacheEnsemble.start(1, { jvmFlags }), records);
-  const actual = await outcomes(PicketEnsemble.start(1), records);
+  const expected = await collectOutcomes(ApacheEnsemble.start(1, { jvmFlags }), records);
+  const actual = await collectOutcomes(PicketEnsemble.start(1), records);
   const used = new Set<string>();
   const unexplained: string[] = [];
   for (const [i, record] of records.entries()) {

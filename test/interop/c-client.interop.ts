@@ -20,13 +20,13 @@ for (const [name, source, library] of BUILDS) {
   interopTestOnEach(`C client, ${name}`, ['cClient'], (ensemble) =>
     withTempDir(async (dir) => {
       const binary = await compileC(source, library, path.join(dir, 'program'));
-      await onEnsemble(new Program(binary, [ensemble.connectString, '/c']), ensemble);
+      await killServerAndVerify(new Program(binary, [ensemble.connectString, '/c']), ensemble);
     }),
   );
 }
 
 /** Kills the program's server. The session resumes on another one, or after a restart. */
-async function onEnsemble(program: Program, ensemble: Ensemble): Promise<void> {
+async function killServerAndVerify(program: Program, ensemble: Ensemble): Promise<void> {
   const [, port] = await program.waitFor(/^CONNECTED (\d+)$/m);
   const server = ensemble.servers.find(({ clientPort }) => clientPort === Number(port));
   assert.ok(server !== undefined, `a server with client port ${port}`);
@@ -35,5 +35,5 @@ async function onEnsemble(program: Program, ensemble: Ensemble): Promise<void> {
   if (other === undefined) await ensemble.restart(server.sid);
   program.write('killed\n');
   await program.waitFor(/^RECONNECTED (\d+)$/m, 90_000);
-  await program.succeeded();
+  await program.awaitSuccess();
 }

@@ -8,12 +8,12 @@ const FLAGS = ['-std=gnu11', '-O1', '-Wall', '-Wextra', '-Werror'];
 export const THREADED = ['-DTHREADED', '-l:libzookeeper_mt.so.2', '-lpthread'];
 export const SINGLE_THREADED = ['-l:libzookeeper_st.so.2'];
 
-/** Compiles `source` with the flags in `linked`; returns the binary's path. */
+/** Compiles `source` with the flags in `linkFlags`; returns the binary's path. */
 export async function compileC(
   source: string,
-  linked: readonly string[],
+  linkFlags: readonly string[],
   binary: string,
 ): Promise<string> {
-  await run('gcc', [...FLAGS, path.join(PROGRAMS_DIR, source), '-o', binary].concat(linked));
+  await run('gcc', [...FLAGS, path.join(PROGRAMS_DIR, source), '-o', binary].concat(linkFlags));
   return binary;
 }

@@ -6,49 +6,49 @@ import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { describe, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
-import { ApacheEnsemble, apacheClassPath, apacheMissing } from '../helpers/apache/apache.ts';
+import { ApacheEnsemble, apacheClassPath, apacheUnavailableReason } from '../helpers/apache/apache.ts';
 import { withoutDifferences } from './zkcli-differences.ts';
 
 const { PICKET_REQUIRE_INTEROP } = process.env;
-const skip = PICKET_REQUIRE_INTEROP === '1' ? false : (apacheMissing() ?? false);
+const skip = PICKET_REQUIRE_INTEROP === '1' ? false : (apacheUnavailableReason() ?? false);
 const MAIN = fileURLToPath(new URL('../../node/cli/main.js', import.meta.url));
 
 describe('picket cli compared with zkCli', { skip, timeout: 120_000 }, () => {
-  for (const [what, lines] of [
-    ['create, read, change and delete', operations()],
-    ['flags, quotes and paths', words()],
-    ['ACLs', lists()],
-    ['history and connections', shell()],
-    ['persistent watches, and their removal', watches()],
-    ['quotas', quotas()],
-    ['membership, identities, subtrees and other commands', server()],
+  for (const [title, lines] of [
+    ['create, read, change and delete', crudCommands()],
+    ['flags, quotes and paths', parsingCommands()],
+    ['ACLs', aclCommands()],
+    ['history and connections', shellCommands()],
+    ['persistent watches, and their removal', watchCommands()],
+    ['quotas', quotaCommands()],
+    ['membership, identities, subtrees and other commands', serverCommands()],
   ] as const) {
-    test(what, async () => {
-      const [theirs, ours] = await Promise.all([run('zkCli', lines), run('picket', lines)]);
-      assert.deepEqual(ours, theirs);
+    test(title, async () => {
+      const [expected, actual] = await Promise.all([run('zkCli', lines), run('picket', lines)]);
+      assert.deepEqual(actual, expected);
     });
   }
 
   test('a command given as arguments sets the exit code', async () => {
     const apache = await ApacheEnsemble.start(1);
     try {
-      const at = ['-server', apache.connectString];
-      const create = await picket([...at, 'create', '/one', 'two words'], '');
+      const serverArgs = ['-server', apache.connectString];
+      const create = await picket([...serverArgs, 'create', '/one', 'two words'], '');
       assert.deepEqual([create.code, create.stderr], [0, 'Created /one\n']);
-      const get = await picket([...at, 'get', '/one'], '');
+      const get = await picket([...serverArgs, 'get', '/one'], '');
       assert.deepEqual([get.stderr, get.code], ['', 0]);
       assert.equal(get.stdout.trimEnd().split('\n').at(-1), 'two words');
       // Options added in 3.9, which Debian's zkCli lacks.
-      const set = await picket([...at, 'set', '-b', '/one', 'YWI='], '');
+      const set = await picket([...serverArgs, 'set', '-b', '/one', 'YWI='], '');
       assert.deepEqual([set.code, set.stderr], [0, '']);
-      assert.match((await picket([...at, 'get', '-b', '/one'], '')).stdout, /^YWI=$/m);
-      assert.match((await picket([...at, 'get', '-x', '/one'], '')).stdout, /0000\| 61 62 .*\|ab /);
-      assert.equal((await picket([...at, 'set', '-b', '/one', 'Y'], '')).code, 1);
-      const missing = await picket([...at, 'get', '/none'], '');
+      assert.match((await picket([...serverArgs, 'get', '-b', '/one'], '')).stdout, /^YWI=$/m);
+      assert.match((await picket([...serverArgs, 'get', '-x', '/one'], '')).stdout, /0000\| 61 62 .*\|ab /);
+      assert.equal((await picket([...serverArgs, 'set', '-b', '/one', 'Y'], '')).code, 1);
+      const missing = await picket([...serverArgs, 'get', '/none'], '');
       assert.deepEqual([missing.code, missing.stderr], [1, 'Node does not exist: /none\n']);
-      assert.equal((await picket([...at, 'nosuch'], '')).code, 127);
-      assert.equal((await picket(at, 'get /none')).code, 1);
-      assert.equal((await picket(at, 'get /none\nls /\n')).code, 0);
+      assert.equal((await picket([...serverArgs, 'nosuch'], '')).code, 127);
+      assert.equal((await picket(serverArgs, 'get /none')).code, 1);
+      assert.equal((await picket(serverArgs, 'get /none\nls /\n')).code, 0);
     } finally {
       await apache.stop();
     }
@@ -62,13 +62,13 @@ interface Output {
 }
 
 /** Uses a fresh server, so that zxids and session ids match those of the other run. */
-async function run(who: 'zkCli' | 'picket', lines: readonly string[]): Promise<object> {
+async function run(program: 'zkCli' | 'picket', lines: readonly string[]): Promise<object> {
   const apache = await ApacheEnsemble.start(1);
   try {
     const argv = ['-server', apache.connectString];
     const input = `${lines.join('\n')}\n`.replaceAll('SERVER', apache.connectString);
-    const output = who === 'picket' ? await picket(argv, input) : await zkCli(argv, input);
-    return comparable(output, apache.connectString);
+    const output = program === 'picket' ? await picket(argv, input) : await zkCli(argv, input);
+    return normalizeOutput(output, apache.connectString);
   } finally {
     await apache.stop();
   }
@@ -79,7 +79,7 @@ async function run(who: 'zkCli' | 'picket', lines: readonly string[]): Promise<o
  * logging. Java prints watch events from a separate thread, so they are compared separately, in
  * order. Each connection has its own event thread, so session events are compared in any order.
  */
-function comparable({ code, stdout, stderr }: Output, address: string): object {
+function normalizeOutput({ code, stdout, stderr }: Output, address: string): object {
   const clean = (text: string) =>
     withoutDifferences(text)
       .replaceAll(address, 'SERVER')
@@ -87,27 +87,27 @@ function comparable({ code, stdout, stderr }: Output, address: string): object {
       .split('\n')
       .filter((line) => line !== '' && !/^(Welcome|JLine|SLF4J|log4j|WATCHER)/.test(line));
   const isEvent = (line: string) => line.startsWith('WatchedEvent');
-  const isOfSession = (line: string) => line.endsWith('path:null');
+  const isSessionEvent = (line: string) => line.endsWith('path:null');
   const out = clean(stdout);
   return {
     code,
     out: out.filter((line) => !isEvent(line)),
-    events: out.filter((line) => isEvent(line) && !isOfSession(line)),
-    sessionEvents: out.filter((line) => isEvent(line) && isOfSession(line)).sort(),
+    events: out.filter((line) => isEvent(line) && !isSessionEvent(line)),
+    sessionEvents: out.filter((line) => isEvent(line) && isSessionEvent(line)).sort(),
     err: clean(stderr),
   };
 }
 
 function picket(argv: readonly string[], input: string): Promise<Output> {
-  return spawned(process.execPath, [MAIN, 'cli', ...argv], input);
+  return spawnWithInput(process.execPath, [MAIN, 'cli', ...argv], input);
 }
 
 function zkCli(argv: readonly string[], input: string): Promise<Output> {
   const java = ['-Xshare:auto', '-XX:TieredStopAtLevel=1', '-cp', apacheClassPath()];
-  return spawned('java', [...java, 'org.apache.zookeeper.ZooKeeperMain', ...argv], input);
+  return spawnWithInput('java', [...java, 'org.apache.zookeeper.ZooKeeperMain', ...argv], input);
 }
 
-function spawned(command: string, args: readonly string[], input: string): Promise<Output> {
+function spawnWithInput(command: string, args: readonly string[], input: string): Promise<Output> {
   return new Promise((resolve, reject) => {
     const child = spawn(command, args, { env: { ...process.env, TZ: 'UTC' } });
     const text = { stdout: '', stderr: '' };
@@ -122,7 +122,7 @@ function spawned(command: string, args: readonly string[], input: string): Promi
   });
 }
 
-function operations(): string[] {
+function crudCommands(): string[] {
   return [
     ...['create /osgi hello', 'create /osgi', 'create -s /osgi/n- x', 'create -e /eph x'],
     ...['create -e -s /ephs x', 'create /eph/child y', 'create /no/parent y', 'get /osgi'],
@@ -149,7 +149,7 @@ function operations(): string[] {
   ];
 }
 
-function words(): string[] {
+function parsingCommands(): string[] {
   return [
     ...[`create /q 'single quoted'`, 'get /q', String.raw`create /dq "a \"b\" c"`, 'create bad'],
     ...['create /a/', 'create /a//b', 'create /a/../b', 'create /a/./b', 'get //', 'get relative'],
@@ -160,7 +160,7 @@ function words(): string[] {
   ];
 }
 
-function lists(): string[] {
+function aclCommands(): string[] {
   return [
     ...[
       'create /n',
@@ -180,7 +180,7 @@ function lists(): string[] {
   ];
 }
 
-function shell(): string[] {
+function shellCommands(): string[] {
   return [
     ...['create /r 1', 'history', 'redo 0', 'redo 100', 'redo 2', 'history', 'printwatches'],
     ...['printwatches off', 'printwatches', 'printwatches on', 'ls -w /', 'create /y'],
@@ -188,7 +188,7 @@ function shell(): string[] {
   ];
 }
 
-function watches(): string[] {
+function watchCommands(): string[] {
   return [
     ...['create /a x', 'addWatch', 'addWatch /a', 'addWatch /a /b', 'addWatch -m FOO /a'],
     ...['addWatch -x /a', 'create /a/b', 'set /a/b 1', 'delete /a/b', 'set /a 1'],
@@ -202,7 +202,7 @@ function watches(): string[] {
   ];
 }
 
-function quotas(): string[] {
+function quotaCommands(): string[] {
   return [
     ...['create /a x', 'create /a/b y', 'setquota', 'setquota -n 5', 'setquota /a'],
     ...['setquota -n 5 /none', 'setquota -n 5 /a', 'listquota /a', 'setquota -b 100 /a'],
@@ -222,7 +222,7 @@ function quotas(): string[] {
   ];
 }
 
-function server(): string[] {
+function serverCommands(): string[] {
   return [
     ...['create /a', 'create /a/b', 'create /a/b/c', 'create /a/d', 'create /a/d/e', 'ls -R /a'],
     ...['config', 'config -c', 'config -s', 'config -c -s', 'config x y', 'ls -?', 'ls -? /a'],

@@ -11,19 +11,19 @@ import { ZooKeeperClient } from '../../node/client/zookeeper-client.ts';
 import type { SessionEvent } from '../../node/client/zookeeper-session.ts';
 import { OpCode } from '../../node/core/request/op-code.ts';
 import { CreateMode } from '../../node/core/request/requests.ts';
-import { ApacheEnsemble, apacheMissing } from '../helpers/apache/apache.ts';
-import { extendedReads, persistentWatches } from '../helpers/clients/client-operations.ts';
+import { ApacheEnsemble, apacheUnavailableReason } from '../helpers/apache/apache.ts';
+import { checkExtendedReads, checkPersistentWatches } from '../helpers/clients/client-operations.ts';
 
 const { PICKET_REQUIRE_INTEROP } = process.env;
-const skip = PICKET_REQUIRE_INTEROP === '1' ? false : (apacheMissing() ?? false);
-const ALL_U = [{ perms: 31, id: { scheme: 'auth', id: '' } }];
+const skip = PICKET_REQUIRE_INTEROP === '1' ? false : (apacheUnavailableReason() ?? false);
+const CREATOR_ACL = [{ perms: 31, id: { scheme: 'auth', id: '' } }];
 
 function isNamed(name: string): (error: unknown) => boolean {
   return (error) => error instanceof ZooKeeperError && error.name === name;
 }
 
 /** A queue: `add` appends an item and `next` waits for one. */
-class Inbox<T> {
+class EventQueue<T> {
   private readonly items: T[] = [];
   private wake: () => void = () => undefined;
 
@@ -95,14 +95,14 @@ describe('the client against one ZooKeeper server', { skip, timeout: 120_000 }, 
     const other = await open();
     assert.equal(await client.create('/seq', null), '/seq');
     const modes = [CreateMode.persistentSequential, CreateMode.ephemeralSequential];
-    const made = await Promise.all(modes.map((flags) => other.create('/seq/n-', null, { flags })));
-    assert.deepEqual(made, ['/seq/n-0000000000', '/seq/n-0000000001']);
+    const createdPaths = await Promise.all(modes.map((flags) => other.create('/seq/n-', null, { flags })));
+    assert.deepEqual(createdPaths, ['/seq/n-0000000000', '/seq/n-0000000001']);
     const stat = await client.exists('/seq/n-0000000001');
     assert.equal(stat?.ephemeralOwner.toBigInt(), other.sessionId);
-    const gone = new Inbox<WatchEvent>();
-    await client.exists('/seq/n-0000000001', gone.add);
+    const deletions = new EventQueue<WatchEvent>();
+    await client.exists('/seq/n-0000000001', deletions.add);
     await other.close();
-    assert.equal((await gone.next()).type, 'NodeDeleted');
+    assert.equal((await deletions.next()).type, 'NodeDeleted');
     assert.deepEqual(await client.getChildren('/seq'), ['n-0000000000']);
     const container = { flags: CreateMode.container };
     assert.equal(await client.create('/container', 'c', container), '/container');
@@ -111,22 +111,22 @@ describe('the client against one ZooKeeper server', { skip, timeout: 120_000 }, 
   });
 
   test('watches fire once, with the event type and path', async () => {
-    const events = new Inbox<WatchEvent>();
-    const defaults = new Inbox<WatchEvent>();
-    const watching = await open({ onWatch: defaults.add });
-    await watching.exists('/w', true);
+    const events = new EventQueue<WatchEvent>();
+    const defaults = new EventQueue<WatchEvent>();
+    const watcherClient = await open({ onWatch: defaults.add });
+    await watcherClient.exists('/w', true);
     await client.create('/w', null);
     assert.deepEqual(await defaults.next(), { type: 'NodeCreated', path: '/w' });
-    await watching.getData('/w', events.add);
-    await watching.getChildren('/w', events.add);
+    await watcherClient.getData('/w', events.add);
+    await watcherClient.getChildren('/w', events.add);
     await client.setData('/w', '1');
     assert.deepEqual(await events.next(), { type: 'NodeDataChanged', path: '/w' });
     await client.setData('/w', '2');
     await client.create('/w/c', null);
     assert.deepEqual(await events.next(), { type: 'NodeChildrenChanged', path: '/w' });
-    await watching.sync('/w');
+    await watcherClient.sync('/w');
     assert.equal(events.size + defaults.size, 0);
-    await watching.close();
+    await watcherClient.close();
   });
 
   test('multi is all or nothing', async () => {
@@ -169,35 +169,35 @@ describe('the client against one ZooKeeper server', { skip, timeout: 120_000 }, 
 
   test('authenticates and sets ACLs', async () => {
     const owner = await open();
-    await assert.rejects(owner.create('/acl', null, { acl: ALL_U }), isNamed('InvalidACL'));
+    await assert.rejects(owner.create('/acl', null, { acl: CREATOR_ACL }), isNamed('InvalidACL'));
     await owner.addAuth('digest', 'u:p');
-    await owner.create('/acl', 'secret', { acl: ALL_U });
+    await owner.create('/acl', 'secret', { acl: CREATOR_ACL });
     await assert.rejects(client.getData('/acl'), isNamed('NoAuth'));
     const { acl } = await owner.getAcl('/acl');
     assert.equal(acl[0]?.id.scheme, 'digest');
     assert.equal((await owner.setAcl('/acl', [...acl, ...publicRead()], 0)).aversion, 1);
     assert.equal((await client.getData('/acl')).data?.toString(), 'secret');
     await owner.close();
-    const states = new Inbox<SessionEvent>();
-    const refused = await open({ onState: states.add });
-    await assert.rejects(refused.addAuth('nosuch', 'x'), isNamed('AuthFailed'));
-    assert.equal(refused.state, 'AUTH_FAILED');
+    const states = new EventQueue<SessionEvent>();
+    const rejectedClient = await open({ onState: states.add });
+    await assert.rejects(rejectedClient.addAuth('nosuch', 'x'), isNamed('AuthFailed'));
+    assert.equal(rejectedClient.state, 'AUTH_FAILED');
   });
 
   test('a client sees only its chroot', async () => {
     await client.create('/base', null);
-    const events = new Inbox<WatchEvent>();
-    const inside = await open({ connectString: `${apache.connectString}/base` });
-    assert.equal(await inside.create('/a', 'x'), '/a');
+    const events = new EventQueue<WatchEvent>();
+    const chrootClient = await open({ connectString: `${apache.connectString}/base` });
+    assert.equal(await chrootClient.create('/a', 'x'), '/a');
     assert.equal((await client.getData('/base/a')).data?.toString(), 'x');
-    await inside.getChildren('/', events.add);
+    await chrootClient.getChildren('/', events.add);
     await client.delete('/base/a');
     assert.deepEqual(await events.next(), { type: 'NodeChildrenChanged', path: '/' });
     await assert.rejects(
-      inside.getData('/a'),
+      chrootClient.getData('/a'),
       (error) => error instanceof ZooKeeperError && error.path === '/a',
     );
-    await inside.close();
+    await chrootClient.close();
   });
 
   test('a thousand pipelined requests are answered in order', async () => {
@@ -225,8 +225,8 @@ describe('the client against one ZooKeeper server', { skip, timeout: 120_000 }, 
 describe('the client when ZooKeeper servers fail', { skip, timeout: 120_000 }, () => {
   test('restores the session, credentials and watches after a server restart', async () => {
     const apache = await ApacheEnsemble.start(1);
-    const states = new Inbox<SessionEvent>();
-    const events = new Inbox<WatchEvent>();
+    const states = new EventQueue<SessionEvent>();
+    const events = new EventQueue<WatchEvent>();
     const { connectString } = apache;
     const client = new ZooKeeperClient({
       connectString,
@@ -237,7 +237,7 @@ describe('the client when ZooKeeper servers fail', { skip, timeout: 120_000 }, (
       await client.connect();
       const id = client.sessionId;
       await client.addAuth('digest', 'u:p');
-      await client.create('/secret', '1', { acl: ALL_U });
+      await client.create('/secret', '1', { acl: CREATOR_ACL });
       await client.create('/eph', null, { flags: CreateMode.ephemeral });
       await client.getData('/secret', events.add);
       await client.exists('/later', events.add);
@@ -264,14 +264,14 @@ describe('the client when ZooKeeper servers fail', { skip, timeout: 120_000 }, (
     }
   });
 
-  for (const [what, course] of [
-    ['subtrees, ephemerals, identities and membership', extendedReads],
-    ['persistent watches over a reconnect, and their removal', persistentWatches],
+  for (const [title, scenario] of [
+    ['subtrees, ephemerals, identities and membership', checkExtendedReads],
+    ['persistent watches over a reconnect, and their removal', checkPersistentWatches],
   ] as const) {
-    test(what, async () => {
+    test(title, async () => {
       const apache = await ApacheEnsemble.start(1);
       try {
-        await course(apache);
+        await scenario(apache);
       } finally {
         await apache.stop();
       }
@@ -280,8 +280,8 @@ describe('the client when ZooKeeper servers fail', { skip, timeout: 120_000 }, (
 
   test('moves to another server and receives the events that it missed', async () => {
     const apache = await ApacheEnsemble.start(3);
-    const events = new Inbox<WatchEvent>();
-    const states = new Inbox<SessionEvent>();
+    const events = new EventQueue<WatchEvent>();
+    const states = new EventQueue<SessionEvent>();
     const options = { connectString: apache.connectString, sessionTimeoutMs: 10_000 };
     const writer = new ZooKeeperClient(options);
     const client = new ZooKeeperClient({ ...options, onState: states.add });

@@ -14,7 +14,7 @@ import { PROGRAMS_DIR } from './harness.ts';
 import { type Load, StepLoad } from './load.ts';
 import { NodeClient } from './node-client.ts';
 import type { PatroniCluster, PatroniNode } from './patroni-cluster.ts';
-import { holds, write } from './patroni-database.ts';
+import { awaitRowCount, write } from './patroni-database.ts';
 
 const SESSION_MS = 20_000;
 const TIMEOUT_MS = 60_000;
@@ -26,8 +26,8 @@ export async function ownClientLoad(connectString: string): Promise<StepLoad> {
   await client.connect();
   await client.create(LOAD, '');
   await writer.start();
-  const mine = `${LOAD}/mine`;
-  await client.create(mine, '', { flags: CreateMode.ephemeral });
+  const ephemeral = `${LOAD}/mine`;
+  await client.create(ephemeral, '', { flags: CreateMode.ephemeral });
   const { sessionId } = client;
   const step = async (): Promise<void> => {
     let isDone = false;
@@ -38,10 +38,10 @@ export async function ownClientLoad(connectString: string): Promise<StepLoad> {
   };
   const verify = async (): Promise<void> => {
     const tree = await readTree(client, LOAD);
-    writer.assertIn(tree);
+    writer.assertAllApplied(tree);
     assert.equal(client.sessionId, sessionId, 'the session survives');
     assert.equal(
-      tree.get(mine)?.ephemeralOwner.toBigInt(),
+      tree.get(ephemeral)?.ephemeralOwner.toBigInt(),
       sessionId,
       'the session still owns the ephemeral',
     );
@@ -53,7 +53,7 @@ export async function ownClientLoad(connectString: string): Promise<StepLoad> {
 export async function nodeClientLoad(connectString: string): Promise<StepLoad> {
   const node = await NodeClient.connect(connectString, { sessionTimeout: SESSION_MS });
   const session = node.client.getSessionId();
-  const ending = new AbortController();
+  const abortController = new AbortController();
   await node.create('/node');
   await node.create('/node/mine', NodeMode.EPHEMERAL);
   let events = 0;
@@ -63,38 +63,38 @@ export async function nodeClientLoad(connectString: string): Promise<StepLoad> {
    * Retries `call` after a connection loss. Returns undefined if a retry fails with `code`, which
    * means that an earlier attempt succeeded.
    */
-  async function answered<T>(call: () => Promise<T>, code?: number): Promise<T | undefined> {
+  async function withRetry<T>(call: () => Promise<T>, code?: number): Promise<T | undefined> {
     for (let isRetry = false; ; isRetry = true) {
       try {
         return await call();
       } catch (error) {
-        ending.signal.throwIfAborted();
-        const got = error instanceof Exception ? error.getCode() : undefined;
-        if (isRetry && got !== undefined && got === code) return undefined;
-        if (got !== Exception.CONNECTION_LOSS) throw error;
+        abortController.signal.throwIfAborted();
+        const errorCode = error instanceof Exception ? error.getCode() : undefined;
+        if (isRetry && errorCode !== undefined && errorCode === code) return undefined;
+        if (errorCode !== Exception.CONNECTION_LOSS) throw error;
       }
     }
   }
 
   const step = async (n: number): Promise<void> => {
-    await answered(() => node.create(`/node/${n}`, Buffer.from(String(n))), Exception.NODE_EXISTS);
-    const stat = await answered(async () => (await node.getData('/node', () => events++))[1]);
+    await withRetry(() => node.create(`/node/${n}`, Buffer.from(String(n))), Exception.NODE_EXISTS);
+    const stat = await withRetry(async () => (await node.getData('/node', () => events++))[1]);
     assert.equal(stat?.version, n, 'one version per set');
-    await answered(() => node.setData('/node', Buffer.from(String(n)), n), Exception.BAD_VERSION);
+    await withRetry(() => node.setData('/node', Buffer.from(String(n)), n), Exception.BAD_VERSION);
     await until('the event of the set', TIMEOUT_MS, () => events > n);
     steps = n + 1;
   };
   const verify = async (): Promise<void> => {
-    const [names] = (await answered(() => node.getChildren('/node'))) ?? [[]];
-    const wanted = Array.from({ length: steps }, (_, i) => String(i));
-    assert.deepEqual(new Set(names), new Set(['mine', ...wanted]));
+    const [names] = (await withRetry(() => node.getChildren('/node'))) ?? [[]];
+    const expected = Array.from({ length: steps }, (_, i) => String(i));
+    assert.deepEqual(new Set(names), new Set(['mine', ...expected]));
     assert.equal(events, steps, 'one event per watch');
-    const mine = await answered(() => node.exists('/node/mine'));
-    assert.deepEqual(mine?.ephemeralOwner, session, 'the session still owns the ephemeral');
+    const ephemeral = await withRetry(() => node.exists('/node/mine'));
+    assert.deepEqual(ephemeral?.ephemeralOwner, session, 'the session still owns the ephemeral');
     assert.deepEqual(node.client.getSessionId(), session, 'the session survives');
   };
   const close = async (): Promise<void> => {
-    ending.abort();
+    abortController.abort();
     await node.close();
   };
   return new StepLoad({ name: 'node-zookeeper-client', step, verify, close });
@@ -107,7 +107,7 @@ export function ansibleLoad(connectString: string, dir: string): StepLoad {
     const variables = { zookeeper: connectString, path: '/ansible/kills', number: String(n) };
     await runPlaybook(playbook, variables, dir);
   };
-  return new StepLoad({ name: 'Ansible', step, more: 2 });
+  return new StepLoad({ name: 'Ansible', step, progressSteps: 2 });
 }
 
 /** The database leader must accept every write and stay leader; all nodes must reconnect. */
@@ -124,18 +124,18 @@ export async function patroniLoad(cluster: PatroniCluster, leader: PatroniNode):
     assert.equal(after?.role, before.role, 'the leader is unchanged');
     assert.equal(after?.timeline, before.timeline, 'no replica was promoted');
     assert.equal(after?.postmasterStart, before.postmasterStart, 'PostgreSQL was not restarted');
-    for (const node of cluster.nodes) await holds(node, 1 + written);
+    for (const node of cluster.nodes) await awaitRowCount(node, 1 + written);
   };
   const load = new StepLoad({ name: "Patroni's database", step, verify });
   return {
-    working: () => load.working(),
+    awaitStarted: () => load.awaitStarted(),
     finish: () => load.finish(),
-    abandon: () => load.abandon(),
+    abort: () => load.abort(),
     awaitProgress: async () => {
-      const pastS = Date.now() / 1000 + 1;
+      const thresholdS = Date.now() / 1000 + 1;
       await until('every node to reconnect to the store', TIMEOUT_MS, async () => {
         const statuses = await Promise.all(cluster.nodes.map((node) => node.status()));
-        return statuses.every((status) => status !== undefined && status.storeSeenS > pastS);
+        return statuses.every((status) => status !== undefined && status.lastStoreContactS > thresholdS);
       });
       await load.awaitProgress();
     },

@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
-import { COLLECTION_DIR, collectionIn } from '../helpers/commands/ansible.ts';
+import { COLLECTION_DIR, linkCollection } from '../helpers/commands/ansible.ts';
 import { REPO_DIR } from '../helpers/servers/picket.ts';
 import { run } from '../helpers/system/processes.ts';
 import { filesIn } from '../tidy/source-files.ts';
@@ -17,7 +17,7 @@ const NO_GALAXY = { ANSIBLE_GALAXY_SERVER: 'http://127.0.0.1:9' };
 
 interopTest('the collection passes ansible-lint and yamllint', ['ansible', 'ansibleLint'], () =>
   withTempDir(async (dir) => {
-    const options = { cwd: COLLECTION_DIR, env: collectionIn(dir), timeoutMs: TIMEOUT_MS };
+    const options = { cwd: COLLECTION_DIR, env: linkCollection(dir), timeoutMs: TIMEOUT_MS };
     const output = await run('ansible-lint', ['--offline', '--nocolor'], options);
     assert.match(output, /Passed with production profile/);
     await run('yamllint', ['--strict', '.'], options);
@@ -26,12 +26,12 @@ interopTest('the collection passes ansible-lint and yamllint', ['ansible', 'ansi
 
 interopTest('the collection is built, and installed from a file and from git', ['ansible'], () =>
   withTempDir(async (dir) => {
-    const env = { ...collectionIn(path.join(dir, 'home')), ...NO_GALAXY };
+    const env = { ...linkCollection(path.join(dir, 'home')), ...NO_GALAXY };
     const galaxy = (...args: string[]): Promise<string> =>
       run('ansible-galaxy', ['collection', ...args], { env, timeoutMs: TIMEOUT_MS });
     await galaxy('build', COLLECTION_DIR, '--output-path', dir);
-    const [built = ''] = fs.readdirSync(dir).filter((name) => name.endsWith('.tar.gz'));
-    for (const source of [path.join(dir, built), `git+file://${REPO_DIR}#/ansible/`]) {
+    const [archive = ''] = fs.readdirSync(dir).filter((name) => name.endsWith('.tar.gz'));
+    for (const source of [path.join(dir, archive), `git+file://${REPO_DIR}#/ansible/`]) {
       const target = path.join(dir, path.extname(source) === '.gz' ? 'file' : 'git');
       await galaxy('install', source, '--no-deps', '-p', target);
       await assertWorks(target, env);
@@ -50,8 +50,8 @@ async function assertWorks(target: string, env: Readonly<Record<string, string>>
     return `picket.cluster.${path.basename(name, '.py')}`;
   });
   const args = ['-t', 'module', '--json', ...modules];
-  const found = await run('ansible-doc', args, {
+  const docJson = await run('ansible-doc', args, {
     env: { ...env, ANSIBLE_COLLECTIONS_PATH: target, PYTHONPATH: '' },
   });
-  assert.deepEqual(Object.keys(JSON.parse(found)).sort(), modules);
+  assert.deepEqual(Object.keys(JSON.parse(docJson)).sort(), modules);
 }

@@ -4,12 +4,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { fourLetter } from '../helpers/admin/four-letter.ts';
-import { apacheMissing } from '../helpers/apache/apache.ts';
+import { apacheUnavailableReason } from '../helpers/apache/apache.ts';
 import { MixedEnsemble } from '../helpers/apache/mixed.ts';
-import { assertEqualTrees, clientOf } from '../helpers/clients/client-tree.ts';
+import { assertEqualTrees, connectClient } from '../helpers/clients/client-tree.ts';
 import { awaitEqualZxids, awaitLeader } from '../helpers/servers/ensemble.ts';
 
-const skip = apacheMissing() ?? false;
+const skip = apacheUnavailableReason() ?? false;
 
 test('Picket leads ZooKeeper servers with a higher config version', { skip }, async (context) => {
   const ensemble = await MixedEnsemble.start({
@@ -21,7 +21,7 @@ test('Picket leads ZooKeeper servers with a higher config version', { skip }, as
   context.after(() => ensemble.stop());
   const first = await awaitLeader(ensemble);
   assert.match(await fourLetter(ensemble.server(first).clientPort, 'conf'), /version=[1-9]0{8}/);
-  const client = await clientOf(ensemble, [3]);
+  const client = await connectClient(ensemble, [3]);
   context.after(() => client.close());
   await client.create('/before', '');
   await awaitEqualZxids(ensemble);
@@ -32,6 +32,6 @@ test('Picket leads ZooKeeper servers with a higher config version', { skip }, as
   await ensemble.restart(first);
   await ensemble.kill(3);
   await ensemble.restart(3);
-  await ensemble.serving();
+  await ensemble.awaitServing();
   await assertEqualTrees(ensemble);
 });

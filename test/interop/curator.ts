@@ -14,7 +14,7 @@ const SOURCES_DIR = path.join(PROGRAMS_DIR, 'curator');
 const COMPILE_TIMEOUT_MS = 120_000;
 
 /** Server options for the programs. By default ZooKeeper reaps containers only once a minute. */
-export const FOR_CURATOR: EnsembleOptions = {
+export const CURATOR_OPTIONS: EnsembleOptions = {
   clientAddresses: true,
   jvmFlags: ['-Dznode.container.checkIntervalMs=500', '-Dzookeeper.extendedTypesEnabled=true'],
 };
@@ -40,7 +40,7 @@ async function compile(): Promise<string> {
   return dir;
 }
 
-export async function curator(
+export async function startCurator(
   program: string,
   args: readonly string[],
   jvmFlags: readonly string[] = [],
@@ -51,7 +51,7 @@ export async function curator(
 }
 
 /** Returns the sorted checks that a program printed; throws if any failed. */
-export function checksOf(output: string): string[] {
+export function parseChecks(output: string): string[] {
   const lines = output.split('\n');
   const failed = lines.filter((line) => line.startsWith('FAIL '));
   assert.deepEqual(failed, [], output);

@@ -11,7 +11,7 @@ export async function assertLintianIsClean(file: string, ...options: string[]): 
 }
 
 /** Unpacks a package next to its file. Resolves to the directory. */
-export async function unpacked(file: string): Promise<string> {
+export async function unpack(file: string): Promise<string> {
   const root = file.replace(/\.deb$/, '');
   await run('dpkg-deb', ['-x', file, root]);
   return root;
@@ -29,15 +29,15 @@ export async function assertServesEmulated(
   home.configure(port);
   // Loading serialport proves that the native module matches the architecture.
   const args = ['--require', `${program}/shared/serialport.cjs`, `${program}/cli/main.js`];
-  const peer = new Program(qemu, [...node, ...args, 'server', home.configFile]);
+  const server = new Program(qemu, [...node, ...args, 'server', home.configFile]);
   try {
-    await peer.waitFor(/picket is up/, SLOW_MS);
+    await server.waitFor(/picket is up/, SLOW_MS);
     const cli = [MAIN, 'cli', '-server', `127.0.0.1:${port}`];
     await run(process.execPath, [...cli, 'create', '/arm', 'emulated']);
     assert.match(await run(process.execPath, [...cli, 'get', '/arm']), /^emulated$/m);
-    assert.equal((await peer.stop('SIGTERM')).code, 0);
+    assert.equal((await server.stop('SIGTERM')).code, 0);
   } finally {
-    await peer.stop();
+    await server.stop();
     home.remove();
   }
 }

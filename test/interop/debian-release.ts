@@ -8,7 +8,7 @@ import { makePackage } from '../../deploy/debian/make-package.ts';
 import { packageVersion } from '../../node/cli/package-files.ts';
 import { buildPackage } from '../helpers/commands/debian-package.ts';
 import { run } from '../helpers/system/processes.ts';
-import { assertLintianIsClean, assertServesEmulated, unpacked } from './debian-checks.ts';
+import { assertLintianIsClean, assertServesEmulated, unpack } from './debian-checks.ts';
 import { interopTest, withTempDir } from './harness.ts';
 
 const TIMEOUT_MS = 20 * 60_000;
@@ -36,15 +36,15 @@ interopTest(
 
 async function serveOnArmhf(out: string): Promise<void> {
   const system = path.join(out, 'debian');
-  const wanted = ['--variant=extract', '--architectures=armhf', '--include=nodejs,base-files'];
-  const args = [...wanted, 'trixie', system, ...(await ownMirror('trixie'))];
+  const bootstrapArgs = ['--variant=extract', '--architectures=armhf', '--include=nodejs,base-files'];
+  const args = [...bootstrapArgs, 'trixie', system, ...(await aptMirrorArgs('trixie'))];
   await run('mmdebstrap', args, { timeoutMs: TIMEOUT_MS });
-  const root = await unpacked(await buildPackage({ out, arch: 'armhf' }));
+  const root = await unpack(await buildPackage({ out, arch: 'armhf' }));
   await assertServesEmulated(root, 'qemu-arm-static', ['-L', system, `${system}/usr/bin/node`]);
 }
 
 /** Arguments that make mmdebstrap use the same mirror and settings as apt. */
-async function ownMirror(suite: string): Promise<string[]> {
+async function aptMirrorArgs(suite: string): Promise<string[]> {
   const mirrors = await run('apt-get', ['indextargets', '--format=$(REPO_URI)', 'Label: Debian']);
   const settings = (await run('apt-config', ['dump'])).match(/^Acquire::(?:Check-|https?::).*/gm);
   const options = (settings ?? []).map((setting) => `--aptopt=${setting}`);

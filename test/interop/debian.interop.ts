@@ -7,12 +7,12 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { describe, test } from 'node:test';
 import { ARCHITECTURES } from '../../deploy/debian/architectures.ts';
-import { nodeRuntime } from '../../deploy/debian/node-runtime.ts';
+import { fetchNodeRuntime } from '../../deploy/debian/node-runtime.ts';
 import { buildPackage } from '../helpers/commands/debian-package.ts';
 import { REPO_DIR } from '../helpers/servers/picket.ts';
 import { run } from '../helpers/system/processes.ts';
-import { rigMissing, runTrial } from '../provisioning/rig/run-trial.ts';
-import { assertLintianIsClean, assertServesEmulated, unpacked } from './debian-checks.ts';
+import { rigSkipReason, runTrial } from '../provisioning/rig/run-trial.ts';
+import { assertLintianIsClean, assertServesEmulated, unpack } from './debian-checks.ts';
 import { withTempDir } from './harness.ts';
 import { softwareMissing } from './software.ts';
 
@@ -24,7 +24,7 @@ const skip = PICKET_REQUIRE_INTEROP !== '1' && (softwareMissing(['packaging']) ?
 // These tests run concurrently. That rules out `interopTest`, which stops all of this file's
 // programs after each test.
 describe('the Debian package', { skip, concurrency: 2 }, () => {
-  test('works on boards with systemd', { skip: rigMissing() ?? false }, async () => {
+  test('works on boards with systemd', { skip: rigSkipReason() ?? false }, async () => {
     await runTrial('package');
   });
 
@@ -33,14 +33,14 @@ describe('the Debian package', { skip, concurrency: 2 }, () => {
       const file = await buildPackage({ out, arch: 'arm64' });
       // The tag is about zstd, which only quick builds use.
       await assertLintianIsClean(file, '--suppress-tags=malformed-deb-archive');
-      const root = await unpacked(file);
+      const root = await unpack(file);
       const node = ['-L', '/usr/aarch64-linux-gnu', `${root}/usr/lib/picket/bin/node`];
       await assertServesEmulated(root, 'qemu-aarch64-static', node);
     }));
 
   test('has a man page and bash completion for all commands', () =>
     withTempDir(async (out) => {
-      const root = await unpacked(await buildPackage({ out, arch: 'armhf' }));
+      const root = await unpack(await buildPackage({ out, arch: 'armhf' }));
       const page = await run('man', ['-l', `${root}/usr/share/man/man1/picket.1.gz`]);
       assert.match(page, /picket log dump .*\n +print every record[\s\S]*--log-dir/);
       assert.deepEqual(await completions(root, 's'), [
@@ -72,13 +72,13 @@ describe('the Debian package', { skip, concurrency: 2 }, () => {
     await assert.rejects(build('--version=v1'), /--version is "v1": start with a digit/);
     await assert.rejects(build(`--out=${BUILDER}`), /--out is .*name a directory/);
     const other = { ...ARCHITECTURES.arm64, nodeIntegrity: 'sha512-other' };
-    await assert.rejects(nodeRuntime(other), /not the nodeIntegrity in/);
+    await assert.rejects(fetchNodeRuntime(other), /not the nodeIntegrity in/);
   });
 });
 
 /** The completions that bash offers for `picket TYPED`. */
-async function completions(root: string, typed: string): Promise<string[]> {
+async function completions(root: string, input: string): Promise<string[]> {
   const script = `. "$0"; COMP_WORDS=(picket "$@") COMP_CWORD=$#; _picket; echo "\${COMPREPLY[@]}"`;
   const file = `${root}/usr/share/bash-completion/completions/picket`;
-  return (await run('bash', ['-c', script, file, ...typed.split(' ')])).match(/\S+/g) ?? [];
+  return (await run('bash', ['-c', script, file, ...input.split(' ')])).match(/\S+/g) ?? [];
 }

@@ -34,21 +34,21 @@ interopTest('picket_ensemble: three Picket servers and an observer', ['ansible']
   withEnsemble(PicketEnsemble.start(4, { observers: 1 }), (ensemble) => {
     return withQuery(ensemble, [4], async (query) => {
       const leader = await awaitLeader(ensemble);
-      const [down = 0, other = 0] = [1, 2, 3].filter((sid) => sid !== leader);
+      const [stoppedSid = 0, other = 0] = [1, 2, 3].filter((sid) => sid !== leader);
       const healthy = await query();
       assert.equal(healthy.why, `Server ${leader} is the leader, and all 4 servers are in sync.`);
       assert.ok(healthy.servers.every(({ is_picket }) => is_picket));
-      await ensemble.kill(down);
-      assert.equal((await query({ until: 'spare', board: down })).reached, true);
-      const needed = await query({ until: 'spare', board: other, timeout: 1 });
-      assert.equal(needed.failed, true);
+      await ensemble.kill(stoppedSid);
+      assert.equal((await query({ until: 'spare', board: stoppedSid })).reached, true);
+      const unsafeResult = await query({ until: 'spare', board: other, timeout: 1 });
+      assert.equal(unsafeResult.failed, true);
       assert.match(
-        needed.msg ?? '',
+        unsafeResult.msg ?? '',
         /^Timed out after 1 s waiting for .*: 1 of 3 voters would remain in sync/,
       );
-      const predicted = await query({ until: 'in_sync', board: down }, '--check');
-      assert.deepEqual([predicted.failed, predicted.reached], [false, false]);
-      await assertCatchesUp(ensemble, down, query);
+      const checkResult = await query({ until: 'in_sync', board: stoppedSid }, '--check');
+      assert.deepEqual([checkResult.failed, checkResult.reached], [false, false]);
+      await assertCatchesUp(ensemble, stoppedSid, query);
     });
   }),
 );
@@ -62,10 +62,10 @@ interopTest('picket_ensemble: three ZooKeeper servers', ['ansible', 'zookeeper']
       assert.ok(healthy.servers.every(({ is_picket }) => !is_picket));
       const [first = 0, second = 0] = [1, 2, 3].filter((sid) => sid !== leader);
       await Promise.all([ensemble.kill(first), ensemble.kill(second)]);
-      const gone = await query({ until: 'serving', timeout: 1 });
-      assert.deepEqual([gone.failed, gone.serving, gone.leader], [true, false, null]);
+      const noQuorumResult = await query({ until: 'serving', timeout: 1 });
+      assert.deepEqual([noQuorumResult.failed, noQuorumResult.serving, noQuorumResult.leader], [true, false, null]);
       assert.match(
-        gone.why,
+        noQuorumResult.why,
         /^There is no leader, .* 1 of 3 voters responded, and a quorum needs 2/,
       );
     }),
@@ -87,22 +87,22 @@ function withQuery(
 }
 
 /** Under write load, a restarted server must catch up with the state at the time of the call. */
-async function assertCatchesUp(ensemble: Ensemble, down: number, query: Query): Promise<void> {
-  const others = ensemble.servers.filter(({ sid }) => sid !== down).map(hostPort);
+async function assertCatchesUp(ensemble: Ensemble, stoppedSid: number, query: Query): Promise<void> {
+  const others = ensemble.servers.filter(({ sid }) => sid !== stoppedSid).map(hostPort);
   const writer = new Writer('load', others.join(','), 20_000);
   await writer.client.connect();
   await writer.client.create(LOAD, '');
   await writer.start();
   let isDone = false;
   const load = writer.run(() => !isDone, LIGHT_MS);
-  await ensemble.restart(down, false);
+  await ensemble.restart(stoppedSid, false);
   const leader = await awaitLeader(ensemble);
   const committed = await serverReport(ensemble.server(leader).clientPort);
-  const back = await query({ until: 'in_sync', board: down, timeout: 60 });
-  const own = await serverReport(ensemble.server(down).clientPort);
+  const syncResult = await query({ until: 'in_sync', board: stoppedSid, timeout: 60 });
+  const restartedReport = await serverReport(ensemble.server(stoppedSid).clientPort);
   isDone = true;
   await load;
   await writer.client.close();
-  assert.equal(back.reached, true, back.why);
-  assert.ok(committed !== undefined && own !== undefined && own.zxid >= committed.zxid);
+  assert.equal(syncResult.reached, true, syncResult.why);
+  assert.ok(committed !== undefined && restartedReport !== undefined && restartedReport.zxid >= committed.zxid);
 }

@@ -10,7 +10,7 @@ import path from 'node:path';
 import test, { type TestContext } from 'node:test';
 import { ApacheEnsemble, type ApacheOptions } from '../helpers/apache/apache.ts';
 import { type Ensemble, logsOf } from '../helpers/servers/ensemble.ts';
-import { PicketEnsemble, picketMissing, REPO_DIR } from '../helpers/servers/picket.ts';
+import { PicketEnsemble, picketSkipReason, REPO_DIR } from '../helpers/servers/picket.ts';
 import { killAll, Program } from '../helpers/system/processes.ts';
 import { PYTHON, type SoftwareName, softwareMissing } from './software.ts';
 
@@ -33,7 +33,7 @@ export function interopTest(
   timeoutMs = TIMEOUT_MS,
 ): void {
   const all: SoftwareName[] = onApache ? [...needs, 'zookeeper'] : [...needs];
-  const missing = softwareMissing(all) ?? (onApache ? undefined : picketMissing());
+  const missing = softwareMissing(all) ?? (onApache ? undefined : picketSkipReason());
   const skip = missing !== undefined && !isRequired ? missing : false;
   test(onApache ? `${name} (on ZooKeeper)` : name, { skip, timeout: timeoutMs }, async (t) => {
     if (missing !== undefined) throw new Error(`PICKET_REQUIRE_INTEROP=1, but ${missing}`);
@@ -88,10 +88,10 @@ export function interopTestOnEach(
 
 /** Runs `body` on an ensemble that is stopped afterwards; a failure carries the servers' logs. */
 export async function withEnsemble(
-  starting: Promise<Ensemble>,
+  pendingEnsemble: Promise<Ensemble>,
   body: (ensemble: Ensemble) => Promise<void>,
 ): Promise<void> {
-  const ensemble = await starting;
+  const ensemble = await pendingEnsemble;
   try {
     await body(ensemble);
   } catch (error) {
@@ -103,7 +103,7 @@ export async function withEnsemble(
 }
 
 /** Runs one of the kazoo programs of the programs folder. */
-export function kazoo(program: string, ...args: string[]): Program {
+export function startKazoo(program: string, ...args: string[]): Program {
   return new Program(PYTHON, ['-u', path.join(PROGRAMS_DIR, program), ...args], {
     env: { PYTHONDONTWRITEBYTECODE: '1' },
   });

@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import { CreateMode } from '../../node/core/request/requests.ts';
 import { parseSrvr } from '../helpers/admin/four-letter.ts';
 import { ApacheEnsemble } from '../helpers/apache/apache.ts';
-import { LocalPeers } from '../helpers/servers/local-peers.ts';
+import { LocalEnsemble } from '../helpers/servers/local-peers.ts';
 import { claimMembers } from '../helpers/servers/picket.ts';
 import { until } from '../helpers/system/processes.ts';
 import { interopTest } from './harness.ts';
@@ -22,11 +22,11 @@ for (const observers of [0, 1]) {
     try {
       // A ZooKeeper leader restarts slowly.
       const config = ['picket.clients.electionPatienceMs=60000'];
-      const peers = await LocalPeers.start(1, { members, foreign: apache.servers, config });
+      const servers = await LocalEnsemble.start(1, { members, foreign: apache.servers, config });
       try {
-        await readsAndWrites(apache, peers, role);
+        await checkReadsAndWrites(apache, servers, role);
       } finally {
-        await peers.stop();
+        await servers.stop();
       }
     } finally {
       await apache.stop();
@@ -34,13 +34,13 @@ for (const observers of [0, 1]) {
   });
 }
 
-async function readsAndWrites(
+async function checkReadsAndWrites(
   apache: ApacheEnsemble,
-  { peers: [peer] }: LocalPeers,
+  { servers: [server] }: LocalEnsemble,
   role: string,
 ): Promise<void> {
-  assert.ok(peer !== undefined);
-  const { inner, runtime } = peer;
+  assert.ok(server !== undefined);
+  const { inProcessClients, runtime } = server;
   assert.equal(runtime.role, role);
   const leader = await until('a leader', WAIT_MS, () => apache.leader());
   const zxid = async (): Promise<number> => {
@@ -52,7 +52,7 @@ async function readsAndWrites(
     WAIT_MS,
     async () => role === 'observing' || runtime.peer.history.hasVote,
   );
-  const client = inner.clientFor(GUEST);
+  const client = inProcessClients.clientFor(GUEST);
   await client.sync('/');
   const before = await zxid();
   const journal = { ...runtime.metrics.journal };

@@ -19,26 +19,26 @@ function aptGet(...args: string[]): boolean {
   return status === 0;
 }
 
-function whyNoInstalling(): string | undefined {
+function installBlocker(): string | undefined {
   if (spawnSync('apt-get', ['--version']).status !== 0) return 'apt-get is not available';
   if (process.getuid?.() !== 0) return 'only root may install packages';
   return undefined;
 }
 
-function absent(): (typeof SOFTWARE)[keyof typeof SOFTWARE][] {
+function findMissing(): (typeof SOFTWARE)[keyof typeof SOFTWARE][] {
   return Object.values(SOFTWARE).filter((software) => !software.isPresent());
 }
 
-const missing = absent();
+const missing = findMissing();
 if (missing.length > 0) {
   const packages = [...new Set(missing.flatMap((software) => software.packages))];
-  const obstacle = whyNoInstalling();
-  if (obstacle !== undefined) log(`cannot install ${packages.join(' ')}: ${obstacle}`);
+  const blocker = installBlocker();
+  if (blocker !== undefined) log(`cannot install ${packages.join(' ')}: ${blocker}`);
   else if (aptGet('update', '-qq')) {
     aptGet('install', '-y', '-qq', '--no-install-recommends', ...packages);
   }
 }
 for (const software of Object.values(SOFTWARE)) {
   const state = software.isPresent() ? 'present' : 'ABSENT, its tests will not run';
-  log(`${software.what}: ${state}`);
+  log(`${software.description}: ${state}`);
 }

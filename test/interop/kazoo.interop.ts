@@ -5,7 +5,7 @@
  */
 import assert from 'node:assert/strict';
 import { awaitLeader, type Ensemble } from '../helpers/servers/ensemble.ts';
-import { interopTest, interopTestOnEach, kazoo, startThree, withEnsemble } from './harness.ts';
+import { interopTest, interopTestOnEach, startKazoo, startThree, withEnsemble } from './harness.ts';
 
 const PROGRAMS: readonly [program: string, path: string][] = [
   ['kazoo_nodes.py', '/nodes'],
@@ -26,38 +26,38 @@ const PROGRAMS: readonly [program: string, path: string][] = [
 
 interopTestOnEach('kazoo: every call and recipe', ['kazoo'], async (ensemble) => {
   const hosts = ensemble.connectString;
-  await Promise.all(PROGRAMS.map(([name, path]) => kazoo(name, hosts, path).succeeded()));
+  await Promise.all(PROGRAMS.map(([name, path]) => startKazoo(name, hosts, path).awaitSuccess()));
   // Counts connections and watches, so it must run after the others have exited.
-  await kazoo('kazoo_server.py', hosts).succeeded();
-  await killedLockHolder(ensemble);
+  await startKazoo('kazoo_server.py', hosts).awaitSuccess();
+  await testKilledLockHolder(ensemble);
 });
 
 interopTest('kazoo: its server is killed', ['kazoo'], () =>
   withEnsemble(startThree(), async (ensemble) => {
-    await killedServer(ensemble);
-    await killedWhileWriting(ensemble, await awaitLeader(ensemble));
+    await testKilledServer(ensemble);
+    await testKillDuringWrites(ensemble, await awaitLeader(ensemble));
     const leader = await awaitLeader(ensemble);
     const follower = ensemble.servers.find((server) => server.sid !== leader);
-    await killedWhileWriting(ensemble, follower?.sid ?? 0);
+    await testKillDuringWrites(ensemble, follower?.sid ?? 0);
   }),
 );
 
 /** The next process acquires the lock only after the killed holder's session expires. */
-async function killedLockHolder(ensemble: Ensemble): Promise<void> {
+async function testKilledLockHolder(ensemble: Ensemble): Promise<void> {
   const hosts = ensemble.connectString;
-  const holder = kazoo('kazoo_lock.py', hosts, '/killed-lock', 'holder');
+  const holder = startKazoo('kazoo_lock.py', hosts, '/killed-lock', 'holder');
   await holder.waitFor(/^ACQUIRED$/m);
-  const next = kazoo('kazoo_lock.py', hosts, '/killed-lock', 'next');
-  await next.waitFor(/^WAITING$/m);
+  const successor = startKazoo('kazoo_lock.py', hosts, '/killed-lock', 'next');
+  await successor.waitFor(/^WAITING$/m);
   await holder.stop('SIGKILL');
-  assert.doesNotMatch(next.output, /ACQUIRED/, 'the lock has only one holder');
-  await next.waitFor(/^ACQUIRED$/m);
-  next.write('release\n');
-  await next.succeeded();
+  assert.doesNotMatch(successor.output, /ACQUIRED/, 'the lock has only one holder');
+  await successor.waitFor(/^ACQUIRED$/m);
+  successor.write('release\n');
+  await successor.awaitSuccess();
 }
 
-async function killedServer(ensemble: Ensemble): Promise<void> {
-  const program = kazoo('kazoo_reconnect.py', ensemble.connectString, '/reconnect');
+async function testKilledServer(ensemble: Ensemble): Promise<void> {
+  const program = startKazoo('kazoo_reconnect.py', ensemble.connectString, '/reconnect');
   const [, port] = await program.waitFor(/^CONNECTED (\d+)$/m);
   const server = ensemble.servers.find(({ clientPort }) => clientPort === Number(port));
   assert.ok(server !== undefined, `a server with client port ${port}`);
@@ -66,15 +66,15 @@ async function killedServer(ensemble: Ensemble): Promise<void> {
   await program.waitFor(/^RECONNECTED (\d+)$/m, 90_000);
   await ensemble.restart(server.sid);
   program.write('restarted\n');
-  await program.succeeded();
+  await program.awaitSuccess();
 }
 
-async function killedWhileWriting(ensemble: Ensemble, sid: number): Promise<void> {
-  const program = kazoo('kazoo_survival.py', ensemble.connectString, `/survival-${sid}`);
+async function testKillDuringWrites(ensemble: Ensemble, sid: number): Promise<void> {
+  const program = startKazoo('kazoo_survival.py', ensemble.connectString, `/survival-${sid}`);
   await program.waitFor(/^WRITING$/m);
   await ensemble.kill(sid, 'SIGKILL');
   await program.waitFor(/^WRITTEN$/m, 90_000);
   await ensemble.restart(sid);
   program.write('restarted\n');
-  await program.succeeded();
+  await program.awaitSuccess();
 }

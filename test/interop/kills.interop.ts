@@ -10,17 +10,17 @@ import type { Ensemble } from '../helpers/servers/ensemble.ts';
 import { Program } from '../helpers/system/processes.ts';
 import { compileC, SINGLE_THREADED, THREADED } from './c-programs.ts';
 import { ansibleLoad, nodeClientLoad, ownClientLoad, patroniLoad } from './client-loads.ts';
-import { checksOf, curator, FOR_CURATOR } from './curator.ts';
+import { parseChecks, startCurator, CURATOR_OPTIONS } from './curator.ts';
 import {
   type EnsembleOptions,
   interopTest,
-  kazoo,
+  startKazoo,
   onApache,
   startThree,
   withEnsemble,
   withTempDir,
 } from './harness.ts';
-import { KILLS, LOAD_TIMEOUT_MS, type Load, ProgramLoad, underKills } from './load.ts';
+import { KILLS, LOAD_TIMEOUT_MS, type Load, ProgramLoad, runWithLeaderKills } from './load.ts';
 import { closeAllNodeClients } from './node-client.ts';
 import { startCluster, withPatroni } from './patroni-database.ts';
 import type { SoftwareName } from './software.ts';
@@ -38,36 +38,36 @@ function killsTest(
   options: EnsembleOptions,
   body: (ensemble: Ensemble) => Promise<void>,
 ): void {
-  const slow = { ...options, tickTimeMs: 1_000 };
+  const slowTickOptions = { ...options, tickTimeMs: 1_000 };
   interopTest(
     `${name} under load while the leader is killed (${KILLS || 1})`,
     needs,
-    () => withEnsemble(startThree(slow), body),
+    () => withEnsemble(startThree(slowTickOptions), body),
     TIMEOUT_MS,
   );
   if (KILLS === 0 || onApache) return;
   interopTest(
     `${name}: the same on ZooKeeper (${KILLS})`,
     [...needs, 'zookeeper'],
-    () => withEnsemble(ApacheEnsemble.start(3, slow), body),
+    () => withEnsemble(ApacheEnsemble.start(3, slowTickOptions), body),
     TIMEOUT_MS,
   );
 }
 
-killsTest('Curator', ['curator'], FOR_CURATOR, async (ensemble) => {
+killsTest('Curator', ['curator'], CURATOR_OPTIONS, async (ensemble) => {
   const args = [ensemble.connectString, '/under-kills'];
-  const program = await curator('UnderKills', args, ['-DsessionMs=20000']);
-  const [output = ''] = await underKills(ensemble, [new ProgramLoad(program)]);
+  const program = await startCurator('UnderKills', args, ['-DsessionMs=20000']);
+  const [output = ''] = await runWithLeaderKills(ensemble, [new ProgramLoad(program)]);
   // Clients of a follower stay connected through a failover, so one kill may go unnoticed.
   if (KILLS > 0) assert.match(output, /^suspended: [1-9]/m, 'at least one client was suspended');
-  assert.ok(checksOf(output).length >= CURATOR_LOADS, output);
+  assert.ok(parseChecks(output).length >= CURATOR_LOADS, output);
 });
 
 const NEEDS: readonly SoftwareName[] = KILLS > 0 ? ['cClient', 'kazoo', 'ansible'] : ['cClient'];
 
-const WHO = KILLS > 0 ? 'kazoo, Ansible, C and Node.js clients' : 'C and Node.js clients';
+const CLIENT_NAMES = KILLS > 0 ? 'kazoo, Ansible, C and Node.js clients' : 'C and Node.js clients';
 
-killsTest(WHO, NEEDS, {}, (ensemble) =>
+killsTest(CLIENT_NAMES, NEEDS, {}, (ensemble) =>
   withTempDir(async (dir) => {
     const hosts = ensemble.connectString;
     const loads: Load[] = [];
@@ -78,10 +78,10 @@ killsTest(WHO, NEEDS, {}, (ensemble) =>
       }
       loads.push(await ownClientLoad(hosts), await nodeClientLoad(hosts));
       if (KILLS > 0) {
-        const program = kazoo('kazoo_kills.py', hosts, '/kazoo');
+        const program = startKazoo('kazoo_kills.py', hosts, '/kazoo');
         loads.push(new ProgramLoad(program), ansibleLoad(hosts, dir));
       }
-      await underKills(ensemble, loads);
+      await runWithLeaderKills(ensemble, loads);
     } finally {
       closeAllNodeClients();
     }
@@ -96,7 +96,7 @@ if (KILLS > 0) {
       withEnsemble(startThree(), (ensemble) =>
         withPatroni(ensemble, async (cluster) => {
           const load = await patroniLoad(cluster, await startCluster(cluster));
-          await underKills(ensemble, [load], PATRONI_KILLS);
+          await runWithLeaderKills(ensemble, [load], PATRONI_KILLS);
         }),
       ),
     TIMEOUT_MS,

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { after } from 'node:test';
 import type { Browser, Page } from 'playwright-core';
-import { htmlReport } from '../../node/lab/report/html-report.ts';
+import { renderHtmlReport } from '../../node/lab/report/html-report.ts';
 import { openBrowser } from '../helpers/admin/browser.ts';
 import { runCourse } from '../helpers/lab/lab-course.ts';
 import { sampleRecord } from '../helpers/lab/lab-record.ts';
@@ -26,7 +26,7 @@ async function open(html: string, viewport = PROJECTOR): Promise<Page> {
   return page;
 }
 
-async function read(page: Page, name: string): Promise<string> {
+async function readRegion(page: Page, name: string): Promise<string> {
   return (await page.getByRole('region', { name }).allInnerTexts()).join().replace(/\s+/g, ' ');
 }
 
@@ -37,26 +37,26 @@ interopTest('reports of real runs show data loss on a phone screen', ['chromium'
     runCourse('digests', 'as expected'),
     runCourse('registry', 'as expected'),
   ]);
-  const split = await open(two.html, PHONE);
-  assert.match(await read(split, 'What failed?'), /network splits/);
-  assert.match(await read(split, 'Who was the leader?'), /two leaders for/);
-  assert.match(await read(split, 'Was anything lost?'), /\? Yes .*\/osgi.*boards 1, 2, 3, 4, 5/);
-  const right = await open(three.html, PHONE);
-  assert.match(await read(right, 'Was anything lost?'), /\? No Board 1 did not acknowledge \/osgi/);
-  assert.match(await read(await open(digests.html, PHONE), 'What failed?'), /stops by itself/);
+  const splitBrainReport = await open(two.html, PHONE);
+  assert.match(await readRegion(splitBrainReport, 'What failed?'), /network splits/);
+  assert.match(await readRegion(splitBrainReport, 'Who was the leader?'), /two leaders for/);
+  assert.match(await readRegion(splitBrainReport, 'Was anything lost?'), /\? Yes .*\/osgi.*boards 1, 2, 3, 4, 5/);
+  const majorityReport = await open(three.html, PHONE);
+  assert.match(await readRegion(majorityReport, 'Was anything lost?'), /\? No Board 1 did not acknowledge \/osgi/);
+  assert.match(await readRegion(await open(digests.html, PHONE), 'What failed?'), /stops by itself/);
   const verdicts = (await open(registry.html, PHONE)).locator('.verdict');
   assert.deepEqual(await verdicts.allInnerTexts(), ['held', 'held', 'held']);
 });
 
 interopTest('the timeline positions events correctly, also when zoomed', ['chromium'], async () => {
-  const page = await open(htmlReport(sampleRecord()));
-  assert.match(await read(page, 'What failed?'), /4\.0 s to 7\.0 s: Board 3 is unplugged, by hand/);
+  const page = await open(renderHtmlReport(sampleRecord()));
+  assert.match(await readRegion(page, 'What failed?'), /4\.0 s to 7\.0 s: Board 3 is unplugged, by hand/);
   assert.match(
-    await read(page, 'Who was the leader?'),
+    await readRegion(page, 'Who was the leader?'),
     /4\.0 s: board 3.* 5\.0 s to 10\.0 s: board 2/,
   );
-  assert.match(await read(page, 'Gaps'), /1\.2 s 4\.0 s to 5\.2 s Board 3 is unplugged/);
-  assert.match(await read(page, 'Repeat this run'), /picket lab run sample --seed 7/);
+  assert.match(await readRegion(page, 'Gaps'), /1\.2 s 4\.0 s to 5\.2 s Board 3 is unplugged/);
+  assert.match(await readRegion(page, 'Repeat this run'), /picket lab run sample --seed 7/);
   assert.deepEqual(await page.locator('.verdict').allInnerTexts(), ['broken', 'held', 'not tried']);
   const widths: number[] = [];
   for (const zoom of ['1×', '4×']) {
@@ -77,7 +77,7 @@ interopTest('the timeline positions events correctly, also when zoomed', ['chrom
 
 interopTest('the report escapes text from scenarios and boards', ['chromium'], async () => {
   const markup = '" data-x="</title><u>&amp;';
-  const page = await open(htmlReport(sampleRecord(markup)));
+  const page = await open(renderHtmlReport(sampleRecord(markup)));
   assert.equal(await page.locator('u, [data-x], script').count(), 0);
   assert.equal(await page.locator('h1').textContent(), `Pull the plug${markup}`);
 });

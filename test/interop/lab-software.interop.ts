@@ -6,9 +6,9 @@ import { PICKET_MAIN } from '../../node/lab/boards/commands.ts';
 import { openBoards } from '../../node/lab/boards/open-boards.ts';
 import { parseScenario } from '../../node/lab/scenario/read-scenario.ts';
 import {
-  during,
-  leaderAmong,
-  read,
+  withFault,
+  awaitLeader,
+  unwrap,
   sendFourLetterWord,
   WAIT_MS,
 } from '../helpers/lab/lab-boards.ts';
@@ -36,14 +36,14 @@ interopTest('the lab upgrades a board next to ZooKeeper', ['zookeeper'], async (
   const boards = await openBoards({ kind: 'processes', layout, other });
   t.after(() => boards.close());
   await boards.start();
-  await leaderAmong(boards);
+  await awaitLeader(boards);
   const srvr = (sid: number) =>
     until('srvr', WAIT_MS, async () => (await sendFourLetterWord(boards, sid)) || undefined);
   assert.match(await srvr(2), /picket/i);
   assert.doesNotMatch(await srvr(3), /picket/i);
-  await during(boards, { kind: 'stop', sids: [1], change: { program: 'this' } }, () =>
-    leaderAmong(boards, [2, 3]),
+  await withFault(boards, { kind: 'stop', sids: [1], change: { program: 'this' } }, () =>
+    awaitLeader(boards, [2, 3]),
   );
-  await leaderAmong(boards);
-  assert.equal(read(boards.log(1, 1000)).filter((line) => line.includes(GREETING)).length, 1);
+  await awaitLeader(boards);
+  assert.equal(unwrap(boards.log(1, 1000)).filter((line) => line.includes(GREETING)).length, 1);
 });

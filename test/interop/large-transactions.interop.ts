@@ -6,7 +6,7 @@
 import assert from 'node:assert/strict';
 import { CreateMode } from '../../node/core/request/requests.ts';
 import { MixedEnsemble } from '../helpers/apache/mixed.ts';
-import { clientOf } from '../helpers/clients/client-tree.ts';
+import { connectClient } from '../helpers/clients/client-tree.ts';
 import { awaitLeader } from '../helpers/servers/ensemble.ts';
 import { interopTest, withEnsemble } from './harness.ts';
 import { assertEqualTrees } from './tree-dump.ts';
@@ -16,10 +16,10 @@ const WINDOW = 500;
 
 interopTest('a large closeSession reaches a ZooKeeper follower', ['zookeeper'], () =>
   withEnsemble(MixedEnsemble.start({ apache: 1, picket: 2, first: 'picket' }), async (ensemble) => {
-    await ensemble.serving();
+    await ensemble.awaitServing();
     const leader = await awaitLeader(ensemble);
     assert.notEqual(leader, 1, 'a Picket server leads');
-    const client = await clientOf(ensemble, [1]);
+    const client = await connectClient(ensemble, [1]);
     await client.create('/many', '');
     for (let at = 0; at < EPHEMERALS; at += WINDOW) {
       const creates = Array.from({ length: WINDOW }, (_, i) =>
@@ -32,8 +32,8 @@ interopTest('a large closeSession reaches a ZooKeeper follower', ['zookeeper'], 
     await assertEqualTrees(ensemble, 'after the end of the session');
     await ensemble.kill(1, 'SIGKILL');
     await ensemble.restart(1);
-    await ensemble.serving();
-    const reader = await clientOf(ensemble, [1]);
+    await ensemble.awaitServing();
+    const reader = await connectClient(ensemble, [1]);
     assert.deepEqual(await reader.getChildren('/many'), []);
     await reader.close();
     await assertEqualTrees(ensemble, 'after a restart of the ZooKeeper server');

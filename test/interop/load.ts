@@ -13,21 +13,21 @@ const { PICKET_KILLS = '0' } = process.env;
 
 /** Number of leader kills, ten seconds apart; 0 means one kill, immediately. */
 export const KILLS = Number(PICKET_KILLS);
-export const KILL_EVERY_MS = 10_000;
+export const KILL_INTERVAL_MS = 10_000;
 export const LOAD_TIMEOUT_MS = 150_000;
 const FIRST_KILL_MS = 1_000;
 /** Number of further steps that count as progress. */
-const MORE = 3;
+const PROGRESS_STEPS = 3;
 
 export interface Load {
   /** Resolves once it has made progress. */
-  working(): Promise<void>;
+  awaitStarted(): Promise<void>;
   /** Resolves when it has made progress since the call; `round` numbers the calls. */
   awaitProgress(round: number): Promise<void>;
   /** Stops it, checks its invariants and returns its summary. */
   finish(): Promise<string>;
   /** Stops it immediately; safe after `finish`. */
-  abandon(): void;
+  abort(): void;
 }
 
 /** A program that prints WORKING, answers each line with ROUND n, and runs its checks at EOF. */
@@ -38,7 +38,7 @@ export class ProgramLoad implements Load {
     this.program = program;
   }
 
-  async working(): Promise<void> {
+  async awaitStarted(): Promise<void> {
     await this.program.waitFor(/^WORKING$/m, LOAD_TIMEOUT_MS);
   }
 
@@ -49,11 +49,11 @@ export class ProgramLoad implements Load {
 
   async finish(): Promise<string> {
     this.program.closeInput();
-    return await this.program.succeeded(LOAD_TIMEOUT_MS);
+    return await this.program.awaitSuccess(LOAD_TIMEOUT_MS);
   }
 
   /** The harness kills the program when the test ends. */
-  abandon(): void {
+  abort(): void {
     this.program.closeInput();
   }
 }
@@ -65,7 +65,7 @@ export interface Steps {
   /** Checks the invariants after the last step. */
   readonly verify?: () => Promise<void>;
   /** Number of further steps that count as progress; the first may have started earlier. */
-  readonly more?: number;
+  readonly progressSteps?: number;
   /** Closes the client, which aborts the current step. */
   readonly close?: () => Promise<void>;
 }
@@ -85,12 +85,12 @@ export class StepLoad implements Load {
     });
   }
 
-  async working(): Promise<void> {
-    await this.more(1);
+  async awaitStarted(): Promise<void> {
+    await this.awaitSteps(1);
   }
 
   async awaitProgress(): Promise<void> {
-    await this.more(this.work.more ?? MORE);
+    await this.awaitSteps(this.work.progressSteps ?? PROGRESS_STEPS);
   }
 
   async finish(): Promise<string> {
@@ -102,16 +102,16 @@ export class StepLoad implements Load {
     return `steps of ${this.work.name}: ${this.steps}\n`;
   }
 
-  abandon(): void {
+  abort(): void {
     this.isStopping = true;
     this.work.close?.().catch(() => undefined);
   }
 
-  private async more(count: number): Promise<void> {
-    const wanted = this.steps + count;
+  private async awaitSteps(count: number): Promise<void> {
+    const target = this.steps + count;
     await until(`more steps of ${this.work.name}`, LOAD_TIMEOUT_MS, () => {
       this.throwIfFailed();
-      return this.steps >= wanted;
+      return this.steps >= target;
     });
   }
 
@@ -130,19 +130,19 @@ export class StepLoad implements Load {
 }
 
 /** Kills the leader `count` times under all `loads`; returns their summaries. */
-export async function underKills(
+export async function runWithLeaderKills(
   ensemble: Ensemble,
   loads: readonly Load[],
   count = Math.max(1, KILLS),
 ): Promise<string[]> {
-  const everyMs = KILLS > 0 ? KILL_EVERY_MS : FIRST_KILL_MS;
+  const intervalMs = KILLS > 0 ? KILL_INTERVAL_MS : FIRST_KILL_MS;
   try {
-    await Promise.all(loads.map((load) => load.working()));
+    await Promise.all(loads.map((load) => load.awaitStarted()));
     const startedMs = performance.now();
-    const killer = new LeaderKiller(ensemble, { everyMs });
+    const killer = new LeaderKiller(ensemble, { intervalMs });
     try {
       for (let kills = 1; kills <= count; kills += 1) {
-        await killer.killed(kills, LOAD_TIMEOUT_MS);
+        await killer.awaitKills(kills, LOAD_TIMEOUT_MS);
         if (kills === count) await killer.stop();
         await Promise.all(loads.map((load) => load.awaitProgress(kills)));
       }
@@ -157,11 +157,11 @@ export async function underKills(
     ]);
     return summaries;
   } finally {
-    for (const load of loads) load.abandon();
+    for (const load of loads) load.abort();
   }
 }
 
 function printStatistics(summaries: readonly string[]): void {
-  const figures = summaries.flatMap((text) => text.match(/^(killed|steps|suspended).*$/gm) ?? []);
-  process.stdout.write(figures.map((line) => `kills: ${line}\n`).join(''));
+  const statistics = summaries.flatMap((text) => text.match(/^(killed|steps|suspended).*$/gm) ?? []);
+  process.stdout.write(statistics.map((line) => `kills: ${line}\n`).join(''));
 }

@@ -18,30 +18,30 @@ const ENABLED = ['localSessionsEnabled=true'];
 const UPGRADING = [...ENABLED, 'localSessionsUpgradingEnabled=true'];
 
 /** Runs the scenario on the leader and on a follower of each kind, with and without upgrading. */
-function scenariosOn(
+function defineScenarios(
   name: string,
   start: (config: readonly string[]) => Promise<Ensemble>,
   kindOfLeader: 'apache' | 'picket',
 ): void {
   for (const config of [UPGRADING, ENABLED]) {
-    const how = config === UPGRADING ? 'with upgrading' : 'without upgrading';
-    interopTest(`local sessions ${how}: ${name}`, ['zookeeper'], () =>
+    const variant = config === UPGRADING ? 'with upgrading' : 'without upgrading';
+    interopTest(`local sessions ${variant}: ${name}`, ['zookeeper'], () =>
       withEnsemble(start(config), async (ensemble) => {
-        await ensemble.serving();
+        await ensemble.awaitServing();
         const leader = await awaitLeader(ensemble);
         assert.equal(kindOf(ensemble, leader), kindOfLeader, 'the leader is of the expected kind');
         const sids = ensemble.servers.map(({ sid }) => sid);
         const followers = sids.filter((sid) => sid !== leader);
         const kinds = new Map(followers.map((sid) => [kindOf(ensemble, sid), sid]));
-        for (const home of [leader, ...kinds.values()]) {
-          const away = sids.find((sid) => sid !== home && sid !== leader) ?? leader;
-          const lines = await new SessionScenario(ensemble, home, away, `/from-${home}`).run();
-          const isApacheFollower = home !== leader && kindOf(ensemble, home) === 'apache';
-          const without = linesWithoutUpgrading(
+        for (const firstSid of [leader, ...kinds.values()]) {
+          const secondSid = sids.find((sid) => sid !== firstSid && sid !== leader) ?? leader;
+          const lines = await new SessionScenario(ensemble, firstSid, secondSid, `/from-${firstSid}`).run();
+          const isApacheFollower = firstSid !== leader && kindOf(ensemble, firstSid) === 'apache';
+          const expectedWithoutUpgrading = linesWithoutUpgrading(
             isApacheFollower ? ErrorCode.sessionExpired : undefined,
           );
-          const expected = config === UPGRADING ? linesWithUpgrading() : without;
-          assert.deepEqual(lines, expected, `from ${home} to ${away}, ${leader} leads`);
+          const expected = config === UPGRADING ? linesWithUpgrading() : expectedWithoutUpgrading;
+          assert.deepEqual(lines, expected, `from ${firstSid} to ${secondSid}, ${leader} leads`);
         }
         await awaitEqualZxids(ensemble);
       }),
@@ -53,9 +53,9 @@ function kindOf(ensemble: Ensemble, sid: number): 'apache' | 'picket' {
   return ensemble instanceof MixedEnsemble ? ensemble.kindOf(sid) : 'apache';
 }
 
-scenariosOn('only ZooKeeper servers', (config) => ApacheEnsemble.start(3, { config }), 'apache');
+defineScenarios('only ZooKeeper servers', (config) => ApacheEnsemble.start(3, { config }), 'apache');
 
-scenariosOn(
+defineScenarios(
   'a Picket follower of a ZooKeeper leader',
   (config) =>
     MixedEnsemble.start({
@@ -68,7 +68,7 @@ scenariosOn(
   'apache',
 );
 
-scenariosOn(
+defineScenarios(
   'a ZooKeeper follower of a Picket leader',
   (config) =>
     MixedEnsemble.start({

@@ -12,14 +12,14 @@ import { CreateMode } from '../../node/core/request/requests.ts';
 import { epochOf } from '../../node/core/zxid.ts';
 import { fourLetter, parseMntr } from '../helpers/admin/four-letter.ts';
 import { ApacheEnsemble, type ApacheOptions } from '../helpers/apache/apache.ts';
-import { type ClientTree, clientOf, readTree } from '../helpers/clients/client-tree.ts';
+import { type ClientTree, connectClient, readTree } from '../helpers/clients/client-tree.ts';
 import { awaitEqualZxids, type Ensemble } from '../helpers/servers/ensemble.ts';
 import { PicketEnsemble, REPO_DIR } from '../helpers/servers/picket.ts';
 import { run } from '../helpers/system/processes.ts';
 import { interopTest, withEnsemble } from './harness.ts';
 
 const MAIN = path.join(REPO_DIR, 'dist/node/cli/main.js');
-const SECRET = { perms: 31, id: { scheme: 'auth', id: '' } };
+const CREATOR_ACL_ENTRY = { perms: 31, id: { scheme: 'auth', id: '' } };
 /** Allows sessions of up to 40 s, which outlast the migration. */
 const TICK_MS = 2000;
 const SESSION_MS = 40_000;
@@ -30,16 +30,16 @@ function startApache(servers: number, options: ApacheOptions = {}): Promise<Apac
   return ApacheEnsemble.start(servers, { ...options, tickTimeMs: TICK_MS, jvmFlags });
 }
 
-function dataOf(ensemble: Ensemble, sid: number): string {
+function dataDirOf(ensemble: Ensemble, sid: number): string {
   return path.join(ensemble.server(sid).dir, 'data');
 }
 
 /** Stops every server and deletes its data, except for `myid`. */
-async function emptied(ensemble: Ensemble): Promise<void> {
+async function stopAndWipe(ensemble: Ensemble): Promise<void> {
   for (const { sid } of ensemble.servers) {
     await ensemble.kill(sid);
-    for (const name of fs.readdirSync(dataOf(ensemble, sid))) {
-      if (name !== 'myid') fs.rmSync(path.join(dataOf(ensemble, sid), name), { recursive: true });
+    for (const name of fs.readdirSync(dataDirOf(ensemble, sid))) {
+      if (name !== 'myid') fs.rmSync(path.join(dataDirOf(ensemble, sid), name), { recursive: true });
     }
   }
 }
@@ -53,8 +53,8 @@ async function fill(client: ZooKeeperClient): Promise<void> {
   await client.delete('/app/item-0000000007');
   await client.setData('/app', 'again');
   await client.create('/app/null', null);
-  await client.create('/private', 'p', { acl: [SECRET] });
-  await client.setAcl('/app/null', [SECRET, { perms: 1, id: { scheme: 'world', id: 'anyone' } }]);
+  await client.create('/private', 'p', { acl: [CREATOR_ACL_ENTRY] });
+  await client.setAcl('/app/null', [CREATOR_ACL_ENTRY, { perms: 1, id: { scheme: 'world', id: 'anyone' } }]);
   await client.create('/container', '', { flags: CreateMode.container });
   await client.create('/container/member', '');
   const ttl = { flags: CreateMode.persistentWithTtl, ttlMs: 3_600_000 };
@@ -65,8 +65,8 @@ async function fill(client: ZooKeeperClient): Promise<void> {
 }
 
 /** Reads the tree through a client connected only to server `sid`. */
-async function treeOf(ensemble: Ensemble, sid: number): Promise<ClientTree> {
-  const client = await clientOf(ensemble, [sid]);
+async function readServerTree(ensemble: Ensemble, sid: number): Promise<ClientTree> {
+  const client = await connectClient(ensemble, [sid]);
   try {
     await client.addAuth('digest', 'picket:secret');
     return await readTree(client);
@@ -75,7 +75,7 @@ async function treeOf(ensemble: Ensemble, sid: number): Promise<ClientTree> {
   }
 }
 
-interface Move {
+interface Migration {
   readonly from: Ensemble;
   readonly to: Ensemble;
   /** Runs `picket import` or `picket export` between the two data directories. */
@@ -83,40 +83,40 @@ interface Move {
 }
 
 /** Connects a client to `from`, stops its servers, and starts `to` from their data. */
-async function move({ from, to, copy }: Move): Promise<void> {
-  await emptied(to);
-  const resident = new ZooKeeperClient({
+async function migrate({ from, to, copy }: Migration): Promise<void> {
+  await stopAndWipe(to);
+  const longLivedClient = new ZooKeeperClient({
     connectString: `${from.connectString},${to.connectString}`,
     sessionTimeoutMs: SESSION_MS,
     shuffle: (hosts) => hosts,
   });
-  await resident.connect();
+  await longLivedClient.connect();
   try {
-    await fill(resident);
+    await fill(longLivedClient);
     await awaitEqualZxids(from);
-    const before = await treeOf(from, 1);
+    const before = await readServerTree(from, 1);
     const source = (await from.leader()) ?? 1;
-    const early = copy(dataOf(from, source), dataOf(to, 1));
+    const prematureCopy = copy(dataDirOf(from, source), dataDirOf(to, 1));
     await assert.rejects(
-      early,
+      prematureCopy,
       /exited with 22:.*(?:is still writing to|is using)/s,
       'the copy is refused while the server runs',
     );
     for (const { sid } of from.servers) await from.kill(sid);
-    for (const { sid } of to.servers) await copy(dataOf(from, source), dataOf(to, sid));
+    for (const { sid } of to.servers) await copy(dataDirOf(from, source), dataDirOf(to, sid));
     for (const { sid } of to.servers) await to.restart(sid, false);
-    await to.serving();
+    await to.awaitServing();
     // The session survived and still owns its ephemeral.
-    assert.deepEqual(await resident.getEphemerals(), ['/here']);
-    for (const { sid } of to.servers) assert.deepEqual(await treeOf(to, sid), before);
-    const next = await resident.create('/app/item-', '', {
+    assert.deepEqual(await longLivedClient.getEphemerals(), ['/here']);
+    for (const { sid } of to.servers) assert.deepEqual(await readServerTree(to, sid), before);
+    const next = await longLivedClient.create('/app/item-', '', {
       flags: CreateMode.persistentSequential,
     });
     assert.equal(next, '/app/item-0000000021', 'the parent counter continues');
   } finally {
-    await resident.close();
+    await longLivedClient.close();
   }
-  for (const { sid } of to.servers) assert.equal((await treeOf(to, sid)).has('/here'), false);
+  for (const { sid } of to.servers) assert.equal((await readServerTree(to, sid)).has('/here'), false);
 }
 
 function picket(...args: readonly string[]): Promise<string> {
@@ -124,9 +124,9 @@ function picket(...args: readonly string[]): Promise<string> {
 }
 
 for (const count of [1, 3]) {
-  const many = count === 1 ? 'one server' : `${count} servers`;
+  const label = count === 1 ? 'one server' : `${count} servers`;
 
-  interopTest(`import: ${many}`, ['zookeeper'], () =>
+  interopTest(`import: ${label}`, ['zookeeper'], () =>
     withEnsemble(startApache(count), (from) =>
       withEnsemble(PicketEnsemble.start(count, { tickTimeMs: TICK_MS }), async (to) => {
         const copy = async (source: string, target: string): Promise<void> => {
@@ -134,15 +134,15 @@ for (const count of [1, 3]) {
           const output = await picket('import', source, '--to', target, '--sid', sid);
           assert.match(output, /^digest {4}\w{16}, equal to ZooKeeper's$/m);
         };
-        await move({ from, to, copy });
+        await migrate({ from, to, copy });
       }),
     ),
   );
 
-  interopTest(`export: ${many}`, ['zookeeper'], () =>
+  interopTest(`export: ${label}`, ['zookeeper'], () =>
     withEnsemble(PicketEnsemble.start(count, { tickTimeMs: TICK_MS }), (from) =>
       withEnsemble(startApache(count), async (to) => {
-        await move({
+        await migrate({
           from,
           to,
           copy: (source, target) => picket('export', source, '--to', target),
@@ -159,12 +159,12 @@ for (const count of [1, 3]) {
 }
 
 /** Fills a server, restarts it to force a snapshot, and writes more. */
-async function restoredFrom(
+async function fillAndRestore(
   jvmFlags: readonly string[],
 ): Promise<{ restored: RestoredTree; digest: string }> {
   const server = await startApache(1, { jvmFlags });
   try {
-    const client = await clientOf(server, [1]);
+    const client = await connectClient(server, [1]);
     try {
       await fill(client);
       await server.kill(1);
@@ -174,7 +174,7 @@ async function restoredFrom(
       // An open client would keep the test process from exiting.
       await client.close();
     }
-    const dataDir = dataOf(server, 1);
+    const dataDir = dataDirOf(server, 1);
     await server.kill(1);
     const options = { dataDir, mustMatchDigests: true, onProgress: () => {} };
     const restored = await restoreApacheTree(options);
@@ -194,7 +194,7 @@ async function restoredFrom(
 for (const method of ['gz', 'snappy']) {
   interopTest(`import: snapshots compressed with ${method}`, ['zookeeper'], async () => {
     const flags = [`-Dzookeeper.snapshot.compression.method=${method}`];
-    const { restored } = await restoredFrom(flags);
+    const { restored } = await fillAndRestore(flags);
     assert.ok(restored.snapshot?.endsWith(`.${method}`), `${restored.snapshot}`);
     assert.ok(restored.digestsMatched > 0);
   });
@@ -202,29 +202,29 @@ for (const method of ['gz', 'snappy']) {
 
 interopTest('import: files as before 3.6, without digests', ['zookeeper'], async () => {
   const flags = ['-Dzookeeper.digest.enabled=false', '-Dzookeeper.closeSessionTxn.enabled=false'];
-  const { restored } = await restoredFrom(flags);
+  const { restored } = await fillAndRestore(flags);
   assert.equal(restored.digestsMatched, 0);
 });
 
 interopTest('import: an epoch without writes, and a lost log', ['zookeeper'], async () => {
   const server = await startApache(3);
   try {
-    const client = await clientOf(server, [1]);
+    const client = await connectClient(server, [1]);
     await client.create('/app', '');
     await client.close();
     const leader = (await server.leader()) ?? 0;
     await server.kill(leader);
     const others = server.servers.map(({ sid }) => sid).filter((sid) => sid !== leader);
-    await server.serving(others);
+    await server.awaitServing(others);
     for (const sid of others) await server.kill(sid);
     for (const sid of others) {
-      const dataDir = dataOf(server, sid);
+      const dataDir = dataDirOf(server, sid);
       const options = { dataDir, mustMatchDigests: true, onProgress: () => {} };
       const { tree, currentEpoch } = await restoreApacheTree(options);
       assert.ok(currentEpoch > epochOf(tree.lastZxid), `server ${sid}`);
       // Simulate a log of the new epoch that was created later and then lost.
-      const later = new Date(Date.now() + 5000);
-      fs.utimesSync(path.join(dataDir, 'version-2'), later, later);
+      const futureTime = new Date(Date.now() + 5000);
+      fs.utimesSync(path.join(dataDir, 'version-2'), futureTime, futureTime);
       await assert.rejects(restoreApacheTree(options), ApacheDataMissingError);
     }
   } finally {
@@ -238,7 +238,7 @@ interopTest(
   async () => {
     const server = await startApache(1, { jvmFlags: ['-Dzookeeper.snapCount=300'] });
     try {
-      const client = await clientOf(server, [1]);
+      const client = await connectClient(server, [1]);
       for (let round = 0; round < 12; round += 1) {
         await Promise.all(Array.from({ length: 200 }, (_, i) => change(client, round, i)));
       }
@@ -246,11 +246,11 @@ interopTest(
       await server.kill(1);
       await client.close();
       await last;
-      const dataDir = dataOf(server, 1);
+      const dataDir = dataDirOf(server, 1);
       const files = fs.readdirSync(path.join(dataDir, 'version-2'));
       const snapshots = files.filter((name) => name.startsWith('snapshot.'));
       assert.ok(snapshots.length > 5, `${snapshots.length} snapshots`);
-      const byAge = snapshots.sort((a, b) => zxidIn(b) - zxidIn(a));
+      const byAge = snapshots.sort((a, b) => parseZxid(b) - parseZxid(a));
       const digests = new Set<string>();
       // Each fuzzy snapshot plus its log must give the same tree, and so must the complete log
       // alone.
@@ -268,7 +268,7 @@ interopTest(
   },
 );
 
-function zxidIn(name: string): number {
+function parseZxid(name: string): number {
   return Number.parseInt(name.split('.')[1] ?? '', 16);
 }
 

@@ -16,7 +16,7 @@ import {
   type Ensemble,
   hostPort,
 } from '../helpers/servers/ensemble.ts';
-import { interopTest, kazoo, onApache, withEnsemble } from './harness.ts';
+import { interopTest, startKazoo, onApache, withEnsemble } from './harness.ts';
 import { assertEqualTrees } from './tree-dump.ts';
 
 /** More than the 500 transactions that ZooKeeper keeps in memory. */
@@ -31,7 +31,7 @@ const SNAP = /Sending snapshot last zxid of peer/;
 const DIFF_FROM_DISK = /Use txnlog and committedLog for peer/;
 /** A TRUNC is logged at debug level only. */
 const TRUNC = /^(?!.*Sending (DIFF|snapshot)).*Synchronizing with Learner sid/s;
-const ANY_WAY = /Synchronizing with Learner sid/;
+const ANY_SYNC = /Synchronizing with Learner sid/;
 
 function startMixed(plan: MixedPlan): Promise<Ensemble> {
   const observers = (plan.apacheObservers ?? 0) + (plan.picketObservers ?? 0);
@@ -61,15 +61,15 @@ class Run {
   }
 
   /** Every kind of write through each of `sids`. */
-  async work(sids: readonly number[] = this.sids): Promise<void> {
+  async writeRound(sids: readonly number[] = this.sids): Promise<void> {
     this.rounds += 1;
     const hosts = connectStringOf(this.ensemble, sids);
-    await kazoo('mixed_work.py', hosts, '/work', `round-${this.rounds}`).succeeded();
+    await startKazoo('mixed_work.py', hosts, '/work', `round-${this.rounds}`).awaitSuccess();
   }
 
-  async bulk(sids: readonly number[]): Promise<void> {
+  async writeBulk(sids: readonly number[]): Promise<void> {
     const hosts = connectStringOf(this.ensemble, sids);
-    await kazoo('mixed_bulk.py', hosts, '/bulk', String(FAR_BEHIND)).succeeded();
+    await startKazoo('mixed_bulk.py', hosts, '/bulk', String(FAR_BEHIND)).awaitSuccess();
   }
 
   hasQuorum(sids: readonly number[]): boolean {
@@ -78,8 +78,8 @@ class Run {
   }
 
   /** Waits until all servers are serving; returns the leader. */
-  async allServing(): Promise<number> {
-    await this.ensemble.serving();
+  async awaitAllServing(): Promise<number> {
+    await this.ensemble.awaitServing();
     return await awaitLeader(this.ensemble);
   }
 }
@@ -90,45 +90,45 @@ async function restartEach(run: Run): Promise<void> {
     await run.ensemble.kill(sid, 'SIGKILL');
     const rest = run.others(sid);
     if (run.hasQuorum(rest)) {
-      await run.ensemble.serving(rest);
-      await run.work(rest);
-      await restartBy(run, sid, DIFF);
+      await run.ensemble.awaitServing(rest);
+      await run.writeRound(rest);
+      await restartAndCheckSync(run, sid, DIFF);
     } else {
       await run.ensemble.restart(sid);
-      await run.allServing();
+      await run.awaitAllServing();
     }
-    await run.work([sid]);
+    await run.writeRound([sid]);
     await assertEqualTrees(run.ensemble, `after the restart of ${sid}`);
   }
 }
 
 /** Makes `sid` miss more writes than the leader keeps in memory, and then wipes its disk. */
-async function farBehind(run: Run, sid: number, how = SNAP): Promise<void> {
+async function testFarBehind(run: Run, sid: number, syncPattern = SNAP): Promise<void> {
   const rest = run.others(sid);
   if (!run.hasQuorum(rest)) return;
   for (const isWiped of [false, true]) {
     await run.ensemble.kill(sid, 'SIGKILL');
-    await run.bulk(rest);
+    await run.writeBulk(rest);
     if (isWiped) wipe(run.ensemble, sid);
-    await restartBy(run, sid, isWiped ? SNAP : how);
-    await run.work([sid]);
-    const what = isWiped ? 'lost its disk' : `missed ${FAR_BEHIND} writes`;
-    await assertEqualTrees(run.ensemble, `after ${sid} ${what}`);
+    await restartAndCheckSync(run, sid, isWiped ? SNAP : syncPattern);
+    await run.writeRound([sid]);
+    const description = isWiped ? 'lost its disk' : `missed ${FAR_BEHIND} writes`;
+    await assertEqualTrees(run.ensemble, `after ${sid} ${description}`);
   }
 }
 
 /**
- * Restarts `sid` and waits until it has caught up. A ZooKeeper leader's log must match `how`, to
+ * Restarts `sid` and waits until it has caught up. A ZooKeeper leader's log must match `syncPattern`, to
  * confirm that the scenario tested the intended kind of synchronization.
  */
-async function restartBy(run: Run, sid: number, how: RegExp): Promise<void> {
+async function restartAndCheckSync(run: Run, sid: number, syncPattern: RegExp): Promise<void> {
   const { ensemble } = run;
   const leader = await awaitLeader(ensemble);
   const log = path.join(ensemble.server(leader).dir, 'server.log');
   const before = readIfExists(log).length;
   await ensemble.restart(sid);
-  assert.equal(await run.allServing(), leader, 'the leader is unchanged');
-  if (before > 0) assert.match(readIfExists(log).slice(before), how);
+  assert.equal(await run.awaitAllServing(), leader, 'the leader is unchanged');
+  if (before > 0) assert.match(readIfExists(log).slice(before), syncPattern);
 }
 
 function readIfExists(file: string): string {
@@ -147,20 +147,20 @@ function wipe(ensemble: Ensemble, sid: number): void {
  * When it restarts, its uncommitted tail is removed by a TRUNC, or by a SNAP if the new epoch
  * already has writes.
  */
-async function orphanedWrites(run: Run): Promise<void> {
-  await orphanedWrite(run, TRUNC, async () => undefined);
-  await orphanedWrite(run, SNAP, (rest) => run.work(rest));
+async function testUncommittedWrites(run: Run): Promise<void> {
+  await testUncommittedWrite(run, TRUNC, async () => undefined);
+  await testUncommittedWrite(run, SNAP, (rest) => run.writeRound(rest));
 }
 
-async function orphanedWrite(
+async function testUncommittedWrite(
   run: Run,
-  how: RegExp,
+  syncPattern: RegExp,
   proceed: (rest: readonly number[]) => Promise<void>,
 ): Promise<void> {
   const { ensemble } = run;
-  const leader = await run.allServing();
+  const leader = await run.awaitAllServing();
   const rest = run.others(leader);
-  const program = kazoo('mixed_orphan.py', hostPort(ensemble.server(leader)), '/orphan');
+  const program = startKazoo('mixed_orphan.py', hostPort(ensemble.server(leader)), '/orphan');
   await program.waitFor(/^READY$/m);
   await Promise.all(rest.map((sid) => ensemble.kill(sid, 'SIGKILL')));
   program.write('go\n');
@@ -168,108 +168,108 @@ async function orphanedWrite(
   assert.doesNotMatch(program.output, /ACKNOWLEDGED/, 'a write without a quorum was acknowledged');
   await ensemble.kill(leader, 'SIGKILL');
   program.write('end\n');
-  await program.succeeded();
+  await program.awaitSuccess();
   await Promise.all(rest.map((sid) => ensemble.restart(sid)));
   await proceed(rest);
   // A Picket leader may have stepped down without logging the write.
-  await restartBy(run, leader, onApache ? how : ANY_WAY);
-  await run.work([leader]);
+  await restartAndCheckSync(run, leader, onApache ? syncPattern : ANY_SYNC);
+  await run.writeRound([leader]);
   const tree = await assertEqualTrees(ensemble, `after ${leader} came back with an orphaned write`);
   const orphans = [...tree.keys()].filter((name) => name.startsWith('/orphan'));
   assert.deepEqual(orphans, [], 'uncommitted writes are discarded');
 }
 
 /**
- * Makes `wanted` the leader of three voters: the third voter misses a write and the current leader
- * is killed, so that `wanted` has the higher zxid of the remaining two.
+ * Makes `targetSid` the leader of three voters: the third voter misses a write and the current leader
+ * is killed, so that `targetSid` has the higher zxid of the remaining two.
  */
-async function makeLead(run: Run, wanted: number): Promise<void> {
+async function makeLeader(run: Run, targetSid: number): Promise<void> {
   const { ensemble } = run;
-  const present = await run.allServing();
-  if (present !== wanted) {
-    const [third = 0] = run.others(wanted, present);
+  const currentLeader = await run.awaitAllServing();
+  if (currentLeader !== targetSid) {
+    const [third = 0] = run.others(targetSid, currentLeader);
     await ensemble.kill(third, 'SIGKILL');
-    await run.work([present, wanted]);
-    await ensemble.kill(present, 'SIGKILL');
+    await run.writeRound([currentLeader, targetSid]);
+    await ensemble.kill(currentLeader, 'SIGKILL');
     await ensemble.restart(third);
-    await ensemble.restart(present);
+    await ensemble.restart(currentLeader);
   }
-  assert.equal(await run.allServing(), wanted, `server ${wanted} leads`);
+  assert.equal(await run.awaitAllServing(), targetSid, `server ${targetSid} leads`);
 }
 
 /** Runs `body` while a session holds ephemerals; then closes it and compares all trees. */
-async function mixedRun(plan: MixedPlan, body: (run: Run) => Promise<void>): Promise<void> {
+async function withMixedEnsemble(plan: MixedPlan, body: (run: Run) => Promise<void>): Promise<void> {
   await withEnsemble(startMixed(plan), async (ensemble) => {
     const run = new Run(ensemble);
-    await run.allServing();
-    const holder = kazoo('mixed_hold.py', ensemble.connectString, '/held');
+    await run.awaitAllServing();
+    const holder = startKazoo('mixed_hold.py', ensemble.connectString, '/held');
     await holder.waitFor(/^HOLDING$/m);
-    await run.work();
+    await run.writeRound();
     await assertEqualTrees(ensemble, 'after the first writes');
     await body(run);
-    await run.allServing();
-    await run.work();
+    await run.awaitAllServing();
+    await run.writeRound();
     holder.write('end\n');
-    await holder.succeeded();
+    await holder.awaitSuccess();
     await assertEqualTrees(ensemble, 'at the end');
   });
 }
 
-async function everything(run: Run, how = SNAP): Promise<void> {
+async function testAllScenarios(run: Run, syncPattern = SNAP): Promise<void> {
   await restartEach(run);
-  const leader = await run.allServing();
-  for (const sid of run.others(leader)) await farBehind(run, sid, how);
-  await orphanedWrites(run);
+  const leader = await run.awaitAllServing();
+  for (const sid of run.others(leader)) await testFarBehind(run, sid, syncPattern);
+  await testUncommittedWrites(run);
 }
 
 interopTest('mixed: two ZooKeeper servers and a Picket follower', ['zookeeper', 'kazoo'], () =>
-  mixedRun({ apache: 2, picket: 1, first: 'apache' }, async (run) => {
+  withMixedEnsemble({ apache: 2, picket: 1, first: 'apache' }, async (run) => {
     if (!onApache) assert.equal(await run.ensemble.mode(3), 'follower');
-    await makeLead(run, 2);
-    await everything(run, DIFF_FROM_DISK);
+    await makeLeader(run, 2);
+    await testAllScenarios(run, DIFF_FROM_DISK);
   }),
 );
 
 interopTest('mixed: two ZooKeeper servers and a Picket leader', ['zookeeper', 'kazoo'], () =>
-  mixedRun({ apache: 2, picket: 1, first: 'apache' }, async (run) => {
-    await makeLead(run, 3);
-    for (const sid of [1, 2]) await farBehind(run, sid, DIFF_FROM_DISK);
-    await orphanedWrites(run);
+  withMixedEnsemble({ apache: 2, picket: 1, first: 'apache' }, async (run) => {
+    await makeLeader(run, 3);
+    for (const sid of [1, 2]) await testFarBehind(run, sid, DIFF_FROM_DISK);
+    await testUncommittedWrites(run);
   }),
 );
 
 interopTest('mixed: ZooKeeper and two Picket servers, each leading', ['zookeeper', 'kazoo'], () =>
-  mixedRun(
+  withMixedEnsemble(
     { apache: 1, picket: 2, apacheConfig: NO_DIFF_FROM_DISK, first: 'picket' },
     async (run) => {
-      await everything(run);
-      await makeLead(run, 1);
-      await run.work();
-      await farBehind(run, 2);
-      await orphanedWrites(run);
+      await testAllScenarios(run);
+      await makeLeader(run, 1);
+      await run.writeRound();
+      await testFarBehind(run, 2);
+      await testUncommittedWrites(run);
     },
   ),
 );
 
 interopTest('mixed: two ZooKeeper servers and a Picket observer', ['zookeeper', 'kazoo'], () =>
-  mixedRun(
+  withMixedEnsemble(
     { apache: 2, picket: 1, picketObservers: 1, apacheConfig: NO_DIFF_FROM_DISK, first: 'apache' },
     async (run) => {
       assert.equal(await run.ensemble.mode(3), 'observer');
       await restartEach(run);
-      await farBehind(run, 3);
+      await testFarBehind(run, 3);
     },
   ),
 );
 
 interopTest('mixed: two Picket servers and a ZooKeeper observer', ['zookeeper', 'kazoo'], () =>
-  mixedRun(
+  withMixedEnsemble(
     { apache: 1, picket: 2, apacheObservers: 1, apacheConfig: NO_DIFF_FROM_DISK, first: 'picket' },
     async (run) => {
       const observer = onApache ? 3 : 1;
       assert.equal(await run.ensemble.mode(observer), 'observer');
       await restartEach(run);
-      await farBehind(run, observer);
+      await testFarBehind(run, observer);
     },
   ),
 );

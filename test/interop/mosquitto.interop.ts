@@ -7,11 +7,11 @@ import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
 import { MixedEnsemble } from '../helpers/apache/mixed.ts';
-import { cleanUp, connect, statusShows } from '../helpers/mqtt/mqtt-bridge.ts';
+import { cleanUp, connect, awaitStatus } from '../helpers/mqtt/mqtt-bridge.ts';
 import { awaitLeader, hostPort } from '../helpers/servers/ensemble.ts';
 import { PicketEnsemble } from '../helpers/servers/picket.ts';
 import { claimPorts, Program, until } from '../helpers/system/processes.ts';
-import { interopTest, kazoo, onApache, withEnsemble, withTempDir } from './harness.ts';
+import { interopTest, startKazoo, onApache, withEnsemble, withTempDir } from './harness.ts';
 import { MOSQUITTO, MOSQUITTO_SUB } from './software.ts';
 import { ZkCliSession } from './zkcli-session.ts';
 
@@ -53,7 +53,7 @@ async function subscribe(port: number, filter: string): Promise<Program> {
 }
 
 /** The messages that the subscriber has printed so far, without its debug output. */
-function receivedBy(subscriber: Program): Message[] {
+function parseMessages(subscriber: Program): Message[] {
   const messages: Message[] = [];
   for (const line of subscriber.output.split('\n').slice(0, -1)) {
     const space = line.indexOf(' ');
@@ -76,11 +76,11 @@ function parse(payload: string): Payload {
 
 async function waitForMessage(
   subscriber: Program,
-  what: string,
+  description: string,
   matches: (message: Message) => boolean,
 ): Promise<Message> {
   try {
-    return await until(what, RECEIVE_TIMEOUT_MS, () => receivedBy(subscriber).find(matches));
+    return await until(description, RECEIVE_TIMEOUT_MS, () => parseMessages(subscriber).find(matches));
   } catch (error) {
     throw new Error(`${error}; received:\n${subscriber.output.slice(-4_000)}`);
   }
@@ -88,45 +88,45 @@ async function waitForMessage(
 
 /** The first delivery of each event must be in zxid order. Duplicates are allowed. */
 function assertZxidOrder(messages: readonly Message[]): void {
-  const known = new Set<string>();
+  const seenKeys = new Set<string>();
   let last = 0;
   for (const { topic, value } of messages) {
     if (!topic.startsWith('picket/event/') || value === undefined) continue;
     const zxid = Number(value.zxid);
     const key = `${topic} ${zxid} ${value.event}`;
-    if (known.has(key)) continue;
-    known.add(key);
+    if (seenKeys.has(key)) continue;
+    seenKeys.add(key);
     assert.ok(zxid >= last, `${key} first arrived after zxid ${last}`);
     last = zxid;
   }
 }
 
 /** Each change made in zkCli produces an event, and the final state is retained. */
-async function typedInZkCli(hosts: string, port: number, all: Program): Promise<void> {
+async function testZkCliChanges(hosts: string, port: number, allSubscriber: Program): Promise<void> {
   const session = await ZkCliSession.open(hosts);
   const event = (kind: string, topic: string) => (message: Message) =>
     message.topic === `picket/event${topic}` && message.value?.event === kind;
   await session.run('create /typed one');
-  const created = await waitForMessage(all, 'the event of the create', event('created', '/typed'));
+  const created = await waitForMessage(allSubscriber, 'the event of the create', event('created', '/typed'));
   assert.equal(created.value?.data, 'one');
   await session.run('set /typed two');
-  const changed = await waitForMessage(all, 'the event of the set', event('changed', '/typed'));
+  const changed = await waitForMessage(allSubscriber, 'the event of the set', event('changed', '/typed'));
   assert.equal(changed.value?.data, 'two');
   await session.run('create -e /typed/mine here');
-  await waitForMessage(all, 'the event of the ephemeral', event('created', '/typed/mine'));
-  await waitForMessage(all, 'the state', ({ topic, value }) => {
+  await waitForMessage(allSubscriber, 'the event of the ephemeral', event('created', '/typed/mine'));
+  await waitForMessage(allSubscriber, 'the state', ({ topic, value }) => {
     return topic === 'picket/state/typed' && value?.data === 'two' && value.version === 1;
   });
-  const late = await subscribe(port, 'picket/state/#');
-  await waitForMessage(late, 'the retained state', ({ topic, value }) => {
+  const lateSubscriber = await subscribe(port, 'picket/state/#');
+  await waitForMessage(lateSubscriber, 'the retained state', ({ topic, value }) => {
     return topic === 'picket/state/typed' && value?.data === 'two';
   });
   await session.quit();
-  await waitForMessage(all, 'the deletion of the ephemeral', event('deleted', '/typed/mine'));
-  await waitForMessage(late, 'the retained ephemeral to be cleared', ({ topic, value }) => {
+  await waitForMessage(allSubscriber, 'the deletion of the ephemeral', event('deleted', '/typed/mine'));
+  await waitForMessage(lateSubscriber, 'the retained ephemeral to be cleared', ({ topic, value }) => {
     return topic === 'picket/state/typed/mine' && value === undefined;
   });
-  await late.stop('SIGTERM');
+  await lateSubscriber.stop('SIGTERM');
 }
 
 interopTest(
@@ -137,29 +137,29 @@ interopTest(
       // ZooKeeper has no bridge to compare with.
       if (onApache) return;
       const port = await startBroker(dir);
-      const all = await subscribe(port, '#');
+      const allSubscriber = await subscribe(port, '#');
       const config = [`picket.mqtt.url=mqtt://127.0.0.1:${port}`];
       await withEnsemble(PicketEnsemble.start(3, { config }), async (ensemble) => {
-        await typedInZkCli(hostPort(ensemble.server(1)), port, all);
+        await testZkCliChanges(hostPort(ensemble.server(1)), port, allSubscriber);
         const leader = await awaitLeader(ensemble);
-        const writer = kazoo('kazoo_survival.py', ensemble.connectString, '/survival');
+        const writer = startKazoo('kazoo_survival.py', ensemble.connectString, '/survival');
         await writer.waitFor(/^WRITING$/m);
         await ensemble.kill(leader, 'SIGKILL');
         await writer.waitFor(/^WRITTEN$/m, 60_000);
         await ensemble.restart(leader);
         writer.write('restarted\n');
-        await writer.succeeded();
-        const late = await subscribe(port, 'picket/state/survival/#');
+        await writer.awaitSuccess();
+        const lateSubscriber = await subscribe(port, 'picket/state/survival/#');
         for (let i = 0; i < WRITES; i += 1) {
           const name = `/survival/n-${String(i).padStart(4, '0')}`;
-          await waitForMessage(all, `the event of ${name}`, ({ topic, value }) => {
+          await waitForMessage(allSubscriber, `the event of ${name}`, ({ topic, value }) => {
             return topic === `picket/event${name}` && value?.data === String(i);
           });
-          await waitForMessage(late, `the retained state of ${name}`, ({ topic, value }) => {
+          await waitForMessage(lateSubscriber, `the retained state of ${name}`, ({ topic, value }) => {
             return topic === `picket/state${name}` && value?.data === String(i);
           });
         }
-        assertZxidOrder(receivedBy(all));
+        assertZxidOrder(parseMessages(allSubscriber));
       });
     }),
 );
@@ -174,7 +174,7 @@ interopTest('the bridge is paused under a ZooKeeper leader', ['zookeeper', 'mosq
       const server = ensemble.server(3);
       await (await connect(server.clientPort)).create('/unheard', 'x');
       const paused = /: paused, lag 1 change\..*Apache ZooKeeper server/;
-      await statusShows(hostPort(server), paused);
+      await awaitStatus(hostPort(server), paused);
     });
   }),
 );

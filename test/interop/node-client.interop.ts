@@ -9,59 +9,59 @@ import { ApacheEnsemble } from '../helpers/apache/apache.ts';
 import type { Ensemble } from '../helpers/servers/ensemble.ts';
 import { until } from '../helpers/system/processes.ts';
 import { interopTestOnEach } from './harness.ts';
-import { closeAllNodeClients, NodeClient, zxidOf } from './node-client.ts';
+import { closeAllNodeClients, NodeClient, decodeZxid } from './node-client.ts';
 
 interopTestOnEach('node-zookeeper-client', [], async (ensemble) => {
   try {
-    await everyMethod(ensemble.connectString);
+    await testAllMethods(ensemble.connectString);
     // A starting ZooKeeper server fails to close a connection made before its tree is loaded (an
     // NPE in NIOServerCnxn.close of 3.8.0), and this client then waits forever.
-    if (!(ensemble instanceof ApacheEnsemble)) await killedServer(ensemble);
+    if (!(ensemble instanceof ApacheEnsemble)) await testKilledServer(ensemble);
   } finally {
     closeAllNodeClients();
   }
 });
 
-async function everyMethod(hosts: string): Promise<void> {
+async function testAllMethods(hosts: string): Promise<void> {
   const members = hosts.split(',');
   const one = await NodeClient.connect(members[0] ?? '');
   const last = members.at(-1) ?? '';
   const two = await NodeClient.connect(last);
-  await znodes(one, two);
-  await watches(one, two);
-  await transactions(one);
-  await accessControl(one, two, last);
-  await chroot(last, two);
-  await sessions(hosts, one);
+  await testZnodes(one, two);
+  await testWatches(one, two);
+  await testTransactions(one);
+  await testAccessControl(one, two, last);
+  await testChroot(last, two);
+  await testSessions(hosts, one);
   await one.close();
   await two.close();
 }
 
 const data = (text: string): Buffer => Buffer.from(text);
 
-async function znodes(one: NodeClient, two: NodeClient): Promise<void> {
+async function testZnodes(one: NodeClient, two: NodeClient): Promise<void> {
   assert.equal(await one.mkdirp('/n/a/b'), '/n/a/b');
   assert.equal(await one.mkdirp('/n/a/b'), '/n/a/b');
   assert.equal(await one.create('/n/x', data('ünïcode'), CreateMode.PERSISTENT), '/n/x');
-  await fails(Exception.NODE_EXISTS, one.create('/n/x'));
-  await fails(Exception.NO_NODE, one.create('/n/none/x'));
+  await assertFails(Exception.NODE_EXISTS, one.create('/n/x'));
+  await assertFails(Exception.NO_NODE, one.create('/n/none/x'));
   const sequential = CreateMode.PERSISTENT_SEQUENTIAL;
   assert.equal(await one.create('/n/s-', data(''), sequential), '/n/s-0000000002');
   const ephemeral = await one.create('/n/e-', data('e'), CreateMode.EPHEMERAL_SEQUENTIAL);
   assert.equal(ephemeral, '/n/e-0000000003');
-  await fails(Exception.NO_CHILDREN_FOR_EPHEMERALS, one.create(`${ephemeral}/x`));
+  await assertFails(Exception.NO_CHILDREN_FOR_EPHEMERALS, one.create(`${ephemeral}/x`));
   const owner = (await one.exists(ephemeral))?.ephemeralOwner;
   assert.deepEqual(owner, one.client.getSessionId());
 
   // The client has no sync, so wait until the second server has the znode.
-  await two.seen(ephemeral);
+  await two.awaitZnode(ephemeral);
   const [text, stat] = await two.getData('/n/x');
   assert.equal(text?.toString(), 'ünïcode');
   assert.deepEqual([stat.version, stat.dataLength], [0, text?.length]);
-  assert.equal(zxidOf(stat.czxid), zxidOf(stat.mzxid));
+  assert.equal(decodeZxid(stat.czxid), decodeZxid(stat.mzxid));
   assert.equal((await one.setData('/n/x', data('2'), 0)).version, 1);
-  await fails(Exception.BAD_VERSION, one.setData('/n/x', data('3'), 0));
-  await fails(Exception.BAD_VERSION, one.remove('/n/x', 0));
+  await assertFails(Exception.BAD_VERSION, one.setData('/n/x', data('3'), 0));
+  await assertFails(Exception.BAD_VERSION, one.remove('/n/x', 0));
   const large = Buffer.alloc(1_000_000, 'x');
   await one.create('/n/large', large, CreateMode.PERSISTENT);
   assert.deepEqual((await one.getData('/n/large'))[0], large);
@@ -70,15 +70,15 @@ async function znodes(one: NodeClient, two: NodeClient): Promise<void> {
   assert.deepEqual([parent.numChildren, parent.cversion], [5, 5]);
   assert.deepEqual(await one.listSubTreeBFS('/n/a'), ['/n/a', '/n/a/b']);
   assert.equal(await one.exists('/n/none'), null);
-  await fails(Exception.NOT_EMPTY, one.remove('/n/a'));
-  await fails(Exception.NO_NODE, one.remove('/n/none'));
+  await assertFails(Exception.NOT_EMPTY, one.remove('/n/a'));
+  await assertFails(Exception.NO_NODE, one.remove('/n/none'));
   // Its removeRecursive handles only one level of children.
   await one.removeRecursive('/n/a');
   await one.removeRecursive('/n');
   assert.equal(await one.exists('/n'), null);
 }
 
-async function watches(one: NodeClient, two: NodeClient): Promise<void> {
+async function testWatches(one: NodeClient, two: NodeClient): Promise<void> {
   const events: string[] = [];
   const onEvent = (event: Event): void => {
     events.push(`${event.getType()} ${event.getPath()}`);
@@ -104,8 +104,8 @@ async function watches(one: NodeClient, two: NodeClient): Promise<void> {
   await two.remove('/w');
 }
 
-async function transactions(one: NodeClient): Promise<void> {
-  const done = await one.commit((t) =>
+async function testTransactions(one: NodeClient): Promise<void> {
+  const results = await one.commit((t) =>
     t
       .create('/t', data('t'))
       .create('/t/s-', data(''), CreateMode.EPHEMERAL_SEQUENTIAL)
@@ -113,9 +113,9 @@ async function transactions(one: NodeClient): Promise<void> {
       .check('/t', 1)
       .remove('/t/s-0000000000'),
   );
-  assert.equal(done.length, 5);
+  assert.equal(results.length, 5);
   assert.equal((await one.getData('/t'))[0]?.toString(), 'tt');
-  await fails(
+  await assertFails(
     Exception.BAD_VERSION,
     one.commit((t) => t.create('/t/x', data('')).check('/t', 7).remove('/t')),
   );
@@ -123,7 +123,7 @@ async function transactions(one: NodeClient): Promise<void> {
   await one.remove('/t', 1);
 }
 
-async function accessControl(one: NodeClient, two: NodeClient, hosts: string): Promise<void> {
+async function testAccessControl(one: NodeClient, two: NodeClient, hosts: string): Promise<void> {
   one.client.addAuthInfo('digest', data('user:secret'));
   await one.create('/private', data('p'), ACL.CREATOR_ALL_ACL);
   const [acls] = await one.getACL('/private');
@@ -133,14 +133,14 @@ async function accessControl(one: NodeClient, two: NodeClient, hosts: string): P
   );
   // Whether exists requires READ depends on the ZooKeeper version, so wait for another znode.
   await one.create('/behind');
-  await two.seen('/behind');
-  await fails(Exception.NO_AUTH, two.getData('/private'));
-  await fails(Exception.NO_AUTH, two.setData('/private', data('')));
+  await two.awaitZnode('/behind');
+  await assertFails(Exception.NO_AUTH, two.getData('/private'));
+  await assertFails(Exception.NO_AUTH, two.setData('/private', data('')));
   const anyone = new ACL(Permission.READ, new Id('world', 'anyone'));
-  await fails(Exception.BAD_VERSION, one.setACL('/private', [anyone], 7));
+  await assertFails(Exception.BAD_VERSION, one.setACL('/private', [anyone], 7));
   assert.equal((await one.setACL('/private', [anyone], 0)).aversion, 1);
-  await fails(Exception.NO_AUTH, one.setData('/private', data('')));
-  await fails(Exception.INVALID_ACL, two.create('/bad', ACL.CREATOR_ALL_ACL));
+  await assertFails(Exception.NO_AUTH, one.setData('/private', data('')));
+  await assertFails(Exception.INVALID_ACL, two.create('/bad', ACL.CREATOR_ALL_ACL));
   await one.remove('/private');
   await one.remove('/behind');
 
@@ -150,22 +150,22 @@ async function accessControl(one: NodeClient, two: NodeClient, hosts: string): P
   await refused.awaitState('DISCONNECTED');
 }
 
-async function chroot(hosts: string, plain: NodeClient): Promise<void> {
+async function testChroot(hosts: string, plain: NodeClient): Promise<void> {
   await plain.create('/jail');
-  const inside = await NodeClient.connect(`${hosts}/jail`);
-  assert.equal(await inside.create('/a'), '/a');
+  const chrootClient = await NodeClient.connect(`${hosts}/jail`);
+  assert.equal(await chrootClient.create('/a'), '/a');
   const events: string[] = [];
-  await inside.getChildren('/', (event) => events.push(event.getPath()));
+  await chrootClient.getChildren('/', (event) => events.push(event.getPath()));
   await plain.create('/jail/b');
   await until('the event', 60_000, () => events.length > 0);
   assert.deepEqual(events, ['/']);
-  assert.deepEqual((await inside.getChildren('/'))[0].sort(), ['a', 'b']);
-  await inside.close();
+  assert.deepEqual((await chrootClient.getChildren('/'))[0].sort(), ['a', 'b']);
+  await chrootClient.close();
   await plain.removeRecursive('/jail');
 }
 
 /** Resuming a closed session with its id and password reports it as expired. */
-async function sessions(hosts: string, one: NodeClient): Promise<void> {
+async function testSessions(hosts: string, one: NodeClient): Promise<void> {
   const owner = await NodeClient.connect(hosts);
   await owner.create('/owned', data(''), CreateMode.EPHEMERAL);
   const options = {
@@ -179,12 +179,12 @@ async function sessions(hosts: string, one: NodeClient): Promise<void> {
     60_000,
     async () => (await one.exists('/owned')) === null,
   );
-  const late = NodeClient.start(hosts, options);
-  await late.awaitState('EXPIRED');
+  const resumed = NodeClient.start(hosts, options);
+  await resumed.awaitState('EXPIRED');
 }
 
 /** The server that the client picked at random. Killing any other might not disconnect it. */
-async function sidServing(ensemble: Ensemble, session: Buffer): Promise<number> {
+async function findConnectedSid(ensemble: Ensemble, session: Buffer): Promise<number> {
   const id = `sid=0x${session.readBigInt64BE().toString(16)},`;
   for (const { sid, clientPort } of ensemble.servers) {
     if ((await fourLetter(clientPort, 'cons')).includes(id)) return sid;
@@ -193,16 +193,16 @@ async function sidServing(ensemble: Ensemble, session: Buffer): Promise<number> 
 }
 
 /** The session, its ephemeral and its watch survive the loss of the client's server. */
-async function killedServer(ensemble: Ensemble): Promise<void> {
+async function testKilledServer(ensemble: Ensemble): Promise<void> {
   const client = await NodeClient.connect(ensemble.connectString);
   const session = client.client.getSessionId();
-  const serving = await sidServing(ensemble, session);
+  const connectedSid = await findConnectedSid(ensemble, session);
   await client.create('/mine', data('before'), CreateMode.EPHEMERAL);
   const events: string[] = [];
   await client.getData('/mine', (event) => events.push(event.getName()));
-  await ensemble.kill(serving, 'SIGKILL');
+  await ensemble.kill(connectedSid, 'SIGKILL');
   await client.awaitState('DISCONNECTED');
-  if (ensemble.servers.length === 1) await ensemble.restart(serving);
+  if (ensemble.servers.length === 1) await ensemble.restart(connectedSid);
   await client.awaitState('SYNC_CONNECTED');
   assert.deepEqual(client.client.getSessionId(), session);
   await until('a write on another server', 60_000, async () => {
@@ -219,7 +219,7 @@ async function killedServer(ensemble: Ensemble): Promise<void> {
   await client.close();
 }
 
-async function fails(code: number, promise: Promise<unknown>): Promise<void> {
+async function assertFails(code: number, promise: Promise<unknown>): Promise<void> {
   await assert.rejects(
     promise,
     (error) => error instanceof Exception && error.getCode() === code,

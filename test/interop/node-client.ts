@@ -18,12 +18,12 @@ const DEFAULTS: Options = { sessionTimeout: 8_000, spinDelay: 100 };
 
 type Watcher = (event: Event) => void;
 
-const started = new Set<Client>();
+const openClients = new Set<Client>();
 
 /** Closes every client; a leftover one would reconnect forever and keep the process alive. */
 export function closeAllNodeClients(): void {
-  for (const client of started) client.close();
-  started.clear();
+  for (const client of openClients) client.close();
+  openClients.clear();
 }
 
 export class NodeClient {
@@ -46,7 +46,7 @@ export class NodeClient {
 
   private constructor(client: Client) {
     this.client = client;
-    started.add(client);
+    openClients.add(client);
     client.on('state', (state: State) => this.states.push(state.getName()));
   }
 
@@ -61,13 +61,13 @@ export class NodeClient {
 
   /** Closes the session and waits for the disconnect. */
   async close(): Promise<void> {
-    started.delete(this.client);
+    openClients.delete(this.client);
     this.client.close();
     await this.awaitState('DISCONNECTED');
   }
 
   /** Waits until this client's server has the znode. */
-  async seen(path: string): Promise<void> {
+  async awaitZnode(path: string): Promise<void> {
     await until(
       `${path} to be replicated`,
       TIMEOUT_MS,
@@ -75,61 +75,61 @@ export class NodeClient {
     );
   }
 
-  create(path: string, ...more: CreateArgument[]): Promise<string> {
-    return first((done) => this.client.create(path, ...more, done));
+  create(path: string, ...args: CreateArgument[]): Promise<string> {
+    return promisifyFirst((done) => this.client.create(path, ...args, done));
   }
 
   mkdirp(path: string): Promise<string> {
-    return first((done) => this.client.mkdirp(path, done));
+    return promisifyFirst((done) => this.client.mkdirp(path, done));
   }
 
   async remove(path: string, version = -1): Promise<void> {
-    await all((done) => this.client.remove(path, version, done));
+    await promisifyAll((done) => this.client.remove(path, version, done));
   }
 
   async removeRecursive(path: string): Promise<void> {
-    await all((done) => this.client.removeRecursive(path, -1, done));
+    await promisifyAll((done) => this.client.removeRecursive(path, -1, done));
   }
 
   exists(path: string, watcher?: Watcher): Promise<Stat | null> {
-    return first((done) => this.client.exists(path, watcher, done));
+    return promisifyFirst((done) => this.client.exists(path, watcher, done));
   }
 
   getData(path: string, watcher?: Watcher): Promise<[Buffer | undefined, Stat]> {
-    return all((done) => this.client.getData(path, watcher, done));
+    return promisifyAll((done) => this.client.getData(path, watcher, done));
   }
 
   setData(path: string, data: Buffer, version = -1): Promise<Stat> {
-    return first((done) => this.client.setData(path, data, version, done));
+    return promisifyFirst((done) => this.client.setData(path, data, version, done));
   }
 
   getChildren(path: string, watcher?: Watcher): Promise<[string[], Stat]> {
-    return all((done) => this.client.getChildren(path, watcher, done));
+    return promisifyAll((done) => this.client.getChildren(path, watcher, done));
   }
 
   listSubTreeBFS(path: string): Promise<string[]> {
-    return first((done) => this.client.listSubTreeBFS(path, done));
+    return promisifyFirst((done) => this.client.listSubTreeBFS(path, done));
   }
 
   getACL(path: string): Promise<[ACL[], Stat]> {
-    return all((done) => this.client.getACL(path, done));
+    return promisifyAll((done) => this.client.getACL(path, done));
   }
 
   setACL(path: string, acls: ACL[], version = -1): Promise<Stat> {
-    return first((done) => this.client.setACL(path, acls, version, done));
+    return promisifyFirst((done) => this.client.setACL(path, acls, version, done));
   }
 
   commit(build: (transaction: Transaction) => Transaction): Promise<unknown[]> {
-    return first((done) => build(this.client.transaction()).commit(done));
+    return promisifyFirst((done) => build(this.client.transaction()).commit(done));
   }
 }
 
 /** Decodes a 64-bit Stat field. */
-export function zxidOf(field: Buffer): bigint {
+export function decodeZxid(field: Buffer): bigint {
   return field.readBigInt64BE();
 }
 
-function all<T extends unknown[]>(call: (done: Done<T>) => void): Promise<T> {
+function promisifyAll<T extends unknown[]>(call: (done: Done<T>) => void): Promise<T> {
   return new Promise((resolve, reject) => {
     call((error, ...values) => {
       if (error === null || error === undefined) resolve(values);
@@ -138,7 +138,7 @@ function all<T extends unknown[]>(call: (done: Done<T>) => void): Promise<T> {
   });
 }
 
-async function first<T>(call: (done: Done<[T]>) => void): Promise<T> {
-  const [value] = await all(call);
+async function promisifyFirst<T>(call: (done: Done<[T]>) => void): Promise<T> {
+  const [value] = await promisifyAll(call);
   return value;
 }

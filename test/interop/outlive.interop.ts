@@ -4,16 +4,16 @@
  */
 import assert from 'node:assert/strict';
 import { MixedEnsemble, type MixedPlan } from '../helpers/apache/mixed.ts';
-import { killLeaderUnder } from '../helpers/clients/pinned-client.ts';
+import { killLeaderUnderLoad } from '../helpers/clients/pinned-client.ts';
 import { awaitLeader } from '../helpers/servers/ensemble.ts';
 import { interopTest, onApache, withEnsemble } from './harness.ts';
 
-interface Scene extends MixedPlan {
+interface Scenario extends MixedPlan {
   readonly name: string;
   readonly rounds: number;
 }
 
-const SCENES: readonly Scene[] = [
+const SCENARIOS: readonly Scenario[] = [
   { name: 'ZooKeeper leads, Picket follows', apache: 2, picket: 1, first: 'apache', rounds: 1 },
   {
     name: 'ZooKeeper leads before and after; Picket observes',
@@ -32,18 +32,18 @@ const SCENES: readonly Scene[] = [
   },
 ];
 
-for (const scene of onApache ? [] : SCENES) {
-  interopTest(scene.name, ['zookeeper'], async () => {
-    const starting = MixedEnsemble.start(scene);
-    const { apache } = scene;
-    await withEnsemble(starting, async (ensemble) => {
-      for (let round = 1; round <= scene.rounds; round += 1) {
+for (const scenario of onApache ? [] : SCENARIOS) {
+  interopTest(scenario.name, ['zookeeper'], async () => {
+    const pendingEnsemble = MixedEnsemble.start(scenario);
+    const { apache } = scenario;
+    await withEnsemble(pendingEnsemble, async (ensemble) => {
+      for (let round = 1; round <= scenario.rounds; round += 1) {
         const leader = await awaitLeader(ensemble);
-        if (round === 1) assert.equal(leader <= apache ? 'apache' : 'picket', scene.first);
-        const own = ensemble.servers.map(({ sid }) => sid).filter((sid) => sid > apache);
-        await killLeaderUnder(
+        if (round === 1) assert.equal(leader <= apache ? 'apache' : 'picket', scenario.first);
+        const picketSids = ensemble.servers.map(({ sid }) => sid).filter((sid) => sid > apache);
+        await killLeaderUnderLoad(
           ensemble,
-          own.filter((sid) => sid !== leader),
+          picketSids.filter((sid) => sid !== leader),
           round,
         );
       }

@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import fs from 'node:fs';
 import path from 'node:path';
-import { shell, useAsPrinted } from '../helpers/commands/as-printed.ts';
+import { runInShell, runPrintedCommands } from '../helpers/commands/as-printed.ts';
 import { REPO_DIR } from '../helpers/servers/picket.ts';
 import { run } from '../helpers/system/processes.ts';
 import { binaryOf, installLines, LINES } from '../versions/node-lines.ts';
@@ -16,12 +16,12 @@ import { interopTest, withTempDir } from './harness.ts';
 const TIMEOUT_MS = 900_000;
 
 /** Creates a repository with the checkout's current files, including uncommitted changes. */
-function repositoryIn(folder: string): string {
+function createRepository(folder: string): string {
   // The checkout may belong to a different user.
   const git = (cwd: string, ...args: string[]) =>
     execFileSync('git', ['-c', 'safe.directory=*', ...args], { cwd, encoding: 'utf8' });
-  const listed = git(REPO_DIR, 'ls-files', '-z', '--cached', '--others', '--exclude-standard');
-  for (const file of listed.split('\0')) {
+  const files = git(REPO_DIR, 'ls-files', '-z', '--cached', '--others', '--exclude-standard');
+  for (const file of files.split('\0')) {
     const from = path.join(REPO_DIR, file);
     if (file !== '' && fs.existsSync(from)) fs.cpSync(from, path.join(folder, file));
   }
@@ -47,24 +47,24 @@ interopTest(
   () =>
     withTempDir(async (dir) => {
       const [repository, folder, prefix] = ['repository', 'folder', 'prefix'].map((name) => {
-        const made = path.join(dir, name);
-        fs.mkdirSync(made);
-        return made;
+        const directory = path.join(dir, name);
+        fs.mkdirSync(directory);
+        return directory;
       }) as [string, string, string];
-      const url = repositoryIn(repository);
+      const url = createRepository(repository);
       await install('10', folder, url);
       await install('11', dir, '-g', '--prefix', prefix, url);
       installLines();
       for (const line of LINES) {
         const node = path.dirname(binaryOf(line));
         assert.match(
-          await shell(folder, 'node --version', [node]).succeeded(),
+          await runInShell(folder, 'node --version', [node]).awaitSuccess(),
           new RegExp(`^v${line}`),
         );
         fs.rmSync(path.join(folder, '.picket'), { recursive: true, force: true });
-        await useAsPrinted(folder, 'npx picket', [node]);
+        await runPrintedCommands(folder, 'npx picket', [node]);
       }
-      const version = await shell(dir, 'picket --version', [path.join(prefix, 'bin')]).succeeded();
+      const version = await runInShell(dir, 'picket --version', [path.join(prefix, 'bin')]).awaitSuccess();
       assert.match(version, /^\d+\.\d+\.\d+\n$/);
     }),
   TIMEOUT_MS,

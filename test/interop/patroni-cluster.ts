@@ -15,7 +15,7 @@ const TTL_S = 10;
 /** Avoids a demotion during a ZooKeeper election, which takes about 4 s on a busy machine. */
 const RETRY_TIMEOUT_S = 8;
 const LOOP_WAIT_S = 1;
-const ANSWER_TIMEOUT_MS = 5_000;
+const RESPONSE_TIMEOUT_MS = 5_000;
 const END_TIMEOUT_MS = 60_000;
 export const CLUSTER_NAME = 'boards';
 
@@ -25,7 +25,7 @@ export interface NodeStatus {
   readonly role: string;
   readonly timeline: number | undefined;
   /** Last contact with ZooKeeper, in Unix seconds. */
-  readonly storeSeenS: number;
+  readonly lastStoreContactS: number;
   readonly postmasterStart: string | undefined;
 }
 
@@ -55,11 +55,11 @@ export class PatroniNode {
     this.configFile = path.join(this.home, 'patroni.yml');
     fs.mkdirSync(this.home, { mode: 0o700 });
     fs.writeFileSync(this.configFile, this.config(hosts));
-    for (const file of [this.home, this.configFile]) giveToPostgres(file);
+    for (const file of [this.home, this.configFile]) chownToPostgres(file);
   }
 
   start(): void {
-    this.patroni = asPostgres(this.home, PATRONI, [this.configFile]);
+    this.patroni = runAsPostgres(this.home, PATRONI, [this.configFile]);
   }
 
   /** Kills Patroni and PostgreSQL, as in a power failure. */
@@ -81,15 +81,15 @@ export class PatroniNode {
 
   async status(): Promise<NodeStatus | undefined> {
     try {
-      const answer = await fetch(`http://127.0.0.1:${this.restPort}/patroni`, {
-        signal: AbortSignal.timeout(ANSWER_TIMEOUT_MS),
+      const response = await fetch(`http://127.0.0.1:${this.restPort}/patroni`, {
+        signal: AbortSignal.timeout(RESPONSE_TIMEOUT_MS),
       });
-      const body = (await answer.json()) as StatusBody;
+      const body = (await response.json()) as StatusBody;
       return {
         state: body.state,
         role: body.role,
         timeline: body.timeline,
-        storeSeenS: body.dcs_last_seen ?? 0,
+        lastStoreContactS: body.dcs_last_seen ?? 0,
         postmasterStart: body.postmaster_start_time,
       };
     } catch {
@@ -101,7 +101,7 @@ export class PatroniNode {
   async sql(text: string): Promise<string[]> {
     const output = await new Program('psql', this.psqlArgs(text), {
       env: { PGPASSWORD: PASSWORD, PGCONNECT_TIMEOUT: '5' },
-    }).succeeded();
+    }).awaitSuccess();
     return output.split('\n').filter((line) => line !== '');
   }
 
@@ -177,7 +177,7 @@ export class PatroniCluster {
   };
 
   static async create(dir: string, hosts: string): Promise<PatroniCluster> {
-    giveToPostgres(dir);
+    chownToPostgres(dir);
     const ports = await claimPorts(6);
     const nodes = [0, 1, 2].map(
       (i) => new PatroniNode(`node${i + 1}`, dir, ports[2 * i] ?? 0, ports[2 * i + 1] ?? 0, hosts),
@@ -209,7 +209,7 @@ export class PatroniCluster {
   }
 
   /** Waits until `leader` streams to all `others`, and each reports itself as a replica. */
-  async streaming(leader: PatroniNode, others: readonly string[], timeoutMs: number) {
+  async awaitStreaming(leader: PatroniNode, others: readonly string[], timeoutMs: number) {
     const query = "select application_name from pg_stat_replication where state = 'streaming'";
     await until(`${others.join(', ')} to stream from ${leader.name}`, timeoutMs, async () => {
       const streaming = new Set(await leader.sql(query).catch(() => []));
@@ -226,7 +226,7 @@ export class PatroniCluster {
   /** Runs patronictl, which is itself a ZooKeeper client. */
   async ctl(...args: string[]): Promise<string> {
     const config = this.nodes[0]?.configFile ?? '';
-    return await asPostgres(this.home, PATRONICTL, ['-c', config, ...args]).succeeded();
+    return await runAsPostgres(this.home, PATRONICTL, ['-c', config, ...args]).awaitSuccess();
   }
 
   async stop(): Promise<void> {
@@ -251,14 +251,14 @@ function isRoot(): boolean {
 }
 
 /** setpriv execs the program, so the pid stays the same. */
-function asPostgres(home: string, command: string, args: readonly string[]): Program {
+function runAsPostgres(home: string, command: string, args: readonly string[]): Program {
   const options = { cwd: home, env: { HOME: home, LC_ALL: 'C.UTF-8' } };
   if (!isRoot()) return new Program(command, args, options);
-  const who = ['--reuid=postgres', '--regid=postgres', '--init-groups'];
-  return new Program('setpriv', [...who, command, ...args], options);
+  const userArgs = ['--reuid=postgres', '--regid=postgres', '--init-groups'];
+  return new Program('setpriv', [...userArgs, command, ...args], options);
 }
 
-function giveToPostgres(file: string): void {
+function chownToPostgres(file: string): void {
   if (!isRoot()) return;
   const id = (flag: string) => Number(execFileSync('id', [flag, 'postgres'], { encoding: 'utf8' }));
   fs.chownSync(file, id('-u'), id('-g'));

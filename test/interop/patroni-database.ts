@@ -31,11 +31,11 @@ export async function startCluster(cluster: PatroniCluster): Promise<PatroniNode
   const leader = await cluster.leader(PATRONI_TIMEOUT_MS);
   const replicas = cluster.othersThan(leader);
   for (const name of replicas) cluster.node(name).start();
-  await cluster.streaming(leader, replicas, PATRONI_TIMEOUT_MS);
+  await cluster.awaitStreaming(leader, replicas, PATRONI_TIMEOUT_MS);
   await leader.sql('create table event (name text primary key)');
   await write(leader, 'before the failover');
   // Replication is asynchronous, so wait until every node has the row.
-  for (const name of replicas) await holds(cluster.node(name), 1);
+  for (const name of replicas) await awaitRowCount(cluster.node(name), 1);
   return leader;
 }
 
@@ -43,12 +43,12 @@ export async function write(leader: PatroniNode, name: string): Promise<void> {
   await leader.sql(`insert into event values ('${name}')`);
 }
 
-export async function rows(node: PatroniNode): Promise<string[]> {
+export async function readRows(node: PatroniNode): Promise<string[]> {
   return await node.sql('select name from event order by name');
 }
 
-export async function holds(node: PatroniNode, count: number): Promise<void> {
+export async function awaitRowCount(node: PatroniNode, count: number): Promise<void> {
   await until(`${node.name} to hold ${count} rows`, PATRONI_TIMEOUT_MS, async () => {
-    return (await rows(node).catch(() => [])).length === count;
+    return (await readRows(node).catch(() => [])).length === count;
   });
 }

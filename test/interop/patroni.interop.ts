@@ -14,9 +14,9 @@ import {
   type PatroniNode,
 } from './patroni-cluster.ts';
 import {
-  holds,
+  awaitRowCount,
   PATRONI_TIMEOUT_MS,
-  rows,
+  readRows,
   startCluster,
   withPatroni,
   write,
@@ -26,34 +26,34 @@ interopTest('Patroni: failover, return, loss of the store leader, switchover', [
   withEnsemble(startThree(), (ensemble) =>
     withPatroni(ensemble, async (cluster) => {
       const first = await startCluster(cluster);
-      const second = await failsOver(cluster, first);
-      await comesBack(cluster, second, first);
-      await storeLosesLeader(cluster, ensemble, second);
-      await switchesOver(cluster, second, first);
+      const second = await testFailover(cluster, first);
+      await testRejoin(cluster, second, first);
+      await testStoreFailover(cluster, ensemble, second);
+      await testSwitchover(cluster, second, first);
     }),
   ),
 );
 
-async function failsOver(cluster: PatroniCluster, first: PatroniNode): Promise<PatroniNode> {
+async function testFailover(cluster: PatroniCluster, first: PatroniNode): Promise<PatroniNode> {
   const before = await timelineOf(first);
   await first.kill();
   const second = await cluster.leader(PATRONI_TIMEOUT_MS, first);
   await until('the new timeline', PATRONI_TIMEOUT_MS, async () => {
     return (await second.status())?.timeline === before + 1;
   });
-  assert.deepEqual(await rows(second), ['before the failover']);
+  assert.deepEqual(await readRows(second), ['before the failover']);
   await write(second, 'after the failover');
   return second;
 }
 
-async function comesBack(cluster: PatroniCluster, leader: PatroniNode, killed: PatroniNode) {
+async function testRejoin(cluster: PatroniCluster, leader: PatroniNode, killed: PatroniNode) {
   killed.start();
-  await cluster.streaming(leader, cluster.othersThan(leader), PATRONI_TIMEOUT_MS);
-  await holds(killed, 2);
+  await cluster.awaitStreaming(leader, cluster.othersThan(leader), PATRONI_TIMEOUT_MS);
+  await awaitRowCount(killed, 2);
 }
 
 /** Until all nodes have reconnected, there must be no failover, restart or failed write. */
-async function storeLosesLeader(
+async function testStoreFailover(
   cluster: PatroniCluster,
   ensemble: Ensemble,
   leader: PatroniNode,
@@ -65,27 +65,27 @@ async function storeLosesLeader(
   const election = awaitLeader(ensemble, storeLeader).then(() => {
     isElected = true;
   });
-  let pastS = Number.POSITIVE_INFINITY;
+  let thresholdS = Number.POSITIVE_INFINITY;
   let written = 0;
   await until('every node to reconnect to the store', PATRONI_TIMEOUT_MS, async () => {
     written += 1;
     await write(leader, `store leader lost ${written}`);
     if (!isElected) return false;
-    if (pastS === Number.POSITIVE_INFINITY) pastS = Date.now() / 1000 + 1;
+    if (thresholdS === Number.POSITIVE_INFINITY) thresholdS = Date.now() / 1000 + 1;
     const statuses = await Promise.all(cluster.nodes.map((node) => node.status()));
-    return statuses.every((status) => status !== undefined && status.storeSeenS > pastS);
+    return statuses.every((status) => status !== undefined && status.lastStoreContactS > thresholdS);
   });
   await election;
   assert.equal((await cluster.leader(PATRONI_TIMEOUT_MS)).name, leader.name);
   const after = await leader.status();
   assert.equal(after?.timeline, before?.timeline, 'no replica was promoted');
   assert.equal(after?.postmasterStart, before?.postmasterStart, 'PostgreSQL was not restarted');
-  for (const node of cluster.nodes) await holds(node, 2 + written);
+  for (const node of cluster.nodes) await awaitRowCount(node, 2 + written);
   await ensemble.restart(storeLeader);
 }
 
-async function switchesOver(cluster: PatroniCluster, from: PatroniNode, to: PatroniNode) {
-  const before = await rows(from);
+async function testSwitchover(cluster: PatroniCluster, from: PatroniNode, to: PatroniNode) {
+  const before = await readRows(from);
   const { name } = from;
   await cluster.ctl(
     'switchover',
@@ -97,10 +97,10 @@ async function switchesOver(cluster: PatroniCluster, from: PatroniNode, to: Patr
     CLUSTER_NAME,
   );
   assert.equal((await cluster.leader(PATRONI_TIMEOUT_MS, from)).name, to.name);
-  await cluster.streaming(to, cluster.othersThan(to), PATRONI_TIMEOUT_MS);
-  assert.deepEqual(await rows(to), before);
+  await cluster.awaitStreaming(to, cluster.othersThan(to), PATRONI_TIMEOUT_MS);
+  assert.deepEqual(await readRows(to), before);
   await write(to, 'after the switchover');
-  await holds(from, before.length + 1);
+  await awaitRowCount(from, before.length + 1);
 }
 
 async function timelineOf(node: PatroniNode): Promise<number> {

@@ -1,9 +1,9 @@
 /** The short playbook trials. `npm run suite -- provisioning` also runs the long ones. */
 import { describe, test } from 'node:test';
-import { rigMissing, runTrial } from '../provisioning/rig/run-trial.ts';
+import { rigSkipReason, runTrial } from '../provisioning/rig/run-trial.ts';
 
 const { PICKET_REQUIRE_INTEROP } = process.env;
-const skip = PICKET_REQUIRE_INTEROP !== '1' && (rigMissing() ?? false);
+const skip = PICKET_REQUIRE_INTEROP !== '1' && (rigSkipReason() ?? false);
 
 describe('on virtual boards', { skip, concurrency: 2 }, () => {
   for (const trial of ['first-year', 'roles']) {

@@ -16,9 +16,9 @@ test('new Python files are linted and type-checked; tests need no types', (t) =>
   const lint = (file: string, text: string): string => {
     fs.mkdirSync(path.dirname(path.join(clone, file)), { recursive: true });
     fs.writeFileSync(path.join(clone, file), text);
-    const done = spawnSync(path.join(clone, 'scripts/lint-python.sh'), { encoding: 'utf8' });
+    const result = spawnSync(path.join(clone, 'scripts/lint-python.sh'), { encoding: 'utf8' });
     fs.rmSync(path.join(clone, file));
-    return done.status === 0 ? 'passed' : done.stdout + done.stderr;
+    return result.status === 0 ? 'passed' : result.stdout + result.stderr;
   };
   const untyped = 'def double(value):\n    return 2 * value\n';
   assert.equal(lint('ansible/new.py', 'def one() -> int:\n    return 1\n'), 'passed');

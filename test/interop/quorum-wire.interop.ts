@@ -28,18 +28,18 @@ import { decodeTxn, encodeTxn } from '../../node/jute/txns.ts';
 import { JuteWriter } from '../../node/jute/writer.ts';
 import { ElectionPort } from '../../node/net/peer/election-port.ts';
 import { QuorumPort } from '../../node/net/peer/quorum-port.ts';
-import { ApacheEnsemble, apacheMissing, freePorts } from '../helpers/apache/apache.ts';
+import { ApacheEnsemble, apacheUnavailableReason, freePorts } from '../helpers/apache/apache.ts';
 import { eventually, RawSocket, RecordingLog } from '../helpers/net/ports.ts';
 import {
   READ_ACL,
   RecordingImage,
   SESSION,
-  sourceOf,
+  createSnapshotSource,
   znode,
 } from '../helpers/net/quorum-samples.ts';
 import { until } from '../helpers/system/processes.ts';
 
-const skip = apacheMissing() ?? false;
+const skip = apacheUnavailableReason() ?? false;
 const TIMEOUT_MS = 60_000;
 const PROTOCOL = 0x10000;
 
@@ -47,7 +47,7 @@ const PROTOCOL = 0x10000;
 class Wire {
   readonly votes = new Map<number, Notification>();
   readonly messages: ZabMessage[] = [];
-  readonly downs: string[] = [];
+  readonly disconnectReasons: string[] = [];
   readonly log = new RecordingLog();
   readonly election: ElectionPort;
   readonly quorum: QuorumPort;
@@ -94,7 +94,7 @@ class Wire {
           this.messages.push(message);
           this.onMessage(message);
         },
-        onDown: (_, reason) => this.downs.push(reason),
+        onDown: (_, reason) => this.disconnectReasons.push(reason),
       },
     });
   }
@@ -116,7 +116,7 @@ class Wire {
   /** The next message of the given type; skips all others. */
   async next<T extends ZabMessage['type']>(type: T): Promise<ZabMessage & { type: T }> {
     return until(
-      `${type} (so far ${this.messages.map((m) => m.type)}; ${this.downs})`,
+      `${type} (so far ${this.messages.map((m) => m.type)}; ${this.disconnectReasons})`,
       TIMEOUT_MS,
       () => {
         for (let m = this.messages.shift(); m !== undefined; m = this.messages.shift()) {
@@ -129,15 +129,15 @@ class Wire {
 }
 
 async function withWire(
-  apaches: number,
+  apacheCount: number,
   jvmFlags: readonly string[],
   newImage: () => SnapStreamSink,
   body: (wire: Wire, ensemble: ApacheEnsemble) => Promise<void>,
 ): Promise<void> {
-  const sid = apaches + 1;
+  const sid = apacheCount + 1;
   const [election = 0, quorum = 0] = await freePorts(2);
   const foreign = [{ sid, quorumPort: quorum, electionPort: election }];
-  const ensemble = await ApacheEnsemble.start(apaches, { foreign, jvmFlags, wait: false });
+  const ensemble = await ApacheEnsemble.start(apacheCount, { foreign, jvmFlags, wait: false });
   const wire = new Wire(sid, { election, quorum }, ensemble, newImage);
   try {
     await wire.start();
@@ -151,7 +151,7 @@ async function withWire(
   }
 }
 
-function looking(sid: number, zxid: Zxid, round: number, peerEpoch = 0): Notification {
+function lookingVote(sid: number, zxid: Zxid, round: number, peerEpoch = 0): Notification {
   const state = PeerState.looking;
   return { state, leader: sid, zxid, peerEpoch, electionEpoch: round, version: 2, config: '' };
 }
@@ -194,10 +194,10 @@ test(
       ['-Dzookeeper.forceSnapshotSync=true'],
       () => new TreeImage(),
       async (wire, ensemble) => {
-        await ensemble.serving();
+        await ensemble.awaitServing();
         // Both servers connect back to us, because their sids are smaller.
         await until('the votes of a leader and its follower', TIMEOUT_MS, () => {
-          for (const sid of [1, 2]) wire.election.send(sid, looking(3, 0, 1));
+          for (const sid of [1, 2]) wire.election.send(sid, lookingVote(3, 0, 1));
           return (
             [...wire.votes.values()].filter((vote) => vote.state !== PeerState.looking).length === 2
           );
@@ -218,7 +218,7 @@ test(
         };
 
         const session = new SessionId(0x03000000, 77);
-        const ask = (cxid: number, opCode: number, body: Uint8Array) =>
+        const sendRequest = (cxid: number, opCode: number, body: Uint8Array) =>
           wire.send({
             type: 'request',
             session,
@@ -227,7 +227,7 @@ test(
             body,
             ids: [{ scheme: 'ip', id: '127.0.0.1' }],
           });
-        ask(0, OpCode.createSession, Buffer.from('00007530', 'hex'));
+        sendRequest(0, OpCode.createSession, Buffer.from('00007530', 'hex'));
         const opened = decodeTxn((await wire.next('proposal')).txn);
         assert.deepEqual(opened.header.session, session);
         await wire.next('commit');
@@ -241,7 +241,7 @@ test(
           ttlMs: 0,
         };
         encodeRequest(writer, request);
-        ask(1, OpCode.create, writer.take());
+        sendRequest(1, OpCode.create, writer.take());
         const created = decodeTxn((await wire.next('proposal')).txn);
         assert.ok(created.txn.type === OpCode.create);
         assert.equal(created.txn.path, '/eph');
@@ -254,10 +254,10 @@ test(
         });
         wire.send({ type: 'revalidate', session: new SessionId(1, 2), timeoutMs: 30_000 });
         assert.equal((await wire.next('revalidated')).isValid, false);
-        ask(2, OpCode.sync, Buffer.from('000000012f', 'hex'));
+        sendRequest(2, OpCode.sync, Buffer.from('000000012f', 'hex'));
         await wire.next('sync');
         await wire.next('ping');
-        assert.deepEqual(wire.downs, []);
+        assert.deepEqual(wire.disconnectReasons, []);
 
         // Synchronize again, now with a non-empty tree.
         wire.quorum.close(wire.link);
@@ -323,7 +323,7 @@ test(
         const epoch = 6;
         let state: PeerState = PeerState.looking;
         wire.onVote = (from, { electionEpoch }) => {
-          wire.election.send(from, { ...looking(2, base, electionEpoch, 4), state });
+          wire.election.send(from, { ...lookingVote(2, base, electionEpoch, 4), state });
         };
         await until(
           'the follower to vote for us',
@@ -346,13 +346,13 @@ test(
           znode('/a/ü', { ephemeralOwner: SESSION }),
           ...Array.from({ length: 5000 }, (_, i) => znode(`/a/n${i}`)),
         ];
-        const source = sourceOf(nodes, base);
+        const source = createSnapshotSource(nodes, base);
         wire.quorum.sendSnapshot(wire.link, base, source);
         wire.send({ type: 'newLeader', epoch, config: '' });
         assert.equal((await wire.next('ack')).zxid, makeZxid(epoch, 0));
         wire.send({ type: 'upToDate' });
         await wire.next('ack');
-        await ensemble.serving([1]);
+        await ensemble.awaitServing([1]);
         assert.equal(await ensemble.mode(1), 'follower');
         assert.match(await ensemble.fourLetterWord(1, 'srvr'), /Zxid: 0x400000009/);
         assert.match(await ensemble.fourLetterWord(1, 'dump'), /\/a\/ü/);
@@ -387,8 +387,8 @@ test(
         assert.equal((await wire.next('ack')).zxid, makeZxid(epoch, 1));
         // The ping response now lists the session.
         wire.send({ type: 'ping', zxid: base, sessions: [] });
-        const touched = await wire.next('ping');
-        assert.ok(touched.sessions.some(({ timeoutMs }) => timeoutMs > 0));
+        const pingReply = await wire.next('ping');
+        assert.ok(pingReply.sessions.some(({ timeoutMs }) => timeoutMs > 0));
       },
     ),
 );

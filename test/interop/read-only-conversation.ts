@@ -20,16 +20,16 @@ const OPEN = OPEN_ACL_UNSAFE;
 const DATA = Buffer.from('x');
 
 /** State written while the ensemble had a quorum. */
-export interface Past {
+export interface PreparedState {
   /** An open global session that owns /ro/e. */
   readonly session: Credentials;
   readonly lastZxid: number;
 }
 
 /** Writes the test data through the server that will survive. */
-export async function prepare(port: number): Promise<Past> {
+export async function prepare(port: number): Promise<PreparedState> {
   const client = await WireClient.open(port);
-  const response = await client.hello({ timeoutMs: 40_000 });
+  const response = await client.handshake({ timeoutMs: 40_000 });
   if (response === null) throw new Error('the ensemble refused a client');
   const create = { type: OpCode.create, data: DATA, acl: OPEN, ttlMs: 0 } as const;
   await client.call(1, { ...create, path: '/ro', flags: 0 });
@@ -43,92 +43,92 @@ export async function prepare(port: number): Promise<Past> {
 
 /** Kills all servers but the first, and waits until it is read-only. */
 export async function isolateFirst(ensemble: Ensemble): Promise<number> {
-  const [left, ...others] = ensemble.servers;
-  if (left === undefined) throw new Error('an ensemble without servers');
+  const [survivor, ...others] = ensemble.servers;
+  if (survivor === undefined) throw new Error('an ensemble without servers');
   for (const { sid } of others) await ensemble.kill(sid, 'SIGKILL');
   await until('a read-only server', READ_ONLY_TIMEOUT_MS, async () => {
-    return (await fourLetter(left.clientPort, 'isro')) === 'ro';
+    return (await fourLetter(survivor.clientPort, 'isro')) === 'ro';
   });
-  return left.clientPort;
+  return survivor.clientPort;
 }
 
-export async function recordResponses(port: number, past: Past): Promise<string[]> {
+export async function recordResponses(port: number, prepared: PreparedState): Promise<string[]> {
   return [
-    ...(await handshakes(port, past)),
-    ...(await requests(port, past)),
-    ...(await watches(port, past)),
-    ...(await endings(port)),
-    ...(await words(port)),
+    ...(await recordHandshakes(port, prepared)),
+    ...(await recordRequests(port, prepared)),
+    ...(await recordWatches(port, prepared)),
+    ...(await recordDisconnects(port)),
+    ...(await recordFourLetterWords(port)),
   ];
 }
 
-async function handshakes(port: number, past: Past): Promise<string[]> {
-  const { session, password } = past.session;
-  const stranger = SessionId.fromBigInt(0x0123456789abcdefn);
-  const wrong = new Uint8Array(16).fill(7);
-  const asked: Record<string, Partial<ConnectRequest>> = {
+async function recordHandshakes(port: number, prepared: PreparedState): Promise<string[]> {
+  const { session, password } = prepared.session;
+  const unknownSession = SessionId.fromBigInt(0x0123456789abcdefn);
+  const wrongPassword = new Uint8Array(16).fill(7);
+  const cases: Record<string, Partial<ConnectRequest>> = {
     'new, read-write': { readOnly: false },
     'new, without the readOnly field': { hasReadOnly: false },
     'new, read-only': { readOnly: true },
     'new, short timeout': { readOnly: true, timeoutMs: 1 },
     'new, long timeout': { readOnly: true, timeoutMs: 10_000_000 },
-    'client zxid equals server zxid': { readOnly: true, lastZxidSeen: past.lastZxid },
-    'client zxid ahead of server': { readOnly: true, lastZxidSeen: past.lastZxid + 1000 },
+    'client zxid equals server zxid': { readOnly: true, lastZxidSeen: prepared.lastZxid },
+    'client zxid ahead of server': { readOnly: true, lastZxidSeen: prepared.lastZxid + 1000 },
     'global session, read-write': { session, password, readOnly: false },
     'global session, read-only': { session, password, readOnly: true },
-    'global session, wrong password': { session, password: wrong, readOnly: true },
+    'global session, wrong password': { session, password: wrongPassword, readOnly: true },
     'unknown session': {
-      session: stranger,
-      password: sessionPassword(stranger),
+      session: unknownSession,
+      password: sessionPassword(unknownSession),
       readOnly: true,
     },
-    'unknown session, wrong password': { session: stranger, password: wrong, readOnly: true },
+    'unknown session, wrong password': { session: unknownSession, password: wrongPassword, readOnly: true },
   };
   const lines: string[] = [];
-  for (const [name, request] of Object.entries(asked)) {
+  for (const [name, request] of Object.entries(cases)) {
     const client = await WireClient.open(port);
-    const response = await client.hello(request);
-    lines.push(`${name}: ${handshakeText(response, request.session ?? NO_SESSION)}`);
+    const response = await client.handshake(request);
+    lines.push(`${name}: ${formatHandshake(response, request.session ?? NO_SESSION)}`);
     if (response !== null && response.timeoutMs > 0) {
       const read = { type: OpCode.exists, path: '/ro', watch: false } as const;
-      lines.push(`${name}: exists ${replyText(await client.call(1, read), past)}`);
+      lines.push(`${name}: exists ${formatReply(await client.call(1, read), prepared)}`);
     }
     client.drop();
   }
   return lines;
 }
 
-function handshakeText(response: ConnectResponse | null, asked: SessionId): string {
+function formatHandshake(response: ConnectResponse | null, requestedId: SessionId): string {
   if (response === null) return 'closed';
   const { timeoutMs, session, password, readOnly, hasReadOnly } = response;
   let id = 'a new id';
   if (session.isNone) id = 'no id';
-  else if (session.equals(asked)) id = 'the same id';
-  const proof =
+  else if (session.equals(requestedId)) id = 'the same id';
+  const passwordText =
     password !== null && Buffer.from(password).equals(Buffer.from(sessionPassword(session)))
       ? 'the session password'
       : `${password?.length} other bytes`;
-  return `timeout ${timeoutMs}, ${id}, ${proof}, readOnly ${hasReadOnly ? readOnly : 'absent'}`;
+  return `timeout ${timeoutMs}, ${id}, ${passwordText}, readOnly ${hasReadOnly ? readOnly : 'absent'}`;
 }
 
-async function requests(port: number, past: Past): Promise<string[]> {
-  const client = await readOnlyClient(port);
+async function recordRequests(port: number, prepared: PreparedState): Promise<string[]> {
+  const client = await connectReadOnly(port);
   const lines: string[] = [];
   let xid = 0;
   for (const request of REQUESTS) {
     xid += 1;
     client.send(xid, request);
-    lines.push(`${nameOf(request.type)}: ${replyText(await client.reply(), past)}`);
+    lines.push(`${opCodeName(request.type)}: ${formatReply(await client.reply(), prepared)}`);
   }
   client.send(Xid.ping, { type: OpCode.ping });
-  lines.push(`ping: ${replyText(await client.reply(), past)}`);
+  lines.push(`ping: ${formatReply(await client.reply(), prepared)}`);
   client.send(Xid.auth, { type: OpCode.auth, scheme: 'digest', auth: Buffer.from('u:p') });
-  lines.push(`auth: ${replyText(await client.reply(), past)}`);
+  lines.push(`auth: ${formatReply(await client.reply(), prepared)}`);
   // The server rejects a write without parsing it, so a truncated record gets the same error.
-  client.sendRaw(bareFrame(100, OpCode.setData, Buffer.from([0, 0])));
-  lines.push(`setData, truncated: ${replyText(await client.reply(), past)}`);
+  client.sendRaw(encodeRawFrame(100, OpCode.setData, Buffer.from([0, 0])));
+  lines.push(`setData, truncated: ${formatReply(await client.reply(), prepared)}`);
   client.send(101, { type: OpCode.closeSession });
-  lines.push(`closeSession: ${replyText(await client.reply(), past)}`);
+  lines.push(`closeSession: ${formatReply(await client.reply(), prepared)}`);
   lines.push(`then ${(await client.frame()) === null ? 'closed' : 'more'}`);
   return lines;
 }
@@ -158,19 +158,19 @@ const REQUESTS: readonly Request[] = [
   { type: OpCode.getData, path: '/ro/child', watch: false },
 ];
 
-async function watches(port: number, past: Past): Promise<string[]> {
-  const client = await readOnlyClient(port);
+async function recordWatches(port: number, prepared: PreparedState): Promise<string[]> {
+  const client = await connectReadOnly(port);
   const lines: string[] = [];
-  const asked: readonly Request[] = [
+  const watchRequests: readonly Request[] = [
     { type: OpCode.getData, path: '/ro', watch: true },
     { type: OpCode.exists, path: '/none', watch: true },
     { type: OpCode.addWatch, path: '/ro', mode: 1 },
     { type: OpCode.checkWatches, path: '/ro', watcherType: 2 },
     { type: OpCode.removeWatches, path: '/ro', watcherType: 2 },
   ];
-  for (const [i, request] of asked.entries()) {
+  for (const [i, request] of watchRequests.entries()) {
     const reply = await client.call(i + 1, request);
-    lines.push(`watches, ${nameOf(request.type)}: ${replyText(reply, past)}`);
+    lines.push(`watches, ${opCodeName(request.type)}: ${formatReply(reply, prepared)}`);
   }
   // A restored watch fires immediately if this server has a later change.
   client.send(Xid.setWatches, {
@@ -182,44 +182,44 @@ async function watches(port: number, past: Past): Promise<string[]> {
     persistentWatches: [],
     recursiveWatches: [],
   });
-  lines.push(`setWatches: ${replyText(await client.reply(), past)}`);
-  lines.push(`setWatches: ${replyText(await client.reply(), past)}`);
+  lines.push(`setWatches: ${formatReply(await client.reply(), prepared)}`);
+  lines.push(`setWatches: ${formatReply(await client.reply(), prepared)}`);
   client.drop();
   return lines;
 }
 
 /** Records whether invalid operations close the connection, and how a session is resumed. */
-async function endings(port: number): Promise<string[]> {
+async function recordDisconnects(port: number): Promise<string[]> {
   const lines: string[] = [];
   for (const opCode of [OpCode.check, OpCode.deleteContainer, OpCode.reconfig, 99]) {
-    const client = await readOnlyClient(port);
-    client.sendRaw(bareFrame(1, opCode, Buffer.alloc(0)));
+    const client = await connectReadOnly(port);
+    client.sendRaw(encodeRawFrame(1, opCode, Buffer.alloc(0)));
     const reply = await client.reply();
     client.send(2, { type: OpCode.exists, path: '/none', watch: false });
     const next = await client.reply();
-    const then = next === null ? 'closed' : `err ${next.err}`;
-    lines.push(`${nameOf(opCode)}: ${reply === null ? 'closed' : `err ${reply.err}`}, ${then}`);
+    const followUp = next === null ? 'closed' : `err ${next.err}`;
+    lines.push(`${opCodeName(opCode)}: ${reply === null ? 'closed' : `err ${reply.err}`}, ${followUp}`);
     client.drop();
   }
   const first = await WireClient.open(port);
-  const response = await first.hello({ readOnly: true });
+  const response = await first.handshake({ readOnly: true });
   if (response === null) throw new Error('a read-only client was refused');
   const { session } = response;
   const password = sessionPassword(session);
   const second = await WireClient.open(port);
-  const again = await second.hello({ readOnly: true, session, password });
-  lines.push(`resuming the session: ${handshakeText(again, session)}`);
+  const resumed = await second.handshake({ readOnly: true, session, password });
+  lines.push(`resuming the session: ${formatHandshake(resumed, session)}`);
   lines.push(`the previous connection: ${(await first.frame()) === null ? 'closed' : 'open'}`);
   second.drop();
   return lines;
 }
 
-async function words(port: number): Promise<string[]> {
-  const client = await readOnlyClient(port);
+async function recordFourLetterWords(port: number): Promise<string[]> {
+  const client = await connectReadOnly(port);
   const lines = [`isro: ${await fourLetter(port, 'isro')}`];
   for (const word of ['srvr', 'stat']) {
-    const answer = await fourLetter(port, word);
-    lines.push(...answer.split('\n').map((line) => `${word}: ${normalized(line)}`));
+    const output = await fourLetter(port, word);
+    lines.push(...output.split('\n').map((line) => `${word}: ${normalize(line)}`));
   }
   const mntr = parseMntr(await fourLetter(port, 'mntr'));
   for (const key of ['server_state', 'ephemerals_count', 'num_alive_connections', 'quorum_size']) {
@@ -230,7 +230,7 @@ async function words(port: number): Promise<string[]> {
   return lines;
 }
 
-function normalized(line: string): string {
+function normalize(line: string): string {
   return (
     line
       .replace(/^Zookeeper version: .*/, 'Zookeeper version: VERSION')
@@ -242,21 +242,21 @@ function normalized(line: string): string {
   );
 }
 
-async function readOnlyClient(port: number): Promise<WireClient> {
+async function connectReadOnly(port: number): Promise<WireClient> {
   const client = await WireClient.open(port);
-  const response = await client.hello({ readOnly: true });
+  const response = await client.handshake({ readOnly: true });
   if (response === null || response.timeoutMs === 0) throw new Error('a client was refused');
   return client;
 }
 
 /** Formats the xid, error code, zxid and body size of a response. */
-function replyText(reply: WireReply | null, past: Past): string {
+function formatReply(reply: WireReply | null, prepared: PreparedState): string {
   if (reply === null) return 'closed';
-  const zxid = reply.zxid === past.lastZxid ? 'LAST' : String(reply.zxid);
+  const zxid = reply.zxid === prepared.lastZxid ? 'LAST' : String(reply.zxid);
   return `xid ${reply.xid}, err ${reply.err}, zxid ${zxid}, ${reply.body.remaining} bytes`;
 }
 
-function bareFrame(xid: number, opCode: number, body: Buffer): Buffer {
+function encodeRawFrame(xid: number, opCode: number, body: Buffer): Buffer {
   const writer = new JuteWriter(32);
   writer
     .int(8 + body.length)
@@ -266,6 +266,6 @@ function bareFrame(xid: number, opCode: number, body: Buffer): Buffer {
   return writer.take();
 }
 
-function nameOf(opCode: number): string {
+function opCodeName(opCode: number): string {
   return Object.entries(OpCode).find(([, code]) => code === opCode)?.[0] ?? `op ${opCode}`;
 }

@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import { ApacheEnsemble } from '../helpers/apache/apache.ts';
 import { type Ensemble, hostPort } from '../helpers/servers/ensemble.ts';
 import { PicketEnsemble } from '../helpers/servers/picket.ts';
-import { interopTest, kazoo, onApache, withEnsemble } from './harness.ts';
+import { interopTest, startKazoo, onApache, withEnsemble } from './harness.ts';
 import { isolateFirst, prepare, recordResponses } from './read-only-conversation.ts';
 import { ZkCliSession } from './zkcli-session.ts';
 
@@ -24,37 +24,37 @@ function start(): Promise<Ensemble> {
   return PicketEnsemble.start(3, { config: ['readonlymode.enabled=true'] });
 }
 
-async function linesOf(starting: Promise<Ensemble>): Promise<string[]> {
+async function recordTranscript(pendingEnsemble: Promise<Ensemble>): Promise<string[]> {
   let lines: string[] = [];
-  await withEnsemble(starting, async (ensemble) => {
-    const past = await prepare(ensemble.server(1).clientPort);
-    lines = await recordResponses(await isolateFirst(ensemble), past);
+  await withEnsemble(pendingEnsemble, async (ensemble) => {
+    const prepared = await prepare(ensemble.server(1).clientPort);
+    lines = await recordResponses(await isolateFirst(ensemble), prepared);
   });
   return lines;
 }
 
 interopTest('read-only mode: responses match ZooKeeper', ['zookeeper'], async () => {
-  const expected = await linesOf(startApache());
+  const expected = await recordTranscript(startApache());
   assert.ok(expected.includes('sync: xid 20, err -119, zxid LAST, 0 bytes'), expected.join('\n'));
-  assert.deepEqual(await linesOf(start()), expected);
+  assert.deepEqual(await recordTranscript(start()), expected);
 });
 
 /** Restarts the other two servers; clients find them with `isro`. */
-async function heal(ensemble: Ensemble): Promise<void> {
+async function restoreQuorum(ensemble: Ensemble): Promise<void> {
   await ensemble.restart(2, false);
   await ensemble.restart(3, false);
-  await ensemble.serving();
+  await ensemble.awaitServing();
 }
 
 interopTest('read-only mode: kazoo keeps reading and later writes', ['kazoo'], () =>
   withEnsemble(start(), async (ensemble) => {
     await prepare(ensemble.server(1).clientPort);
     await isolateFirst(ensemble);
-    const program = kazoo('kazoo_read_only.py', ensemble.connectString);
+    const program = startKazoo('kazoo_read_only.py', ensemble.connectString);
     await program.waitFor(/^READ ONLY$/m, 60_000);
-    await heal(ensemble);
+    await restoreQuorum(ensemble);
     program.write('healed\n');
-    await program.succeeded(90_000);
+    await program.awaitSuccess(90_000);
   }),
 );
 
@@ -62,19 +62,19 @@ interopTest('read-only mode: zkCli -r keeps reading and later writes', ['zookeep
   withEnsemble(start(), async (ensemble) => {
     await prepare(ensemble.server(1).clientPort);
     await isolateFirst(ensemble);
-    const alone = hostPort(ensemble.server(1));
+    const isolatedAddress = hostPort(ensemble.server(1));
     const session = await ZkCliSession.open(ensemble.connectString, ['-r'], 'ConnectedReadOnly');
     assert.equal(await session.run('get /ro'), 'x');
     assert.equal(await session.run('ls -w /ro'), '[child, e]');
     assert.equal(await session.run('create /ro/b x'), 'Not a read-only call: /ro/b');
     assert.equal(await session.run('sync /ro'), 'Sync has failed. rc=-119');
-    const other = await ZkCliSession.open(alone, ['-r'], 'ConnectedReadOnly');
+    const other = await ZkCliSession.open(isolatedAddress, ['-r'], 'ConnectedReadOnly');
     assert.equal(await other.run('set /ro y'), 'Not a read-only call: /ro');
     await other.quit();
-    await heal(ensemble);
-    await session.event('SyncConnected', 90_000);
+    await restoreQuorum(ensemble);
+    await session.awaitEvent('SyncConnected', 90_000);
     assert.equal(await session.run('create /ro/b x'), 'Created /ro/b');
-    await session.event('NodeChildrenChanged /ro');
+    await session.awaitEvent('NodeChildrenChanged /ro');
     await session.quit();
   }),
 );

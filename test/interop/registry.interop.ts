@@ -9,12 +9,12 @@ import { ZooKeeperClient } from '../../node/client/zookeeper-client.ts';
 import { SPRING_PAYLOAD } from '../../node/isos/java-readers.ts';
 import { OWN_SERVICE, startRegistries } from '../helpers/admin/registry.ts';
 import { ApacheEnsemble } from '../helpers/apache/apache.ts';
-import { collectionIn } from '../helpers/commands/ansible.ts';
+import { linkCollection } from '../helpers/commands/ansible.ts';
 import { claimMembers } from '../helpers/servers/picket.ts';
 import { Program, run, until } from '../helpers/system/processes.ts';
 import { blocksOf } from '../manual/pages.ts';
 import { readFile } from '../tidy/source-files.ts';
-import { curator } from './curator.ts';
+import { startCurator } from './curator.ts';
 import { interopTest, PROGRAMS_DIR } from './harness.ts';
 import { PYTHON } from './software.ts';
 
@@ -29,29 +29,29 @@ interopTest(
     const members = await claimMembers(2, 3, 1);
     const apache = await ApacheEnsemble.start(2, { foreign: members });
     t.after(() => apache.stop());
-    const { ensemble, at } = await startRegistries(2, { members, foreign: apache.servers });
+    const { ensemble, registryOf } = await startRegistries(2, { members, foreign: apache.servers });
     t.after(() => ensemble.stop());
 
-    const printed = (language: string, index = 0): string => {
+    const manualExample = (language: string, index = 0): string => {
       const blocks = blocksOf(readFile('docs/service-registry.md')).filter(
         (it) => it.language === language,
       );
       return (blocks[index]?.text ?? '').replace(/board(\d)\.local:2058/g, (_, sid) => {
-        return `127.0.0.1:${at(sid === '1' ? 3 : 4).port}`;
+        return `127.0.0.1:${registryOf(sid === '1' ? 3 : 4).port}`;
       });
     };
-    const direct = { env: { no_proxy: '*' } };
+    const noProxy = { env: { no_proxy: '*' } };
     const python = (index: number, ...args: string[]): Program => {
-      const program = new Program(PYTHON, ['-c', printed('python', index), ...args], direct);
+      const program = new Program(PYTHON, ['-c', manualExample('python', index), ...args], noProxy);
       t.after(() => program.stop());
       return program;
     };
-    const lists = (ids: string) =>
-      until(ids, 30_000, async () => `${await at(4).ids(SERVICE)}` === ids);
+    const awaitInstances = (ids: string) =>
+      until(ids, 30_000, async () => `${await registryOf(4).ids(SERVICE)}` === ids);
 
-    assert.match(await run('sh', ['-ec', printed('sh')], direct), /"group 7".*SerVector/);
+    assert.match(await run('sh', ['-ec', manualExample('sh')], noProxy), /"group 7".*SerVector/);
     const plain = python(0);
-    await lists('pi3');
+    await awaitInstances('pi3');
 
     await t.test('Java finds what Python registered', async () => {
       const jshell = new Program('jshell', [
@@ -60,26 +60,26 @@ interopTest(
         'local',
         '-',
       ]);
-      jshell.write(`${printed('java')}\nSystem.out.println("<" + endpoint + ">");\n`);
+      jshell.write(`${manualExample('java')}\nSystem.out.println("<" + endpoint + ">");\n`);
       jshell.closeInput();
-      assert.ok((await jshell.succeeded()).includes(`<${ENDPOINT}>`), jshell.output);
+      assert.ok((await jshell.awaitSuccess()).includes(`<${ENDPOINT}>`), jshell.output);
     });
 
     await t.test("Curator and HTTP find each other's instances", async () => {
-      const user = await curator('RegistryUser', [apache.connectString, CES, 'SerVector']);
+      const user = await startCurator('RegistryUser', [apache.connectString, CES, 'SerVector']);
       await user.waitFor(/^registered$/m);
       assert.ok(
         user.output.includes(`found SerVector pi3 pi3.local 2060 ${ENDPOINT}\n`),
         user.output,
       );
-      assert.equal((await at(4).get(`${CES}/orders?any`)).body, 'http://pi3.local:8081');
+      assert.equal((await registryOf(4).get(`${CES}/orders?any`)).body, 'http://pi3.local:8081');
       user.closeInput();
-      await user.succeeded();
+      await user.awaitSuccess();
     });
 
     await t.test('no accepted registration stops Curator from listing the service', async () => {
-      const marks = [...'!"#$%&\'()*+,:;<=>?@[\\]^`{|}~ä'];
-      const endpoints = marks.flatMap((it) => [
+      const specialChars = [...'!"#$%&\'()*+,:;<=>?@[\\]^`{|}~ä'];
+      const endpoints = specialChars.flatMap((it) => [
         `http://u${it}@[::1]:80/${it}{id}?${it}#${it}`,
         `tcp://pi${it}3:80`,
       ]);
@@ -92,15 +92,15 @@ interopTest(
       ];
       let accepted = 0;
       for (const [i, body] of bodies.entries()) {
-        const id = encodeURIComponent(`${i} ${marks[i % marks.length]}`);
-        const { status } = await at(4).put(`${CES}/Odd%20%7Bname%7D/${id}?ttl=120`, body);
+        const id = encodeURIComponent(`${i} ${specialChars[i % specialChars.length]}`);
+        const { status } = await registryOf(4).put(`${CES}/Odd%20%7Bname%7D/${id}?ttl=120`, body);
         assert.ok(status === 201 || status === 400, `${status}`);
         if (status === 201) accepted += 1;
       }
       assert.ok(accepted > bodies.length / 2);
-      const user = await curator('RegistryUser', [apache.connectString, CES, 'Odd {name}']);
+      const user = await startCurator('RegistryUser', [apache.connectString, CES, 'Odd {name}']);
       user.closeInput();
-      assert.equal((await user.succeeded()).match(/^found /gm)?.length, accepted);
+      assert.equal((await user.awaitSuccess()).match(/^found /gm)?.length, accepted);
     });
 
     await t.test(
@@ -117,14 +117,14 @@ interopTest(
         t.after(() => client.close());
         await client.connect();
         python(1, 'pi4');
-        await lists('pi3,pi4');
-        const silent = python(1, 'pi5');
-        await lists('pi3,pi4,pi5');
+        await awaitInstances('pi3,pi4');
+        const abandoned = python(1, 'pi5');
+        await awaitInstances('pi3,pi4,pi5');
         const first = await client.exists(`${SERVICE}/pi4`);
-        await Promise.all([plain.stop(), silent.stop()]);
+        await Promise.all([plain.stop(), abandoned.stop()]);
         // As after a power cut, callers get neither a response nor a connection reset.
         await ensemble.kill(3, 'SIGSTOP');
-        await lists('pi4');
+        await awaitInstances('pi4');
         assert.deepEqual(await client.exists(`${SERVICE}/pi4`), first);
       },
     );
@@ -132,15 +132,15 @@ interopTest(
 );
 
 interopTest('the playbooks do not count self-registrations as data', ['kazoo'], async (t) => {
-  const { ensemble, at } = await startRegistries(1);
+  const { ensemble, registryOf } = await startRegistries(1);
   t.after(() => ensemble.stop());
   const { dir } = ensemble.server(1);
   const args = [path.join(PROGRAMS_DIR, 'has_znodes.py'), path.join(dir, 'zoo.cfg')];
-  const hasZnodes = async () => (await run(PYTHON, args, { env: collectionIn(dir) })).trim();
+  const hasZnodes = async () => (await run(PYTHON, args, { env: linkCollection(dir) })).trim();
   assert.equal(await hasZnodes(), 'False');
   for (const entry of ['/ISoS/ISyVector', `${OWN_SERVICE}/pi3`]) {
-    await at(1).put(entry, { endpoint: ENDPOINT });
+    await registryOf(1).put(entry, { endpoint: ENDPOINT });
     assert.equal(await hasZnodes(), 'True', entry);
-    await at(1).call('DELETE', entry);
+    await registryOf(1).call('DELETE', entry);
   }
 });

@@ -4,14 +4,14 @@
  */
 
 // biome-ignore lint/suspicious/noControlCharactersInRegex: terminals are driven by them.
-const PIECE = /\x1b\[([?\d;]*)([A-Za-z])|\x1b[()][A-Z0-9]|\x1b[=>]|[\r\n\b\x0e\x0f]|[^\x1b]/g;
+const TOKEN = /\x1b\[([?\d;]*)([A-Za-z])|\x1b[()][A-Z0-9]|\x1b[=>]|[\r\n\b\x0e\x0f]|[^\x1b]/g;
 
 /** The screen after `output`, without trailing spaces. */
-export function screenOf(output: string): string {
+export function renderScreen(output: string): string {
   const rows: string[][] = [];
   let row = 0;
   let column = 0;
-  for (const [piece, parameters = '', final] of output.matchAll(PIECE)) {
+  for (const [token, parameters = '', final] of output.matchAll(TOKEN)) {
     const [first = 0, second = 0] = parameters.split(';').map((text) => Number(text) || 0);
     const count = Math.max(first, 1);
     if (final === 'H') [row, column] = [count - 1, Math.max(second, 1) - 1];
@@ -25,13 +25,13 @@ export function screenOf(output: string): string {
     else if (final === 'K') rows[row]?.splice(column);
     else if (final === 'X') rows[row]?.fill(' ', column, column + count);
     else if (final === 'P') rows[row]?.splice(column, count);
-    else if (piece === '\r') column = 0;
-    else if (piece === '\n') row += 1;
-    else if (piece === '\b') column = Math.max(column - 1, 0);
-    else if (piece.length === 1 && piece >= ' ') {
+    else if (token === '\r') column = 0;
+    else if (token === '\n') row += 1;
+    else if (token === '\b') column = Math.max(column - 1, 0);
+    else if (token.length === 1 && token >= ' ') {
       rows[row] ??= [];
       const line = rows[row] ?? [];
-      line[column] = piece;
+      line[column] = token;
       column += 1;
     }
   }

@@ -6,7 +6,7 @@ import { spawnSync } from 'node:child_process';
 import fs from 'node:fs';
 import path from 'node:path';
 import { chromiumPath } from '../helpers/admin/browser.ts';
-import { apacheClassPath, apacheMissing } from '../helpers/apache/apache.ts';
+import { apacheClassPath, apacheUnavailableReason } from '../helpers/apache/apache.ts';
 
 /** Curator, and Debian's ZooKeeper client with its dependencies. */
 export const CURATOR_CLASS_PATH = [
@@ -17,7 +17,7 @@ export const CURATOR_CLASS_PATH = [
 ];
 
 export interface Software {
-  readonly what: string;
+  readonly description: string;
   readonly packages: readonly string[];
   readonly isPresent: () => boolean;
 }
@@ -35,17 +35,17 @@ const POSTGRES_DIR = '/usr/lib/postgresql';
 
 export const SOFTWARE = {
   zookeeper: {
-    what: "Apache ZooKeeper's server and zkCli",
+    description: "Apache ZooKeeper's server and zkCli",
     packages: ['zookeeper', 'default-jre-headless'],
-    isPresent: () => apacheMissing() === undefined && fs.existsSync(ZKCLI),
+    isPresent: () => apacheUnavailableReason() === undefined && fs.existsSync(ZKCLI),
   },
   kazoo: {
-    what: 'the Python client kazoo',
+    description: 'the Python client kazoo',
     packages: ['python3-kazoo'],
     isPresent: () => spawnSync(PYTHON, ['-c', 'import kazoo']).status === 0,
   },
   cClient: {
-    what: 'the C client, threaded and single-threaded, and a compiler',
+    description: 'the C client, threaded and single-threaded, and a compiler',
     // The two -dev packages conflict but have the same headers. Programs link either runtime
     // library by its file name.
     packages: ['libzookeeper-mt-dev', 'libzookeeper-st2', 'gcc', 'libc6-dev'],
@@ -55,7 +55,7 @@ export const SOFTWARE = {
       spawnSync('gcc', ['--version']).status === 0,
   },
   curator: {
-    what: 'Curator and a Java compiler',
+    description: 'Curator and a Java compiler',
     packages: [
       ...['libcurator-client-java', 'libcurator-framework-java', 'libcurator-recipes-java'],
       ...['libcurator-discovery-java', 'zookeeper', 'default-jdk-headless'],
@@ -65,47 +65,47 @@ export const SOFTWARE = {
       spawnSync('javac', ['-version']).status === 0,
   },
   adminServer: {
-    what: "the servlet API, without which Debian's ZooKeeper starts no AdminServer; curl",
+    description: "the servlet API, without which Debian's ZooKeeper starts no AdminServer; curl",
     packages: ['libservlet-api-java', 'curl'],
     isPresent: () => fs.existsSync(SERVLET_API) && spawnSync('curl', ['--version']).status === 0,
   },
   chromium: {
-    what: 'the browser Chromium',
+    description: 'the browser Chromium',
     packages: ['chromium', 'fonts-dejavu-core'],
     isPresent: () => chromiumPath() !== undefined,
   },
   ansible: {
-    what: 'Ansible with its collection community.general',
+    description: 'Ansible with its collection community.general',
     packages: ['ansible'],
     isPresent: () => spawnSync('ansible-doc', ['community.general.znode']).status === 0,
   },
   ansibleLint: {
-    what: 'ansible-lint and yamllint',
+    description: 'ansible-lint and yamllint',
     packages: ['ansible-lint', 'yamllint'],
     isPresent: () => spawnSync('ansible-lint', ['--version']).status === 0,
   },
   zktop: {
-    what: 'the monitor zktop',
+    description: 'the monitor zktop',
     packages: ['zktop'],
     isPresent: () => fs.existsSync(ZKTOP),
   },
   mosquitto: {
-    what: 'the MQTT broker Mosquitto and its clients',
+    description: 'the MQTT broker Mosquitto and its clients',
     packages: ['mosquitto', 'mosquitto-clients'],
     isPresent: () => fs.existsSync(MOSQUITTO) && fs.existsSync(MOSQUITTO_SUB),
   },
   nut: {
-    what: 'the UPS service of Network UPS Tools',
+    description: 'the UPS service of Network UPS Tools',
     packages: ['nut-server'],
     isPresent: () => fs.existsSync('/lib/nut/dummy-ups') && fs.existsSync('/usr/sbin/upsd'),
   },
   patroni: {
-    what: 'Patroni and PostgreSQL',
+    description: 'Patroni and PostgreSQL',
     packages: ['patroni', 'postgresql', 'python3-kazoo'],
     isPresent: () => fs.existsSync(PATRONI) && postgresBinDir() !== undefined,
   },
   boards: {
-    what: 'the tools for virtual boards that boot systemd',
+    description: 'the tools for virtual boards that boot systemd',
     packages: [
       ...['systemd-container', 'mmdebstrap', 'dpkg-dev', 'openssh-client', 'ansible-core'],
       ...['iproute2', 'nftables', 'e2fsprogs', 'perl'],
@@ -115,7 +115,7 @@ export const SOFTWARE = {
       programsPresent('ansible-playbook', 'ip', 'nft', 'mkfs.ext4', 'perl'),
   },
   packaging: {
-    what: 'the tools that check Debian packages and run the one for arm64',
+    description: 'the tools that check Debian packages and run the one for arm64',
     packages: [
       ...['lintian', 'man-db', 'binutils', 'binutils-aarch64-linux-gnu', 'qemu-user-static'],
       ...['libc6', 'libstdc++6', 'libgcc-s1', 'libatomic1'].map((name) => `${name}-arm64-cross`),
@@ -159,6 +159,6 @@ export function softwareMissing(needs: readonly SoftwareName[]): string | undefi
   const absent = needs.map((name) => SOFTWARE[name]).filter((software) => !software.isPresent());
   if (absent.length === 0) return undefined;
   const packages = absent.flatMap((software) => software.packages).join(' ');
-  const names = absent.map((software) => software.what).join(', ');
+  const names = absent.map((software) => software.description).join(', ');
   return `${names} missing: apt-get install ${packages}`;
 }

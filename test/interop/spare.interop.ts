@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { MixedEnsemble } from '../helpers/apache/mixed.ts';
-import { buildReleased, RELEASES, releasedMissing } from '../helpers/apache/released.ts';
+import { buildReleased, RELEASES, releaseSkipReason } from '../helpers/apache/released.ts';
 import { picketSpare, spareJson } from '../helpers/commands/spare-command.ts';
 import { awaitLeader, type Ensemble } from '../helpers/servers/ensemble.ts';
 import { PicketEnsemble } from '../helpers/servers/picket.ts';
@@ -17,19 +17,19 @@ const WAIT_MS = 20_000;
 /**
  * Queries server 3 and kills one of the others, after which no further server is safe to take down.
  */
-async function losesOne(ensemble: Ensemble, lost: number): Promise<void> {
+async function testLosingOne(ensemble: Ensemble, killedSid: number): Promise<void> {
   const { clientPort } = ensemble.server(3);
-  const rest = 3 - lost;
+  const survivorSid = 3 - killedSid;
   await until('each server to be safe to take down', WAIT_MS, async () => {
     const codes = await Promise.all([1, 2, 3].map((sid) => spareJson(sid, clientPort)));
     return codes.every(({ code }) => code === 0);
   });
-  await ensemble.kill(lost);
+  await ensemble.kill(killedSid);
   await until('the remaining servers to be required for the quorum', WAIT_MS, async () => {
-    const { code, leaderSid } = await spareJson(rest, clientPort);
+    const { code, leaderSid } = await spareJson(survivorSid, clientPort);
     return code === 35 && leaderSid !== null;
   });
-  assert.equal((await spareJson(lost, clientPort)).code, 0);
+  assert.equal((await spareJson(killedSid, clientPort)).code, 0);
   assert.equal((await spareJson(3, clientPort)).code, 35);
 }
 
@@ -47,7 +47,7 @@ if (!onApache) {
       });
       await withEnsemble(mixed, async (ensemble) => {
         const leader = (await ensemble.leader()) ?? 0;
-        await losesOne(ensemble, 3 - leader);
+        await testLosingOne(ensemble, 3 - leader);
         const { code, text } = await picketSpare(3, ensemble.server(leader).clientPort);
         assert.equal(code, 32);
         assert.match(text, /cannot list the other servers/);
@@ -58,7 +58,7 @@ if (!onApache) {
 
 for (const release of RELEASES) {
   test(`picket spare with servers of ${release.version}, one of which is the leader`, {
-    skip: releasedMissing(release) ?? false,
+    skip: releaseSkipReason(release) ?? false,
   }, async () => {
     const released = buildReleased(release);
     const ensemble = await PicketEnsemble.start(3, {
@@ -73,7 +73,7 @@ for (const release of RELEASES) {
         await ensemble.kill(leader, 'SIGUSR2');
         return false;
       });
-      await losesOne(ensemble, 3 - (await awaitLeader(ensemble)));
+      await testLosingOne(ensemble, 3 - (await awaitLeader(ensemble)));
     } finally {
       await ensemble.stop();
     }

@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { MixedEnsemble } from '../helpers/apache/mixed.ts';
-import { buildReleased, RELEASES, releasedMissing } from '../helpers/apache/released.ts';
+import { buildReleased, RELEASES, releaseSkipReason } from '../helpers/apache/released.ts';
 import { picketStatus, statusJson } from '../helpers/commands/status-command.ts';
 import { awaitLeader } from '../helpers/servers/ensemble.ts';
 import { PicketEnsemble } from '../helpers/servers/picket.ts';
@@ -51,7 +51,7 @@ if (!onApache) {
 
 for (const release of RELEASES) {
   test(`picket status with a ${release.version} server in the ensemble`, {
-    skip: releasedMissing(release) ?? false,
+    skip: releaseSkipReason(release) ?? false,
   }, async () => {
     const released = buildReleased(release);
     const reportsBoard = release.version !== '0.1.0';
@@ -71,8 +71,8 @@ for (const release of RELEASES) {
         await until('the ensemble to be healthy', WAIT_MS, async () => {
           const { code, mayFail, boards } = await statusJson(ensemble.server(1).clientPort);
           const [first, , old] = boards;
-          const isOldRight = old?.health === (reportsBoard ? 'sound' : null);
-          return code === 0 && mayFail === 1 && first?.health === 'sound' && isOldRight;
+          const isOldAsExpected = old?.health === (reportsBoard ? 'sound' : null);
+          return code === 0 && mayFail === 1 && first?.health === 'sound' && isOldAsExpected;
         });
       }
       const { code, text } = await picketStatus(ensemble.server(3).clientPort);

@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import { awaitEqualZxids, connectStringOf, type Ensemble } from '../helpers/servers/ensemble.ts';
-import { kazoo } from './harness.ts';
+import { startKazoo } from './harness.ts';
 
 export type Tree = ReadonlyMap<string, Znode>;
 
@@ -16,15 +16,15 @@ export interface Znode {
 }
 
 /** Each server writes this znode locally at startup, so its Stat differs. */
-const OWN_STAT = '/zookeeper/config';
+const CONFIG_PATH = '/zookeeper/config';
 
 export async function dumpTrees(ensemble: Ensemble, sids: readonly number[]): Promise<Tree[]> {
   const hosts = connectStringOf(ensemble, sids);
-  const output = await kazoo('dump_trees.py', hosts).succeeded();
+  const output = await startKazoo('dump_trees.py', hosts).awaitSuccess();
   const trees = new Map<string, Map<string, Znode>>(hosts.split(',').map((h) => [h, new Map()]));
   for (const line of output.split('\n').filter((text) => text.startsWith('{'))) {
     const { member, path, ...znode }: Znode & { member: string; path: string } = JSON.parse(line);
-    trees.get(member)?.set(path, path === OWN_STAT ? { ...znode, stat: {} } : znode);
+    trees.get(member)?.set(path, path === CONFIG_PATH ? { ...znode, stat: {} } : znode);
   }
   return [...trees.values()];
 }
@@ -39,9 +39,9 @@ export async function assertEqualTrees(
   const [first = new Map<string, Znode>(), ...others] = await dumpTrees(ensemble, sids);
   assert.ok(first.size > 3, `server ${sids[0]} has a tree`);
   others.forEach((tree, i) => {
-    const who = `servers ${sids[0]} and ${sids[i + 1]} ${when}`;
+    const label = `servers ${sids[0]} and ${sids[i + 1]} ${when}`;
     for (const path of new Set([...first.keys(), ...tree.keys()])) {
-      assert.deepEqual({ path, who, ...tree.get(path) }, { path, who, ...first.get(path) });
+      assert.deepEqual({ path, who: label, ...tree.get(path) }, { path, who: label, ...first.get(path) });
     }
   });
   return first;

@@ -4,7 +4,7 @@ import { describe, test } from 'node:test';
 import { packageVersion } from '../../node/cli/package-files.ts';
 import type { RunRecord } from '../../node/lab/record.ts';
 import { fourLetter, serverReport } from '../helpers/admin/four-letter.ts';
-import { buildReleased, RELEASES, releasedMissing } from '../helpers/apache/released.ts';
+import { buildReleased, RELEASES, releaseSkipReason } from '../helpers/apache/released.ts';
 import { assertEqualTrees } from '../helpers/clients/client-tree.ts';
 import { LIGHT_MS, LOAD, Writer } from '../helpers/clients/writer.ts';
 import { awaitLeader } from '../helpers/servers/ensemble.ts';
@@ -16,31 +16,31 @@ import { Scratch } from '../lab/killed/scratch.ts';
 const SIDS = [1, 2, 3];
 const WAIT_MS = 60_000;
 
-function ensembleIdOf(ensemble: PicketEnsemble, sid: number): Promise<string> {
+function awaitEnsembleId(ensemble: PicketEnsemble, sid: number): Promise<string> {
   return until(`the ensemble id of server ${sid}`, WAIT_MS, async () => {
-    const answer = await fourLetter(ensemble.server(sid).clientPort, 'brds');
-    return /"ensembleId":"(\w+)"/.exec(answer)?.[1];
+    const response = await fourLetter(ensemble.server(sid).clientPort, 'brds');
+    return /"ensembleId":"(\w+)"/.exec(response)?.[1];
   });
 }
 
 for (const release of RELEASES) {
-  const skip = releasedMissing(release) ?? false;
+  const skip = releaseSkipReason(release) ?? false;
   describe(`from ${release.version} and back`, { skip, concurrency: true }, () => {
     test('every acknowledged write and the session survive, even with a kill', async (t) => {
       const old = buildReleased(release).main;
       const main = new Map(SIDS.map((sid) => [sid, old]));
       const ensemble = await PicketEnsemble.start(3, { main });
       const writer = new Writer('all-along', ensemble.connectString, WAIT_MS);
-      let isOver = false;
+      let isDone = false;
       t.after(async () => {
-        isOver = true;
+        isDone = true;
         await writer.client.close();
         await ensemble.stop();
       });
       await writer.client.connect();
       await writer.client.create(LOAD, '');
       await writer.start();
-      const written = writer.run(() => !isOver, LIGHT_MS);
+      const writes = writer.run(() => !isDone, LIGHT_MS);
 
       async function switchAll(program: string, version: string): Promise<void> {
         const leader = await awaitLeader(ensemble);
@@ -58,13 +58,13 @@ for (const release of RELEASES) {
         }
       }
       await switchAll(MAIN, packageVersion());
-      const id = await ensembleIdOf(ensemble, 1);
+      const id = await awaitEnsembleId(ensemble, 1);
       await switchAll(old, release.version);
       await switchAll(MAIN, packageVersion());
-      for (const sid of SIDS) assert.equal(await ensembleIdOf(ensemble, sid), id);
-      isOver = true;
-      await written;
-      writer.assertIn(await assertEqualTrees(ensemble));
+      for (const sid of SIDS) assert.equal(await awaitEnsembleId(ensemble, sid), id);
+      isDone = true;
+      await writes;
+      writer.assertAllApplied(await assertEqualTrees(ensemble));
     });
 
     test('a member that was off while the others got an ensemble id rejoins', async (t) => {
@@ -77,12 +77,12 @@ for (const release of RELEASES) {
         main.set(sid, MAIN);
         await ensemble.restart(sid);
       }
-      const id = await ensembleIdOf(ensemble, 1);
+      const id = await awaitEnsembleId(ensemble, 1);
       await ensemble.restart(3);
       await ensemble.kill(3);
       main.set(3, MAIN);
       await ensemble.restart(3);
-      assert.equal(await ensembleIdOf(ensemble, 3), id);
+      assert.equal(await awaitEnsembleId(ensemble, 3), id);
     });
 
     test('the lab scenario "upgrade" passes', async (t) => {
@@ -92,7 +92,7 @@ for (const release of RELEASES) {
       const flags = ['--other', other, '--boards', 'processes', '--reports', scratch.dir, '--json'];
       const lab = new Program(process.execPath, [MAIN, 'lab', 'run', 'upgrade', ...flags]);
       t.after(() => lab.stop());
-      assert.equal((await lab.ended).code, 0, lab.output);
+      assert.equal((await lab.exited).code, 0, lab.output);
       const record: RunRecord = JSON.parse(/^\{.*$/m.exec(lab.output)?.[0] ?? '');
       const labels = record.events.flatMap((event) =>
         event.type === 'fault' ? [event.label] : [],

@@ -23,42 +23,42 @@ const START = `
 
 interopTest('the host agent reads a UPS and detects its low battery', ['nut'], async () => {
   await withTempDir(async (directory) => {
-    const put = (name: string, ...lines: readonly string[]): void => {
+    const writeFile = (name: string, ...lines: readonly string[]): void => {
       fs.writeFileSync(path.join(directory, name), `${lines.join('\n')}\n`, { mode: 0o640 });
     };
-    const ups = (status: string, charge: number): void => {
-      put('board.seq', `ups.status: ${status}`, `battery.charge: ${charge}`, 'TIMER 1');
+    const setUpsState = (status: string, charge: number): void => {
+      writeFile('board.seq', `ups.status: ${status}`, `battery.charge: ${charge}`, 'TIMER 1');
     };
     const [port = 0] = await claimPorts(1);
-    put('nut.conf', 'MODE=standalone');
-    put('ups.conf', 'user = root', '[board]', 'driver = dummy-ups', 'port = board.seq');
-    put('upsd.conf', `LISTEN 127.0.0.1 ${port}`);
-    put('upsd.users');
-    ups('OL', 84);
+    writeFile('nut.conf', 'MODE=standalone');
+    writeFile('ups.conf', 'user = root', '[board]', 'driver = dummy-ups', 'port = board.seq');
+    writeFile('upsd.conf', `LISTEN 127.0.0.1 ${port}`);
+    writeFile('upsd.users');
+    setUpsState('OL', 84);
     const service = new Program('unshare', ['-m', 'sh', '-c', START, 'sh', directory]);
     const reasons: string[] = [];
-    let sent: readonly HostReading[] = [];
+    let reported: readonly HostReading[] = [];
     const sensor = new SupplySensor({
       supplies: { ups: { name: 'board', host: '127.0.0.1', port }, mainsLost: undefined },
       timers: systemClock,
       log: new RecordingLog(),
       run: () => Promise.reject(new Error('this needs no program')),
       report: (readings) => {
-        sent = readings;
+        reported = readings;
       },
-      powerFails: (reason) => reasons.push(reason),
+      onPowerFailure: (reason) => reasons.push(reason),
     });
     const awaitReadings = (...texts: readonly string[]): Promise<unknown> =>
       until(texts.join(' and '), WAIT_MS, async () => {
         await sensor.poll();
-        return sent.map(({ text }) => text).join() === texts.join();
+        return reported.map(({ text }) => text).join() === texts.join();
       });
     try {
       await awaitReadings('present', '84 %');
-      ups('OB DISCHRG', 60);
+      setUpsState('OB DISCHRG', 60);
       await awaitReadings('lost', '60 %');
       assert.deepEqual(reasons, []);
-      ups('OB DISCHRG LB', 7);
+      setUpsState('OB DISCHRG LB', 7);
       await until('the power to fail', WAIT_MS, async () => {
         await sensor.poll();
         return reasons.length > 0;

@@ -1,49 +1,49 @@
 /** The web UI of three servers in Chromium with a phone viewport, as they fail one by one. */
 import assert from 'node:assert/strict';
-import { adminPortOf } from '../helpers/admin/admin-port.ts';
+import { awaitAdminPort } from '../helpers/admin/admin-port.ts';
 import { openBrowser } from '../helpers/admin/browser.ts';
 import { startRegistries } from '../helpers/admin/registry.ts';
-import { anasClient, textAt, WEB_UI_CONFIG } from '../helpers/admin/web-ui.ts';
-import { MountedBoard, mountedBoardsMissing } from '../helpers/boards/mounted-board.ts';
+import { connectAsAna, readText, WEB_UI_CONFIG } from '../helpers/admin/web-ui.ts';
+import { MountedBoard, mountedBoardsSkipReason } from '../helpers/boards/mounted-board.ts';
 import { until } from '../helpers/system/processes.ts';
 import { interopTest } from './harness.ts';
-import { PHONE, Visitor } from './web-ui-visitor.ts';
+import { PHONE, BrowserUser } from './web-ui-visitor.ts';
 
 const RACKS = ['picket.domain.1=rack=a', 'picket.domain.2=rack=a', 'picket.domain.3=rack=b'];
 const SERVICE = '/ISoS/Vectors/Math/Sum';
 
 interopTest('the web UI of an ensemble', ['chromium'], async (t) => {
-  const third = mountedBoardsMissing() === undefined ? new MountedBoard() : null;
-  third?.heat(61);
-  const { ensemble, at } = await startRegistries(3, {
+  const third = mountedBoardsSkipReason() === undefined ? new MountedBoard() : null;
+  third?.setTemperature(61);
+  const { ensemble, registryOf } = await startRegistries(3, {
     config: [...WEB_UI_CONFIG, ...RACKS],
     configOf: (sid) => [sid === 1 ? 'readonlymode.enabled=true' : 'picket.page=read'],
-    within: (sid) => (sid === 3 ? (third?.within ?? []) : []),
+    commandPrefix: (sid) => (sid === 3 ? (third?.commandPrefix ?? []) : []),
   });
   t.after(() => ensemble.stop().then(() => third?.remove()));
   const browser = await openBrowser();
-  const baseOf = async (sid: number): Promise<string> =>
-    `http://board.test:${await adminPortOf(ensemble, sid)}/`;
+  const baseUrlOf = async (sid: number): Promise<string> =>
+    `http://board.test:${await awaitAdminPort(ensemble, sid)}/`;
   t.after(() => browser.close());
-  const visitor = await Visitor.at(t, browser, await baseOf(1), PHONE);
-  const client = await anasClient(ensemble);
+  const visitor = await BrowserUser.open(t, browser, await baseUrlOf(1), PHONE);
+  const client = await connectAsAna(ensemble);
   await client.create('/heating', '{"target":21}');
 
   await t.test(
     'shows the readings of another board',
-    { skip: mountedBoardsMissing() ?? false },
+    { skip: mountedBoardsSkipReason() ?? false },
     async () => {
-      await visitor.sees('61 °C', '[aria-label="Server 3"]');
-      await visitor.sees('voltage good', '[aria-label="Server 3"]');
+      await visitor.expectText('61 °C', '[aria-label="Server 3"]');
+      await visitor.expectText('voltage good', '[aria-label="Server 3"]');
     },
   );
 
   await t.test('offers no changes in read-only mode', async (t) => {
-    const reader = await Visitor.at(t, browser, await baseOf(2));
-    await reader.sees('Tolerates 1 failure.');
-    await reader.sees('If rack=a fails');
+    const reader = await BrowserUser.open(t, browser, await baseUrlOf(2));
+    await reader.expectText('Tolerates 1 failure.');
+    await reader.expectText('If rack=a fails');
     await reader.goTo('tree');
-    await reader.sees('read-only');
+    await reader.expectText('read-only');
     assert.equal(await reader.button(/Edit|Add|Import/).count(), 0);
   });
 
@@ -51,47 +51,47 @@ interopTest('the web UI of an ensemble', ['chromium'], async (t) => {
     'the registry: an abandoned lease expires, a renewed one survives its server',
     async (t) => {
       await visitor.link('Registry').tap();
-      await at(3).put('/ISoS/Vectors');
-      await visitor.sees('incomplete: no CES');
-      await at(3).put('/ISoS/Vectors/Math');
-      await visitor.sees('incomplete: no service');
+      await registryOf(3).put('/ISoS/Vectors');
+      await visitor.expectText('incomplete: no CES');
+      await registryOf(3).put('/ISoS/Vectors/Math');
+      await visitor.expectText('incomplete: no service');
       const register = (sid: number, id: string): Promise<unknown> => {
-        return at(sid).put(`${SERVICE}/${id}?ttl=3`, { endpoint: `http://${id}.test:1/sum` });
+        return registryOf(sid).put(`${SERVICE}/${id}?ttl=3`, { endpoint: `http://${id}.test:1/sum` });
       };
       await register(3, 'renewed');
       const renewing = setInterval(() => register(1, 'renewed').catch(() => undefined), 400);
       t.after(() => clearInterval(renewing));
       await register(3, 'silent');
-      await visitor.sees('http://silent.test:1/sum');
-      await visitor.seesNo('incomplete');
+      await visitor.expectText('http://silent.test:1/sum');
+      await visitor.expectNoText('incomplete');
       await ensemble.kill(3, 'SIGPWR');
-      await visitor.seesNo('silent');
+      await visitor.expectNoText('silent');
       await visitor.page.getByLabel('Filter').fill('RENEWED');
-      await visitor.seesNo('ISystem0');
-      await visitor.sees('http://renewed.test:1/sum');
+      await visitor.expectNoText('ISystem0');
+      await visitor.expectText('http://renewed.test:1/sum');
     },
   );
 
   await t.test(
     'a new user finds the failed board and the last change, and undoes it',
     async (t) => {
-      const newcomer = await Visitor.at(t, browser, visitor.base, PHONE);
-      await newcomer.sees('Degraded', 'h1');
-      await newcomer.sees('Server 3 is stopped', '.verdict');
-      await newcomer.sees('Tolerates 0 failures.');
-      await newcomer.sees('the power is failing', 'article:first-child');
-      await newcomer.sees('unknown', 'article:first-child');
+      const newUser = await BrowserUser.open(t, browser, visitor.base, PHONE);
+      await newUser.expectText('Degraded', 'h1');
+      await newUser.expectText('Server 3 is stopped', '.verdict');
+      await newUser.expectText('Tolerates 0 failures.');
+      await newUser.expectText('the power is failing', 'article:first-child');
+      await newUser.expectText('unknown', 'article:first-child');
       // Lease expiries are changes too. Hide them, so that the bad write is the newest change.
       await client.setAcl('/ISoS', [{ perms: 16, id: { scheme: 'auth', id: '' } }]);
       await client.setData('/heating', '{"target":210}');
-      await newcomer.link('History').tap();
-      await newcomer.page.getByLabel('Recent changes').getByRole('button').first().tap();
-      await newcomer.sees('"target": 210', 'ins');
-      await newcomer.button('Log in to undo').tap();
-      await newcomer.logIn();
-      await newcomer.button('Undo').tap();
-      await newcomer.sees('Undid the change to /heating');
-      assert.equal(await textAt(client, '/heating'), '{"target":21}');
+      await newUser.link('History').tap();
+      await newUser.page.getByLabel('Recent changes').getByRole('button').first().tap();
+      await newUser.expectText('"target": 210', 'ins');
+      await newUser.button('Log in to undo').tap();
+      await newUser.logIn();
+      await newUser.button('Undo').tap();
+      await newUser.expectText('Undid the change to /heating');
+      assert.equal(await readText(client, '/heating'), '{"target":21}');
     },
   );
   await client.close();
@@ -101,13 +101,13 @@ interopTest('the web UI of an ensemble', ['chromium'], async (t) => {
     async () => {
       await ensemble.kill(2);
       await visitor.link('Boards').tap();
-      await visitor.sees('Unhealthy', 'h1');
-      await visitor.sees('No quorum', '.verdict');
+      await visitor.expectText('Unhealthy', 'h1');
+      await visitor.expectText('No quorum', '.verdict');
       await visitor.link('History').tap();
-      await visitor.sees('Server 3 stopped');
+      await visitor.expectText('Server 3 stopped');
       await visitor.goTo('tree/heating');
-      await visitor.sees('"target": 21');
-      await visitor.sees('may be stale');
+      await visitor.expectText('"target": 21');
+      await visitor.expectText('may be stale');
       assert.ok(await visitor.button('Edit').isDisabled());
     },
   );
@@ -115,15 +115,15 @@ interopTest('the web UI of an ensemble', ['chromium'], async (t) => {
   await t.test('reports a lost connection, and shows no tree without read-only mode', async (t) => {
     await ensemble.kill(1);
     await visitor.link('Boards').tap();
-    await visitor.sees('Lost connection to server 1');
-    const former = await baseOf(2);
+    await visitor.expectText('Lost connection to server 1');
+    const previousUrl = await baseUrlOf(2);
     await ensemble.restart(2, false);
-    await until('the new port', 30_000, async () => (await baseOf(2)) !== former);
-    const reader = await Visitor.at(t, browser, await baseOf(2));
-    await reader.sees('No quorum', '.verdict');
+    await until('the new port', 30_000, async () => (await baseUrlOf(2)) !== previousUrl);
+    const reader = await BrowserUser.open(t, browser, await baseUrlOf(2));
+    await reader.expectText('No quorum', '.verdict');
     await reader.goTo('tree?heating');
-    await reader.sees('the tree is unavailable');
+    await reader.expectText('the tree is unavailable');
     await ensemble.restart(1, false);
-    await reader.sees('/heating');
+    await reader.expectText('/heating');
   });
 });

@@ -16,17 +16,17 @@ export const PHONE = {
   colorScheme: 'dark',
 } as const;
 
-export class Visitor {
+export class BrowserUser {
   readonly page: Page;
   readonly base: string;
 
   /** Fails the test on teardown if a script threw or requested a URL outside `base`. */
-  static async at(
+  static async open(
     t: TestContext,
     browser: Browser,
     base: string,
     device: BrowserContextOptions = DESKTOP,
-  ): Promise<Visitor> {
+  ): Promise<BrowserUser> {
     const page = await browser.newPage(device);
     const errors: string[] = [];
     page.on('pageerror', (error) => errors.push(String(error)));
@@ -37,7 +37,7 @@ export class Visitor {
       assert.deepEqual(errors, []);
     });
     await page.goto(base);
-    return new Visitor(page, base);
+    return new BrowserUser(page, base);
   }
 
   private constructor(page: Page, base: string) {
@@ -67,13 +67,13 @@ export class Visitor {
   }
 
   /** Waits for a text, and asserts that the page does not overflow horizontally. */
-  async sees(text: string | RegExp, within = 'body'): Promise<void> {
-    await this.page.locator(within).getByText(text).first().waitFor();
+  async expectText(text: string | RegExp, selector = 'body'): Promise<void> {
+    await this.page.locator(selector).getByText(text).first().waitFor();
     const width = await this.page.evaluate('document.documentElement.scrollWidth');
     assert.equal(width, this.page.viewportSize()?.width);
   }
 
-  async seesNo(text: string): Promise<void> {
+  async expectNoText(text: string): Promise<void> {
     await this.page.getByText(text).first().waitFor({ state: 'detached' });
   }
 
@@ -82,7 +82,7 @@ export class Visitor {
     await this.fill('User', 'ana');
     await this.fill('Password', password);
     await this.click('Log in');
-    if (password === ANAS_PASSWORD) await this.sees('Log out');
+    if (password === ANAS_PASSWORD) await this.expectText('Log out');
   }
 
   async tabTo(target: Locator): Promise<void> {
@@ -96,8 +96,8 @@ export class Visitor {
 }
 
 /** Serves a site on loopback for the duration of the test. Returns its port. */
-export async function siteFor(t: TestContext, answer: http.RequestListener): Promise<number> {
-  const server = http.createServer(answer).listen(0, '127.0.0.1');
+export async function serveSite(t: TestContext, handler: http.RequestListener): Promise<number> {
+  const server = http.createServer(handler).listen(0, '127.0.0.1');
   await once(server, 'listening');
   t.after(() => server.close().closeAllConnections());
   return (server.address() as AddressInfo).port;
@@ -110,13 +110,13 @@ export function proxyTo(port: number, prefix: string): http.RequestListener {
     const added = { 'x-ingress-path': prefix, 'x-forwarded-host': request.headers.host };
     const headers = { ...request.headers, ...added, host: `127.0.0.1:${port}` };
     const options = { host: '127.0.0.1', port, method, headers, path: url.slice(prefix.length) };
-    const onward = http.request({ ...options, agent: false }, (answer) => {
+    const upstreamRequest = http.request({ ...options, agent: false }, (upstreamResponse) => {
       pipeline(
-        answer,
-        response.writeHead(answer.statusCode ?? 502, answer.headers),
+        upstreamResponse,
+        response.writeHead(upstreamResponse.statusCode ?? 502, upstreamResponse.headers),
         () => undefined,
       );
     });
-    request.pipe(onward).on('error', () => response.destroy());
+    request.pipe(upstreamRequest).on('error', () => response.destroy());
   };
 }

@@ -5,21 +5,21 @@ import { gunzipSync, gzipSync } from 'node:zlib';
 import type { Browser } from 'playwright-core';
 import type { ZooKeeperClient } from '../../node/client/zookeeper-client.ts';
 import { READ_ACL_UNSAFE } from '../../node/core/tree/acl/acl.ts';
-import { digestOf } from '../../node/sessions/authentication.ts';
-import { adminPortOf, loggedIn } from '../helpers/admin/admin-port.ts';
+import { computeAuthDigest } from '../../node/sessions/authentication.ts';
+import { awaitAdminPort, withLogin } from '../helpers/admin/admin-port.ts';
 import { openBrowser } from '../helpers/admin/browser.ts';
 import {
   ANA,
   ANAS_PASSWORD,
-  anasClient,
+  connectAsAna,
   ONLY_ANA,
-  textAt,
+  readText,
   WEB_UI_CONFIG,
 } from '../helpers/admin/web-ui.ts';
 import { PicketEnsemble } from '../helpers/servers/picket.ts';
 import { create } from '../helpers/tree/tree-driver.ts';
 import { interopTest } from './harness.ts';
-import { PHONE, proxyTo, siteFor, Visitor } from './web-ui-visitor.ts';
+import { PHONE, proxyTo, serveSite, BrowserUser } from './web-ui-visitor.ts';
 
 let browser: Browser;
 let client: ZooKeeperClient;
@@ -32,81 +32,81 @@ interopTest('the web UI of one server', ['chromium'], async (t) => {
   t.after(() => ensemble.stop());
   browser = await openBrowser();
   t.after(() => browser.close());
-  client = await anasClient(ensemble);
-  port = await adminPortOf(ensemble, 1);
+  client = await connectAsAna(ensemble);
+  port = await awaitAdminPort(ensemble, 1);
   base = `http://board.test:${port}/`;
-  await t.test('by mouse: data edits are conditional and preserve the encoding', editing);
-  await t.test('by mouse: a subtree is exported, deleted, imported and restricted', subtrees);
-  await t.test('a delete that is too large to undo shows a warning before and after', largeDelete);
-  await t.test('by keyboard only, through a proxy path', keyboard);
+  await t.test('by mouse: data edits are conditional and preserve the encoding', testEditing);
+  await t.test('by mouse: a subtree is exported, deleted, imported and restricted', testSubtrees);
+  await t.test('a delete that is too large to undo shows a warning before and after', testLargeDelete);
+  await t.test('by keyboard only, through a proxy path', testKeyboard);
   await t.test(
     'behind a proxy that rewrites Host, reads work and a write explains the fix',
-    noHost,
+    testRewrittenHost,
   );
   await t.test(
     'changes are marked without moving content, and a new ACL clears the screen',
-    liveMarks,
+    testChangeMarkers,
   );
-  await t.test('hostile names and data are rendered as text', hostileData);
-  await t.test('a foreign origin cannot read, write or frame the web UI', foreignOrigin);
+  await t.test('hostile names and data are rendered as text', testHostileData);
+  await t.test('a foreign origin cannot read, write or frame the web UI', testForeignOrigin);
   // Runs last, because it exhausts the login attempts for this address.
-  await t.test('a wrong password shows nothing and changes nothing', wrongPassword);
+  await t.test('a wrong password shows nothing and changes nothing', testWrongPassword);
   await client.close();
 });
 
-async function editing(t: TestContext): Promise<void> {
+async function testEditing(t: TestContext): Promise<void> {
   await client.create('/json', '{"id":72057681102635009}');
   await client.create('/packed', gzipSync('one\r\ntwo'));
   await client.create('/bytes', Uint8Array.of(0, 255));
-  const ana = await Visitor.at(t, browser, base);
+  const ana = await BrowserUser.open(t, browser, base);
   await ana.link('Tree').click();
   await ana.link('json').click();
-  await ana.sees('"id": 72057681102635009');
+  await ana.expectText('"id": 72057681102635009');
   await ana.click('Edit');
   await ana.logIn();
   await ana.fill(/^Data/, '{"id":1,}');
   await ana.click('Review');
-  await ana.sees('line 1, column 8: remove the trailing comma');
+  await ana.expectText('line 1, column 8: remove the trailing comma');
   await ana.click('Back');
   await ana.fill(/^Data/, '{"id":1}');
   await client.setData('/json', '{"id":2}');
   await ana.click('Indent JSON', 'Review');
-  await ana.sees('"id": 1', 'ins');
+  await ana.expectText('"id": 1', 'ins');
   await ana.click('Save');
-  await ana.sees('someone else has changed');
-  assert.equal(await textAt(client, '/json'), '{"id":2}');
+  await ana.expectText('someone else has changed');
+  assert.equal(await readText(client, '/json'), '{"id":2}');
   await ana.click('Overwrite');
-  await ana.sees('"id": 1', 'main');
-  assert.equal(await textAt(client, '/json'), '{\n  "id": 1\n}');
+  await ana.expectText('"id": 1', 'main');
+  assert.equal(await readText(client, '/json'), '{\n  "id": 1\n}');
 
-  const edited = async (
+  const editData = async (
     path: string,
-    shown: string,
+    expectedText: string,
     label: RegExp,
     text: string,
   ): Promise<Buffer> => {
     await ana.goTo(`tree${path}`);
-    await ana.sees(shown);
+    await ana.expectText(expectedText);
     await ana.click('Edit');
     await ana.fill(label, text);
     await ana.click('Review', 'Save');
-    await ana.sees(`Saved ${path}`);
+    await ana.expectText(`Saved ${path}`);
     return Buffer.from((await client.getData(path)).data ?? []);
   };
-  assert.equal(String(gunzipSync(await edited('/packed', 'one two', /^Data/, '1\n2'))), '1\r\n2');
-  assert.deepEqual([...(await edited('/bytes', '00 ff', /^Data \(hex\)/, '01 fe'))], [1, 254]);
+  assert.equal(String(gunzipSync(await editData('/packed', 'one two', /^Data/, '1\n2'))), '1\r\n2');
+  assert.deepEqual([...(await editData('/bytes', '00 ff', /^Data \(hex\)/, '01 fe'))], [1, 254]);
 }
 
-async function subtrees(t: TestContext): Promise<void> {
+async function testSubtrees(t: TestContext): Promise<void> {
   await client.multi([create('/old'), create('/new')]);
-  const ana = await Visitor.at(t, browser, base);
+  const ana = await BrowserUser.open(t, browser, base);
   await ana.goTo('tree/old');
   await ana.click('Add');
   await ana.logIn();
   await ana.fill('Name', 'lamp');
   await ana.fill('Data', 'on');
   await ana.click('Create');
-  await ana.sees('1 child');
+  await ana.expectText('1 child');
   const [download] = await Promise.all([
     ana.page.waitForEvent('download'),
     ana.click('Export', 'Download'),
@@ -117,39 +117,39 @@ async function subtrees(t: TestContext): Promise<void> {
   await ana.click('Delete 2 znodes');
   await ana.link('new').click();
   assert.equal(await client.exists('/old'), null);
-  await ana.sees('No children');
+  await ana.expectText('No children');
   await ana.click('Import');
   const buffer = Buffer.from('{"znodes": [{"path": "/", "text": "Küche"}]}', 'latin1');
   await ana.page.getByLabel('Export file').setInputFiles({ name: 'a.json', mimeType: '', buffer });
   await ana.click('Review');
-  await ana.sees('is not UTF-8');
+  await ana.expectText('is not UTF-8');
   const commented = { name: 'b.json', mimeType: '', buffer: Buffer.from('{\n// mine\n}') };
   await ana.page.getByLabel('Export file').setInputFiles(commented);
   await ana.click('Review');
-  await ana.sees('line 2, column 1: remove the comment');
+  await ana.expectText('line 2, column 1: remove the comment');
   await ana.page.getByLabel('Export file').setInputFiles(await download.path());
   await ana.click('Review');
-  await ana.sees('1 new');
+  await ana.expectText('1 new');
   await ana.click('Import');
-  await ana.sees('1 child');
-  assert.equal(await textAt(client, '/new/lamp'), 'on');
+  await ana.expectText('1 child');
+  assert.equal(await readText(client, '/new/lamp'), 'on');
 
   await ana.click('Edit ACL', 'Remove', 'Add me', 'Add a user');
   await ana.fill('User', 'bo');
   await ana.fill('Password', 'his');
   await ana.click('Review', 'Save');
-  await ana.sees('User bo', 'main');
-  const bo = { perms: 1, id: { scheme: 'digest', id: digestOf('bo:his', 'sha1') } };
+  await ana.expectText('User bo', 'main');
+  const bo = { perms: 1, id: { scheme: 'digest', id: computeAuthDigest('bo:his', 'sha1') } };
   assert.deepEqual((await client.getAcl('/new')).acl, [...ONLY_ANA, bo]);
   await ana.click('Log out');
-  await ana.sees('Permission denied for /new');
+  await ana.expectText('Permission denied for /new');
 }
 
-async function keyboard(t: TestContext): Promise<void> {
+async function testKeyboard(t: TestContext): Promise<void> {
   await client.multi([create('/door-1'), create('/door-2')]);
   const prefix = '/api/hassio_ingress/token';
-  const proxy = await siteFor(t, proxyTo(port, prefix));
-  const ana = await Visitor.at(t, browser, `http://board.test:${proxy}${prefix}/`);
+  const proxy = await serveSite(t, proxyTo(port, prefix));
+  const ana = await BrowserUser.open(t, browser, `http://board.test:${proxy}${prefix}/`);
   const keys = ana.page.keyboard;
   await ana.tabTo(ana.link('Tree'));
   await keys.press('Enter');
@@ -162,9 +162,9 @@ async function keyboard(t: TestContext): Promise<void> {
   // Escape returns focus to the button.
   await keys.press('Enter');
   await keys.press('Escape');
-  await ana.seesNo('Password');
+  await ana.expectNoText('Password');
   await keys.press('Enter');
-  await ana.sees('unencrypted');
+  await ana.expectText('unencrypted');
   await keys.type('ana');
   await keys.press('Tab');
   await keys.type(`${ANAS_PASSWORD}\n`);
@@ -174,80 +174,80 @@ async function keyboard(t: TestContext): Promise<void> {
     await ana.tabTo(ana.button(name));
     await keys.press('Enter');
   }
-  await ana.sees('Saved');
-  assert.equal(await textAt(client, '/door-2'), 'open');
+  await ana.expectText('Saved');
+  assert.equal(await readText(client, '/door-2'), 'open');
 }
 
 /** Imitates nginx with only `proxy_pass` configured. */
-async function noHost(t: TestContext): Promise<void> {
+async function testRewrittenHost(t: TestContext): Promise<void> {
   await client.create('/gate', 'shut');
-  const pass = proxyTo(port, '/picket');
-  const proxy = await siteFor(t, (request, response) => {
+  const forward = proxyTo(port, '/picket');
+  const proxy = await serveSite(t, (request, response) => {
     request.headers.host = `127.0.0.1:${port}`;
-    pass(request, response);
+    forward(request, response);
   });
-  const ana = await Visitor.at(t, browser, `http://127.0.0.1:${proxy}/picket/`);
+  const ana = await BrowserUser.open(t, browser, `http://127.0.0.1:${proxy}/picket/`);
   await ana.goTo('tree/gate');
-  await ana.sees('shut');
+  await ana.expectText('shut');
   await ana.click('Edit');
   await ana.logIn();
   await ana.fill(/^Data/, 'open');
   await ana.click('Review', 'Save');
-  await ana.sees('must forward the Host header');
-  assert.equal(await textAt(client, '/gate'), 'shut');
+  await ana.expectText('must forward the Host header');
+  assert.equal(await readText(client, '/gate'), 'shut');
 }
 
-async function liveMarks(t: TestContext): Promise<void> {
+async function testChangeMarkers(t: TestContext): Promise<void> {
   await client.create('/many', 'as it was');
   await client.multi(Array.from({ length: 205 }, (_, i) => create(`/many/n${100 + i}`)));
-  const visitor = await Visitor.at(t, browser, base, PHONE);
-  await visitor.goTo('tree/many');
-  await visitor.click('Next');
-  await visitor.sees('Up to date', '.freshness');
-  const row = visitor.link('n303');
-  const place = await row.boundingBox();
+  const user = await BrowserUser.open(t, browser, base, PHONE);
+  await user.goTo('tree/many');
+  await user.click('Next');
+  await user.expectText('Up to date', '.freshness');
+  const row = user.link('n303');
+  const position = await row.boundingBox();
   await client.delete('/many/n301');
   await client.setData('/many', 'as it is');
   await client.create('/many/n303/below', '');
   await row.getByRole('img', { name: 'changed' }).waitFor();
-  assert.deepEqual(await row.boundingBox(), place);
-  await visitor.sees('as it was');
-  await visitor.click('Show changes');
-  await visitor.sees('as it is');
-  await visitor.seesNo('n301');
+  assert.deepEqual(await row.boundingBox(), position);
+  await user.expectText('as it was');
+  await user.click('Show changes');
+  await user.expectText('as it is');
+  await user.expectNoText('n301');
   await client.setAcl('/many', ONLY_ANA);
-  await visitor.sees('Permission denied for /many');
-  await visitor.seesNo('as it is');
+  await user.expectText('Permission denied for /many');
+  await user.expectNoText('as it is');
 }
 
-async function hostileData(t: TestContext): Promise<void> {
+async function testHostileData(t: TestContext): Promise<void> {
   const markup = '"><img src=x onerror=window.ran=1>';
   const name = `${markup}?a=%2F&b#+\u202e${'w'.repeat(200)}`;
   const acl = [...READ_ACL_UNSAFE, { perms: 1, id: { scheme: 'digest', id: `${markup}:x` } }];
   await client.create('/bomb', gzipSync(Buffer.alloc(20_000_000, 'a')));
   await client.create(`/${name}`, `</pre><script>window.ran=1</script>${markup}`, { acl });
   // Bypass the CSP, which would mask an escaping bug in the web UI.
-  const visitor = await Visitor.at(t, browser, base, { ...PHONE, bypassCSP: true });
-  const staysText = async (within: string): Promise<void> => {
-    await visitor.sees(markup, within);
-    assert.equal(await visitor.page.locator('body :is(img, script)').count(), 0);
-    assert.doesNotMatch(await visitor.page.content(), /\u202e/);
+  const user = await BrowserUser.open(t, browser, base, { ...PHONE, bypassCSP: true });
+  const assertEscaped = async (selector: string): Promise<void> => {
+    await user.expectText(markup, selector);
+    assert.equal(await user.page.locator('body :is(img, script)').count(), 0);
+    assert.doesNotMatch(await user.page.content(), /\u202e/);
   };
-  await visitor.goTo(`tree?${encodeURIComponent(markup)}`);
-  await staysText('li');
-  await visitor.link(markup).click();
-  for (const within of ['h1', 'pre', 'dl']) await staysText(within);
-  await visitor.page.getByLabel('Details').getByRole('link', { name: 'History' }).click();
-  await visitor.click(/^Created/);
-  await staysText('ins');
-  await visitor.goTo('tree/bomb');
-  await visitor.sees('0000 1f 8b');
-  assert.equal(await visitor.page.evaluate('window.ran'), undefined);
+  await user.goTo(`tree?${encodeURIComponent(markup)}`);
+  await assertEscaped('li');
+  await user.link(markup).click();
+  for (const selector of ['h1', 'pre', 'dl']) await assertEscaped(selector);
+  await user.page.getByLabel('Details').getByRole('link', { name: 'History' }).click();
+  await user.click(/^Created/);
+  await assertEscaped('ins');
+  await user.goTo('tree/bomb');
+  await user.expectText('0000 1f 8b');
+  assert.equal(await user.page.evaluate('window.ran'), undefined);
 }
 
-async function foreignOrigin(t: TestContext): Promise<void> {
+async function testForeignOrigin(t: TestContext): Promise<void> {
   await client.create('/open', 'kept');
-  const foreign = await siteFor(t, (_request, response) => {
+  const foreign = await serveSite(t, (_request, response) => {
     response.setHeader('Content-Type', 'text/html').end(`<iframe src="${base}"></iframe>`);
   });
   const page = await browser.newPage();
@@ -258,7 +258,7 @@ async function foreignOrigin(t: TestContext): Promise<void> {
     );
   };
   const write = 'data?path=/open&version=0';
-  const put = { ...loggedIn(ANA), method: 'PUT', body: '{"text":"changed"}' };
+  const put = { ...withLogin(ANA), method: 'PUT', body: '{"text":"changed"}' };
   for (const host of ['other.test', 'board.test']) {
     await page.goto(`http://${host}:${foreign}/`);
     assert.equal(await statusOf('znode?path=/open'), 0);
@@ -268,52 +268,52 @@ async function foreignOrigin(t: TestContext): Promise<void> {
   }
   // DNS rebinding: a foreign name that resolves to the board.
   assert.equal((await page.goto(`http://other.test:${port}/api/znode?path=/open`))?.status(), 421);
-  assert.equal(await textAt(client, '/open'), 'kept');
+  assert.equal(await readText(client, '/open'), 'kept');
   await page.goto(base);
   assert.equal(await statusOf(write, put), 200);
 }
 
-async function wrongPassword(t: TestContext): Promise<void> {
-  const ana = await Visitor.at(t, browser, base);
+async function testWrongPassword(t: TestContext): Promise<void> {
+  const ana = await BrowserUser.open(t, browser, base);
   await ana.click('Log in');
   await ana.logIn();
-  const visitor = await Visitor.at(t, browser, base);
-  await visitor.goTo('tree');
-  await visitor.click('Edit');
-  await visitor.logIn('grune Tür');
-  await visitor.sees('Wrong user or password');
-  for (let guess = 0; (await visitor.page.getByText('Too many').count()) === 0; guess += 1) {
+  const user = await BrowserUser.open(t, browser, base);
+  await user.goTo('tree');
+  await user.click('Edit');
+  await user.logIn('grune Tür');
+  await user.expectText('Wrong user or password');
+  for (let guess = 0; (await user.page.getByText('Too many').count()) === 0; guess += 1) {
     assert.ok(guess < 25);
-    await visitor.logIn(`guess ${guess}`);
-    await visitor.sees(/Wrong user|Too many/);
+    await user.logIn(`guess ${guess}`);
+    await user.expectText(/Wrong user|Too many/);
   }
-  assert.equal(await visitor.page.locator('textarea').count(), 0);
-  await visitor.goTo('tree/ana');
-  await visitor.sees('Permission denied for /ana');
-  assert.equal(await visitor.page.evaluate('sessionStorage.length + document.cookie'), '0');
+  assert.equal(await user.page.locator('textarea').count(), 0);
+  await user.goTo('tree/ana');
+  await user.expectText('Permission denied for /ana');
+  assert.equal(await user.page.evaluate('sessionStorage.length + document.cookie'), '0');
   // Ana's login comes from the same address and is also blocked, but she still sees the boards.
   await ana.page.reload();
-  await ana.sees('You were logged out. Too many failed logins');
-  await ana.sees('Server 1');
+  await ana.expectText('You were logged out. Too many failed logins');
+  await ana.expectText('Server 1');
 }
 
-async function largeDelete(t: TestContext): Promise<void> {
+async function testLargeDelete(t: TestContext): Promise<void> {
   await client.create('/firmware', '');
   await client.create('/busy', Buffer.alloc(700_000));
   for (const name of 'abcd') await client.create(`/firmware/${name}`, Buffer.alloc(700_000));
-  const ana = await Visitor.at(t, browser, base, PHONE);
+  const ana = await BrowserUser.open(t, browser, base, PHONE);
   await ana.goTo('tree/firmware');
   await ana.click('Delete');
   await ana.logIn();
-  await ana.sees('cannot be fully undone');
+  await ana.expectText('cannot be fully undone');
   await ana.fill(/^Type/, '/firmware');
   await ana.click('Delete 5 znodes');
-  await ana.sees('Deleted /firmware');
+  await ana.expectText('Deleted /firmware');
   await ana.goTo('happened/firmware');
   await ana.click(/Deleted.*\/firmware(?!\/)/);
-  await ana.sees('may not be restored');
+  await ana.expectText('may not be restored');
   // This change evicts one more child from the history.
   await client.setData('/busy', '');
   await ana.click('Undo');
-  await ana.sees('as far as the history allowed');
+  await ana.expectText('as far as the history allowed');
 }

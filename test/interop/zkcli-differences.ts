@@ -17,49 +17,49 @@
  */
 
 export interface Difference {
-  readonly why: string;
+  readonly reason: string;
   readonly pattern: RegExp;
   readonly replacement: string;
 }
 
 export const DIFFERENCES: readonly Difference[] = [
   {
-    why: 'Java class names mean nothing to a user',
+    reason: 'Java class names mean nothing to a user',
     pattern: /org\.apache\.commons\.cli\.\w+Exception: /g,
     replacement: '',
   },
   {
-    why: 'each prints its own name and version',
+    reason: 'each prints its own name and version',
     pattern: /^(ZooKeeper|Picket) CLI version: .*$/gm,
     replacement: 'CLI version',
   },
   {
-    why: 'each prints its own usage',
+    reason: 'each prints its own usage',
     pattern: /^(ZooKeeper|.*picket\S* cli) -server .*$/gm,
     replacement: 'usage',
   },
   {
-    why: '`help`, `exit` and `room` are Picket commands that 3.8 lacks',
+    reason: '`help`, `exit` and `room` are Picket commands that 3.8 lacks',
     pattern: /^\t(exit|help|room) \n/gm,
     replacement: '',
   },
   {
-    why: 'Picket prints a hint for unquoted data with spaces',
+    reason: 'Picket prints a hint for unquoted data with spaces',
     pattern: /^.* Put data with spaces in straight quotes: .*\n/gm,
     replacement: '',
   },
   {
-    why: 'get -b and -x added in 3.9',
+    reason: 'get -b and -x added in 3.9',
     pattern: /get \[-s\] \[-w\] \[-b\] \[-x\] path/g,
     replacement: 'get [-s] [-w] path',
   },
   {
-    why: 'set -b added in 3.9',
+    reason: 'set -b added in 3.9',
     pattern: /set \[-s\] \[-v version\] \[-b\] path data/g,
     replacement: 'set [-s] [-v version] path data',
   },
   {
-    why: 'removewatches -p and -r added in 3.9',
+    reason: 'removewatches -p and -r added in 3.9',
     pattern: /removewatches path \[-c\|-d\|-p\|-r\|-a\]/g,
     replacement: 'removewatches path [-c|-d|-a]',
   },

@@ -55,7 +55,7 @@ const QUOTAS = [
   ...['ls -R /zookeeper/quota', 'delquota /q', 'delquota /q', 'ls -R /zookeeper/quota'],
 ];
 
-const ENDINGS = [
+const CLEANUP_AND_MISC = [
   ...['delete /a', 'delete -v 7 /empty', 'delete /empty', 'delete /empty'],
   ...['deleteall -b 2 /tree', 'deleteall /a', 'deleteall /none', 'ls -R /'],
   ...['reconfig -remove 3', 'reconfig -s -add server.9=127.0.0.1:1:2;3', 'reconfig -v 1 -remove 3'],
@@ -63,4 +63,4 @@ const ENDINGS = [
   ...['config -c', 'nosuch'],
 ];
 
-export const SCRIPT: readonly string[] = [...NODES, ...WATCHES, ...ACCESS, ...QUOTAS, ...ENDINGS];
+export const SCRIPT: readonly string[] = [...NODES, ...WATCHES, ...ACCESS, ...QUOTAS, ...CLEANUP_AND_MISC];

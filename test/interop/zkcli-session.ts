@@ -17,7 +17,7 @@ const BLANK_LINE = /^\n/gm;
 export class ZkCliSession {
   private readonly program: Program;
   private eventsAwaited = 0;
-  private readonly names = new Map<string, string>();
+  private readonly placeholders = new Map<string, string>();
 
   /** Connects to `hosts` (a connect string); resolves when the session is established. */
   static async open(
@@ -34,7 +34,7 @@ export class ZkCliSession {
       },
     );
     const session = new ZkCliSession(program);
-    await session.event(state);
+    await session.awaitEvent(state);
     return session;
   }
 
@@ -48,8 +48,8 @@ export class ZkCliSession {
     const before = this.program.output.length;
     await this.program.waitFor(MARKER);
     const text = this.program.output.slice(before).replace(EVENT, '');
-    const answer = text.slice(0, text.search(MARKER)).replace(EVENT_HEAD, '');
-    return this.normalized(answer.replace(BLANK_LINE, '').trim());
+    const output = text.slice(0, text.search(MARKER)).replace(EVENT_HEAD, '');
+    return this.normalize(output.replace(BLANK_LINE, '').trim());
   }
 
   /** All watch events so far, `TYPE path`, in the order printed; connection states too. */
@@ -60,12 +60,12 @@ export class ZkCliSession {
   }
 
   /** The last `ephemeralOwner` printed, not normalized. */
-  get ownerSeenLast(): string | undefined {
+  get lastEphemeralOwner(): string | undefined {
     return [...this.program.output.matchAll(/^ephemeralOwner = (0x[0-9a-f]+)$/gm)].at(-1)?.[1];
   }
 
   /** Waits for an event, in the format of `events`, after the previously awaited one. */
-  async event(expected: string, timeoutMs = 60_000): Promise<void> {
+  async awaitEvent(expected: string, timeoutMs = 60_000): Promise<void> {
     await until(`the event ${expected} in ${this.program.name}`, timeoutMs, () => {
       const found = this.events.indexOf(expected, this.eventsAwaited);
       if (found >= 0) this.eventsAwaited = found + 1;
@@ -76,30 +76,30 @@ export class ZkCliSession {
   /** Quits normally, which closes the session. */
   async quit(): Promise<void> {
     this.program.write('quit\n');
-    await this.program.succeeded(60_000);
+    await this.program.awaitSuccess(60_000);
   }
 
-  private normalized(text: string): string {
+  private normalize(text: string): string {
     return text
-      .replace(/^(.Zxid = )(0x[0-9a-f]+)$/gm, (_, label, zxid) => label + this.nameOf('zxid', zxid))
+      .replace(/^(.Zxid = )(0x[0-9a-f]+)$/gm, (_, label, zxid) => label + this.placeholderFor('zxid', zxid))
       .replace(/^(.time = )(.*)$/gm, '$1TIME')
       .replace(/^(ephemeralOwner = )(0x[0-9a-f]{2,})$/gm, (_, label, id) => {
-        return label + this.nameOf('session', id);
+        return label + this.placeholderFor('session', id);
       })
-      .replace(/127\.0\.0\.1:\d+/g, (address) => this.nameOf('address', address))
+      .replace(/127\.0\.0\.1:\d+/g, (address) => this.placeholderFor('address', address))
       .replace(/(:address\d+):\d+:participant/g, '$1:PORT:participant')
       .replace(/^version=[0-9a-f]+$/gm, 'version=CONFIG')
       .replace(/^(server\.\d+=address\d+):\d+/gm, '$1:PORT');
   }
 
-  private nameOf(kind: string, value: string): string {
+  private placeholderFor(kind: string, value: string): string {
     // Zxid 0 is significant, so keep it.
     if (value === '0x0') return value;
-    const known = this.names.get(`${kind} ${value}`);
-    if (known !== undefined) return known;
-    const sameKind = [...this.names.keys()].filter((key) => key.startsWith(`${kind} `)).length;
+    const existing = this.placeholders.get(`${kind} ${value}`);
+    if (existing !== undefined) return existing;
+    const sameKind = [...this.placeholders.keys()].filter((key) => key.startsWith(`${kind} `)).length;
     const name = `${kind}${sameKind + 1}`;
-    this.names.set(`${kind} ${value}`, name);
+    this.placeholders.set(`${kind} ${value}`, name);
     return name;
   }
 }

@@ -21,7 +21,7 @@ interface Transcript {
  * Connects to the leader. A ZooKeeper leader that has committed but not yet applied a setAcl still
  * uses the old ACL, which a client of another server could observe.
  */
-async function transcript(ensemble: Ensemble): Promise<Transcript> {
+async function recordTranscript(ensemble: Ensemble): Promise<Transcript> {
   const leader = await awaitLeader(ensemble);
   const session = await ZkCliSession.open(hostPort(ensemble.server(leader)));
   const lines: string[] = [];
@@ -38,66 +38,66 @@ interopTest('zkCli: a session prints the same as on ZooKeeper', ['zookeeper'], a
   // Enabled by default in Picket, but not in ZooKeeper.
   const config = ['extendedTypesEnabled=true', 'enforceQuota=true'];
   await withEnsemble(ApacheEnsemble.start(3, { config }), async (apache) => {
-    expected = await transcript(apache);
+    expected = await recordTranscript(apache);
   });
   assert.ok(
     expected.lines.some((line) => line.startsWith('Created /a')) && expected.events.length > 8,
     `the session on ZooKeeper succeeded:\n${expected.lines.join('\n')}`,
   );
   await withEnsemble(startThree(), async (ensemble) => {
-    const actual = await transcript(ensemble);
+    const actual = await recordTranscript(ensemble);
     assert.deepEqual(actual.lines, expected.lines);
     assert.deepEqual(actual.events, expected.events);
   });
 });
 
 /** Runs one command in a separate zkCli process, which must succeed. */
-async function once(ensemble: Ensemble, sid: number, ...command: string[]): Promise<string> {
+async function runCommand(ensemble: Ensemble, sid: number, ...command: string[]): Promise<string> {
   const program = new Program(ZKCLI, ['-server', hostPort(ensemble.server(sid)), ...command]);
-  return await program.succeeded(60_000);
+  return await program.awaitSuccess(60_000);
 }
 
 interopTest('zkCli: every member, watches and a killed server', ['zookeeper'], () =>
   withEnsemble(startThree(), async (ensemble) => {
-    await once(ensemble, 1, 'create', '/one', 'first');
+    await runCommand(ensemble, 1, 'create', '/one', 'first');
     const leader = await awaitLeader(ensemble);
     const others = ensemble.servers.map(({ sid }) => sid).filter((sid) => sid !== leader);
-    const [near = 0, far = 0] = others;
-    const hosts = [near, far, leader].map((sid) => hostPort(ensemble.server(sid))).join(',');
-    const watching = await ZkCliSession.open(hosts);
-    await watching.run('sync /');
-    assert.equal(await watching.run('get -w /one'), 'first');
-    assert.equal(await watching.run('ls -w /one'), '[]');
-    assert.equal(await watching.run('create -e /one/mine x'), 'Created /one/mine');
-    await watching.event('NodeChildrenChanged /one');
-    await once(ensemble, far, 'set', '/one', 'second');
-    await watching.event('NodeDataChanged /one');
-    assert.match(await once(ensemble, leader, 'get', '/one'), /^second$/m);
+    const [firstFollower = 0, secondFollower = 0] = others;
+    const hosts = [firstFollower, secondFollower, leader].map((sid) => hostPort(ensemble.server(sid))).join(',');
+    const watcherSession = await ZkCliSession.open(hosts);
+    await watcherSession.run('sync /');
+    assert.equal(await watcherSession.run('get -w /one'), 'first');
+    assert.equal(await watcherSession.run('ls -w /one'), '[]');
+    assert.equal(await watcherSession.run('create -e /one/mine x'), 'Created /one/mine');
+    await watcherSession.awaitEvent('NodeChildrenChanged /one');
+    await runCommand(ensemble, secondFollower, 'set', '/one', 'second');
+    await watcherSession.awaitEvent('NodeDataChanged /one');
+    assert.match(await runCommand(ensemble, leader, 'get', '/one'), /^second$/m);
 
-    assert.equal(await watching.run('get -w /one'), 'second');
+    assert.equal(await watcherSession.run('get -w /one'), 'second');
     // The client shuffles its server list, so find the server that it is connected to.
-    const home = await homeOf(ensemble, watching);
-    await ensemble.kill(home, 'SIGKILL');
-    await watching.event('Disconnected');
-    await watching.event('SyncConnected');
-    await awaitLeader(ensemble, home);
-    const rest = ensemble.servers.map(({ sid }) => sid).filter((sid) => sid !== home);
+    const connectedSid = await findConnectedSid(ensemble, watcherSession);
+    await ensemble.kill(connectedSid, 'SIGKILL');
+    await watcherSession.awaitEvent('Disconnected');
+    await watcherSession.awaitEvent('SyncConnected');
+    await awaitLeader(ensemble, connectedSid);
+    const rest = ensemble.servers.map(({ sid }) => sid).filter((sid) => sid !== connectedSid);
     // The watch moved with the session (setWatches), and so did the ephemeral.
-    await once(ensemble, rest[0] ?? 0, 'set', '/one', 'third');
-    await watching.event('NodeDataChanged /one');
-    assert.equal(await watching.run('get /one/mine'), 'x');
-    await watching.quit();
-    await ensemble.restart(home);
-    assert.match(await once(ensemble, home, 'ls', '/one'), /^\[\]$/m);
+    await runCommand(ensemble, rest[0] ?? 0, 'set', '/one', 'third');
+    await watcherSession.awaitEvent('NodeDataChanged /one');
+    assert.equal(await watcherSession.run('get /one/mine'), 'x');
+    await watcherSession.quit();
+    await ensemble.restart(connectedSid);
+    assert.match(await runCommand(ensemble, connectedSid, 'ls', '/one'), /^\[\]$/m);
   }),
 );
 
 /** The server that holds the connection of the session that owns /one/mine, by `cons`. */
-async function homeOf(ensemble: Ensemble, session: ZkCliSession): Promise<number> {
+async function findConnectedSid(ensemble: Ensemble, session: ZkCliSession): Promise<number> {
   await session.run('stat /one/mine');
   for (const server of ensemble.servers) {
     const connections = await fourLetter(server.clientPort, 'cons');
-    if (connections.includes(`sid=${session.ownerSeenLast},`)) return server.sid;
+    if (connections.includes(`sid=${session.lastEphemeralOwner},`)) return server.sid;
   }
   throw new Error('no server lists the session of zkCli');
 }

@@ -6,12 +6,12 @@ import assert from 'node:assert/strict';
 import { fourLetter } from '../helpers/admin/four-letter.ts';
 import { awaitLeader, type Ensemble } from '../helpers/servers/ensemble.ts';
 import { Program, until } from '../helpers/system/processes.ts';
-import { interopTestOnEach, kazoo } from './harness.ts';
-import { screenOf } from './screen.ts';
+import { interopTestOnEach, startKazoo } from './harness.ts';
+import { renderScreen } from './screen.ts';
 import { PYTHON, ZKTOP } from './software.ts';
 
 /** Runs a command in a pseudo-terminal of 40 lines by 100 columns, forwarding standard input. */
-const IN_A_TERMINAL = `
+const PTY_WRAPPER = `
 import fcntl, os, pty, struct, sys, termios, threading
 pid, screen = pty.fork()
 if pid == 0:
@@ -32,22 +32,22 @@ os._exit(os.waitstatus_to_exitcode(os.waitpid(pid, 0)[1]))
 
 interopTestOnEach('zktop', ['zktop', 'kazoo'], async (ensemble) => {
   const leader = await awaitLeader(ensemble);
-  const holder = kazoo('mixed_hold.py', ensemble.connectString, '/held');
+  const holder = startKazoo('mixed_hold.py', ensemble.connectString, '/held');
   await holder.waitFor(/^HOLDING$/m);
-  for (const server of ensemble.servers) await showsServer(ensemble, server.sid, leader);
+  for (const server of ensemble.servers) await assertShowsServer(ensemble, server.sid, leader);
   holder.write('end\n');
-  await holder.succeeded();
+  await holder.awaitSuccess();
 });
 
-async function showsServer(ensemble: Ensemble, sid: number, leader: number): Promise<void> {
+async function assertShowsServer(ensemble: Ensemble, sid: number, leader: number): Promise<void> {
   const { clientPort } = ensemble.server(sid);
   const top = new Program(
     PYTHON,
-    ['-u', '-c', IN_A_TERMINAL, ZKTOP, '--servers', `127.0.0.1:${clientPort}`],
+    ['-u', '-c', PTY_WRAPPER, ZKTOP, '--servers', `127.0.0.1:${clientPort}`],
     { env: { TERM: 'linux' } },
   );
   const mode = ensemble.servers.length === 1 ? 'S' : sid === leader ? 'L' : 'F';
-  const screen = (): string => screenOf(top.output);
+  const screen = (): string => renderScreen(top.output);
   const row = new RegExp(
     `^0 +127\\.0\\.0\\.1 +${clientPort} ${mode} +\\d+ +\\d+ +\\d+ +\\d+ +\\d`,
     'm',
@@ -63,5 +63,5 @@ async function showsServer(ensemble: Ensemble, sid: number, leader: number): Pro
   await until('the reset', 60_000, () => screen().includes('Server stats reset'));
   assert.match(await fourLetter(clientPort, 'stat'), /^Received: \d{1,3}$/m);
   top.write('q');
-  await top.succeeded();
+  await top.awaitSuccess();
 }

@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
 import { ApacheEnsemble } from '../helpers/apache/apache.ts';
-import { collectionIn, runPlaybook } from '../helpers/commands/ansible.ts';
+import { linkCollection, runPlaybook } from '../helpers/commands/ansible.ts';
 import { type Ensemble, hostPort } from '../helpers/servers/ensemble.ts';
 import { Program } from '../helpers/system/processes.ts';
 import { blocksOf } from '../manual/pages.ts';
@@ -87,7 +87,7 @@ function diffsOf(result: Result | undefined): readonly (readonly string[])[] | u
   return result?.diff?.map(({ before, after }) => [before, after]);
 }
 
-async function resultsOf(
+async function runAndReadResults(
   playbook: string,
   variables: Readonly<Record<string, unknown>>,
   dir: string,
@@ -107,18 +107,18 @@ interopTest('picket_znode: one ZooKeeper server', ['ansible', 'zookeeper'], () =
 );
 
 interopTest('picket_znode as a replacement for community.general.znode', ['ansible'], () =>
-  withEnsemble(startThree(), asReplacement),
+  withEnsemble(startThree(), testAsReplacement),
 );
 
 interopTest('the examples of docs/znode-module.md', ['ansible'], () =>
-  withEnsemble(startThree(), examples),
+  withEnsemble(startThree(), testExamples),
 );
 
 function tasks(ensemble: Ensemble): Promise<void> {
   return withTempDir(async (dir) => {
     const playbook = path.join(PROGRAMS_DIR, 'picket_znode.yml');
     const names = Object.keys(EXPECTED);
-    const results = await resultsOf(playbook, { zookeeper: ensemble.connectString, names }, dir);
+    const results = await runAndReadResults(playbook, { zookeeper: ensemble.connectString, names }, dir);
     assertAsExpected(results);
     assert.deepEqual(diffsOf(results.get('predicted')), [['', 'one\n']]);
     assert.deepEqual(diffsOf(results.get('created')), [['', 'one\n']]);
@@ -150,18 +150,18 @@ function tasks(ensemble: Ensemble): Promise<void> {
 /** Each write must take effect exactly once, even if its connection is lost. */
 async function loseConnections(hosts: string, dir: string): Promise<void> {
   const args = ['-u', path.join(PROGRAMS_DIR, 'znode_lost.py'), hosts, '/lost'];
-  await new Program(PYTHON, args, { env: collectionIn(dir) }).succeeded();
+  await new Program(PYTHON, args, { env: linkCollection(dir) }).awaitSuccess();
 }
 
-function asReplacement(ensemble: Ensemble): Promise<void> {
+function testAsReplacement(ensemble: Ensemble): Promise<void> {
   return withTempDir(async (dir) => {
-    const theirs = fs.readFileSync(path.join(PROGRAMS_DIR, 'znode.yml'), 'utf8');
+    const original = fs.readFileSync(path.join(PROGRAMS_DIR, 'znode.yml'), 'utf8');
     const playbook = path.join(dir, 'znode.yml');
     fs.writeFileSync(
       playbook,
-      theirs.replaceAll('community.general.znode', 'picket.cluster.picket_znode'),
+      original.replaceAll('community.general.znode', 'picket.cluster.picket_znode'),
     );
-    const results = await resultsOf(playbook, { zookeeper: ensemble.connectString }, dir);
+    const results = await runAndReadResults(playbook, { zookeeper: ensemble.connectString }, dir);
     const outcomes = Array.from(results, ([name, { changed, failed }]) => {
       return `${name}: ${failed ? 'failed' : changed ? CHANGED : SAME}`;
     });
@@ -186,7 +186,7 @@ function asReplacement(ensemble: Ensemble): Promise<void> {
 }
 
 /** Runs the manual's examples in order, with only the addresses replaced. */
-function examples(ensemble: Ensemble): Promise<void> {
+function testExamples(ensemble: Ensemble): Promise<void> {
   return withTempDir(async (dir) => {
     const blocks = blocksOf(readFile('docs/znode-module.md'));
     const tasks = blocks.filter(({ language }) => language === 'yaml').map(({ text }) => text);

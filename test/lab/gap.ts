@@ -6,7 +6,7 @@ import { OpCode } from '../../node/core/request/op-code.ts';
 import { until } from '../helpers/system/processes.ts';
 import type { SimClient } from '../sim/world/sim-client.ts';
 import type { LabBoard } from './lab-board.ts';
-import { leaderOf } from './lab-nemesis.ts';
+import { findLeader } from './lab-nemesis.ts';
 import type { LabRun } from './lab-run.ts';
 
 const WAIT_MS = 60_000;
@@ -19,15 +19,15 @@ export async function measureGaps(run: LabRun, rounds: number): Promise<string> 
   for (let round = 0; round < rounds; round += 1) {
     const leader = await until('all servers to serve under one leader', WAIT_MS, async () => {
       const reports = await Promise.all(run.boards.map((board) => board.report()));
-      return reports.every((report) => report !== undefined) && (await leaderOf(run.boards));
+      return reports.every((report) => report !== undefined) && (await findLeader(run.boards));
     });
     const survivors = run.boards.filter((board) => board !== leader);
     const writers = survivors.map((board, index) => new GapWriter(run, 10 * round + index, board));
-    await written(writers);
+    await awaitWrites(writers);
     for (const writer of writers) writer.longestMs = 0;
-    const pulled = await run.lab.inject({ kind: 'cable', sids: [leader.sid] });
-    await written(writers);
-    await pulled.undo();
+    const cableFault = await run.lab.inject({ kind: 'cable', sids: [leader.sid] });
+    await awaitWrites(writers);
+    await cableFault.undo();
     for (const writer of writers) {
       gapsMs.push(writer.longestMs);
       writer.client.stop();
@@ -35,14 +35,14 @@ export async function measureGaps(run: LabRun, rounds: number): Promise<string> 
   }
   gapsMs.sort((a, b) => a - b);
   const median = gapsMs[Math.floor(gapsMs.length / 2)] ?? 0;
-  const shown = gapsMs.map((ms) => ms.toFixed(0)).join(' ');
-  return `waits after the leader's cable was pulled, median ${median.toFixed(0)} ms, all: ${shown}`;
+  const gapsText = gapsMs.map((ms) => ms.toFixed(0)).join(' ');
+  return `waits after the leader's cable was pulled, median ${median.toFixed(0)} ms, all: ${gapsText}`;
 }
 
-async function written(writers: readonly GapWriter[]): Promise<void> {
-  const due = writers.map((writer) => writer.acknowledged + WRITES);
+async function awaitWrites(writers: readonly GapWriter[]): Promise<void> {
+  const targetCounts = writers.map((writer) => writer.acknowledged + WRITES);
   await until('writes', WAIT_MS, () =>
-    writers.every(({ acknowledged }, index) => acknowledged >= (due[index] ?? 0)),
+    writers.every(({ acknowledged }, index) => acknowledged >= (targetCounts[index] ?? 0)),
   );
 }
 

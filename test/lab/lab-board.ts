@@ -6,17 +6,17 @@ import type { BoardEvent } from '../../node/lab/boards/boards.ts';
 import type { LocalBoard } from '../../node/lab/boards/local/local-board.ts';
 import { ExitCode as Exit } from '../../node/runtime/exit-codes.ts';
 import { fourLetter, parseSrvr, type ServerReport } from '../helpers/admin/four-letter.ts';
-import { attempt, command } from '../helpers/system/system-commands.ts';
+import { tryCommand, runCommand } from '../helpers/system/system-commands.ts';
 import type { LabFault } from './lab-plan.ts';
 
-type End = number | string;
+type ExitStatus = number | string;
 
-const ANSWER_TIMEOUT_MS = 1000;
+const RESPONSE_TIMEOUT_MS = 1000;
 const BLOCK_BYTES = 4096;
-const REQUESTED_EXITS: readonly End[] = [Exit.ok, 'SIGTERM', 'SIGKILL'];
+const REQUESTED_EXITS: readonly ExitStatus[] = [Exit.ok, 'SIGTERM', 'SIGKILL'];
 const DISK_EXITS = [Exit.journalIo, Exit.snapshotIo, Exit.dataDir, Exit.cardFailed];
 /** SIGPWR kills a server that has not installed its signal handlers yet. */
-const EXPECTED_EXITS: Partial<Record<LabFault['kind'], readonly End[]>> = {
+const EXPECTED_EXITS: Partial<Record<LabFault['kind'], readonly ExitStatus[]>> = {
   failStop: [Exit.failStop, 'SIGPWR'],
   fullDisk: DISK_EXITS,
   readOnlyDisk: DISK_EXITS,
@@ -26,12 +26,12 @@ export class LabBoard {
   readonly sid: number;
   readonly local: LocalBoard;
   /** Exit codes and signals, in order. */
-  readonly ends: End[] = [];
+  readonly exits: ExitStatus[] = [];
   /** Exits that no fault explains. */
   readonly problems: string[] = [];
-  private readonly lasting = new Set<LabFault>();
+  private readonly activeFaults = new Set<LabFault>();
   /** The faults that the current server process has been exposed to. */
-  private met: LabFault[] = [];
+  private processFaults: LabFault[] = [];
 
   constructor(local: LocalBoard) {
     this.sid = local.sid;
@@ -39,27 +39,27 @@ export class LabBoard {
   }
 
   has(...kinds: LabFault['kind'][]): boolean {
-    return [...this.lasting].some(({ kind }) => kinds.includes(kind));
+    return [...this.activeFaults].some(({ kind }) => kinds.includes(kind));
   }
 
-  began(fault: LabFault): void {
-    this.lasting.add(fault);
-    this.met.push(fault);
+  onFaultStart(fault: LabFault): void {
+    this.activeFaults.add(fault);
+    this.processFaults.push(fault);
   }
 
-  ended(fault: LabFault): void {
-    this.lasting.delete(fault);
+  onFaultEnd(fault: LabFault): void {
+    this.activeFaults.delete(fault);
   }
 
   onBoardEvent(event: BoardEvent): void {
     if (event.type === 'started') {
-      this.met = [...this.lasting];
+      this.processFaults = [...this.activeFaults];
       return;
     }
     const { how, isRequested } = event;
-    this.ends.push(how);
+    this.exits.push(how);
     if (isRequested && REQUESTED_EXITS.includes(how)) return;
-    if (this.met.some(({ kind }) => EXPECTED_EXITS[kind]?.includes(how))) return;
+    if (this.processFaults.some(({ kind }) => EXPECTED_EXITS[kind]?.includes(how))) return;
     this.problems.push(`server ${this.sid} exited with ${how}`);
   }
 
@@ -67,7 +67,7 @@ export class LabBoard {
   fillCard(): () => void {
     const filler = path.join(this.local.dataDir, '../filler');
     const { bavail, bsize } = fs.statfsSync(this.local.dataDir);
-    attempt('fallocate', '-l', `${Math.max(1, bavail - 64) * bsize}`, filler);
+    tryCommand('fallocate', '-l', `${Math.max(1, bavail - 64) * bsize}`, filler);
     try {
       for (;;) fs.appendFileSync(filler, Buffer.alloc(BLOCK_BYTES));
     } catch (error) {
@@ -76,21 +76,21 @@ export class LabBoard {
     return () => {
       fs.rmSync(filler);
       // Without the sync, the next power cut would restore the file.
-      command('sync', '-f', this.local.dataDir);
+      runCommand('sync', '-f', this.local.dataDir);
     };
   }
 
   async report(): Promise<ServerReport | undefined> {
-    return this.has('powerCut') ? undefined : parseSrvr(await this.ask('srvr'));
+    return this.has('powerCut') ? undefined : parseSrvr(await this.query('srvr'));
   }
 
   /** The server's digests by zxid, the current one last. Empty if it is not serving. */
   async digests(): Promise<Map<string, string>> {
-    const lines = (await this.ask('hash')).matchAll(/^([0-9a-f]+): (-?\d+)$/gm);
+    const lines = (await this.query('hash')).matchAll(/^([0-9a-f]+): (-?\d+)$/gm);
     return new Map(Array.from(lines, ([, zxid = '', digest = '']) => [zxid, digest]));
   }
 
-  private ask(word: string): Promise<string> {
-    return fourLetter(this.local.client.port, word, ANSWER_TIMEOUT_MS);
+  private query(word: string): Promise<string> {
+    return fourLetter(this.local.client.port, word, RESPONSE_TIMEOUT_MS);
   }
 }

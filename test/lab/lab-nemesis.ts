@@ -7,7 +7,7 @@ import type { LabBoard } from './lab-board.ts';
 import type { LabFault, LabPlan, TimedLabFault } from './lab-plan.ts';
 import type { RealTime } from './real-time.ts';
 
-const NO_LEADER_MS = 1000;
+const LEADER_RETRY_MS = 1000;
 const DISK_KINDS: ReadonlySet<string> = new Set(['powerCut', 'fullDisk', 'readOnlyDisk']);
 
 type Undo = () => unknown;
@@ -36,7 +36,7 @@ export class LabNemesis {
   readonly counts = new Map<string, number>();
   private readonly context: NemesisContext;
   private readonly undos = new Set<Undo>();
-  private isOver = false;
+  private isStopped = false;
   /** Serializes injections and repairs. */
   private queue: Promise<void> = Promise.resolve();
   private failure: unknown;
@@ -46,13 +46,13 @@ export class LabNemesis {
     const { plan, time } = context;
     const startMs = time.nowMs;
     for (const fault of plan.faults) {
-      time.at(startMs + fault.atMs, () => this.enqueue(() => this.begin(fault)));
+      time.at(startMs + fault.atMs, () => this.enqueue(() => this.startFault(fault)));
     }
   }
 
   /** Repairs all faults and injects no more. */
   async end(): Promise<void> {
-    this.isOver = true;
+    this.isStopped = true;
     await this.queue;
     if (this.failure !== undefined) throw this.failure;
     for (const undo of this.undos) await undo();
@@ -60,14 +60,14 @@ export class LabNemesis {
     this.context.note('all faults are repaired');
   }
 
-  private enqueue(what: () => Promise<void>): void {
-    this.queue = this.queue.then(what).catch((error: unknown) => {
+  private enqueue(task: () => Promise<void>): void {
+    this.queue = this.queue.then(task).catch((error: unknown) => {
       this.failure ??= error;
     });
   }
 
-  private async begin(fault: TimedLabFault): Promise<void> {
-    if (this.isOver) return;
+  private async startFault(fault: TimedLabFault): Promise<void> {
+    if (this.isStopped) return;
     const undo = await this.injectFault(fault);
     if (undo === null) return;
     this.counts.set(fault.kind, (this.counts.get(fault.kind) ?? 0) + 1);
@@ -75,7 +75,7 @@ export class LabNemesis {
     const { time } = this.context;
     time.at(time.nowMs + fault.forMs, () => {
       this.enqueue(async () => {
-        if (!this.isOver && this.undos.delete(undo)) await undo();
+        if (!this.isStopped && this.undos.delete(undo)) await undo();
       });
     });
   }
@@ -91,18 +91,18 @@ export class LabNemesis {
     const board = await this.find(fault.target);
     if (board === undefined) {
       // Postpone a fault that targets the leader until there is one.
-      time.at(time.nowMs + NO_LEADER_MS, () => this.enqueue(() => this.begin(fault)));
+      time.at(time.nowMs + LEADER_RETRY_MS, () => this.enqueue(() => this.startFault(fault)));
       return null;
     }
     if (DISK_KINDS.has(fault.kind) && board.has('fullDisk', 'readOnlyDisk')) return null;
     // The stop would wait for the hang to be undone, which is queued behind it.
     if (fault.kind === 'stop' && board.has('hang')) return null;
     note(`${fault.kind} on server ${board.sid}`);
-    board.began(fault);
+    board.onFaultStart(fault);
     const undo = await this.applyFault(fault, board);
     return () => {
       note(`${fault.kind} on server ${board.sid} is repaired`);
-      board.ended(fault);
+      board.onFaultEnd(fault);
       return undo();
     };
   }
@@ -113,7 +113,7 @@ export class LabNemesis {
   ): Promise<Undo> {
     const { lab } = this.context;
     const sids = [board.sid];
-    const inject = async (made: Fault): Promise<Undo> => (await lab.inject(made)).undo;
+    const inject = async (labFault: Fault): Promise<Undo> => (await lab.inject(labFault)).undo;
     switch (fault.kind) {
       case 'cut':
         return await inject({ kind: 'partition', groups: [sids, [fault.other]] });
@@ -144,11 +144,11 @@ export class LabNemesis {
   private async find(target: number | 'leader'): Promise<LabBoard | undefined> {
     const { boards } = this.context;
     if (target !== 'leader') return boards[target - 1];
-    return await leaderOf(boards);
+    return await findLeader(boards);
   }
 }
 
-export async function leaderOf(boards: readonly LabBoard[]): Promise<LabBoard | undefined> {
+export async function findLeader(boards: readonly LabBoard[]): Promise<LabBoard | undefined> {
   const reports = await Promise.all(boards.map((board) => board.report()));
   return boards[reports.findIndex((report) => report?.mode === 'leader')];
 }

@@ -5,7 +5,7 @@
 import { Prng } from '../../node/core/prng.ts';
 import type { Fault, Target } from '../sim/plan.ts';
 
-type Shared =
+type SimulatorFaultKind =
   | 'kill'
   | 'hang'
   | 'stop'
@@ -17,7 +17,7 @@ type Shared =
   | 'moveClients';
 
 export type LabFault =
-  | Extract<Fault, { readonly kind: Shared }>
+  | Extract<Fault, { readonly kind: SimulatorFaultKind }>
   | { readonly kind: 'powerCut' | 'fullDisk' | 'readOnlyDisk'; readonly target: Target };
 
 export type TimedLabFault = LabFault & { readonly atMs: number; readonly forMs: number };
@@ -33,7 +33,7 @@ export interface LabPlan {
   readonly faults: readonly TimedLabFault[];
 }
 
-export const KINDS: ReadonlyArray<LabFault['kind']> = [
+export const LAB_FAULT_KINDS: ReadonlyArray<LabFault['kind']> = [
   'kill',
   'hang',
   'stop',
@@ -53,19 +53,19 @@ export const KINDS: ReadonlyArray<LabFault['kind']> = [
  * MiB of journal, a server takes its first snapshot and discards the older segments.
  */
 const DURATION_MS = 30_000;
-const EACH_EVERY_MS = 3500;
-const EACH_LASTS_MS = 2500;
+const FAULT_INTERVAL_MS = 3500;
+const FAULT_DURATION_MS = 2500;
 
-export function labPlanOf(seed: number): LabPlan {
+export function generateLabPlan(seed: number): LabPlan {
   const prng = new Prng(seed);
   const boards = prng.pick([3, 3, 3, 5]);
-  const everyMs = 500 + prng.below(4000);
-  const lastsMs = 200 + prng.below(6000);
+  const meanIntervalMs = 500 + prng.below(4000);
+  const maxDurationMs = 200 + prng.below(6000);
   const faults: TimedLabFault[] = [];
-  for (let atMs = prng.below(2 * everyMs); atMs < DURATION_MS; ) {
-    const fault = faultOf(prng.pick(KINDS), prng, boards);
-    faults.push({ ...fault, atMs, forMs: 50 + prng.below(lastsMs) });
-    atMs += 1 + prng.below(2 * everyMs);
+  for (let atMs = prng.below(2 * meanIntervalMs); atMs < DURATION_MS; ) {
+    const fault = generateFault(prng.pick(LAB_FAULT_KINDS), prng, boards);
+    faults.push({ ...fault, atMs, forMs: 50 + prng.below(maxDurationMs) });
+    atMs += 1 + prng.below(2 * meanIntervalMs);
   }
   return {
     seed,
@@ -80,18 +80,18 @@ export function labPlanOf(seed: number): LabPlan {
 }
 
 /** Injects each fault once, without overlap, so that each one hits a healthy ensemble. */
-export function eachFaultOnce(seed: number): LabPlan {
+export function generateEachFaultPlan(seed: number): LabPlan {
   const prng = new Prng(seed);
-  const faults = KINDS.map((kind, index) => {
-    const fault = faultOf(kind, prng, 3);
-    return { ...fault, atMs: 1000 + index * EACH_EVERY_MS, forMs: EACH_LASTS_MS };
+  const faults = LAB_FAULT_KINDS.map((kind, index) => {
+    const fault = generateFault(kind, prng, 3);
+    return { ...fault, atMs: 1000 + index * FAULT_INTERVAL_MS, forMs: FAULT_DURATION_MS };
   });
-  const durationMs = 1000 + KINDS.length * EACH_EVERY_MS;
+  const durationMs = 1000 + LAB_FAULT_KINDS.length * FAULT_INTERVAL_MS;
   const common = { seed, boards: 3, clients: 4, tickTimeMs: 500, thinkMaxMs: 100, window: 4 };
   return { ...common, durationMs, faults };
 }
 
-function faultOf(kind: LabFault['kind'], prng: Prng, boards: number): LabFault {
+function generateFault(kind: LabFault['kind'], prng: Prng, boards: number): LabFault {
   const target: Target = prng.oneIn(3) ? 'leader' : 1 + prng.below(boards);
   switch (kind) {
     case 'moveClients':

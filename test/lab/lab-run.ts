@@ -15,7 +15,7 @@ import { until } from '../helpers/system/processes.ts';
 import { Workload } from '../sim/workload.ts';
 import { SimClient } from '../sim/world/sim-client.ts';
 import { LabBoard } from './lab-board.ts';
-import { LabNemesis, leaderOf, type NemesisContext } from './lab-nemesis.ts';
+import { LabNemesis, findLeader, type NemesisContext } from './lab-nemesis.ts';
 import type { LabPlan } from './lab-plan.ts';
 import { RealTime, realNetwork } from './real-time.ts';
 import { verifyRun } from './verdict.ts';
@@ -25,10 +25,10 @@ const START_TIMEOUT_MS = 60_000;
 const SETTLE_MS = 90_000;
 const LOG_LINES = 60;
 
-/** Resolves to the result of `play`. Errors include the run's event log and the server logs. */
+/** Resolves to the result of `execute`. Errors include the run's event log and the server logs. */
 export async function runPlan(
   plan: LabPlan,
-  play = (run: LabRun): Promise<string> => run.execute(),
+  execute = (run: LabRun): Promise<string> => run.execute(),
 ): Promise<string> {
   const config = { tickTime: `${plan.tickTimeMs}`, 'picket.journal.segmentBytes': '65536' };
   const lab = await openLocal({
@@ -42,7 +42,7 @@ export async function runPlan(
   const events: string[] = [];
   const run: LabRun = new LabRun(plan, lab, (text) => events.push(text));
   try {
-    return await play(run);
+    return await execute(run);
   } catch (cause) {
     for (const { sid } of lab.all) {
       const log = lab.log(sid, LOG_LINES);
@@ -87,30 +87,30 @@ export class LabRun implements NemesisContext {
     });
     await nemesis.end();
     const healedMs = this.time.nowMs;
-    await this.waitOrFail('a write of each client', () => this.haveWritten(healedMs));
-    this.workload.end();
+    await this.waitOrFail('a write of each client', () => this.haveAllClientsWritten(healedMs));
+    this.workload.stop();
     const last = await this.waitOrFail('the ensemble to be idle', () => this.idleZxid());
     const settledMs = this.time.nowMs - healedMs;
     await this.compareDigests();
-    const ends = this.boards.map(({ sid, ends }) => `${sid}: ${ends.join(' ')}`).join('; ');
+    const exits = this.boards.map(({ sid, exits }) => `${sid}: ${exits.join(' ')}`).join('; ');
     const committed = await verifyRun(this, this.history, last);
     const faults = [...nemesis.counts].map(([kind, n]) => `${kind} ${n}`).join(', ');
     const { length } = this.history.operations;
     return (
       `${length} operations, ${committed} committed, idle ${(settledMs / 1000).toFixed(1)} s ` +
-      `after the last repair; faults ${faults}; exits ${ends}`
+      `after the last repair; faults ${faults}; exits ${exits}`
     );
   }
 
   /** Starts the servers and clients, and waits for the first writes. */
   async begin(): Promise<void> {
     await this.lab.start();
-    await until('a leader', START_TIMEOUT_MS, () => leaderOf(this.boards));
+    await until('a leader', START_TIMEOUT_MS, () => findLeader(this.boards));
     for (const client of this.clients) {
       client.start();
-      this.workload.begin(client);
+      this.workload.startClient(client);
     }
-    await until('the first writes', START_TIMEOUT_MS, () => this.haveWritten(0));
+    await until('the first writes', START_TIMEOUT_MS, () => this.haveAllClientsWritten(0));
     this.startedMs = this.time.nowMs;
   }
 
@@ -135,7 +135,7 @@ export class LabRun implements NemesisContext {
     });
   }
 
-  private haveWritten(sinceMs: number): boolean {
+  private haveAllClientsWritten(sinceMs: number): boolean {
     const waiting = new Set(this.clients.map(({ name }) => name));
     for (const operation of this.history.operations) {
       const { client, outcome, invokedMs } = operation;
@@ -146,11 +146,11 @@ export class LabRun implements NemesisContext {
   }
 
   private async waitOrFail<T>(
-    what: string,
+    description: string,
     condition: () => Promise<T | undefined | false> | T | undefined | false,
   ): Promise<T> {
     try {
-      return await until(what, SETTLE_MS, condition);
+      return await until(description, SETTLE_MS, condition);
     } catch (error) {
       const waiting = this.clients.map(({ name, pending }) => `${name} ${pending}`);
       const text = errorMessage(error);
@@ -170,16 +170,16 @@ export class LabRun implements NemesisContext {
   private async compareDigests(): Promise<void> {
     const digests = await this.waitOrFail('digests of one zxid', async () => {
       const all = await Promise.all(this.boards.map((board) => board.digests()));
-      const lasts = new Set(all.map((peer) => [...peer.keys()].pop()));
-      return lasts.size === 1 && !lasts.has(undefined) && all;
+      const lastZxids = new Set(all.map((serverDigests) => [...serverDigests.keys()].pop()));
+      return lastZxids.size === 1 && !lastZxids.has(undefined) && all;
     });
-    const agreed = new Map<string, string>();
-    for (const [index, peer] of digests.entries()) {
-      for (const [zxid, digest] of peer) {
-        const due = agreed.get(zxid) ?? digest;
-        agreed.set(zxid, due);
-        if (digest === due) continue;
-        throw new Violation('digests', `server ${index + 1} has ${digest} at ${zxid}, not ${due}`);
+    const referenceDigests = new Map<string, string>();
+    for (const [index, serverDigests] of digests.entries()) {
+      for (const [zxid, digest] of serverDigests) {
+        const expected = referenceDigests.get(zxid) ?? digest;
+        referenceDigests.set(zxid, expected);
+        if (digest === expected) continue;
+        throw new Violation('digests', `server ${index + 1} has ${digest} at ${zxid}, not ${expected}`);
       }
     }
   }

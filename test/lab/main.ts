@@ -4,9 +4,9 @@
  * leader's cable N times and prints how long writes were paused.
  */
 import { parseArgs } from 'node:util';
-import { virtualMissing } from '../../node/lab/boards/virtual/requirements.ts';
+import { virtualUnavailableReason } from '../../node/lab/boards/virtual/requirements.ts';
 import { measureGaps } from './gap.ts';
-import { eachFaultOnce, labPlanOf } from './lab-plan.ts';
+import { generateEachFaultPlan, generateLabPlan } from './lab-plan.ts';
 import { runPlan } from './lab-run.ts';
 
 function print(text: string): void {
@@ -28,7 +28,7 @@ async function soak(seed: number, minutes: number): Promise<void> {
     const elapsed = ((performance.now() - startMs) / 60_000).toFixed(1);
     print(`[${elapsed} of ${minutes} min] seed ${next}: `);
     try {
-      print(`${await runPlan(labPlanOf(next))}\n`);
+      print(`${await runPlan(generateLabPlan(next))}\n`);
     } catch (error) {
       print(`${error}\n`);
       print(`seed ${next} failed; repeat with: npm run suite -- lab --seed ${next} --minutes 0\n`);
@@ -38,12 +38,12 @@ async function soak(seed: number, minutes: number): Promise<void> {
   }
 }
 
-const missing = virtualMissing();
+const missing = virtualUnavailableReason();
 if (missing !== undefined) {
   print(`cannot run on this machine: ${missing}\n`);
   process.exitCode = 1;
 } else if (values.gap !== undefined) {
-  const plan = { ...eachFaultOnce(1), clients: 0, tickTimeMs: 2000, faults: [] };
+  const plan = { ...generateEachFaultPlan(1), clients: 0, tickTimeMs: 2000, faults: [] };
   print(`${await runPlan(plan, (run) => measureGaps(run, Number(values.gap)))}\n`);
 } else {
   await soak(Number(values.seed), Number(values.minutes));

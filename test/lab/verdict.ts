@@ -2,7 +2,7 @@
 import type { Zxid } from '../../node/core/zxid.ts';
 import type { Journal } from '../../node/lab/boards/boards.ts';
 import { checkAppliedOnce, checkNothingLost } from '../../node/lab/checkers/durability.ts';
-import { checkJournalsAgree, committedIn } from '../../node/lab/checkers/journals.ts';
+import { checkJournalsAgree, findCommitted } from '../../node/lab/checkers/journals.ts';
 import { Violation } from '../../node/lab/checkers/violation.ts';
 import type { ClientHistory } from '../../node/lab/clients/history.ts';
 import type { NemesisContext } from './lab-nemesis.ts';
@@ -26,7 +26,7 @@ export async function verifyRun(
   }
   for (const problem of history.problems) throw new Violation('replies', problem);
   checkJournalsAgree(journals, last);
-  const committed = committedIn(journals.values(), last);
+  const committed = findCommitted(journals.values(), last);
   if (committed === null) throw new Error('no journal contains all transactions');
   checkAppliedOnce(history.operations, committed);
   checkNothingLost(history.operations, committed);

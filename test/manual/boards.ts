@@ -7,7 +7,7 @@ import { spawn } from 'node:child_process';
 import fs from 'node:fs';
 import path from 'node:path';
 import { killOnExit, Program, until } from '../helpers/system/processes.ts';
-import { command } from '../helpers/system/system-commands.ts';
+import { runCommand } from '../helpers/system/system-commands.ts';
 
 /** Three initial boards, and two that are added later. */
 const BOARDS = 5;
@@ -48,8 +48,8 @@ export class Boards {
   /** `dir` is an empty directory that the caller owns; `picket` is the path of the command. */
   static async make(dir: string, picket: string): Promise<Boards> {
     const boards = new Boards(dir, picket);
-    command('ip', 'link', 'add', 'bridge', 'type', 'bridge', 'forward_delay', '0');
-    command('ip', 'link', 'set', 'bridge', 'up');
+    runCommand('ip', 'link', 'add', 'bridge', 'type', 'bridge', 'forward_delay', '0');
+    runCommand('ip', 'link', 'set', 'bridge', 'up');
     for (const sid of boards.sids) await boards.add(sid);
     return boards;
   }
@@ -105,8 +105,8 @@ export class Boards {
     });
     this.createFiles(sid);
     const [port, address] = [`v${sid}`, `10.77.1.${sid}/24`];
-    command('ip', 'link', 'add', port, 'type', 'veth', 'peer', 'name', 'eth0', 'netns', `${pid}`);
-    command('ip', 'link', 'set', port, 'master', 'bridge', 'up');
+    runCommand('ip', 'link', 'add', port, 'type', 'veth', 'peer', 'name', 'eth0', 'netns', `${pid}`);
+    runCommand('ip', 'link', 'set', port, 'master', 'bridge', 'up');
     const mounts = ['etc', 'var'].map((it) => `mount --rbind ${this.fileOn(sid, it)} /${it}`);
     const setUp = [
       `hostname board${sid}`,
@@ -117,7 +117,7 @@ export class Boards {
       ...mounts,
       `mount --bind ${this.backups} /var/backups`,
     ];
-    await this.run(sid, setUp.join('\n')).succeeded(SETTLE_MS);
+    await this.run(sid, setUp.join('\n')).awaitSuccess(SETTLE_MS);
   }
 
   private createFiles(sid: number): void {

@@ -51,7 +51,7 @@ describe("the manual's commands", options, () => {
       const dir = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-manual-'));
       try {
         const node = [process.execPath, ...SOURCE_MAPS, INSIDE, dir, ...names];
-        await new Program('unshare', [...NAMESPACES, ...node]).succeeded(TIMEOUT_MS);
+        await new Program('unshare', [...NAMESPACES, ...node]).awaitSuccess(TIMEOUT_MS);
       } finally {
         fs.rmSync(dir, { recursive: true, force: true });
       }

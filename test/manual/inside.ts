@@ -54,7 +54,7 @@ class PageRunner {
 
   private async finish(program: Program): Promise<void> {
     this.running.push(program);
-    await program.succeeded(TIMEOUT_MS);
+    await program.awaitSuccess(TIMEOUT_MS);
   }
 
   private async waitUntilReady(program: Program, isReady: RegExp): Promise<void> {
@@ -104,7 +104,7 @@ function createZooKeeperData(boards: Boards): void {
 async function startEnsemble(boards: Boards): Promise<void> {
   const start = [1, 2, 3].map((sid) => {
     const script = `mkdir -p /var/lib/picket; echo ${sid} >/var/lib/picket/myid`;
-    return boards.run(sid, `${script}; systemctl start picket`).succeeded(TIMEOUT_MS);
+    return boards.run(sid, `${script}; systemctl start picket`).awaitSuccess(TIMEOUT_MS);
   });
   await Promise.all(start);
 }

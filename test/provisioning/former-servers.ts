@@ -26,7 +26,7 @@ export async function startCheckouts(site: Site, release: Release): Promise<void
   const start = (board: Board): Promise<string> => {
     const dataDir = board.number % 2 === 1 ? '/home/pi/data' : '/srv/znodes';
     return board.sh(`install -d -o pi ${dataDir}; echo ${board.number} >${dataDir}/myid
-      echo '${configOf(site, dataDir)}' >${CHECKOUT_CONFIG}; sync -f /
+      echo '${buildConfig(site, dataDir)}' >${CHECKOUT_CONFIG}; sync -f /
       ${checkoutScript(release)} start ${CHECKOUT_CONFIG}`);
   };
   await Promise.all(site.rig.boards.map(start));
@@ -36,13 +36,13 @@ export async function startCheckouts(site: Site, release: Release): Promise<void
 export async function startZooKeepers(site: Site): Promise<void> {
   const start = (board: Board): Promise<string> =>
     board.sh(`cd /etc/zookeeper/conf; echo ${board.number} >myid
-      echo '${configOf(site, '/var/lib/zookeeper')}' >zoo.cfg
+      echo '${buildConfig(site, '/var/lib/zookeeper')}' >zoo.cfg
       systemctl enable zookeeper; systemctl start zookeeper; sync -f /`);
   await Promise.all(site.rig.boards.map(start));
   await site.leader();
 }
 
-function configOf({ rig }: Site, dataDir: string): string {
+function buildConfig({ rig }: Site, dataDir: string): string {
   return [
     '# Written by hand.',
     ...['tickTime=2000', 'initLimit=10', 'syncLimit=5', 'maxClientCnxns=77', 'clientPort=2181'],

@@ -6,23 +6,23 @@ import { until } from '../helpers/system/processes.ts';
 import type { Board } from './rig/board.ts';
 import { type Site, WAIT_MS } from './site.ts';
 
-const PAUSE_MS = 150;
-let writersMade = 0;
+const WRITE_INTERVAL_MS = 150;
+let writerCount = 0;
 
 export class Load {
   /** Connection losses at boards other than the one that the playbook took down. */
-  readonly strayLosses: string[] = [];
+  readonly unexpectedDisconnects: string[] = [];
   private readonly site: Site;
   private readonly writers: readonly Writer[];
-  private runs: Promise<PromiseSettledResult<void>[]> = Promise.resolve([]);
+  private writerRuns: Promise<PromiseSettledResult<void>[]> = Promise.resolve([]);
   private isDone = false;
   private lastWriteMs = 0;
   private longestGapMs = 0;
 
   private constructor(site: Site, boards: readonly Board[]) {
     this.site = site;
-    this.writers = boards.map((_, at) =>
-      this.writerOf([...boards.slice(at), ...boards.slice(0, at)]),
+    this.writers = boards.map((_, index) =>
+      this.createWriter([...boards.slice(index), ...boards.slice(0, index)]),
     );
   }
 
@@ -30,7 +30,7 @@ export class Load {
    * Runs `work` under load, then asserts that `boards` have every acknowledged write and that every
    * session still holds its lock. Resolves to a one-line summary of the client experience.
    */
-  static async during(
+  static async runWith(
     site: Site,
     work: (load: Load) => Promise<void>,
     boards = site.rig.boards,
@@ -48,22 +48,22 @@ export class Load {
 
   /** Resolves when every client has written again. */
   async waitForProgress(): Promise<void> {
-    const before = this.writers.map(({ acknowledged }) => acknowledged);
+    const baseline = this.writers.map(({ acknowledged }) => acknowledged);
     await until('every client to write', WAIT_MS, () =>
-      this.writers.every(({ acknowledged }, at) => acknowledged > (before[at] ?? 0) + 1),
+      this.writers.every(({ acknowledged }, index) => acknowledged > (baseline[index] ?? 0) + 1),
     );
   }
 
-  private writerOf(boards: readonly Board[]): Writer {
+  private createWriter(boards: readonly Board[]): Writer {
     const servers = boards.map(({ address }) => `${address}:2181`).join(',');
     let server: string | undefined;
-    writersMade += 1;
-    const writer = new Writer(`w${writersMade}`, servers, 30_000, {
+    writerCount += 1;
+    const writer = new Writer(`w${writerCount}`, servers, 30_000, {
       shuffle: (hosts) => hosts,
       onState: (event) => {
         if (event === 'SyncConnected') server = writer.client.server;
         const takenDown = `${this.site.takenDown.at(-1)?.address}:2181`;
-        if (event === 'Disconnected' && server !== takenDown) this.strayLosses.push(`${server}`);
+        if (event === 'Disconnected' && server !== takenDown) this.unexpectedDisconnects.push(`${server}`);
       },
     });
     return writer;
@@ -71,7 +71,7 @@ export class Load {
 
   private async start(): Promise<void> {
     for (const writer of this.writers) {
-      const { client, home } = writer;
+      const { client, root: home } = writer;
       await client.connect();
       if ((await client.exists(LOAD)) === null) await client.create(LOAD, '');
       await writer.start();
@@ -83,20 +83,20 @@ export class Load {
       this.lastWriteMs = performance.now();
       return !this.isDone;
     };
-    this.runs = Promise.allSettled(
-      this.writers.map((writer) => writer.run(shouldContinue, PAUSE_MS)),
+    this.writerRuns = Promise.allSettled(
+      this.writers.map((writer) => writer.run(shouldContinue, WRITE_INTERVAL_MS)),
     );
   }
 
   private async verify(boards: readonly Board[]): Promise<string> {
     await this.waitForProgress();
     this.isDone = true;
-    for (const run of await this.runs) if (run.status === 'rejected') throw run.reason;
+    for (const run of await this.writerRuns) if (run.status === 'rejected') throw run.reason;
     const tree = await this.site.tree(boards);
     for (const writer of this.writers) {
-      writer.assertIn(tree);
+      writer.assertAllApplied(tree);
       assert.equal(
-        tree.get(`${writer.home}-lock`)?.ephemeralOwner.toBigInt(),
+        tree.get(`${writer.root}-lock`)?.ephemeralOwner.toBigInt(),
         writer.client.sessionId,
       );
     }

@@ -9,10 +9,10 @@ import path from 'node:path';
 import { parseArgs } from 'node:util';
 import { errorMessage } from '../../node/core/system-error.ts';
 import { fetchNodeForPackage } from '../helpers/commands/debian-package.ts';
-import { cardImage } from './rig/card-image.ts';
+import { buildCardImage } from './rig/card-image.ts';
 import { BOARDS_MAX } from './rig/rig.ts';
 import { runInLab } from './rig/run-in-lab.ts';
-import { rigMissing } from './rig/run-trial.ts';
+import { rigSkipReason } from './rig/run-trial.ts';
 
 const TRIALS_DIR = path.join(import.meta.dirname, 'trials');
 const HOLD = path.join(import.meta.dirname, 'rig/hold.js');
@@ -21,11 +21,11 @@ function print(text: string): void {
   process.stdout.write(text);
 }
 
-async function succeedsInLab(program: readonly string[], ...args: string[]): Promise<boolean> {
-  const missing = rigMissing();
-  if (missing !== undefined) throw new Error(`no virtual boards on this machine: ${missing}`);
+async function runProgramInLab(program: readonly string[], ...args: string[]): Promise<boolean> {
+  const skipReason = rigSkipReason();
+  if (skipReason !== undefined) throw new Error(`no virtual boards on this machine: ${skipReason}`);
   // The lab cannot reach the Debian mirror, so build the image before entering it.
-  await cardImage(false);
+  await buildCardImage(false);
   // The lab cannot reach the npm registry either.
   await fetchNodeForPackage();
   return await runInLab(BOARDS_MAX, program, args);
@@ -45,7 +45,7 @@ async function runTrials(names: readonly string[], only: string | undefined): Pr
   const failed: string[] = [];
   for (const name of names.length > 0 ? names : known) {
     print(`trial ${name}\n`);
-    if (!(await succeedsInLab([...options, path.join(TRIALS_DIR, `${name}.js`)])))
+    if (!(await runProgramInLab([...options, path.join(TRIALS_DIR, `${name}.js`)])))
       failed.push(name);
   }
   if (failed.length > 0) throw new Error(`failed trials: ${failed.join(', ')}`);
@@ -63,7 +63,7 @@ try {
   });
   if (values.hold) {
     const layer = values.zookeeper ? 'zookeeper' : 'base';
-    if (!(await succeedsInLab([HOLD], values.boards ?? '3', layer))) process.exitCode = 1;
+    if (!(await runProgramInLab([HOLD], values.boards ?? '3', layer))) process.exitCode = 1;
   } else if (values.boards !== undefined || values.zookeeper) {
     throw new Error('--boards and --zookeeper need --hold: a trial chooses its own boards');
   } else {

@@ -17,24 +17,24 @@ export interface PowerCut {
 export async function playThroughPowerCut(site: Site, load: Load, cut: PowerCut): Promise<void> {
   const { playbook, args = [], turn, withLeader = false } = cut;
   const play = site.startPlay(playbook, [...args, '-e', 'picket_timeout=25']);
-  let ended: string | undefined;
+  let finalOutput: string | undefined;
   void play.done.then(({ output }) => {
-    ended = output;
+    finalOutput = output;
   });
   const board = await until(`turn ${turn}`, 10 * WAIT_MS, () => {
-    assert.equal(ended, undefined);
+    assert.equal(finalOutput, undefined);
     return site.takenDown[turn - 1];
   });
   await until(`${board.name} to stop`, WAIT_MS, async () => !(await site.report(board)));
   await board.cutPower();
   const others = site.rig.boards.slice(0, 5).filter((each) => each !== board);
-  const second = withLeader ? await site.leader(others) : undefined;
-  await second?.cutPower();
+  const secondVictim = withLeader ? await site.leader(others) : undefined;
+  await secondVictim?.cutPower();
   await load.waitForProgress();
   const { code, output } = await play.done;
   assert.notEqual(code, 0, output);
   assert.equal(site.takenDown.length, turn, output);
   await load.waitForProgress();
-  await Promise.all([board.powerOn(), second?.powerOn()]);
+  await Promise.all([board.powerOn(), secondVictim?.powerOn()]);
   await site.play(playbook, ...args);
 }

@@ -30,7 +30,7 @@ export class Site {
   /** Lists all boards in the inventory, and builds a package of `version` or of this checkout. */
   static async start(options: RigOptions, version?: string): Promise<Site> {
     const site = new Site(await Rig.start(options));
-    site.list(site.rig.boards.map(({ number }) => number));
+    site.writeInventory(site.rig.boards.map(({ number }) => number));
     await site.addPackage(version);
     return site;
   }
@@ -40,14 +40,14 @@ export class Site {
     await buildPackage(version === undefined ? { out } : { out, version });
   }
 
-  /** Writes the inventory. `more` holds additional variables per board. */
-  list(numbers: readonly number[], more: Readonly<Record<number, string>> = {}, tail = ''): void {
+  /** Writes the inventory. `hostVariables` holds additional variables per board. */
+  writeInventory(numbers: readonly number[], hostVariables: Readonly<Record<number, string>> = {}, extraLines = ''): void {
     const lines = numbers.map((number) => {
       const { name, address } = this.rig.board(number);
-      const place = `picket_rack=r${number} picket_supply=s${number}`;
-      return `${name} ansible_host=${address} picket_id=${number} ${place} ${more[number] ?? ''}`;
+      const domainVariables = `picket_rack=r${number} picket_supply=s${number}`;
+      return `${name} ansible_host=${address} picket_id=${number} ${domainVariables} ${hostVariables[number] ?? ''}`;
     });
-    const variables = ['[all:vars]', 'picket_name=kitchen', 'picket_timeout=90', tail];
+    const variables = ['[all:vars]', 'picket_name=kitchen', 'picket_timeout=90', extraLines];
     fs.writeFileSync(this.inventory, ['[picket]', ...lines, ...variables].join('\n'));
   }
 
@@ -58,8 +58,8 @@ export class Site {
   ): Play {
     this.takenDown = [];
     const onLine = (line: string): void => {
-      const turn = TAKE_DOWN_TASK.exec(line);
-      if (turn !== null) this.takenDown.push(this.rig.board(Number(turn[1])));
+      const match = TAKE_DOWN_TASK.exec(line);
+      if (match !== null) this.takenDown.push(this.rig.board(Number(match[1])));
       onOutput?.(line);
     };
     return this.rig.play(`picket.cluster.${playbook}`, { inventory: this.inventory, args, onLine });
@@ -72,7 +72,7 @@ export class Site {
   }
 
   /** Asserts that the playbook fails with this message without taking down a board. */
-  async refuses(message: RegExp, playbook: string, ...args: string[]): Promise<void> {
+  async assertRefused(message: RegExp, playbook: string, ...args: string[]): Promise<void> {
     const { code, output } = await this.startPlay(playbook, args).done;
     assert.ok(code !== 0 && message.test(output), `${message} in ${output}`);
     assert.deepEqual(this.takenDown, []);
@@ -89,7 +89,7 @@ export class Site {
   }
 
   /** Cuts the power of all boards simultaneously, then restores it. */
-  async blackout(): Promise<void> {
+  async cycleAllPower(): Promise<void> {
     await Promise.all(this.rig.boards.map((board) => board.cutPower()));
     await Promise.all(this.rig.boards.map((board) => board.powerOn()));
   }
@@ -130,7 +130,7 @@ export class Site {
     );
   }
 
-  onAll(script: string, boards = this.rig.boards): Promise<string[]> {
+  runOnAll(script: string, boards = this.rig.boards): Promise<string[]> {
     return Promise.all(boards.map((board) => board.sh(script)));
   }
 }

@@ -30,7 +30,7 @@ test('a leader that cannot write its journal halts and is replaced', async () =>
     leader.drive.failAfter(0, code);
     const operation = write(client, '/a');
     await boards.runFor(300);
-    assert.equal(leader.halted?.exitCode, ExitCode.journalIo, code);
+    assert.equal(leader.lastHalt?.exitCode, ExitCode.journalIo, code);
     await boards.runFor(600);
     assert.ok(ensemble.leader !== undefined && ensemble.leader !== leader, `${code}: a new leader`);
     assert.equal(operation.outcome.type, 'ok', 'the new leader committed the write');
@@ -48,7 +48,7 @@ test('a board that starts twice with the same clock reading does not reuse a ses
   await boards.runFor(2500);
   const other = boards.client(1);
   await boards.runFor(2500);
-  const ended = other.sessionId;
+  const closedSessionId = other.sessionId;
   other.request({ type: OpCode.closeSession });
   await boards.runFor(100);
   other.stop();
@@ -58,8 +58,8 @@ test('a board that starts twice with the same clock reading does not reuse a ses
   board.start();
   const second = boards.client(1);
   await boards.runFor(10_000);
-  assert.ok(first.sessionId !== null && second.sessionId !== null && ended !== null);
+  assert.ok(first.sessionId !== null && second.sessionId !== null && closedSessionId !== null);
   assert.equal(first.isConnected, true, 'the first client resumed its session');
   assert.equal(first.sessionId.equals(second.sessionId), false);
-  assert.equal(ended.equals(second.sessionId), false, 'the closed id is not reused');
+  assert.equal(closedSessionId.equals(second.sessionId), false, 'the closed id is not reused');
 });

@@ -13,17 +13,17 @@ interface Row {
 }
 
 const readme = readFileSync(new URL('README.md', FOLDER), 'utf8');
-const rows = readme.split('\n').flatMap(rowOf);
+const rows = readme.split('\n').flatMap(parseRow);
 
 /** A row whose last column names tests. */
-function rowOf(line: string): Row[] {
+function parseRow(line: string): Row[] {
   const [, tickets = '', , tests = ''] = line.split('|');
   const files = Array.from(tests.matchAll(/`([^`]+\.(?:txt|ts))`/g), ([, file = '']) => file);
   return files.length > 0 ? [{ tickets, files }] : [];
 }
 
 /** `# ZOOKEEPER-1291, 1343. What went wrong.` */
-function ticketsOf(transcript: string): string[] {
+function readTickets(transcript: string): string[] {
   const text = readFileSync(new URL(`transcripts/${transcript}`, FOLDER), 'utf8');
   const [, list = ''] = /^# .*?ZOOKEEPER-([\d, ]+(?:and \d+)?)/.exec(text) ?? [];
   return Array.from(list.matchAll(/\d+/g), ([number]) => number);
@@ -41,7 +41,7 @@ test('every transcript that cites a ticket is listed in the catalog under that t
   for (const transcript of readdirSync(new URL('transcripts', FOLDER))) {
     const listed = rows.filter((row) => row.files.includes(transcript));
     const numbers = listed.flatMap((row) => row.tickets.match(/\d+/g) ?? []);
-    for (const ticket of ticketsOf(transcript)) {
+    for (const ticket of readTickets(transcript)) {
       assert.ok(numbers.includes(ticket), `${ticket} of ${transcript}`);
     }
   }

@@ -16,7 +16,7 @@ const HOUR = 3600 * SECOND;
 const YEAR = 365 * 24 * HOUR;
 
 /** Allows for the one-second check interval, the proposal, and clock drift. */
-const LATE_MS = 3 * SECOND;
+const TOLERANCE_MS = 3 * SECOND;
 
 /** A TTL znode, observed on its client's server. */
 class Lease {
@@ -48,12 +48,12 @@ class Lease {
   }
 
   /** Advances time to `ageMs` and asserts that the znode still exists. */
-  async lastsUntil(ageMs: number): Promise<void> {
+  async assertExistsAt(ageMs: number): Promise<void> {
     await this.boards.runFor(ageMs - this.ageMs);
     assert.ok(this.exists, `the znode exists after ${ageMs} ms`);
   }
 
-  async isDeletedBy(ageMs: number): Promise<void> {
+  async assertDeletedBy(ageMs: number): Promise<void> {
     await this.boards.runFor(ageMs - this.ageMs);
     assert.ok(!this.exists, `the znode is deleted after ${ageMs} ms`);
   }
@@ -73,21 +73,21 @@ async function start(count: number): Promise<{ boards: Boards; client: SimClient
 
 test('a clock jump in either direction does not shorten or extend a TTL', async () => {
   const cases = [
-    { count: 1, byMs: 50 * YEAR },
-    { count: 1, byMs: -2 * HOUR },
-    { count: 3, byMs: 2 * HOUR },
-    { count: 3, byMs: -50 * YEAR },
+    { count: 1, offsetMs: 50 * YEAR },
+    { count: 1, offsetMs: -2 * HOUR },
+    { count: 3, offsetMs: 2 * HOUR },
+    { count: 3, offsetMs: -50 * YEAR },
   ];
-  for (const { count, byMs } of cases) {
+  for (const { count, offsetMs } of cases) {
     const { boards, client } = await start(count);
     const lease = new Lease(boards, client, 1, 30 * SECOND);
-    await lease.lastsUntil(10 * SECOND);
-    for (const board of boards.ensemble.boards) board.jumpClock(byMs);
-    await lease.lastsUntil(20 * SECOND);
+    await lease.assertExistsAt(10 * SECOND);
+    for (const board of boards.ensemble.boards) board.jumpClock(offsetMs);
+    await lease.assertExistsAt(20 * SECOND);
     lease.renew();
-    for (const board of boards.ensemble.boards) board.jumpClock(-byMs);
-    await lease.lastsUntil(50 * SECOND);
-    await lease.isDeletedBy(50 * SECOND + LATE_MS);
+    for (const board of boards.ensemble.boards) board.jumpClock(-offsetMs);
+    await lease.assertExistsAt(50 * SECOND);
+    await lease.assertDeletedBy(50 * SECOND + TOLERANCE_MS);
   }
 });
 
@@ -100,10 +100,10 @@ test('a TTL is unaffected when a board boots in 1970 and gets the date later', a
   const client = boards.client(1);
   await boards.runFor(5 * SECOND);
   const lease = new Lease(boards, client, 1, 60 * SECOND);
-  await lease.lastsUntil(10 * SECOND);
+  await lease.assertExistsAt(10 * SECOND);
   board.jumpClock(todayMs);
-  await lease.lastsUntil(60 * SECOND);
-  await lease.isDeletedBy(60 * SECOND + LATE_MS);
+  await lease.assertExistsAt(60 * SECOND);
+  await lease.assertDeletedBy(60 * SECOND + TOLERANCE_MS);
 });
 
 test('leader changes do not extend a TTL', async () => {
@@ -112,16 +112,16 @@ test('leader changes do not extend a TTL', async () => {
   const lease = new Lease(boards, client, 1, 120 * SECOND);
   const leaders = new Set<number>();
   for (let change = 1; change <= 5; change += 1) {
-    await lease.lastsUntil(change * 20 * SECOND);
+    await lease.assertExistsAt(change * 20 * SECOND);
     const { leader } = ensemble;
     assert.ok(leader !== undefined);
     leaders.add(leader.sid);
     leader.jumpClock(change * YEAR);
-    leader.handOver();
+    leader.transferLeadership();
   }
   assert.ok(leaders.size >= 2, `led by ${[...leaders]}`);
-  await lease.lastsUntil(119 * SECOND);
-  await lease.isDeletedBy(125 * SECOND);
+  await lease.assertExistsAt(119 * SECOND);
+  await lease.assertDeletedBy(125 * SECOND);
 });
 
 test('a TTL longer than a day expires on a board that is switched off every night', async () => {
@@ -131,16 +131,16 @@ test('a TTL longer than a day expires on a board that is switched off every nigh
   const nightMs = 50 * SECOND;
   const lease = new Lease(boards, client, 1, 3.5 * dayMs);
   for (let day = 1; day <= 3; day += 1) {
-    await lease.lastsUntil(day * dayMs + (day - 1) * nightMs);
+    await lease.assertExistsAt(day * dayMs + (day - 1) * nightMs);
     board.stop();
     await boards.runFor(nightMs);
     assert.equal(board.isRunning, false);
     board.jumpClock(day === 2 ? -YEAR : YEAR);
     board.start();
   }
-  await lease.lastsUntil(3.5 * dayMs + 3 * nightMs - SECOND);
+  await lease.assertExistsAt(3.5 * dayMs + 3 * nightMs - SECOND);
   // After each start, the server needs a moment before it serves.
-  await lease.isDeletedBy(3.5 * dayMs + 3 * nightMs + 3 * SECOND + LATE_MS);
+  await lease.assertDeletedBy(3.5 * dayMs + 3 * nightMs + 3 * SECOND + TOLERANCE_MS);
 });
 
 test('a power cut extends a TTL by at most the time served since the ages were saved', async () => {
@@ -148,11 +148,11 @@ test('a power cut extends a TTL by at most the time served since the ages were s
   const board = boards.ensemble.board(1);
   const lease = new Lease(boards, client, 1, 200 * SECOND);
   for (let cut = 1; cut <= 2; cut += 1) {
-    await lease.lastsUntil(cut * 60 * SECOND);
+    await lease.assertExistsAt(cut * 60 * SECOND);
     board.cutPower();
     board.start();
   }
-  await lease.lastsUntil(199 * SECOND);
+  await lease.assertExistsAt(199 * SECOND);
   // Ages are saved after 10, 20 and 40 seconds.
-  await lease.isDeletedBy(200 * SECOND + 2 * 25 * SECOND + LATE_MS);
+  await lease.assertDeletedBy(200 * SECOND + 2 * 25 * SECOND + TOLERANCE_MS);
 });

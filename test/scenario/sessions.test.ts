@@ -8,7 +8,7 @@ import { OpCode } from '../../node/core/request/op-code.ts';
 import { CreateMode } from '../../node/core/request/requests.ts';
 import { SessionId } from '../../node/core/session-id.ts';
 import { TreeImage } from '../../node/core/tree/tree-image.ts';
-import { createOf, LeaderBench } from '../helpers/tree/leader-bench.ts';
+import { createRequest, LeaderBench } from '../helpers/tree/leader-bench.ts';
 import {
   CLOSE,
   create,
@@ -20,33 +20,33 @@ import {
 
 const CLIENT = new SessionId(0x02000000, 1);
 const TIMEOUT_MS = 4000;
-const EPHEMERAL = createOf('/lock', CreateMode.ephemeral);
-const NEXT_EPHEMERAL = createOf('/late', CreateMode.ephemeral);
+const EPHEMERAL = createRequest('/lock', CreateMode.ephemeral);
+const NEXT_EPHEMERAL = createRequest('/late', CreateMode.ephemeral);
 const CLOSE_SESSION = { type: OpCode.closeSession } as const;
 
 test('an ephemeral created while its session closes does not outlive the session', () => {
   // ZOOKEEPER-1208, 2355, 3102, 3471, 2926. closeSession listed the session's ephemerals either
   // when it was requested or when it was applied, and missed an in-flight create between the two.
   const bench = new LeaderBench();
-  bench.history(CLIENT, TIMEOUT_MS);
+  bench.restoreSession(CLIENT, TIMEOUT_MS);
   bench.lead(true);
-  assert.equal(bench.forwarded(2, CLIENT, EPHEMERAL), `type ${OpCode.create}`);
-  assert.equal(bench.forwarded(2, CLIENT, CLOSE_SESSION), `type ${OpCode.closeSession}`);
+  assert.equal(bench.forward(2, CLIENT, EPHEMERAL), `type ${OpCode.create}`);
+  assert.equal(bench.forward(2, CLIENT, CLOSE_SESSION), `type ${OpCode.closeSession}`);
   const txn = bench.proposed.at(-1)?.txn;
   assert.deepEqual(txn?.type === OpCode.closeSession ? txn.paths : null, ['/lock']);
-  assert.equal(bench.forwarded(2, CLIENT, NEXT_EPHEMERAL), 'error -112');
+  assert.equal(bench.forward(2, CLIENT, NEXT_EPHEMERAL), 'error -112');
 });
 
 test('a delayed request from the old connection neither writes nor locks out the new owner', () => {
   // ZOOKEEPER-484, 710, 907, 2886. The session has moved to server 3. A request that server 2 read
   // earlier arrives last, and must neither be executed nor move the session back.
   const bench = new LeaderBench();
-  bench.history(CLIENT, TIMEOUT_MS);
+  bench.restoreSession(CLIENT, TIMEOUT_MS);
   bench.lead();
-  assert.equal(bench.forwarded(2, CLIENT, EPHEMERAL), `type ${OpCode.create}`);
-  assert.equal(bench.revalidates(3, CLIENT, TIMEOUT_MS), true);
-  assert.equal(bench.forwarded(2, CLIENT, NEXT_EPHEMERAL), 'error -118');
-  assert.equal(bench.forwarded(3, CLIENT, NEXT_EPHEMERAL), `type ${OpCode.create}`);
+  assert.equal(bench.forward(2, CLIENT, EPHEMERAL), `type ${OpCode.create}`);
+  assert.equal(bench.revalidate(3, CLIENT, TIMEOUT_MS), true);
+  assert.equal(bench.forward(2, CLIENT, NEXT_EPHEMERAL), 'error -118');
+  assert.equal(bench.forward(3, CLIENT, NEXT_EPHEMERAL), `type ${OpCode.create}`);
 });
 
 test('a snapshot does not restore the ephemerals of a closed session', () => {
@@ -71,7 +71,7 @@ test('a snapshot does not restore the ephemerals of a closed session', () => {
   const bench = new LeaderBench(false, tree);
   bench.lead();
   bench.clock.time.runFor(20_000);
-  assert.deepEqual(bench.closed(), [`${OTHER_SESSION} at 5000`]);
+  assert.deepEqual(bench.closedSessions(), [`${OTHER_SESSION} at 5000`]);
   assert.equal(tree.ephemeralsCount, 0);
 });
 
@@ -79,25 +79,25 @@ test('a stalled leader does not expire sessions that were active on other server
   // A slow SD card or a throttled CPU stalls the leader for longer than the session timeout. The
   // clients' servers did receive heartbeats, but only report them when the leader pings.
   const bench = new LeaderBench();
-  bench.history(CLIENT, TIMEOUT_MS);
+  bench.restoreSession(CLIENT, TIMEOUT_MS);
   bench.lead();
   bench.clock.time.runFor(2000);
   bench.clock.time.nowMs += 60_000;
   bench.clock.time.runFor(1000);
-  assert.deepEqual(bench.closed(), []);
+  assert.deepEqual(bench.closedSessions(), []);
   // The session keeps the rest of its timeout.
   bench.clock.time.runFor(5000);
-  assert.deepEqual(bench.closed(), [`${CLIENT} at 64500`]);
+  assert.deepEqual(bench.closedSessions(), [`${CLIENT} at 64500`]);
 });
 
 test('a deposed leader does not expire sessions', () => {
   // etcd 15247, 12528, 13527. When a deposed leader's disk recovered, the leader revoked, through
   // its successor, the leases whose renewals it had missed.
   const bench = new LeaderBench();
-  bench.history(CLIENT, TIMEOUT_MS);
+  bench.restoreSession(CLIENT, TIMEOUT_MS);
   const service = bench.lead();
   bench.clock.time.runFor(2000);
-  service.end();
+  service.stop();
   bench.clock.time.runFor(60_000);
-  assert.deepEqual(bench.closed(), []);
+  assert.deepEqual(bench.closedSessions(), []);
 });

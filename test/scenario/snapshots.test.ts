@@ -35,42 +35,42 @@ const OPEN_SESSION: WriteRequest = { type: OpCode.createSession, timeoutMs: 4000
 const EPHEMERAL = CreateMode.ephemeral;
 
 interface Scenario {
-  readonly what: string;
+  readonly title: string;
   readonly before: readonly WriteRequest[];
   /** Applied when half of the znodes have been written. */
-  readonly meanwhile: readonly WriteRequest[];
+  readonly concurrentWrites: readonly WriteRequest[];
 }
 
 const SCENARIOS: readonly Scenario[] = [
   {
-    what: 'never contains half of a multi (ZOOKEEPER-3127)',
+    title: 'never contains half of a multi (ZOOKEEPER-3127)',
     before: [create('/a'), create('/b'), create('/c'), create('/d')],
-    meanwhile: [multi(setData('/a', '1'), setData('/d', '1'), remove('/b'), create('/d/e'))],
+    concurrentWrites: [multi(setData('/a', '1'), setData('/d', '1'), remove('/b'), create('/d/e'))],
   },
   {
-    what: 'does not count pzxid and cversion of a parent twice (ZOOKEEPER-3125, 3249)',
+    title: 'does not count pzxid and cversion of a parent twice (ZOOKEEPER-3125, 3249)',
     before: [create('/p'), create('/p/x'), create('/q'), create('/r')],
-    meanwhile: [remove('/p/x'), create('/p/x'), create('/r/n-', CreateMode.persistentSequential)],
+    concurrentWrites: [remove('/p/x'), create('/p/x'), create('/r/n-', CreateMode.persistentSequential)],
   },
   {
-    what: 'keeps the effect of closeSession on the parents (ZOOKEEPER-3145)',
+    title: 'keeps the effect of closeSession on the parents (ZOOKEEPER-3145)',
     before: [OPEN_SESSION, create('/p'), create('/q'), create('/q/e', EPHEMERAL)],
-    meanwhile: [CLOSE, create('/q/e')],
+    concurrentWrites: [CLOSE, create('/q/e')],
   },
   {
-    what: 'has a session table that matches the tree (ZOOKEEPER-3144)',
+    title: 'has a session table that matches the tree (ZOOKEEPER-3144)',
     before: [OPEN_SESSION, create('/p'), create('/e', EPHEMERAL), create('/z')],
-    meanwhile: [CLOSE, OPEN_SESSION, create('/e', EPHEMERAL), create('/f', EPHEMERAL)],
+    concurrentWrites: [CLOSE, OPEN_SESSION, create('/e', EPHEMERAL), create('/f', EPHEMERAL)],
   },
   {
-    what: 'contains every ACL that its znodes refer to (ZOOKEEPER-3306, 4689)',
+    title: 'contains every ACL that its znodes refer to (ZOOKEEPER-3306, 4689)',
     before: [create('/a'), create('/b'), create('/c')],
-    meanwhile: [setAcl('/c', READ_ACL_UNSAFE), create('/d', 0, READ_ACL_UNSAFE)],
+    concurrentWrites: [setAcl('/c', READ_ACL_UNSAFE), create('/d', 0, READ_ACL_UNSAFE)],
   },
 ];
 
 /** A tree with a record of all its transactions. */
-class Recorded {
+class RecordingTree {
   readonly driver = new TreeDriver();
   readonly txns: { readonly header: TxnHeader; readonly txn: Txn }[] = [];
 
@@ -85,7 +85,7 @@ class Recorded {
   }
 
   /** Serializes like ZooKeeper: reads each znode and its child names when it is visited. */
-  fuzzyImage(meanwhile: () => void): DataTree {
+  fuzzyImage(concurrentWrites: () => void): DataTree {
     const image = new TreeImage();
     const { lastZxid } = this.tree;
     for (const [id, timeoutMs] of this.tree.sessions.entries()) image.addSession(id, timeoutMs);
@@ -94,7 +94,7 @@ class Recorded {
       if (node === undefined) return;
       const children = Array.from(node.children(), (child) => child.path);
       image.addNode(recordOf(node));
-      meanwhile();
+      concurrentWrites();
       for (const child of children) visit(child);
     };
     visit('/');
@@ -102,48 +102,48 @@ class Recorded {
   }
 
   /** Replays the transactions over a fuzzy tree, as a learner does. */
-  replayOver(tree: DataTree): void {
+  replayOnto(tree: DataTree): void {
     const replay = new FuzzyReplay(tree);
-    for (const one of this.txns) replay.apply(one.header, one.txn);
+    for (const entry of this.txns) replay.apply(entry.header, entry.txn);
     tree.quotas.rebuild();
   }
 }
 
 describe('an exact snapshot', () => {
-  for (const { what, before, meanwhile } of SCENARIOS) {
-    it(what, () => {
-      const recorded = new Recorded();
-      for (const request of before) recorded.write(request);
-      const then = dump(recorded.tree);
-      const walk = recorded.tree.startWalk();
+  for (const { title, before, concurrentWrites } of SCENARIOS) {
+    it(title, () => {
+      const recorder = new RecordingTree();
+      for (const request of before) recorder.write(request);
+      const expected = dump(recorder.tree);
+      const walk = recorder.tree.startWalk();
       const image = new TreeImage();
       for (const { id, timeoutMs } of walk.sessions) image.addSession(id, timeoutMs);
       for (const node of walk.next(3)) image.addNode(node);
-      for (const request of meanwhile) recorded.write(request);
+      for (const request of concurrentWrites) recorder.write(request);
       for (const node of walk.next(100)) image.addNode(node);
       const tree = image.finish(walk.zxid);
-      assert.deepEqual(dump(tree), then);
+      assert.deepEqual(dump(tree), expected);
       // Each later transaction is applied exactly once, with all checks.
-      for (const { header: head, txn } of recorded.txns.slice(before.length)) tree.apply(head, txn);
-      assert.deepEqual(dump(tree), dump(recorded.tree));
-      assert.equal(tree.digest.text, recorded.tree.digest.text);
+      for (const { header: head, txn } of recorder.txns.slice(before.length)) tree.apply(head, txn);
+      assert.deepEqual(dump(tree), dump(recorder.tree));
+      assert.equal(tree.digest.text, recorder.tree.digest.text);
     });
   }
 });
 
 describe('a fuzzy snapshot from a ZooKeeper leader', () => {
-  for (const { what, before, meanwhile } of SCENARIOS) {
-    it(what, () => {
-      for (let moment = 0; moment <= before.length + 4; moment += 1) {
-        const recorded = new Recorded();
-        for (const request of before) recorded.write(request);
+  for (const { title, before, concurrentWrites } of SCENARIOS) {
+    it(title, () => {
+      for (let writePoint = 0; writePoint <= before.length + 4; writePoint += 1) {
+        const recorder = new RecordingTree();
+        for (const request of before) recorder.write(request);
         let visited = 0;
-        const tree = recorded.fuzzyImage(() => {
-          if (visited === moment) for (const request of meanwhile) recorded.write(request);
+        const tree = recorder.fuzzyImage(() => {
+          if (visited === writePoint) for (const request of concurrentWrites) recorder.write(request);
           visited += 1;
         });
-        recorded.replayOver(tree);
-        assert.deepEqual(dump(tree), dump(recorded.tree), `after ${moment} znodes`);
+        recorder.replayOnto(tree);
+        assert.deepEqual(dump(tree), dump(recorder.tree), `after ${writePoint} znodes`);
       }
     });
   }
@@ -151,51 +151,51 @@ describe('a fuzzy snapshot from a ZooKeeper leader', () => {
   it('does not hide a new child from a reconnecting client (ZOOKEEPER-3145)', () => {
     // A closeSession was replayed over a parent that already had a newer child, and reset its pzxid
     // to before that child. The watch of a client that had seen that zxid did not fire.
-    const recorded = new Recorded();
+    const recorder = new RecordingTree();
     for (const request of [OPEN_SESSION, create('/p'), create('/p/e', EPHEMERAL)]) {
-      recorded.write(request);
+      recorder.write(request);
     }
-    const relativeZxid = recorded.tree.lastZxid + 1;
-    const tree = recorded.fuzzyImage(() => {
-      if (recorded.tree.lastZxid >= relativeZxid) return;
-      recorded.write(CLOSE);
-      recorded.write(create('/p/new'));
+    const relativeZxid = recorder.tree.lastZxid + 1;
+    const tree = recorder.fuzzyImage(() => {
+      if (recorder.tree.lastZxid >= relativeZxid) return;
+      recorder.write(CLOSE);
+      recorder.write(create('/p/new'));
     });
-    recorded.replayOver(tree);
+    recorder.replayOnto(tree);
     const client = new WatchRecorder();
-    const none = { dataWatches: [], existWatches: [], persistentWatches: [], recursiveWatches: [] };
-    new WatchTable().setWatches({ ...none, relativeZxid, childWatches: ['/p'] }, tree, client);
+    const noWatches = { dataWatches: [], existWatches: [], persistentWatches: [], recursiveWatches: [] };
+    new WatchTable().setWatches({ ...noWatches, relativeZxid, childWatches: ['/p'] }, tree, client);
     assert.deepEqual(client.events, ['childrenChanged /p -1']);
   });
 
   it('closes a session whose ephemeral was replaced by a znode with children', () => {
-    const recorded = new Recorded();
-    for (const request of [OPEN_SESSION, create('/e', EPHEMERAL)]) recorded.write(request);
-    let isOver = false;
-    const tree = recorded.fuzzyImage(() => {
-      if (isOver) return;
-      isOver = true;
-      for (const request of [CLOSE, create('/e'), create('/e/child')]) recorded.write(request);
+    const recorder = new RecordingTree();
+    for (const request of [OPEN_SESSION, create('/e', EPHEMERAL)]) recorder.write(request);
+    let hasWritten = false;
+    const tree = recorder.fuzzyImage(() => {
+      if (hasWritten) return;
+      hasWritten = true;
+      for (const request of [CLOSE, create('/e'), create('/e/child')]) recorder.write(request);
     });
-    recorded.replayOver(tree);
-    assert.deepEqual(dump(tree), dump(recorded.tree));
+    recorder.replayOnto(tree);
+    assert.deepEqual(dump(tree), dump(recorder.tree));
   });
 
   it("converges to the leader's tree under random concurrent writes", () => {
     for (let seed = 1; seed <= 200; seed += 1) {
       const prng = new Prng(seed);
-      const recorded = new Recorded();
+      const recorder = new RecordingTree();
       const write = (): void => {
         const { request, session } = randomRequest(prng);
-        recorded.write(request, session);
+        recorder.write(request, session);
       };
       for (let i = 0; i < 60; i += 1) write();
-      const tree = recorded.fuzzyImage(() => {
+      const tree = recorder.fuzzyImage(() => {
         for (let n = prng.below(7); n > 0; n -= 1) write();
       });
-      recorded.replayOver(tree);
-      assert.deepEqual(dump(tree), dump(recorded.tree), `seed ${seed}`);
-      assert.equal(tree.digest.text, recorded.tree.digest.text, `seed ${seed}`);
+      recorder.replayOnto(tree);
+      assert.deepEqual(dump(tree), dump(recorder.tree), `seed ${seed}`);
+      assert.equal(tree.digest.text, recorder.tree.digest.text, `seed ${seed}`);
     }
   });
 });

@@ -6,7 +6,7 @@ import type { WatchTable } from '../../node/core/tree/watches/watches.ts';
 import { CLOSE, create, multi, remove, setData } from '../helpers/tree/tree-driver.ts';
 import { setUp, WatchRecorder } from '../helpers/tree/watch-recorder.ts';
 
-const NONE = {
+const NO_WATCHES = {
   dataWatches: [],
   existWatches: [],
   childWatches: [],
@@ -18,9 +18,9 @@ test("removing one client's watches keeps those of other clients", () => {
   // ZOOKEEPER-1910. Watches of another kind on the same path are also kept.
   const { driver, watches, client, next } = setUp('/a');
   const other = new WatchRecorder();
-  for (const one of [client, other]) {
-    watches.addData('/a', one);
-    watches.addChild('/a', one);
+  for (const watcher of [client, other]) {
+    watches.addData('/a', watcher);
+    watches.addChild('/a', watcher);
   }
   assert.equal(watches.removeWatch('/a', WatcherType.data, client), true);
   driver.write(setData('/a', '1'));
@@ -41,7 +41,7 @@ test('a recursive watch gets no childrenChanged events', () => {
 
 test('a reconnecting client is notified of child changes that it missed', () => {
   // ZOOKEEPER-3145. The parent's pzxid shows the change, even if the child was deleted again.
-  for (const [missed, name] of [
+  for (const [missedWrites, name] of [
     [[create('/a/new')], 'a create'],
     [[remove('/a/old')], 'a delete'],
     [[create('/a/brief'), remove('/a/brief')], 'both'],
@@ -50,8 +50,8 @@ test('a reconnecting client is notified of child changes that it missed', () => 
   ] as const) {
     const { driver, watches, client } = setUp('/a', '/a/old', '/b');
     const relativeZxid = driver.tree.lastZxid;
-    for (const request of missed) driver.write(request);
-    watches.setWatches({ ...NONE, relativeZxid, childWatches: ['/a', '/b'] }, driver.tree, client);
+    for (const request of missedWrites) driver.write(request);
+    watches.setWatches({ ...NO_WATCHES, relativeZxid, childWatches: ['/a', '/b'] }, driver.tree, client);
     assert.deepEqual(client.events, ['childrenChanged /a -1'], name);
   }
 });
@@ -61,7 +61,7 @@ test('the watches of closed connections are removed', () => {
   const { driver, watches } = setUp('/a');
   for (let i = 0; i < 100; i += 1) {
     const client = new WatchRecorder();
-    fill(watches, client);
+    addAllWatchKinds(watches, client);
     watches.removeWatcher(client);
     watches.removeWatcher(client);
     driver.write(setData('/a', `${i}`));
@@ -71,7 +71,7 @@ test('the watches of closed connections are removed', () => {
   assert.deepEqual(watches.summary, { connections: 0, paths: 0, watches: 0 });
 });
 
-function fill(watches: WatchTable, client: WatchRecorder): void {
+function addAllWatchKinds(watches: WatchTable, client: WatchRecorder): void {
   watches.addData('/a', client);
   watches.addData('/missing', client);
   watches.addChild('/a', client);

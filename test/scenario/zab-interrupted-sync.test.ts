@@ -55,7 +55,7 @@ const CASES: readonly Case[] = [
 ];
 
 /** The number of events in an uninterrupted start of all three peers. */
-function eventsOf({ journals }: Case): number {
+function countEvents({ journals }: Case): number {
   const commands = start(journals);
   let events = 0;
   while (commands.run('next').length > 0) events += 1;
@@ -85,70 +85,70 @@ function checkJournal(commands: LabCommands, sid: number): void {
 }
 
 describe('a synchronization interrupted after any event', () => {
-  for (const one of CASES) {
-    const events = eventsOf(one);
+  for (const testCase of CASES) {
+    const events = countEvents(testCase);
 
-    it(`${one.name}: another leader synchronizes the learner, then power fails`, () => {
+    it(`${testCase.name}: another leader synchronizes the learner, then power fails`, () => {
       assert.ok(events > 30, 'the schedule is long enough to be worth interrupting');
-      for (let cut = 1; cut < events; cut += 1) {
-        for (const kept of [0, 1, 2, 9]) {
-          const commands = start(one.journals);
-          commands.run(`next ${cut}`);
+      for (let interruptAt = 1; interruptAt < events; interruptAt += 1) {
+        for (const keptRecords of [0, 1, 2, 9]) {
+          const commands = start(testCase.journals);
+          commands.run(`next ${interruptAt}`);
           commands.run('crash 3');
           commands.run('wait 3000 ms');
           commands.run('expect one history');
-          commands.run(`expect tree 1, 2 = ${one.tree}`);
-          commands.run(`crash 1 keeping ${kept}`);
+          commands.run(`expect tree 1, 2 = ${testCase.tree}`);
+          commands.run(`crash 1 keeping ${keptRecords}`);
           commands.run('crash 2');
           checkJournal(commands, 1);
           commands.run('start 1, 3');
           commands.run('wait 3000 ms');
-          commands.run(`expect tree 1, 3 = ${one.tree}`);
+          commands.run(`expect tree 1, 3 = ${testCase.tree}`);
           commands.run('expect one history');
         }
       }
     });
 
-    it(`${one.name}: all peers lose power, with any prefix of the learner's last write`, () => {
+    it(`${testCase.name}: all peers lose power, with any prefix of the learner's last write`, () => {
       // If the epoch were durable before the history, 1 would beat 2 with an incomplete history.
-      for (let cut = 1; cut < events; cut += 1) {
-        for (const kept of [0, 1, 2, 9]) {
-          const commands = start(one.journals);
-          commands.run(`next ${cut}`);
+      for (let interruptAt = 1; interruptAt < events; interruptAt += 1) {
+        for (const keptRecords of [0, 1, 2, 9]) {
+          const commands = start(testCase.journals);
+          commands.run(`next ${interruptAt}`);
           commands.run('crash 2, 3');
-          commands.run(`crash 1 keeping ${kept}`);
+          commands.run(`crash 1 keeping ${keptRecords}`);
           checkJournal(commands, 1);
           commands.run('start 1, 2');
           commands.run('wait 3000 ms');
-          commands.run(`expect tree 1, 2 = ${one.tree}`);
+          commands.run(`expect tree 1, 2 = ${testCase.tree}`);
           commands.run('expect one history');
         }
       }
     });
 
-    it(`${one.name}: the learner loses power with any prefix of its last write`, () => {
-      for (let cut = 1; cut < events; cut += 1) {
-        for (const kept of [0, 1, 2, 9]) {
-          const commands = start(one.journals);
-          commands.run(`next ${cut}`);
-          commands.run(`crash 1 keeping ${kept}`);
+    it(`${testCase.name}: the learner loses power with any prefix of its last write`, () => {
+      for (let interruptAt = 1; interruptAt < events; interruptAt += 1) {
+        for (const keptRecords of [0, 1, 2, 9]) {
+          const commands = start(testCase.journals);
+          commands.run(`next ${interruptAt}`);
+          commands.run(`crash 1 keeping ${keptRecords}`);
           checkJournal(commands, 1);
           commands.run('start 1');
           commands.run('wait 3000 ms');
-          commands.run(`expect tree 1, 2, 3 = ${one.tree}`);
+          commands.run(`expect tree 1, 2, 3 = ${testCase.tree}`);
           commands.run('expect one history');
         }
       }
     });
 
-    it(`${one.name}: the learner recovers after its link breaks`, () => {
-      for (let cut = 1; cut < events; cut += 1) {
-        const commands = start(one.journals);
-        commands.run(`next ${cut}`);
+    it(`${testCase.name}: the learner recovers after its link breaks`, () => {
+      for (let interruptAt = 1; interruptAt < events; interruptAt += 1) {
+        const commands = start(testCase.journals);
+        commands.run(`next ${interruptAt}`);
         commands.run('reset 1, 3');
         commands.run('wait 3000 ms');
         commands.run('expect leader 3');
-        commands.run(`expect tree 1, 2, 3 = ${one.tree}`);
+        commands.run(`expect tree 1, 2, 3 = ${testCase.tree}`);
         commands.run('expect one history');
       }
     });

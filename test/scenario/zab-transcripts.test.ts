@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import type { Output } from '../../node/core/zab/outputs.ts';
 import { ClusterNode } from '../helpers/zab/zab-cluster-node.ts';
-import { brokenRule } from '../helpers/zab/zab-lab-rules.ts';
+import { findViolation } from '../helpers/zab/zab-lab-rules.ts';
 import { parseZxid } from '../helpers/zab/zab-text.ts';
 import { checkTranscript, rerun, transcriptNames } from '../helpers/zab/zab-transcript.ts';
 
@@ -11,11 +11,11 @@ describe('transcripts', () => {
   for (const name of transcriptNames()) it(name.replace(/\.txt$/, ''), () => checkTranscript(name));
 
   it('compare histories by position, even if the peers start with data', () => {
-    const begin =
+    const setup =
       'ensemble 3 participants\njournal 1, 2, 3: promise 1, epoch 1 from 0.0, 1.1, known 1.1';
     const writes = 'start 1, 2, 3\nrun\nwrite 3 a\nwrite 3 b\nrun\nexpect acknowledged 2.1=a 2.2=b';
-    const back = 'crash 1\nrun\nstart 1\nwait 1000 ms\nexpect tree 1 = 1.1 2.1=a 2.2=b';
-    const commands = `${begin}\n${writes}\n${back}\nexpect one history`;
+    const restart = 'crash 1\nrun\nstart 1\nwait 1000 ms\nexpect tree 1 = 1.1 2.1=a 2.2=b';
+    const commands = `${setup}\n${writes}\n${restart}\nexpect one history`;
     rerun(commands.replace(/^/gm, '> '));
   });
 
@@ -25,18 +25,18 @@ describe('transcripts', () => {
     const isQuorum = (sids: ReadonlySet<number>): boolean => sids.size > 1;
     const zxid = parseZxid('1.1');
     const ack: Output = { type: 'send', link: 1, message: { type: 'ack', zxid } };
-    const ruleBrokenBy = (output: Output) => brokenRule(node, output, others, isQuorum);
-    assert.equal(ruleBrokenBy(ack), 'ACK of 1.1, which is not on its disk');
+    const findViolationFor = (output: Output) => findViolation(node, output, others, isQuorum);
+    assert.equal(findViolationFor(ack), 'ACK of 1.1, which is not on its disk');
     node.durable.push({ type: 'txn', zxid, txn: new Uint8Array(1) });
-    assert.equal(ruleBrokenBy(ack), null);
+    assert.equal(findViolationFor(ack), null);
     const peer = { leading: {}, history: { acceptedEpoch: 2 } };
     Object.assign(node, { peer });
     const entries = [{ zxid, txn: new Uint8Array(1) }];
     const commits = 'commits 1.1, which only 1 has on disk';
-    assert.equal(ruleBrokenBy({ type: 'apply', entries }), commits);
+    assert.equal(findViolationFor({ type: 'apply', entries }), commits);
     const message = { type: 'ackEpoch', lastZxid: zxid, currentEpoch: 1 } as const;
     const promise: Output = { type: 'send', link: 1, message };
-    assert.equal(ruleBrokenBy(promise), 'ACKEPOCH of 2, which is not durable');
+    assert.equal(findViolationFor(promise), 'ACKEPOCH of 2, which is not durable');
   });
 
   it('fail when an expectation is not met', () => {

@@ -1,7 +1,7 @@
 /** No write is lost when a voter's SD card is replaced, at random or at the worst moment. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { forgetfulPlanOf, relapsePlanOf } from './plan.ts';
+import { generateDataLossPlan, generateRelapsePlan } from './plan.ts';
 import { run } from './run.ts';
 
 const SEEDS = 2;
@@ -9,19 +9,19 @@ const DURATION_MS = 20_000;
 
 describe('a voter that has lost its data', () => {
   it('is safe in combination with all other faults', async () => {
-    let cards = 0;
+    let replacedCards = 0;
     for (let seed = 1; seed <= SEEDS; seed += 1) {
-      const plan = forgetfulPlanOf(seed, DURATION_MS);
+      const plan = generateDataLossPlan(seed, DURATION_MS);
       const { violation, faults, trace } = await run(plan, { linesMax: 60 });
       assert.equal(violation, null, `seed ${seed}: ${violation?.message}\n${trace.join('\n')}`);
-      cards += faults.get('newCard') ?? 0;
+      replacedCards += faults.get('newCard') ?? 0;
     }
-    assert.ok(cards > SEEDS, `only ${cards} cards were replaced`);
+    assert.ok(replacedCards > SEEDS, `only ${replacedCards} cards were replaced`);
   });
 
-  for (const how of ['empty card', 'earlier card'] as const) {
-    it(`does not outvote acknowledged writes: ${how}`, async () => {
-      const plan = relapsePlanOf({ seed: 1, durationMs: DURATION_MS }, how);
+  for (const cardKind of ['empty card', 'earlier card'] as const) {
+    it(`does not outvote acknowledged writes: ${cardKind}`, async () => {
+      const plan = generateRelapsePlan({ seed: 1, durationMs: DURATION_MS }, cardKind);
       const { violation, faults, trace } = await run(plan, { linesMax: 60 });
       assert.equal(violation, null, `${violation?.message}\n${trace.join('\n')}`);
       assert.equal(faults.get('relapse'), 2);

@@ -5,10 +5,10 @@ import type { EnsembleView } from '../../node/core/boards/board-report.ts';
 import { OpCode } from '../../node/core/request/op-code.ts';
 import { ClientHistory } from '../../node/lab/clients/history.ts';
 import { SimEnsemble } from './ensemble.ts';
-import { planOf } from './plan.ts';
+import { generatePlan } from './plan.ts';
 import { SimClient } from './world/sim-client.ts';
 
-export interface Traits {
+export interface BoardsOptions {
   readonly seed?: number;
   /** The servers have no cluster key, so they cannot send dying gasp datagrams. */
   readonly isWithoutKey?: boolean;
@@ -19,16 +19,16 @@ export interface Traits {
 export class Boards {
   readonly ensemble: SimEnsemble;
   /** The view that each server last passed to its MQTT bridge, by sid. */
-  readonly shown = new Map<number, EnsembleView>();
+  readonly publishedViews = new Map<number, EnsembleView>();
   private readonly history = new ClientHistory();
   private clients = 0;
 
   /** `config` has extra zoo.cfg lines. */
-  constructor(participants: number, config: readonly string[] = [], traits: Traits = {}) {
+  constructor(participants: number, config: readonly string[] = [], options: BoardsOptions = {}) {
     this.ensemble = new SimEnsemble({
       plan: {
-        ...planOf(1),
-        seed: traits.seed ?? 1,
+        ...generatePlan(1),
+        seed: options.seed ?? 1,
         participants,
         observers: 0,
         tickTimeMs: 2000,
@@ -37,15 +37,15 @@ export class Boards {
         diskLatencyMaxMs: 5,
         faults: [],
         remembersFaults: true,
-        hasHosts: traits.hasHosts === true,
+        hasHosts: options.hasHosts === true,
       },
       config,
-      isWithoutKey: traits.isWithoutKey === true,
+      isWithoutKey: options.isWithoutKey === true,
       linesMax: 0,
       echo: null,
       onStarted: () => undefined,
       onHalted: () => undefined,
-      hooks: ({ sid }) => ({ onBoards: (view) => this.shown.set(sid, view) }),
+      hooks: ({ sid }) => ({ onBoards: (view) => this.publishedViews.set(sid, view) }),
     });
   }
 

@@ -3,28 +3,28 @@ import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import { test } from 'node:test';
 import { BUGS } from './bugs/bugs.ts';
-import { hunt } from './bugs/hunt.ts';
-import { patched } from './bugs/mutant.ts';
+import { searchForBug } from './bugs/hunt.ts';
+import { applyPatch } from './bugs/mutant.ts';
 
 const DIST = new URL('../../', import.meta.url);
 
 test('the text of every bug occurs exactly once in the product', () => {
   for (const bug of BUGS) {
-    for (const patch of bug.also === undefined ? [bug] : [bug, bug.also]) {
+    for (const patch of bug.extraPatch === undefined ? [bug] : [bug, bug.extraPatch]) {
       const text = fs.readFileSync(new URL(`node/${patch.file}.js`, DIST), 'utf8');
-      assert.notEqual(patched(bug.name, patch, text), text, bug.name);
+      assert.notEqual(applyPatch(bug.name, patch, text), text, bug.name);
     }
   }
 });
 
 test('a bug whose text is missing must be updated', () => {
   const patch = { file: 'core/zab/election/vote', from: 'no such text', to: '' };
-  assert.throws(() => patched('stale', patch, 'other text'), /must be updated/);
+  assert.throws(() => applyPatch('stale', patch, 'other text'), /must be updated/);
 });
 
 for (const bug of BUGS.filter(({ isQuick }) => isQuick === true)) {
-  test(`the simulator finds ${bug.name}: ${bug.what}`, async (t) => {
-    const find = await hunt(bug);
+  test(`the simulator finds ${bug.name}: ${bug.description}`, async (t) => {
+    const find = await searchForBug(bug);
     assert.ok(find !== null, `the bug was not found in ${bug.seedsMax} seeds`);
     t.diagnostic(`${find.seeds} seeds: ${find.text.split('\n')[0]}`);
   });

@@ -3,7 +3,7 @@
 import { loadConfig } from '../../node/config/load-config.ts';
 import type { PeerConfig } from '../../node/config/peer-config.ts';
 import { Prng } from '../../node/core/prng.ts';
-import { WINDOW } from '../../node/core/zab/history.ts';
+import { DEFAULT_WINDOW_LIMITS } from '../../node/core/zab/history.ts';
 import type { PeerHooks } from '../../node/runtime/peer-options.ts';
 import { VirtualTime } from '../helpers/sim/virtual-time.ts';
 import { LinkFaults } from './link-faults.ts';
@@ -74,8 +74,8 @@ export class SimEnsemble {
         time: this.time,
         network: this.network,
         prng: this.prng(STREAM.boards + sid),
-        config: configOf(plan, sid, config, votersOf(plan)),
-        limits: limitsOf(plan),
+        config: createConfig(plan, sid, config, votersOf(plan)),
+        limits: createLimits(plan),
         drive: {
           latencyMaxMs: plan.diskLatencyMaxMs,
           capacityBytes: Number.POSITIVE_INFINITY,
@@ -90,7 +90,7 @@ export class SimEnsemble {
           this.broker?.started(board);
         },
         onHalted,
-        hooks: (board) => this.hooksOf(board, hooks(board)),
+        hooks: (board) => this.createHooks(board, hooks(board)),
       });
     });
     const { time, network, boards, log } = this;
@@ -104,10 +104,10 @@ export class SimEnsemble {
   /** Sets the voters in the board's zoo.cfg for its next start; other members are observers. */
   configure(board: SimBoard, voters: readonly number[]): void {
     board.voters = voters;
-    board.config = configOf(this.plan, board.sid, this.lines, voters);
+    board.config = createConfig(this.plan, board.sid, this.lines, voters);
   }
 
-  private hooksOf(board: SimBoard, hooks: ReturnType<EnsembleOptions['hooks']>) {
+  private createHooks(board: SimBoard, hooks: ReturnType<EnsembleOptions['hooks']>) {
     const onBoards: NonNullable<typeof hooks.onBoards> = (view) => {
       hooks.onBoards?.(view);
       this.hosts?.refresh(board);
@@ -157,8 +157,8 @@ export function addressOf(sid: number): string {
 }
 
 /** Small limits, so that events that take a week on a real board occur within a minute. */
-function limitsOf({ snapshotLogBytesMin, historyEntriesMax }: Plan): BoardOptions['limits'] {
-  const historyWindow = { ...WINDOW, entriesMax: historyEntriesMax };
+function createLimits({ snapshotLogBytesMin, historyEntriesMax }: Plan): BoardOptions['limits'] {
+  const historyWindow = { ...DEFAULT_WINDOW_LIMITS, entriesMax: historyEntriesMax };
   return { snapshotLogBytesMin, historyWindow };
 }
 
@@ -166,7 +166,7 @@ function votersOf({ participants }: Plan): readonly number[] {
   return Array.from({ length: participants }, (_, index) => index + 1);
 }
 
-function configOf(
+function createConfig(
   plan: Plan,
   sid: number,
   lines: readonly string[],

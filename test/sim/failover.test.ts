@@ -4,9 +4,9 @@
  */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { failovers, type SimEnd } from './failover.ts';
+import { measureFailovers, type StopKind } from './failover.ts';
 
-const ENDS: readonly SimEnd[] = ['kill', 'failStop', 'stop', 'transfer'];
+const STOP_KINDS: readonly StopKind[] = ['kill', 'failStop', 'stop', 'transfer'];
 const SHORTEST_TIMER_MS = 100;
 /** `npm run suite -- long` uses more seeds. */
 const { PICKET_FAILOVER_SEEDS: SEEDS = 2 } = process.env;
@@ -15,7 +15,7 @@ describe('when the leader stops', () => {
   for (const participants of [3, 5]) {
     it(`${participants} servers fail over without waiting for a timer`, async () => {
       for (let seed = 100; seed < 100 + Number(SEEDS); seed += 1) {
-        const gaps = await failovers(seed, [...ENDS, ...ENDS], {
+        const gaps = await measureFailovers(seed, [...STOP_KINDS, ...STOP_KINDS], {
           participants,
           diskLatencyMaxMs: 5,
         });

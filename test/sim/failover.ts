@@ -6,14 +6,14 @@
 import { OpCode } from '../../node/core/request/op-code.ts';
 import { ClientHistory } from '../../node/lab/clients/history.ts';
 import { SimEnsemble } from './ensemble.ts';
-import { planOf } from './plan.ts';
+import { generatePlan } from './plan.ts';
 import type { SimBoard } from './world/sim-board.ts';
 import { SimClient } from './world/sim-client.ts';
 
-export type SimEnd = 'kill' | 'stop' | 'transfer' | 'failStop' | 'freeze';
+export type StopKind = 'kill' | 'stop' | 'transfer' | 'failStop' | 'freeze';
 
-export interface SimGap {
-  readonly end: SimEnd;
+export interface FailoverGap {
+  readonly end: StopKind;
   /** The longest wait of any writer. */
   readonly waitedMs: number;
   /** Connections that writers lost. */
@@ -63,14 +63,14 @@ class Writer {
   }
 }
 
-/** Runs one failover for each of `ends`, in the same ensemble. */
-export async function failovers(
+/** Runs one failover for each of `stopKinds`, in the same ensemble. */
+export async function measureFailovers(
   seed: number,
-  ends: readonly SimEnd[],
+  stopKinds: readonly StopKind[],
   settings: { readonly participants: number; readonly diskLatencyMaxMs: number },
-): Promise<SimGap[]> {
+): Promise<FailoverGap[]> {
   const plan = {
-    ...planOf(seed),
+    ...generatePlan(seed),
     ...settings,
     observers: 0,
     tickTimeMs: 2000,
@@ -88,12 +88,12 @@ export async function failovers(
     hooks: () => ({}),
   });
   for (const board of ensemble.boards) board.start();
-  const gaps: SimGap[] = [];
-  for (const end of ends) gaps.push(await failover(ensemble, end, gaps.length));
+  const gaps: FailoverGap[] = [];
+  for (const stopKind of stopKinds) gaps.push(await measureFailover(ensemble, stopKind, gaps.length));
   return gaps;
 }
 
-async function failover(ensemble: SimEnsemble, end: SimEnd, round: number): Promise<SimGap> {
+async function measureFailover(ensemble: SimEnsemble, stopKind: StopKind, round: number): Promise<FailoverGap> {
   const { boards, log } = ensemble;
   await runUntil(ensemble, () => boards.every(({ isServing }) => isServing));
   const { leader } = ensemble;
@@ -103,23 +103,23 @@ async function failover(ensemble: SimEnsemble, end: SimEnd, round: number): Prom
   const writers = survivors.map(
     (board, i) => new Writer(ensemble, board, 10 * (round + 1) + i, history),
   );
-  const haveWritten = async (): Promise<void> => {
-    const due = writers.map(({ count }) => count + WRITES);
-    await runUntil(ensemble, () => writers.every(({ count }, i) => count >= (due[i] ?? 0)));
+  const awaitWrites = async (): Promise<void> => {
+    const targetCounts = writers.map(({ count }) => count + WRITES);
+    await runUntil(ensemble, () => writers.every(({ count }, i) => count >= (targetCounts[i] ?? 0)));
   };
-  await haveWritten();
+  await awaitWrites();
   for (const writer of writers) writer.reset();
-  if (end === 'transfer') leader.handOver();
-  else leader[end]();
+  if (stopKind === 'transfer') leader.transferLeadership();
+  else leader[stopKind]();
   await runUntil(ensemble, () => survivors.some((board) => board.peer?.role === 'leading'));
-  await haveWritten();
+  await awaitWrites();
   const trace = [...log.lines];
   const waitedMs = Math.max(...writers.map((writer) => writer.waitedMs));
   const losses = history.losses.length;
   for (const { client } of writers) client.stop();
   leader.thaw();
   leader.start();
-  return { end, waitedMs, losses, trace };
+  return { end: stopKind, waitedMs, losses, trace };
 }
 
 async function runUntil({ time }: SimEnsemble, condition: () => boolean): Promise<void> {

@@ -1,13 +1,13 @@
 /** Plans in which servers are declared dead, by false dying gasps or by host agents. */
 import { Prng } from '../../node/core/prng.ts';
-import { type Fault, type Plan, planOf, type TimedFault } from './plan.ts';
+import { type Fault, type Plan, generatePlan, type TimedFault } from './plan.ts';
 import { GASP_FAULTS } from './world/false-gasps.ts';
 import { CABLE_FAULTS } from './world/serial-cable.ts';
 import { HOST_AGENT_FAULTS } from './world/sim-host-agent.ts';
 import { SUPERVISOR_FAULTS } from './world/sim-supervisor.ts';
 
 /** A fast network and disks, and a light load. */
-const CALM = {
+const LIGHT_LOAD = {
   clients: 2,
   thinkMaxMs: 400,
   window: 1,
@@ -23,31 +23,31 @@ const CALM = {
  * False dying gasps and real fail-stops. Odd seeds have no other faults, so that
  * `checkers/gasp-recovery.ts` applies. One seed in four has host agents.
  */
-export function dyingGaspPlanOf(seed: number, durationMs = 30_000): Plan {
-  const plan = planOf(seed, durationMs);
+export function generateDyingGaspPlan(seed: number, durationMs = 30_000): Plan {
+  const plan = generatePlan(seed, durationMs);
   const prng = new Prng(seed);
   const participants = Math.max(3, plan.participants);
   const boards = participants + plan.observers;
   const faults = seed % 2 === 0 ? [...plan.faults] : [];
   for (let atMs = 2000; atMs < durationMs; atMs += 200 + prng.below(3000)) {
-    const fault = gaspFaultOf(prng, boards);
+    const fault = generateGaspFault(prng, boards);
     faults.push({ ...fault, atMs, forMs: 10 + prng.below(3000) });
   }
   return {
     ...plan,
-    ...(seed % 2 === 0 ? {} : CALM),
+    ...(seed % 2 === 0 ? {} : LIGHT_LOAD),
     participants,
     hasHosts: seed % 4 === 0,
     faults,
   };
 }
 
-type Untimed = Pick<Extract<TimedFault, { kind: 'lastWords' }>, 'kind' | 'target' | 'how'>;
+type GaspFaultSpec = Pick<Extract<TimedFault, { kind: 'lastWords' }>, 'kind' | 'target' | 'how'>;
 
-function gaspFaultOf(
+function generateGaspFault(
   prng: Prng,
   boards: number,
-): Untimed | { readonly kind: 'failStop'; readonly target: number | 'leader' } {
+): GaspFaultSpec | { readonly kind: 'failStop'; readonly target: number | 'leader' } {
   const target = prng.oneIn(2) ? 'leader' : 1 + prng.below(boards);
   if (prng.oneIn(4)) return { kind: 'failStop', target };
   return {
@@ -63,7 +63,7 @@ const SERVER_FAULTS = ['busy', 'busy', 'busy', 'hang', 'kill', 'powerCut', 'powe
 const DURATIONS_MS = [20, 200, 200, 800, 2500, 6000, 12_000] as const;
 
 /** Every board has a host agent. Only servers, host agents, the supervisor and its cables fail. */
-export function hostPlanOf(seed: number, durationMs = 60_000): Plan {
+export function generateHostAgentPlan(seed: number, durationMs = 60_000): Plan {
   const prng = new Prng(seed);
   const participants = prng.pick([3, 3, 5]);
   const observers = prng.below(2);
@@ -71,13 +71,13 @@ export function hostPlanOf(seed: number, durationMs = 60_000): Plan {
   for (let atMs = 2000; atMs < durationMs; atMs += 1 + prng.below(2500)) {
     const medianMs = prng.pick(DURATIONS_MS);
     const forMs = Math.ceil(medianMs / 2) + prng.below(medianMs);
-    faults.push({ ...hostFaultOf(prng, participants + observers), atMs, forMs });
+    faults.push({ ...generateHostFault(prng, participants + observers), atMs, forMs });
   }
-  const plan = planOf(seed, durationMs);
-  return { ...plan, ...CALM, participants, observers, hasHosts: true, faults };
+  const plan = generatePlan(seed, durationMs);
+  return { ...plan, ...LIGHT_LOAD, participants, observers, hasHosts: true, faults };
 }
 
-function hostFaultOf(prng: Prng, boards: number): Fault {
+function generateHostFault(prng: Prng, boards: number): Fault {
   const target = prng.oneIn(4) ? 'leader' : 1 + prng.below(boards);
   switch (prng.below(5)) {
     case 0:

@@ -5,11 +5,11 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { Boards } from './boards.ts';
-import { dyingGaspPlanOf, hostPlanOf } from './host-plans.ts';
+import { generateDyingGaspPlan, generateHostAgentPlan } from './host-plans.ts';
 import type { Plan } from './plan.ts';
 import { type RunResult, run } from './run.ts';
 
-async function expectClean(plan: Plan): Promise<RunResult> {
+async function assertPasses(plan: Plan): Promise<RunResult> {
   const result = await run(plan, { linesMax: 60 });
   const { violation, trace } = result;
   assert.equal(violation, null, `seed ${plan.seed}: ${violation?.message}\n${trace.join('\n')}`);
@@ -17,7 +17,7 @@ async function expectClean(plan: Plan): Promise<RunResult> {
 }
 
 /** The failover time after the leader of three boards with host agents fails. */
-async function gapAfter(end: 'freeze' | 'cutPower'): Promise<number> {
+async function measureFailover(failure: 'freeze' | 'cutPower'): Promise<number> {
   const boards = new Boards(3, [], { hasHosts: true });
   const { ensemble } = boards;
   for (const board of ensemble.boards) board.start();
@@ -26,7 +26,7 @@ async function gapAfter(end: 'freeze' | 'cutPower'): Promise<number> {
   const { leader, time } = ensemble;
   assert.ok(leader !== undefined, 'there is a leader');
   const sinceMs = time.nowMs;
-  leader[end]();
+  leader[failure]();
   const others = ensemble.boards.filter((board) => board !== leader);
   while (!others.some(({ peer }) => peer?.role === 'leading')) await boards.runFor(5);
   return time.nowMs - sinceMs;
@@ -35,7 +35,7 @@ async function gapAfter(end: 'freeze' | 'cutPower'): Promise<number> {
 describe('false dying gasps', () => {
   it('cause elections but no other harm', async () => {
     for (const seed of [9, 6]) {
-      const { faults } = await expectClean(dyingGaspPlanOf(seed, 10_000));
+      const { faults } = await assertPasses(generateDyingGaspPlan(seed, 10_000));
       assert.ok(
         (faults.get('forged dying gasp') ?? 0) > 0,
         `seed ${seed} has no forged dying gasp`,
@@ -47,26 +47,26 @@ describe('false dying gasps', () => {
 describe('host agents', () => {
   it('never kill a busy server or declare a live one dead', async () => {
     const results = [];
-    for (const seed of [3, 6]) results.push(await expectClean(hostPlanOf(seed, 25_000)));
+    for (const seed of [3, 6]) results.push(await assertPasses(generateHostAgentPlan(seed, 25_000)));
     const expected = [
       'stopped server killed by its host agent',
       'dying gasp from another host agent',
     ] as const;
-    for (const what of expected) {
+    for (const event of expected) {
       assert.ok(
-        results.some(({ sightings }) => (sightings.get(what) ?? 0) > 0),
-        what,
+        results.some(({ sightings }) => (sightings.get(event) ?? 0) > 0),
+        event,
       );
     }
   });
 
   it('speed up the failover from a frozen leader', async () => {
-    const gapMs = await gapAfter('freeze');
+    const gapMs = await measureFailover('freeze');
     assert.ok(gapMs < 300, `${gapMs} ms`);
   });
 
   it('speed up the failover from a leader that has lost power', async () => {
-    const gapMs = await gapAfter('cutPower');
+    const gapMs = await measureFailover('cutPower');
     assert.ok(gapMs < 100, `${gapMs} ms`);
   });
 });

@@ -38,7 +38,7 @@ export type LinkFault =
 
 export interface Deadline {
   readonly atMs: number;
-  readonly what: string;
+  readonly description: string;
   /** The sid that some server must report as a duplicate. */
   readonly conflictSid?: number;
   /** This board must not have lost its role meanwhile. */
@@ -68,7 +68,7 @@ export class LinkFaults {
   readonly deadlines: Deadline[] = [];
   private readonly ensemble: FaultableEnsemble;
   private readonly undos = new Set<() => void>();
-  private isOver = false;
+  private isStopped = false;
 
   constructor(ensemble: FaultableEnsemble) {
     this.ensemble = ensemble;
@@ -80,10 +80,10 @@ export class LinkFaults {
     if (leader === undefined || leader.host.frozen) return false;
     switch (fault.kind) {
       case 'freezeLeader':
-        this.inPhase(leader, fault, (board) => this.freeze(board, fault.phase, forMs));
+        this.triggerInPhase(leader, fault, (board) => this.freeze(board, fault.phase, forMs));
         return true;
       case 'outage':
-        this.inPhase(leader, fault, () => this.outage(fault.silences, forMs));
+        this.triggerInPhase(leader, fault, () => this.outage(fault.silences, forMs));
         return true;
       case 'freezeFollower':
         this.freezeFollower(leader, forMs);
@@ -97,48 +97,48 @@ export class LinkFaults {
   }
 
   end(): void {
-    this.isOver = true;
+    this.isStopped = true;
     for (const undo of this.undos) undo();
     this.undos.clear();
   }
 
-  /** Triggers a leader change, and calls `strike` with the next leader. */
-  private inPhase(
+  /** Triggers a leader change, and calls `inject` with the next leader. */
+  private triggerInPhase(
     leader: SimBoard,
     { phase, afterMs }: { readonly phase: Phase; readonly afterMs: number },
-    strike: (board: SimBoard) => void,
+    inject: (board: SimBoard) => void,
   ): void {
-    if (phase === 'transfer') leader.handOver();
+    if (phase === 'transfer') leader.transferLeadership();
     else if (phase !== 'broadcast') {
       leader.kill();
       leader.start();
     }
     const find = (): SimBoard | undefined =>
       this.ensemble.boards.findLast((board) => isLeaderIn(phase, board, leader));
-    this.when(find, (board) => this.after(afterMs, () => strike(board)));
+    this.waitForBoard(find, (board) => this.schedule(afterMs, () => inject(board)));
   }
 
   private freeze(board: SimBoard, phase: Phase, forMs: number): void {
     board.freeze();
-    this.expect(FREEZE_LIMIT_MS, { what: `server ${board.sid} froze in ${phase}` });
+    this.addDeadline(FREEZE_LIMIT_MS, { description: `server ${board.sid} froze in ${phase}` });
     this.undoAfter(forMs, () => board.thaw());
   }
 
   private outage(silences: 'all' | 'quorum', forMs: number): void {
     const { boards, network, log } = this.ensemble;
-    const all = (action: 'cut' | 'heal'): void => {
+    const setAllLinks = (action: 'cut' | 'heal'): void => {
       for (const { host } of boards) {
         for (const other of boards) if (other.host !== host) network[action](host, other.host);
       }
     };
     log.note(0, `the network is down, and silences ${silences} connections`);
-    all('cut');
+    setAllLinks('cut');
     const hosts = boards.map(({ host }) => host);
     network.silence(hosts, silences === 'all' ? null : QUORUM_PORT);
     this.undoAfter(forMs, () => {
       log.note(0, 'the network is back');
-      all('heal');
-      this.expect(OUTAGE_LIMIT_MS, { what: `an outage of ${forMs} ms ended` });
+      setAllLinks('heal');
+      this.addDeadline(OUTAGE_LIMIT_MS, { description: `an outage of ${forMs} ms ended` });
     });
   }
 
@@ -153,9 +153,9 @@ export class LinkFaults {
           sid !== next?.sid && !config.isObserver && peer?.peer.leaderSid === (next?.sid ?? NaN),
       );
     };
-    this.when(find, (follower) => {
+    this.waitForBoard(find, (follower) => {
       follower.freeze();
-      this.expect(FREEZE_LIMIT_MS, { what: `follower ${follower.sid} froze in synchronization` });
+      this.addDeadline(FREEZE_LIMIT_MS, { description: `follower ${follower.sid} froze in synchronization` });
       this.undoAfter(forMs, () => follower.thaw());
     });
   }
@@ -167,15 +167,15 @@ export class LinkFaults {
     if (killsOriginal) {
       original.kill();
       // By then the copy follows and has the latest history, so it could win an election.
-      this.after(CLONE_LIMIT_MS / 2, () => {
+      this.schedule(CLONE_LIMIT_MS / 2, () => {
         const { leader } = this.ensemble;
         leader?.kill();
         leader?.start();
       });
     }
     const sinceMs = this.ensemble.time.nowMs;
-    this.expect(CLONE_LIMIT_MS, {
-      what: `a copy of server ${sid} started`,
+    this.addDeadline(CLONE_LIMIT_MS, {
+      description: `a copy of server ${sid} started`,
       conflictSid: sid,
       ...(killsOriginal ? {} : { undisturbed: { board: original, sinceMs } }),
     });
@@ -185,53 +185,53 @@ export class LinkFaults {
     });
   }
 
-  private expect(withinMs: number, deadline: Omit<Deadline, 'atMs'>): void {
-    if (this.isOver) return;
+  private addDeadline(withinMs: number, deadline: Omit<Deadline, 'atMs'>): void {
+    if (this.isStopped) return;
     const atMs = this.ensemble.time.nowMs + withinMs;
-    this.deadlines.push({ ...deadline, atMs, what: `${withinMs} ms after ${deadline.what}` });
+    this.deadlines.push({ ...deadline, atMs, description: `${withinMs} ms after ${deadline.description}` });
   }
 
-  private when(
+  private waitForBoard(
     find: () => SimBoard | undefined,
     action: (board: SimBoard) => void,
-    leftMs = PHASE_WAIT_MS,
+    remainingMs = PHASE_WAIT_MS,
   ): void {
     const board = find();
     if (board !== undefined) action(board);
-    else if (leftMs > 0) this.after(POLL_MS, () => this.when(find, action, leftMs - POLL_MS));
+    else if (remainingMs > 0) this.schedule(POLL_MS, () => this.waitForBoard(find, action, remainingMs - POLL_MS));
   }
 
   private undoAfter(delayMs: number, undo: () => void): void {
     this.undos.add(undo);
-    this.after(delayMs, () => {
+    this.schedule(delayMs, () => {
       this.undos.delete(undo);
       undo();
     });
   }
 
-  private after(delayMs: number, action: () => void): void {
+  private schedule(delayMs: number, action: () => void): void {
     const { time } = this.ensemble;
     time.at(time.nowMs + delayMs, () => {
-      if (!this.isOver) action();
+      if (!this.isStopped) action();
     });
   }
 }
 
 /** Whether the board leads in that phase or, in an election, is about to win it. */
-function isLeaderIn(phase: Phase, board: SimBoard, former: SimBoard): boolean {
+function isLeaderIn(phase: Phase, board: SimBoard, formerLeader: SimBoard): boolean {
   const zab = board.peer?.peer;
   if (zab === undefined || board.config.isObserver) return false;
   const { leading } = zab;
   switch (phase) {
     case 'election':
-      return board !== former && zab.leaderSid === -1;
+      return board !== formerLeader && zab.leaderSid === -1;
     case 'discovery':
       return leading !== null && !leading.isServing;
     case 'synchronization':
       return leading?.isServing === false && [...leading.learners].some((it) => it.isForwarding);
     case 'broadcast':
-      return board === former;
+      return board === formerLeader;
     case 'transfer':
-      return board !== former && leading !== null;
+      return board !== formerLeader && leading !== null;
   }
 }

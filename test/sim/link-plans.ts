@@ -1,66 +1,66 @@
 /** Plans with the faults of link-faults.ts. */
 import { Prng } from '../../node/core/prng.ts';
-import { withForeignData } from './foreign-data.ts';
+import { addForeignDataFaults } from './foreign-data.ts';
 import { type LinkFault, PHASES } from './link-faults.ts';
-import { leaderPlanOf, type Plan, planOf, type TimedFault } from './plan.ts';
-import { sharedPlanOf } from './shared-plans.ts';
+import { generateLeaderPlan, type Plan, generatePlan, type TimedFault } from './plan.ts';
+import { generateSharedFaultPlan } from './shared-plans.ts';
 
 export const LINK_KINDS = ['freezeLeader', 'outage', 'freezeFollower', 'clone'] as const;
 type LinkKind = LinkFault['kind'];
 
 /** Pause between faults; longer than any deadline. */
-const PAUSE_MS = 5500;
+const FAULT_GAP_MS = 5500;
 
 /** One fault at a time with default timeouts, so that checkers/recovery.ts applies. */
-export function linkPlanOf(
+export function generateLinkPlan(
   seed: number,
   durationMs = 60_000,
   kinds: readonly LinkKind[] = LINK_KINDS,
 ): Plan {
-  const plan = leaderPlanOf(seed, durationMs);
+  const plan = generateLeaderPlan(seed, durationMs);
   const prng = new Prng(seed ^ 0x11a5);
   const faults: TimedFault[] = [];
-  for (let atMs = 3000 + prng.below(1000); atMs + PAUSE_MS < durationMs; ) {
-    const fault = linkFaultOf(prng.pick(kinds), prng, plan.participants);
+  for (let atMs = 3000 + prng.below(1000); atMs + FAULT_GAP_MS < durationMs; ) {
+    const fault = generateLinkFault(prng.pick(kinds), prng, plan.participants);
     const forMs =
       fault.kind === 'outage'
         ? 1 + prng.below(prng.pick([10, 2000, 40_000]))
         : 4500 + prng.below(2000);
     faults.push({ ...fault, atMs, forMs });
-    atMs += forMs + PAUSE_MS;
+    atMs += forMs + FAULT_GAP_MS;
   }
-  const calm = { tickTimeMs: 2000, clients: 2, thinkMaxMs: 400, window: 1, publishes: false };
-  return { ...plan, ...calm, faults };
+  const lightLoad = { tickTimeMs: 2000, clients: 2, thinkMaxMs: 400, window: 1, publishes: false };
+  return { ...plan, ...lightLoad, faults };
 }
 
 /**
- * The plans of a default soak. One in eight is a `linkPlanOf`, and two in eight add outages and
+ * The plans of a default soak. One in eight is a `generateLinkPlan`, and two in eight add outages and
  * frozen leaders to the other faults. Those never include a duplicate server, which could form a
  * second quorum across a partition. Two in eight have foreign data, and a few long ones have faults
  * that hit all boards simultaneously.
  */
-export function soakPlanOf(seed: number, durationMs: number): Plan {
-  if (seed % 8 === 0) return linkPlanOf(seed, durationMs);
-  if (seed % 64 === 1) return sharedPlanOf(seed);
-  const plan = planOf(seed, durationMs);
-  if (seed % 4 === 3) return withForeignData(plan);
+export function generateSoakPlan(seed: number, durationMs: number): Plan {
+  if (seed % 8 === 0) return generateLinkPlan(seed, durationMs);
+  if (seed % 64 === 1) return generateSharedFaultPlan(seed);
+  const plan = generatePlan(seed, durationMs);
+  if (seed % 4 === 3) return addForeignDataFaults(plan);
   if (seed % 4 !== 2) return plan;
   const prng = new Prng(seed ^ 0x11a5);
   const faults = [...plan.faults];
   for (let atMs = 1000; atMs < durationMs; atMs += 1000 + prng.below(8000)) {
-    const fault = linkFaultOf(prng.pick(['freezeLeader', 'outage']), prng, plan.participants);
+    const fault = generateLinkFault(prng.pick(['freezeLeader', 'outage']), prng, plan.participants);
     faults.push({ ...fault, atMs, forMs: 1 + prng.below(3000) });
   }
   return { ...plan, faults };
 }
 
-function linkFaultOf(kind: LinkKind, prng: Prng, participants: number): LinkFault {
-  const moment = { phase: prng.pick(PHASES), afterMs: prng.below(prng.pick([1, 16, 160])) / 4 };
+function generateLinkFault(kind: LinkKind, prng: Prng, participants: number): LinkFault {
+  const timing = { phase: prng.pick(PHASES), afterMs: prng.below(prng.pick([1, 16, 160])) / 4 };
   switch (kind) {
     case 'freezeLeader':
-      return { kind, ...moment };
+      return { kind, ...timing };
     case 'outage':
-      return { kind, ...moment, silences: prng.oneIn(4) ? 'quorum' : 'all' };
+      return { kind, ...timing, silences: prng.oneIn(4) ? 'quorum' : 'all' };
     case 'freezeFollower':
       return { kind };
     case 'clone': {

@@ -3,41 +3,41 @@ import assert from 'node:assert/strict';
 import { it, mock } from 'node:test';
 import { Boards } from './boards.ts';
 import { type LinkFault, PHASES } from './link-faults.ts';
-import { linkPlanOf } from './link-plans.ts';
+import { generateLinkPlan } from './link-plans.ts';
 import { run } from './run.ts';
 import type { SimBoard } from './world/sim-board.ts';
 
 /** Runs a plan with this one fault. checkers/recovery.ts enforces the time limits. */
-async function survives(fault: LinkFault, forMs: number): Promise<void> {
+async function assertRecovers(fault: LinkFault, forMs: number): Promise<void> {
   const faults = [{ ...fault, atMs: 1500, forMs }];
-  const shape = { participants: 3, observers: 1, clients: 1, durationMs: forMs + 5000 };
-  const result = await run({ ...linkPlanOf(1), ...shape, faults }, { linesMax: 60 });
+  const planOverrides = { participants: 3, observers: 1, clients: 1, durationMs: forMs + 5000 };
+  const result = await run({ ...generateLinkPlan(1), ...planOverrides, faults }, { linesMax: 60 });
   assert.equal(result.violation, null, result.trace.join('\n'));
   assert.equal(result.faults.get(fault.kind), 1);
 }
 
 for (const phase of PHASES) {
   it(`a leader serves within 3 s after an outage that began in ${phase}`, () =>
-    survives({ kind: 'outage', phase, afterMs: 0, silences: 'all' }, 7000));
+    assertRecovers({ kind: 'outage', phase, afterMs: 0, silences: 'all' }, 7000));
 
   it(`a leader that freezes in ${phase} costs at most 2 s`, () =>
-    survives({ kind: 'freezeLeader', phase, afterMs: phase === 'election' ? 2 : 0 }, 2500));
+    assertRecovers({ kind: 'freezeLeader', phase, afterMs: phase === 'election' ? 2 : 0 }, 2500));
 }
 
 it('a leader serves within 3 s after an outage of a minute', () =>
-  survives({ kind: 'outage', phase: 'broadcast', afterMs: 0, silences: 'all' }, 60_000));
+  assertRecovers({ kind: 'outage', phase: 'broadcast', afterMs: 0, silences: 'all' }, 60_000));
 
 it('a silent quorum connection is detected while the election connections work', () =>
-  survives({ kind: 'outage', phase: 'synchronization', afterMs: 0, silences: 'quorum' }, 1));
+  assertRecovers({ kind: 'outage', phase: 'synchronization', afterMs: 0, silences: 'quorum' }, 1));
 
 it('a follower that freezes in synchronization does not hold up the other two', () =>
-  survives({ kind: 'freezeFollower' }, 2500));
+  assertRecovers({ kind: 'freezeFollower' }, 2500));
 
 for (const target of [1, 2, 3]) {
   for (const killsOriginal of [false, true]) {
     const original = killsOriginal ? 'is killed' : 'is not disturbed';
     it(`a copy of server ${target} is reported, and the original ${original}`, () =>
-      survives({ kind: 'clone', target, killsOriginal }, 4500));
+      assertRecovers({ kind: 'clone', target, killsOriginal }, 4500));
   }
 }
 
@@ -50,7 +50,7 @@ async function until(boards: Boards, condition: () => boolean, limitMs = 20_000)
   }
 }
 
-async function serving(): Promise<[Boards, SimBoard, SimBoard, SimBoard]> {
+async function startEnsemble(): Promise<[Boards, SimBoard, SimBoard, SimBoard]> {
   const boards = new Boards(3);
   const { ensemble } = boards;
   for (const board of ensemble.boards) board.start();
@@ -64,7 +64,7 @@ function isSynchronizing({ peer }: SimBoard): boolean {
 }
 
 it('followers of a healthy ensemble send each other nothing', async () => {
-  const [boards, one, two] = await serving();
+  const [boards, one, two] = await startEnsemble();
   const { network } = boards.ensemble;
   network.cut(one.host, two.host);
   network.cut(two.host, one.host);
@@ -79,7 +79,7 @@ it('followers of a healthy ensemble send each other nothing', async () => {
 
 for (const how of ['whose disk is slow', 'whose process stalls'] as const) {
   it(`the leader waits for a follower ${how} in synchronization`, async () => {
-    const [boards, one, two, three] = await serving();
+    const [boards, one, two, three] = await startEnsemble();
     three.kill();
     await until(boards, () => isSynchronizing(two));
     const leader = two.peer?.peer.leading;
@@ -93,7 +93,7 @@ for (const how of ['whose disk is slow', 'whose process stalls'] as const) {
 }
 
 it('a follower eventually joins a leader that stalls in every synchronization', async () => {
-  const [boards, one, two, three] = await serving();
+  const [boards, one, two, three] = await startEnsemble();
   three.kill();
   for (let stalls = 0; !one.isServing; stalls += 1) {
     assert.ok(stalls < 5);
@@ -108,11 +108,11 @@ it('a follower eventually joins a leader that stalls in every synchronization', 
 });
 
 it('a server that has moved follows, until the original is back', async () => {
-  const [boards, one, two, three] = await serving();
+  const [boards, one, two, three] = await startEnsemble();
   three.cutPower();
-  const moved = three.copyTo('10.0.2.3');
-  moved.start();
-  await until(boards, () => moved.isServing);
+  const movedBoard = three.copyTo('10.0.2.3');
+  movedBoard.start();
+  await until(boards, () => movedBoard.isServing);
   await boards.runFor(40_000);
   const conflict = { sid: 3, configured: '10.0.0.3:3888', from: '10.0.2.3:3888' };
   assert.deepEqual(one.peer?.idConflicts, [{ ...conflict, isDuplicate: false }]);
@@ -120,16 +120,16 @@ it('a server that has moved follows, until the original is back', async () => {
 
   three.start();
   await boards.runFor(3000);
-  assert.deepEqual([three.isServing, moved.isServing], [true, false]);
+  assert.deepEqual([three.isServing, movedBoard.isServing], [true, false]);
   assert.deepEqual(one.peer?.idConflicts, [{ ...conflict, isDuplicate: true }]);
 
-  moved.cutPower();
+  movedBoard.cutPower();
   await boards.runFor(20_000);
   assert.deepEqual(one.peer?.idConflicts, []);
 });
 
 it('a copy does not replace an original that is briefly frozen', async () => {
-  const [boards, one, two] = await serving();
+  const [boards, one, two] = await startEnsemble();
   two.freeze();
   two.copyTo('10.0.2.2').start();
   const step = mock.method(one.peer?.peer ?? assert.fail(), 'step');
@@ -139,7 +139,7 @@ it('a copy does not replace an original that is briefly frozen', async () => {
 });
 
 it('a copy that finds the quorum port does not displace the follower', async () => {
-  const [boards, one, , three] = await serving();
+  const [boards, one, , three] = await startEnsemble();
   const copy = one.copyTo('10.0.2.1');
   copy.start();
   await boards.runFor(500);

@@ -11,22 +11,22 @@ import { coverageGaps } from './campaign/coverage-gaps.ts';
 import { WorkerPool } from './campaign/pool.ts';
 import { CampaignReport } from './campaign/report.ts';
 import { shrink } from './campaign/shrink.ts';
-import { asVerdict, type Verdict, verdictOf } from './campaign/verdict.ts';
-import { identityPlanOf } from './foreign-data.ts';
-import { dyingGaspPlanOf, hostPlanOf } from './host-plans.ts';
-import { linkPlanOf, soakPlanOf } from './link-plans.ts';
+import { asVerdict, type Verdict, runToVerdict } from './campaign/verdict.ts';
+import { generateIdentityPlan } from './foreign-data.ts';
+import { generateDyingGaspPlan, generateHostAgentPlan } from './host-plans.ts';
+import { generateLinkPlan, generateSoakPlan } from './link-plans.ts';
 import {
-  boardPlanOf,
-  corruptedPlanOf,
-  forgetfulPlanOf,
-  leaderPlanOf,
-  membersPlanOf,
+  generateBoardFaultPlan,
+  generateCorruptionPlan,
+  generateDataLossPlan,
+  generateLeaderPlan,
+  generateMembershipPlan,
   type Plan,
-  relapsePlanOf,
+  generateRelapsePlan,
 } from './plan.ts';
 import { encodePlan, parsePlan } from './plan-file.ts';
 import { run } from './run.ts';
-import { sharedPlanOf } from './shared-plans.ts';
+import { generateSharedFaultPlan } from './shared-plans.ts';
 
 const TRACE_LINES = 60;
 const PROGRESS_MS = 1000;
@@ -86,43 +86,43 @@ const { values } = parseArgs({
 });
 
 /** Focused campaigns, by command-line option. */
-const SUBJECTS = [
-  ['leaders', leaderPlanOf],
-  ['boards', (seed: number) => boardPlanOf(seed)],
-  ['shared', (seed: number) => sharedPlanOf(seed)],
+const CAMPAIGNS = [
+  ['leaders', generateLeaderPlan],
+  ['boards', (seed: number) => generateBoardFaultPlan(seed)],
+  ['shared', (seed: number) => generateSharedFaultPlan(seed)],
   [
     'relapses',
     (seed: number, durationMs: number) =>
-      relapsePlanOf({ seed, durationMs }, seed % 2 === 0 ? 'earlier card' : 'empty card'),
+      generateRelapsePlan({ seed, durationMs }, seed % 2 === 0 ? 'earlier card' : 'empty card'),
   ],
   [
     'corrupted',
     (seed: number, durationMs: number) => {
       const target = ([1, 'leader', 4] as const)[seed % 3] ?? 1;
-      return corruptedPlanOf({ seed, durationMs }, target, seed % 2 === 0 ? 'memory' : 'apply');
+      return generateCorruptionPlan({ seed, durationMs }, target, seed % 2 === 0 ? 'memory' : 'apply');
     },
   ],
-  ['words', dyingGaspPlanOf],
-  ['hosts', hostPlanOf],
-  ['links', linkPlanOf],
-  ['cards', forgetfulPlanOf],
-  ['members', membersPlanOf],
-  ['identity', identityPlanOf],
+  ['words', generateDyingGaspPlan],
+  ['hosts', generateHostAgentPlan],
+  ['links', generateLinkPlan],
+  ['cards', generateDataLossPlan],
+  ['members', generateMembershipPlan],
+  ['identity', generateIdentityPlan],
 ] as const;
-const [subject, planOfSubject] = SUBJECTS.find(([name]) => values[name]) ?? ['', soakPlanOf];
+const [campaign, generateCampaignPlan] = CAMPAIGNS.find(([name]) => values[name]) ?? ['', generateSoakPlan];
 
 function print(text: string): void {
   process.stdout.write(`${text}\n`);
 }
 
-function number(name: 'minutes' | 'seeds' | 'first' | 'seconds' | 'workers' | 'failures'): number {
+function numberOption(name: 'minutes' | 'seeds' | 'first' | 'seconds' | 'workers' | 'failures'): number {
   const value = Number(values[name]);
   if (!Number.isFinite(value) || value < 0) throw new Error(`--${name} must be a number`);
   return value;
 }
 
 function planFor(seed: number): Plan {
-  return planOfSubject(seed, number('seconds') * 1000);
+  return generateCampaignPlan(seed, numberOption('seconds') * 1000);
 }
 
 async function runOne(plan: Plan): Promise<void> {
@@ -130,7 +130,7 @@ async function runOne(plan: Plan): Promise<void> {
   const report = new CampaignReport(startMs);
   const echo = values.trace ? { echo: print } : {};
   const verdict = asVerdict(await run(plan, { linesMax: TRACE_LINES, ...echo }));
-  report.note(plan, verdict);
+  report.record(plan, verdict);
   if (verdict.violation !== null) {
     process.exitCode = 1;
     if (!values.trace) print(verdict.trace.join('\n'));
@@ -143,26 +143,26 @@ async function soak(): Promise<void> {
   const endMs =
     values.minutes === undefined
       ? Number.POSITIVE_INFINITY
-      : performance.now() + number('minutes') * 60_000;
-  const first = number('first');
+      : performance.now() + numberOption('minutes') * 60_000;
+  const first = numberOption('first');
   const lastSeed =
-    values.minutes === undefined ? first + number('seeds') - 1 : Number.POSITIVE_INFINITY;
+    values.minutes === undefined ? first + numberOption('seeds') - 1 : Number.POSITIVE_INFINITY;
   const report = new CampaignReport(performance.now());
   const failed: { plan: Plan; verdict: Verdict }[] = [];
   let seed = first;
   const next = (): Plan | null => {
-    const isOver = seed > lastSeed || performance.now() >= endMs;
-    if (isOver || failed.length >= number('failures')) return null;
+    const isDone = seed > lastSeed || performance.now() >= endMs;
+    if (isDone || failed.length >= numberOption('failures')) return null;
     seed += 1;
     return planFor(seed - 1);
   };
-  const pool = new WorkerPool({ workers: number('workers'), linesMax: TRACE_LINES });
+  const pool = new WorkerPool({ workers: numberOption('workers'), linesMax: TRACE_LINES });
   const progress = process.stdout.isTTY
     ? setInterval(() => process.stdout.write(`\r${report.line(performance.now())} `), PROGRESS_MS)
     : undefined;
   try {
     await pool.run(next, (plan, verdict) => {
-      report.note(plan, verdict);
+      report.record(plan, verdict);
       if (verdict.violation !== null) failed.push({ plan, verdict });
     });
   } finally {
@@ -171,35 +171,35 @@ async function soak(): Promise<void> {
   }
   const nowMs = performance.now();
   if (progress !== undefined) print('');
-  for (const { plan, verdict } of failed) await explain(plan, verdict);
+  for (const { plan, verdict } of failed) await reportFailure(plan, verdict);
   print(report.summary(nowMs));
   if (values.json !== undefined) fs.writeFileSync(values.json, report.json(nowMs));
-  const hasAllFaults = subject === '' || subject === 'cards';
-  const hasHosts = subject === 'hosts';
-  const never =
+  const hasAllFaults = campaign === '' || campaign === 'cards';
+  const hasHosts = campaign === 'hosts';
+  const missingEvents =
     hasAllFaults || hasHosts ? coverageGaps(report.sightings, report.seeds, hasHosts) : [];
-  if (never.length > 0) print(`FAILED: these expected events never occurred: ${never.join(', ')}`);
-  if (failed.length + never.length > 0) process.exitCode = 1;
+  if (missingEvents.length > 0) print(`FAILED: these expected events never occurred: ${missingEvents.join(', ')}`);
+  if (failed.length + missingEvents.length > 0) process.exitCode = 1;
 }
 
 /** Shrinks a failing plan, saves it and prints the failure. */
-async function explain(plan: Plan, verdict: Verdict): Promise<void> {
-  const small = await shrink(plan, verdict, {
-    evaluate: (candidate) => verdictOf(candidate, 0),
+async function reportFailure(plan: Plan, verdict: Verdict): Promise<void> {
+  const shrunkPlan = await shrink(plan, verdict, {
+    evaluate: (candidate) => runToVerdict(candidate, 0),
     budgetMs: Number(values.shrink) * 1000,
     nowMs: () => performance.now(),
   });
-  const { violation, trace } = await verdictOf(small, TRACE_LINES);
+  const { violation, trace } = await runToVerdict(shrunkPlan, TRACE_LINES);
   const file = path.join(values.out, `picket-seed-${plan.seed}.json`);
-  fs.writeFileSync(file, encodePlan(small));
+  fs.writeFileSync(file, encodePlan(shrunkPlan));
   print(trace.join('\n'));
   print(`seed ${plan.seed}: ${verdict.violation?.text}`);
   print(`after shrinking: ${violation?.text}`);
-  print(`${plan.faults.length} faults were shrunk to ${small.faults.length}; replay with`);
+  print(`${plan.faults.length} faults were shrunk to ${shrunkPlan.faults.length}; replay with`);
   print(`  npm run soak -- --plan ${file} --trace`);
-  const option = subject === '' ? '' : ` --${subject}`;
-  const asItWas = `--seed ${plan.seed} --seconds ${values.seconds}${option}`;
-  print(`or the original: npm run soak -- ${asItWas} --trace`);
+  const option = campaign === '' ? '' : ` --${campaign}`;
+  const originalArgs = `--seed ${plan.seed} --seconds ${values.seconds}${option}`;
+  print(`or the original: npm run soak -- ${originalArgs} --trace`);
 }
 
 if (values.help) print(HELP);

@@ -10,43 +10,43 @@ function viewOf({ peer, sid }: SimBoard): EnsembleView {
   return peer.boards.view();
 }
 
-function boardIn(view: EnsembleView, { sid }: SimBoard): BoardView {
+function findBoard(view: EnsembleView, { sid }: SimBoard): BoardView {
   const board = view.boards.find((other) => other.sid === sid);
   assert.ok(board !== undefined);
   return board;
 }
 
-function spareIn({ boards }: EnsembleView): (boolean | null)[] {
+function spareFlags({ boards }: EnsembleView): (boolean | null)[] {
   return boards.map(({ isSpare }) => isSpare);
 }
 
 /** Starts three boards and runs them for `afterMs`. */
-async function runningBoards(afterMs: number) {
+async function startBoards(afterMs: number) {
   const boards = new Boards(3);
   const all = boards.ensemble.boards;
   for (const board of all) board.start();
   await boards.runFor(afterMs);
   const { leader } = boards.ensemble;
-  const [gone, viewer] = all.filter((board) => board !== leader);
-  assert.ok(leader !== undefined && gone !== undefined && viewer !== undefined);
-  return { boards, leader, gone, asked: viewer };
+  const [missingBoard, viewer] = all.filter((board) => board !== leader);
+  assert.ok(leader !== undefined && missingBoard !== undefined && viewer !== undefined);
+  return { boards, leader, gone: missingBoard, asked: viewer };
 }
 
 // Reports are periodic; at least one of these two times is long before the next report.
 for (const afterMs of [5000, 7500]) {
   it(`a follower soon reports a missing board, ${afterMs} ms after the start`, async () => {
-    const { boards, leader, gone, asked: viewer } = await runningBoards(afterMs);
+    const { boards, leader, gone: missingBoard, asked: viewer } = await startBoards(afterMs);
     assert.equal(viewOf(viewer).mayFail, 1);
-    assert.deepEqual(spareIn(viewOf(viewer)), [true, true, true]);
+    assert.deepEqual(spareFlags(viewOf(viewer)), [true, true, true]);
     assert.deepEqual(viewer.peer?.boards.incarnations, leader.peer?.boards.incarnations);
     assert.equal(leader.peer?.boards.incarnations.size, 3, 'each server has reported its boot id');
-    gone.cutPower();
-    while (boardIn(viewOf(leader), gone).role !== 'offline') await boards.runFor(100);
+    missingBoard.cutPower();
+    while (findBoard(viewOf(leader), missingBoard).role !== 'offline') await boards.runFor(100);
     await boards.runFor(1500);
-    assert.deepEqual([viewOf(viewer).mayFail, boardIn(viewOf(viewer), gone).role], [0, 'offline']);
-    const missing = viewOf(viewer).boards.map(({ sid }) => sid === gone.sid);
+    assert.deepEqual([viewOf(viewer).mayFail, findBoard(viewOf(viewer), missingBoard).role], [0, 'offline']);
+    const missing = viewOf(viewer).boards.map(({ sid }) => sid === missingBoard.sid);
     assert.deepEqual(
-      spareIn(viewOf(viewer)),
+      spareFlags(viewOf(viewer)),
       missing,
       'only the missing board is safe to take down',
     );
@@ -54,52 +54,52 @@ for (const afterMs of [5000, 7500]) {
 }
 
 it('an unplugged board is reported offline long before its link times out', async () => {
-  const { boards, leader, gone, asked: viewer } = await runningBoards(5000);
+  const { boards, leader, gone: missingBoard, asked: viewer } = await startBoards(5000);
   const { network } = boards.ensemble;
   for (const other of [leader, viewer]) {
-    network.cut(gone.host, other.host);
-    network.cut(other.host, gone.host);
+    network.cut(missingBoard.host, other.host);
+    network.cut(other.host, missingBoard.host);
   }
   await boards.runFor(800);
-  assert.deepEqual(spareIn(viewOf(leader)), [gone.sid === 1, gone.sid === 2, false]);
-  assert.deepEqual([viewOf(leader).mayFail, boardIn(viewOf(leader), gone).role], [0, 'offline']);
+  assert.deepEqual(spareFlags(viewOf(leader)), [missingBoard.sid === 1, missingBoard.sid === 2, false]);
+  assert.deepEqual([viewOf(leader).mayFail, findBoard(viewOf(leader), missingBoard).role], [0, 'offline']);
 });
 
 it('all servers agree that a board is offline, and since when', async () => {
-  const { boards, leader, gone, asked: viewer } = await runningBoards(5000);
-  gone.failStop();
-  gone.cutPower();
+  const { boards, leader, gone: missingBoard, asked: viewer } = await startBoards(5000);
+  missingBoard.failStop();
+  missingBoard.cutPower();
   await boards.runFor(4200);
-  const [one, other] = [leader, viewer].map((board) => boardIn(viewOf(board), gone));
+  const [one, other] = [leader, viewer].map((board) => findBoard(viewOf(board), missingBoard));
   assert.deepEqual([one?.role, other?.role], ['offline', 'offline']);
   const apartMs = Math.abs((one?.sinceMs ?? 0) - (other?.sinceMs ?? 0));
   assert.ok(apartMs < 50, `${apartMs} ms apart`);
 });
 
 it('a new leader learns why a board failed from a server that received its dying gasp', async () => {
-  const { boards, leader, gone, asked: viewer } = await runningBoards(5000);
+  const { boards, leader, gone: missingBoard, asked: viewer } = await startBoards(5000);
   assert.equal(leader.sid, 3, 'with equal histories the highest sid leads');
-  gone.failStop();
+  missingBoard.failStop();
   await boards.runFor(100);
-  gone.cutPower();
+  missingBoard.cutPower();
   leader.cutPower();
   leader.start();
   while (leader.peer?.role !== 'leading') await boards.runFor(100);
   await boards.runFor(2000);
   for (const board of [leader, viewer]) {
-    const { role, health, reason } = boardIn(viewOf(board), gone);
+    const { role, health, reason } = findBoard(viewOf(board), missingBoard);
     assert.deepEqual([role, health], ['offline', 'failed']);
     assert.notEqual(reason, '');
   }
 });
 
 it("a follower keeps its leader's failure reason while there is no new leader", async () => {
-  const { boards, leader, gone, asked: viewer } = await runningBoards(5000);
-  gone.cutPower();
+  const { boards, leader, gone: missingBoard, asked: viewer } = await startBoards(5000);
+  missingBoard.cutPower();
   leader.failStop();
   await boards.runFor(500);
   const view = viewOf(viewer);
-  const { health, reason, sinceMs } = boardIn(view, leader);
+  const { health, reason, sinceMs } = findBoard(view, leader);
   assert.deepEqual([view.leaderSid, health], [null, 'failed']);
   assert.notEqual(reason, '');
   assert.notEqual(sinceMs, null);

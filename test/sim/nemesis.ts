@@ -5,9 +5,9 @@ import type { Output } from '../../node/core/zab/outputs.ts';
 import type { SimDisk } from '../helpers/storage/sim-disk.ts';
 import type { Checker } from './checkers/checker.ts';
 import type { SimEnsemble } from './ensemble.ts';
-import { nameOf, type Plan, type Target, type TimedFault } from './plan.ts';
-import { relapse } from './relapse.ts';
-import { rot } from './world/bit-rot.ts';
+import { faultName, type Plan, type Target, type TimedFault } from './plan.ts';
+import { injectRelapse } from './relapse.ts';
+import { injectBitRot } from './world/bit-rot.ts';
 import type { SimBoard } from './world/sim-board.ts';
 import type { SimClient } from './world/sim-client.ts';
 import { ROOM_CELSIUS } from './world/sim-sensors.ts';
@@ -23,41 +23,41 @@ export class Nemesis implements Checker {
   private readonly ensemble: SimEnsemble;
   private readonly plan: Plan;
   private readonly clients: readonly SimClient[];
-  private isOver = false;
+  private isStopped = false;
 
   constructor(ensemble: SimEnsemble, plan: Plan, clients: readonly SimClient[]) {
     this.ensemble = ensemble;
     this.plan = plan;
     this.clients = clients;
     for (const fault of plan.faults) {
-      if (fault.afterIdStep === undefined) ensemble.time.at(fault.atMs, () => this.begin(fault));
+      if (fault.afterIdStep === undefined) ensemble.time.at(fault.atMs, () => this.startFault(fault));
     }
   }
 
   /** Counts the steps of the ensemble id agreement: the start and the end of each write. */
-  zabStepped(_board: SimBoard, input: Input, outputs: readonly Output[]): void {
+  onZabStep(_board: SimBoard, input: Input, outputs: readonly Output[]): void {
     if (input.type !== 'idStored' && !outputs.some(({ type }) => type === 'storeId')) return;
     const { time } = this.ensemble;
     this.idSteps += 1;
     for (const fault of this.plan.faults) {
       if (fault.afterIdStep === this.idSteps)
-        time.at(time.nowMs + fault.atMs, () => this.begin(fault));
+        time.at(time.nowMs + fault.atMs, () => this.startFault(fault));
     }
   }
 
   /** Heals all faults. */
   end(): void {
-    this.isOver = true;
-    const { network, boards, broker, falseGasps: falseWords, hosts, operator } = this.ensemble;
-    if (broker !== null) broker.breaks = false;
+    this.isStopped = true;
+    const { network, boards, broker, falseGasps, hosts, operator } = this.ensemble;
+    if (broker !== null) broker.breaksConnections = false;
     network.settings = this.plan;
     this.ensemble.linkFaults.end();
     network.healAll();
-    falseWords.end();
+    falseGasps.end();
     for (const board of boards) {
       board.returnOwnCard();
-      board.heat(ROOM_CELSIUS);
-      board.sag(false);
+      board.setTemperature(ROOM_CELSIUS);
+      board.setLowVoltage(false);
       board.sensors.restoreMains();
       board.drive.heal();
       board.driftClock(1);
@@ -68,15 +68,15 @@ export class Nemesis implements Checker {
     hosts?.heal();
   }
 
-  private begin(fault: TimedFault): void {
-    if (this.isOver) return;
+  private startFault(fault: TimedFault): void {
+    if (this.isStopped) return;
     const undo = this.inject(fault);
     if (undo === null) return;
-    const name = nameOf(fault);
+    const name = faultName(fault);
     this.counts.set(name, (this.counts.get(name) ?? 0) + 1);
     const { time } = this.ensemble;
     time.at(time.nowMs + fault.forMs, () => {
-      if (!this.isOver) undo();
+      if (!this.isStopped) undo();
     });
   }
 
@@ -96,9 +96,9 @@ export class Nemesis implements Checker {
           network.settings = this.plan;
         };
       case 'heatAll':
-        for (const board of boards) board.heat(fault.celsius);
+        for (const board of boards) board.setTemperature(fault.celsius);
         return () => {
-          for (const board of boards) board.heat(ROOM_CELSIUS);
+          for (const board of boards) board.setTemperature(ROOM_CELSIUS);
         };
       case 'upsAll':
         log.note(0, `the UPS of all boards reports ${fault.status} at ${fault.percent} %`);
@@ -124,21 +124,21 @@ export class Nemesis implements Checker {
       case 'clone':
         return this.ensemble.linkFaults.begin(fault, fault.forMs) ? () => undefined : null;
       case 'reconnectStorm':
-        return this.storm(fault.rounds, fault.forMs);
+        return this.injectReconnectStorm(fault.rounds, fault.forMs);
       case 'relist':
-        return this.ensemble.operator.change(fault.sid) ? () => undefined : null;
+        return this.ensemble.operator.toggleVoter(fault.sid) ? () => undefined : null;
       case 'relapse':
-        return relapse(this.ensemble, this.voters, fault.how);
+        return injectRelapse(this.ensemble, this.voters, fault.how);
       case 'observerAway':
-        return this.observerAway(fault.index, fault.returnsEmpty);
+        return this.takeObserverOffline(fault.index, fault.returnsEmpty);
       default: {
         const board = this.find(fault.target);
-        return board === undefined ? null : this.strike(fault, board);
+        return board === undefined ? null : this.injectOnBoard(fault, board);
       }
     }
   }
 
-  private strike(
+  private injectOnBoard(
     fault: Exclude<Extract<TimedFault, { target: Target }>, { kind: 'clone' }>,
     board: SimBoard,
   ): (() => void) | null {
@@ -160,7 +160,7 @@ export class Nemesis implements Checker {
         board.failStop();
         return start;
       case 'handOver':
-        board.handOver();
+        board.transferLeadership();
         return () => undefined;
       case 'hang':
         board.freeze();
@@ -195,26 +195,26 @@ export class Nemesis implements Checker {
         board.drive.failFlush(fault.how);
         return start;
       case 'bitRot':
-        return this.bitRot(fault, board);
+        return this.injectBitRot(fault, board);
       case 'newCard':
-        return this.newCard(board);
+        return this.replaceCard(board);
       case 'foreignCard':
-        return this.foreignCard(board);
+        return this.insertForeignCard(board);
       case 'lastWords':
         log.note(board.sid, `dying gasps are ${fault.how}`);
         return this.ensemble.falseGasps.begin(fault.how, board);
       case 'oldFile':
-        this.ensemble.operator.giveOldFile(board, fault.back);
-        return () => this.ensemble.operator.giveFile(board);
+        this.ensemble.operator.installOldConfig(board, fault.back);
+        return () => this.ensemble.operator.installCurrentConfig(board);
       case 'clockDrift':
         board.driftClock(fault.factor);
         return () => board.driftClock(1);
       case 'heat':
-        board.heat(fault.celsius);
-        return () => board.heat(ROOM_CELSIUS);
+        board.setTemperature(fault.celsius);
+        return () => board.setTemperature(ROOM_CELSIUS);
       case 'sag':
-        board.sag(true);
-        return () => board.sag(false);
+        board.setLowVoltage(true);
+        return () => board.setLowVoltage(false);
       case 'clockJump':
         board.jumpClock(fault.byMs);
         return () => undefined;
@@ -226,10 +226,10 @@ export class Nemesis implements Checker {
       case 'cutOneWay': {
         const other = this.ensemble.board(fault.other);
         if (other === board) return null;
-        const both = fault.kind === 'cut';
-        log.note(board.sid, `${both ? 'and' : 'one way to'} ${other.sid}: cut`);
+        const isBidirectional = fault.kind === 'cut';
+        log.note(board.sid, `${isBidirectional ? 'and' : 'one way to'} ${other.sid}: cut`);
         network.cut(board.host, other.host);
-        if (both) network.cut(other.host, board.host);
+        if (isBidirectional) network.cut(other.host, board.host);
         return () => {
           log.note(board.sid, `and ${other.sid}: healed`);
           network.heal(board.host, other.host);
@@ -242,31 +242,31 @@ export class Nemesis implements Checker {
   private failLeader(how: 'kill' | 'powerCut' | 'stop'): (() => void) | null {
     const { leader, boards } = this.ensemble;
     if (leader === undefined || !boards.every(({ isServing }) => isServing)) return null;
-    return this.strike({ kind: how, target: leader.sid, atMs: 0, forMs: 0 }, leader);
+    return this.injectOnBoard({ kind: how, target: leader.sid, atMs: 0, forMs: 0 }, leader);
   }
 
-  private bitRot(
+  private injectBitRot(
     { place, how, cutsPower }: Extract<TimedFault, { kind: 'bitRot' }>,
     board: SimBoard,
   ): (() => void) | null {
     const { log } = this.ensemble;
     if (cutsPower) board.cutPower();
-    const what = rot(board.drive.disk, board.config, { place, how, isCached: board.host.isOn });
-    if (what !== null) log.note(board.sid, `${what} on disk`);
+    const damage = injectBitRot(board.drive.disk, board.config, { place, how, isCached: board.host.isOn });
+    if (damage !== null) log.note(board.sid, `${damage} on disk`);
     if (cutsPower) board.start();
-    if (what === null) return cutsPower ? () => undefined : null;
+    if (damage === null) return cutsPower ? () => undefined : null;
     const { disk } = board.drive;
     return () => {
       log.note(board.sid, 'bit rot is healed');
-      disk.healRot();
+      disk.undoCorruption();
       board.start();
     };
   }
 
-  private storm(rounds: number, forMs: number): () => void {
+  private injectReconnectStorm(rounds: number, forMs: number): () => void {
     const { time, network, boards, log } = this.ensemble;
     const gapMs = forMs / rounds;
-    const all = (action: 'cut' | 'heal'): void => {
+    const setAllLinks = (action: 'cut' | 'heal'): void => {
       for (const { host } of boards) {
         for (const other of boards) if (other.host !== host) network[action](host, other.host);
       }
@@ -274,16 +274,16 @@ export class Nemesis implements Checker {
     for (let round = 0; round < rounds; round += 1) {
       const atMs = time.nowMs + round * gapMs;
       time.at(atMs, () => {
-        if (this.isOver) return;
-        all('cut');
+        if (this.isStopped) return;
+        setAllLinks('cut');
         log.note(0, `a reconnect storm breaks ${network.resetAll()} connections`);
       });
-      time.at(atMs + gapMs / 4, () => all('heal'));
+      time.at(atMs + gapMs / 4, () => setAllLinks('heal'));
     }
     return () => undefined;
   }
 
-  private observerAway(index: number, returnsEmpty: boolean): (() => void) | null {
+  private takeObserverOffline(index: number, returnsEmpty: boolean): (() => void) | null {
     const observers = this.ensemble.boards.slice(this.plan.participants);
     const board = observers[index % observers.length];
     if (board === undefined || board.hasForeignCard) return null;
@@ -293,7 +293,7 @@ export class Nemesis implements Checker {
       // Another fault may have restarted the board meanwhile; replace the SD card anyway.
       board.returnOwnCard();
       if (returnsEmpty) board.cutPower();
-      if (returnsEmpty) board.changeCard(null);
+      if (returnsEmpty) board.replaceCard(null);
       board.start();
     };
   }
@@ -303,16 +303,16 @@ export class Nemesis implements Checker {
   }
 
   /** Safe only while all other voters have their data. */
-  private newCard(board: SimBoard): (() => void) | null {
+  private replaceCard(board: SimBoard): (() => void) | null {
     const others = this.voters.filter((other) => other !== board);
     if (others.length < 2 || !others.every(({ hasVote }) => hasVote)) return null;
     board.cutPower();
-    board.changeCard(null);
+    board.replaceCard(null);
     return () => board.start();
   }
 
   /** One at a time, and only once all ids are settled: a provisional id excludes no server. */
-  private foreignCard(board: SimBoard): (() => void) | null {
+  private insertForeignCard(board: SimBoard): (() => void) | null {
     const card = this.foreignCards[board.sid - 1];
     const isReady = ({ hasSettledId, hasForeignCard }: SimBoard) => hasSettledId && !hasForeignCard;
     if (card === undefined || this.voters.length < 3 || !this.ensemble.boards.every(isReady)) {

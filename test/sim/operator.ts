@@ -14,7 +14,7 @@ export class Operator {
   private readonly lists: (readonly number[])[];
   private readonly ensemble: FaultableEnsemble;
   private isChanging = false;
-  private isOver = false;
+  private isStopped = false;
 
   constructor(ensemble: FaultableEnsemble, voters: readonly number[]) {
     this.ensemble = ensemble;
@@ -29,34 +29,34 @@ export class Operator {
    * Toggles a board between voter and observer. Returns false if a change is in progress, or if
    * fewer than three voters would remain.
    */
-  change(changed: number): boolean {
+  toggleVoter(changedSid: number): boolean {
     const { boards, leader, log } = this.ensemble;
-    const isNew = !this.list.includes(changed);
+    const isNew = !this.list.includes(changedSid);
     if (this.isChanging || (!isNew && this.list.length <= VOTERS_MIN)) return false;
     const voters = boards
       .map(({ sid }) => sid)
-      .filter((sid) => (sid === changed ? isNew : this.list.includes(sid)));
+      .filter((sid) => (sid === changedSid ? isNew : this.list.includes(sid)));
     this.isChanging = true;
     log.note(0, `changing the voters to ${voters.join(', ')}`);
     const rank = ({ sid }: SimBoard): number => {
       if (sid === leader?.sid) return 2;
-      return sid === changed && isNew ? 0 : 1;
+      return sid === changedSid && isNew ? 0 : 1;
     };
     this.lists.push(voters);
-    this.next([...boards].sort((a, b) => rank(a) - rank(b)));
+    this.restartNext([...boards].sort((a, b) => rank(a) - rank(b)));
     return true;
   }
 
-  /** Power-cycles the board with the zoo.cfg from `back` changes ago. */
-  giveOldFile(board: SimBoard, back: number): void {
-    const voters = this.lists.at(-1 - Math.min(back, this.lists.length - 1)) ?? this.list;
+  /** Power-cycles the board with the zoo.cfg from `changesAgo` changes ago. */
+  installOldConfig(board: SimBoard, changesAgo: number): void {
+    const voters = this.lists.at(-1 - Math.min(changesAgo, this.lists.length - 1)) ?? this.list;
     this.ensemble.log.note(board.sid, `gets the voters ${voters.join(', ')}`);
     board.cutPower();
     this.ensemble.configure(board, voters);
     board.start();
   }
 
-  giveFile(board: SimBoard): void {
+  installCurrentConfig(board: SimBoard): void {
     board.cutPower();
     this.ensemble.configure(board, this.list);
     board.start();
@@ -64,8 +64,8 @@ export class Operator {
 
   /** Gives every board the current list. */
   end(): void {
-    this.isOver = true;
-    for (const board of this.ensemble.boards) if (board.voters !== this.list) this.giveFile(board);
+    this.isStopped = true;
+    for (const board of this.ensemble.boards) if (board.voters !== this.list) this.installCurrentConfig(board);
   }
 
   private get isHealthy(): boolean {
@@ -75,29 +75,29 @@ export class Operator {
   }
 
   /** Once the ensemble is healthy, restarts the first of these boards with its new file. */
-  private next([board, ...others]: readonly SimBoard[]): void {
+  private restartNext([board, ...others]: readonly SimBoard[]): void {
     const { time } = this.ensemble;
-    if (this.isOver) return;
+    if (this.isStopped) return;
     if (board === undefined) {
       this.isChanging = false;
       return;
     }
     time.at(time.nowMs + POLL_MS, () => {
-      if (this.isOver) return;
-      if (!this.isHealthy) return this.next([board, ...others]);
+      if (this.isStopped) return;
+      if (!this.isHealthy) return this.restartNext([board, ...others]);
       board.stop();
-      this.startAgain(board, others);
+      this.startWhenStopped(board, others);
     });
   }
 
-  private startAgain(board: SimBoard, others: readonly SimBoard[]): void {
+  private startWhenStopped(board: SimBoard, others: readonly SimBoard[]): void {
     const { time } = this.ensemble;
     time.at(time.nowMs + POLL_MS, () => {
-      if (this.isOver) return;
-      if (board.peer !== null) return this.startAgain(board, others);
+      if (this.isStopped) return;
+      if (board.peer !== null) return this.startWhenStopped(board, others);
       this.ensemble.configure(board, this.list);
       board.start();
-      this.next(others);
+      this.restartNext(others);
     });
   }
 }

@@ -2,13 +2,13 @@
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import { test } from 'node:test';
-import { type Plan, planOf } from './plan.ts';
+import { type Plan, generatePlan } from './plan.ts';
 import { parsePlan } from './plan-file.ts';
 import { run } from './run.ts';
 
 const DIRECTORY = new URL('../../../test/sim/plans/', import.meta.url);
 
-async function expectClean(name: string, plan: Plan): Promise<void> {
+async function assertPasses(name: string, plan: Plan): Promise<void> {
   const { violation, trace } = await run(plan, { linesMax: 60 });
   assert.equal(violation, null, `${name}: ${violation?.message}\n${trace.join('\n')}`);
 }
@@ -20,12 +20,12 @@ test('regression seeds pass', async () => {
   for (const line of lines) {
     const [, seed, seconds] = /^(\d+) (\d+) +# \S/.exec(line) ?? [];
     assert.ok(seed && seconds, `"${line}" is not of the form "17 20  # what it found"`);
-    await expectClean(`seed ${seed}`, planOf(Number(seed), Number(seconds) * 1000));
+    await assertPasses(`seed ${seed}`, generatePlan(Number(seed), Number(seconds) * 1000));
   }
 });
 
 test('regression plans pass', async () => {
   for (const name of fs.readdirSync(DIRECTORY).filter((file) => file.endsWith('.json'))) {
-    await expectClean(name, parsePlan(fs.readFileSync(new URL(name, DIRECTORY), 'utf8')));
+    await assertPasses(name, parsePlan(fs.readFileSync(new URL(name, DIRECTORY), 'utf8')));
   }
 });

@@ -4,7 +4,7 @@
  * handled.
  */
 import type { Plan } from './plan.ts';
-import { planOf } from './plan.ts';
+import { generatePlan } from './plan.ts';
 
 export const PLAN_VERSION = 1;
 
@@ -25,11 +25,11 @@ export function parsePlan(text: string): Plan {
   if (!Array.isArray(faults)) throw new Error('the plan has no list of faults');
   for (const fault of faults) checkFault(fault);
   // Fields that an older file lacks default to the values for its seed.
-  const plan: Plan = planOf(seed);
+  const plan: Plan = generatePlan(seed);
   for (const [name, value] of Object.entries(plan)) {
-    const own = file.get(name) ?? value;
-    if (typeof own !== typeof value) throw new Error(`the plan's ${name} is not a ${typeof value}`);
-    Object.assign(plan, { [name]: own });
+    const fileValue = file.get(name) ?? value;
+    if (typeof fileValue !== typeof value) throw new Error(`the plan's ${name} is not a ${typeof value}`);
+    Object.assign(plan, { [name]: fileValue });
   }
   return plan;
 }

@@ -194,7 +194,7 @@ const KINDS: readonly CommonKind[] = [
 ];
 
 /** Extra duration of a secession, so that the others have time to elect a new leader. */
-const SECEDED_MS = 1000;
+const SECESSION_EXTRA_MS = 1000;
 
 /** Faults that affect disks or trigger recovery. */
 const DISK_KINDS: readonly CommonKind[] = [
@@ -209,22 +209,22 @@ const DISK_KINDS: readonly CommonKind[] = [
 ];
 
 /** Each seed gets its own mix of faults and parameters, so that seeds explore different states. */
-export function planOf(seed: number, durationMs = 30_000): Plan {
+export function generatePlan(seed: number, durationMs = 30_000): Plan {
   const prng = new Prng(seed);
   const participants = prng.pick([3, 3, 3, 3, 5, 5, 1, 4]);
   const observers = prng.pick([0, 0, 0, 0, 0, 1, 1, 2, 3]);
   // Large znodes exercise snapshots: a few requests fill the log.
   const isLarge = prng.oneIn(32);
   const kinds = isLarge ? DISK_KINDS : KINDS.filter(() => !prng.oneIn(3));
-  const everyMs = 300 + prng.below(4000);
-  const lastsMs = 50 + prng.below(6000);
+  const meanIntervalMs = 300 + prng.below(4000);
+  const maxDurationMs = 50 + prng.below(6000);
   const faults: TimedFault[] = [];
   if (kinds.length > 0) {
-    for (let atMs = prng.below(2 * everyMs); atMs < durationMs; ) {
-      const fault = faultOf(prng.pick(kinds), prng, participants + observers);
-      const forMs = 10 + prng.below(lastsMs);
-      faults.push({ ...fault, atMs, forMs: forMs + (fault.kind === 'secede' ? SECEDED_MS : 0) });
-      atMs += 1 + prng.below(2 * everyMs);
+    for (let atMs = prng.below(2 * meanIntervalMs); atMs < durationMs; ) {
+      const fault = generateFault(prng.pick(kinds), prng, participants + observers);
+      const forMs = 10 + prng.below(maxDurationMs);
+      faults.push({ ...fault, atMs, forMs: forMs + (fault.kind === 'secede' ? SECESSION_EXTRA_MS : 0) });
+      atMs += 1 + prng.below(2 * meanIntervalMs);
     }
   }
   return {
@@ -257,7 +257,7 @@ export function planOf(seed: number, durationMs = 30_000): Plan {
  * Only the leader fails, repeatedly, and always while all others are serving. Session timeouts are
  * long enough to survive a failover.
  */
-export function leaderPlanOf(seed: number, durationMs = 40_000): Plan {
+export function generateLeaderPlan(seed: number, durationMs = 40_000): Plan {
   const prng = new Prng(seed);
   const faults: TimedFault[] = [];
   for (let atMs = 3000 + prng.below(3000); atMs < durationMs; atMs += 5000 + prng.below(5000)) {
@@ -291,8 +291,8 @@ export function leaderPlanOf(seed: number, durationMs = 40_000): Plan {
 }
 
 /** The only faults are recurring heat and low voltage. */
-export function boardPlanOf(seed: number, durationMs = 600_000): Plan {
-  const plan = leaderPlanOf(seed, durationMs);
+export function generateBoardFaultPlan(seed: number, durationMs = 600_000): Plan {
+  const plan = generateLeaderPlan(seed, durationMs);
   const prng = new Prng(seed);
   const participants = prng.pick([3, 5, 5]);
   const boards = participants + plan.observers;
@@ -308,13 +308,13 @@ export function boardPlanOf(seed: number, durationMs = 600_000): Plan {
     ]);
     faults.push({ ...fault, atMs, forMs: 1000 + prng.below(200_000) });
   }
-  const calm = { thinkMaxMs: 4000, window: 1, remembersFaults: true };
-  return { ...plan, participants, ...calm, faults };
+  const overrides = { thinkMaxMs: 4000, window: 1, remembersFaults: true };
+  return { ...plan, participants, ...overrides, faults };
 }
 
 /** A default plan in which voters also get empty SD cards. */
-export function forgetfulPlanOf(seed: number, durationMs = 30_000): Plan {
-  const plan = planOf(seed, durationMs);
+export function generateDataLossPlan(seed: number, durationMs = 30_000): Plan {
+  const plan = generatePlan(seed, durationMs);
   const prng = new Prng(seed);
   const participants = Math.max(3, plan.participants);
   const faults = [...plan.faults];
@@ -329,8 +329,8 @@ export function forgetfulPlanOf(seed: number, durationMs = 30_000): Plan {
  * Five boards. Voters are added and removed one at a time, while boards fail, lose power
  * simultaneously, and restart with a zoo.cfg of any age.
  */
-export function membersPlanOf(seed: number, durationMs = 60_000): Plan {
-  const plan = planOf(seed, durationMs);
+export function generateMembershipPlan(seed: number, durationMs = 60_000): Plan {
+  const plan = generatePlan(seed, durationMs);
   const prng = new Prng(seed);
   const boards = 5;
   const participants = prng.pick([3, 3, 4, 5]);
@@ -358,34 +358,34 @@ export function membersPlanOf(seed: number, durationMs = 60_000): Plan {
     } else if (prng.oneIn(2)) faults.push({ kind: 'powerCutAll', atMs, forMs });
     else faults.push({ kind: prng.pick(['kill', 'powerCut', 'secede']), target, atMs, forMs });
   }
-  const calm = { thinkMaxMs: 400, window: 1, publishes: false };
-  return { ...plan, ...calm, participants, observers: boards - participants, faults };
+  const overrides = { thinkMaxMs: 400, window: 1, publishes: false };
+  return { ...plan, ...overrides, participants, observers: boards - participants, faults };
 }
 
 /** One voter of three loses data under the worst-case schedule; there are no other faults. */
-export function relapsePlanOf(
+export function generateRelapsePlan(
   { seed, durationMs }: Pick<Plan, 'seed' | 'durationMs'>,
   how: 'empty card' | 'earlier card',
 ): Plan {
-  const calm = { lateOneIn: 0, delayMaxMs: 5, diskLatencyMaxMs: 5, thinkMaxMs: 60, window: 4 };
+  const overrides = { lateOneIn: 0, delayMaxMs: 5, diskLatencyMaxMs: 5, thinkMaxMs: 60, window: 4 };
   const faults: TimedFault[] = [];
   for (let atMs = 3000 + 50 * (seed % 20); atMs + 6000 < durationMs; atMs += 8000) {
     faults.push({ kind: 'relapse', how, atMs, forMs: 4000 });
   }
-  return { ...planOf(seed, durationMs), ...calm, participants: 3, clients: 3, faults };
+  return { ...generatePlan(seed, durationMs), ...overrides, participants: 3, clients: 3, faults };
 }
 
 /**
  * The only fault is memory corruption on one board. There are three voters, an observer (sid 4),
  * and enough load for a few digest comparisons.
  */
-export function corruptedPlanOf(
+export function generateCorruptionPlan(
   { seed, durationMs }: Pick<Plan, 'seed' | 'durationMs'>,
   target: Target,
   how: 'memory' | 'apply',
 ): Plan {
   return {
-    ...planOf(seed, durationMs),
+    ...generatePlan(seed, durationMs),
     participants: 3,
     observers: 1,
     clients: 3,
@@ -399,7 +399,7 @@ export function corruptedPlanOf(
 }
 
 /** The fault's name in reports. */
-export function nameOf(fault: Fault): string {
+export function faultName(fault: Fault): string {
   switch (fault.kind) {
     case 'lastWords':
       return `${fault.how} dying gasp`;
@@ -418,7 +418,7 @@ type CommonKind = Exclude<
   'heat' | 'heatAll' | 'lastWords' | 'busy' | 'host' | 'cable' | 'supervisor' | 'relist' | 'oldFile'
 >;
 
-function faultOf(kind: CommonKind, prng: Prng, boards: number): Fault {
+function generateFault(kind: CommonKind, prng: Prng, boards: number): Fault {
   const target: Target = prng.oneIn(3) ? 'leader' : 1 + prng.below(boards);
   const other = 1 + prng.below(boards);
   switch (kind) {

@@ -6,26 +6,26 @@ import type { Prng } from '../../node/core/prng.ts';
 import { OpCode } from '../../node/core/request/op-code.ts';
 import { CreateMode, type MultiOp, type Request } from '../../node/core/request/requests.ts';
 import { type AclList, OPEN_ACL_UNSAFE } from '../../node/core/tree/acl/acl.ts';
-import { userOf } from '../../node/lab/clients/identity.ts';
+import { digestUser } from '../../node/lab/clients/identity.ts';
 
 const TRANSIENTS = ['/k0', '/k1', '/t0', '/t1'];
-const GUARDED = ['/g0', '/g1'];
-const LIMITED = '/u';
-const QUOTA = `/zookeeper/quota${LIMITED}`;
+const ACL_PATHS = ['/g0', '/g1'];
+const QUOTA_PATH = '/u';
+const QUOTA = `/zookeeper/quota${QUOTA_PATH}`;
 /** The quota allows three znodes: the parent and two children. */
 const LIMITS = Buffer.from('count=-1,bytes=-1=;byteHardLimit=-1;countHardLimit=3');
 /** The top-level paths, for the final reads. */
-export const REGION_PATHS = [...TRANSIENTS, ...GUARDED, LIMITED];
+export const RACE_PATHS = [...TRANSIENTS, ...ACL_PATHS, QUOTA_PATH];
 
 export const CREDENTIALS = ['ann:a', 'ben:b'] as const;
 const ANYONE = { scheme: 'world', id: 'anyone' };
-const LISTS: readonly AclList[] = [
+const ACLS: readonly AclList[] = [
   OPEN_ACL_UNSAFE,
   [{ perms: 31, id: { scheme: 'auth', id: '' } }],
   // The owner has all permissions; everyone else lacks one, or can only read.
   ...CREDENTIALS.flatMap((credentials) =>
     [31 - 1, 31 - 2, 31 - 4, 31 - 8, 1].map((perms): AclList => {
-      const owner = { scheme: 'digest', id: userOf(credentials) };
+      const owner = { scheme: 'digest', id: digestUser(credentials) };
       return [
         { perms: 31, id: owner },
         { perms, id: ANYONE },
@@ -34,7 +34,7 @@ const LISTS: readonly AclList[] = [
   ),
 ];
 
-export class Regions {
+export class RaceRequests {
   private readonly data: () => Uint8Array;
 
   constructor(data: () => Uint8Array) {
@@ -47,19 +47,19 @@ export class Regions {
       case 1:
       case 2:
       case 3:
-        return this.transient(prng);
+        return this.transientRequests(prng);
       case 4:
       case 5:
-        return this.guarded(prng);
+        return this.aclRequests(prng);
       case 6:
-        return [this.limited(prng)];
+        return [this.quotaRequest(prng)];
       default:
-        return [{ type: OpCode.getAcl, path: prng.pick(GUARDED) }];
+        return [{ type: OpCode.getAcl, path: prng.pick(ACL_PATHS) }];
     }
   }
 
   /** Empties and refills containers, to race with their deletion by the leader. */
-  private transient(prng: Prng): readonly Request[] {
+  private transientRequests(prng: Prng): readonly Request[] {
     const path = prng.pick(TRANSIENTS);
     const child = `${path}/c${prng.below(2)}`;
     const watch = prng.oneIn(2);
@@ -81,13 +81,13 @@ export class Regions {
     }
   }
 
-  private guarded(prng: Prng): readonly Request[] {
-    const path = prng.pick(GUARDED);
+  private aclRequests(prng: Prng): readonly Request[] {
+    const path = prng.pick(ACL_PATHS);
     const child = `${path}/c`;
-    const guard: Request = {
+    const setAcl: Request = {
       type: OpCode.setAcl,
       path,
-      acl: prng.pick(LISTS),
+      acl: prng.pick(ACLS),
       version: prng.oneIn(4) ? prng.below(4) : -1,
     };
     const others: readonly Request[] = [
@@ -98,26 +98,26 @@ export class Regions {
     ];
     if (prng.oneIn(4)) return [this.create(path, prng)];
     if (prng.oneIn(2)) return [prng.pick(others)];
-    return [guard, prng.pick(others)];
+    return [setAcl, prng.pick(others)];
   }
 
-  private limited(prng: Prng): Request {
-    const child = `${LIMITED}/c${prng.below(6)}`;
-    const make = (path: string, data: Uint8Array): MultiOp => ({
+  private quotaRequest(prng: Prng): Request {
+    const child = `${QUOTA_PATH}/c${prng.below(6)}`;
+    const createOp = (path: string, data: Uint8Array): MultiOp => ({
       ...this.create(path, prng),
       type: OpCode.create2,
       data,
     });
-    const drop = (path: string): MultiOp => ({ type: OpCode.delete, path, version: -1 });
+    const deleteOp = (path: string): MultiOp => ({ type: OpCode.delete, path, version: -1 });
     const parts = [QUOTA, `${QUOTA}/zookeeper_limits`, `${QUOTA}/zookeeper_stats`];
     switch (prng.below(12)) {
       case 0:
-        return this.create(LIMITED, prng);
+        return this.create(QUOTA_PATH, prng);
       case 1:
-        return { type: OpCode.multi, ops: parts.map((path) => make(path, LIMITS)) };
+        return { type: OpCode.multi, ops: parts.map((path) => createOp(path, LIMITS)) };
       case 2:
         if (!prng.oneIn(4)) return this.set(child);
-        return { type: OpCode.multi, ops: [...parts].reverse().map(drop) };
+        return { type: OpCode.multi, ops: [...parts].reverse().map(deleteOp) };
       case 3:
       case 4:
         return this.set(child);

@@ -13,50 +13,50 @@ const WRITES_MS = 400;
 const HEAL_AFTER_MS = 50;
 
 /** Returns a function that restarts the leader, or null unless three voters are healthy. */
-export function relapse(
+export function injectRelapse(
   ensemble: SimEnsemble,
   voters: readonly SimBoard[],
   how: 'empty card' | 'earlier card',
 ): (() => void) | null {
   const { leader, network, time, log } = ensemble;
-  const [victim, absent, ...more] = voters.filter((board) => board !== leader);
+  const [victim, isolatedFollower, ...more] = voters.filter((board) => board !== leader);
   const isHealthy = voters.every(({ isServing, hasVote }) => isServing && hasVote);
-  if (!isHealthy || !leader || !victim || !absent || more.length > 0) return null;
-  const change = (what: 'cut' | 'heal'): void => {
-    log.note(absent.sid, what === 'cut' ? 'is cut off from the others' : 'is back');
+  if (!isHealthy || !leader || !victim || !isolatedFollower || more.length > 0) return null;
+  const setLinks = (action: 'cut' | 'heal'): void => {
+    log.note(isolatedFollower.sid, action === 'cut' ? 'is cut off from the others' : 'is back');
     for (const { host } of [leader, victim]) {
-      network[what](host, absent.host);
-      network[what](absent.host, host);
+      network[action](host, isolatedFollower.host);
+      network[action](isolatedFollower.host, host);
     }
   };
-  const strike = (): void => {
+  const killLeader = (): void => {
     // A kill, unlike a power cut, closes the connections, so the others notice immediately.
     leader.kill();
-    time.at(time.nowMs + HEAL_AFTER_MS, () => change('heal'));
+    time.at(time.nowMs + HEAL_AFTER_MS, () => setLinks('heal'));
   };
-  const image = how === 'empty card' ? null : victim.drive.disk.durable().clone();
-  change('cut');
+  const image = how === 'empty card' ? null : victim.drive.disk.durableView().clone();
+  setLinks('cut');
   time.at(time.nowMs + WRITES_MS, () => {
     victim.cutPower();
-    victim.changeCard(image);
+    victim.replaceCard(image);
     victim.start();
-    if (image === null) strike();
-    else whenIntroduced(victim, () => time.at(time.nowMs, strike));
+    if (image === null) killLeader();
+    else onLeaderInfo(victim, () => time.at(time.nowMs, killLeader));
   });
   return () => leader.start();
 }
 
 /** A server with an older SD card can learn only from its leader that it has lost data. */
-function whenIntroduced({ peer }: SimBoard, then: () => void): void {
+function onLeaderInfo({ peer }: SimBoard, callback: () => void): void {
   if (peer === null) return;
   const { peer: zab } = peer;
   const step = zab.step.bind(zab);
-  let isOver = false;
+  let hasFired = false;
   zab.step = (nowMs, input) => {
     const outputs = step(nowMs, input);
-    if (!isOver && input.type === 'message' && input.message.type === 'leaderInfo') {
-      isOver = true;
-      then();
+    if (!hasFired && input.type === 'message' && input.message.type === 'leaderInfo') {
+      hasFired = true;
+      callback();
     }
     return outputs;
   };

@@ -11,8 +11,8 @@ import { ClientHistory } from '../../node/lab/clients/history.ts';
 import { AckedDurable } from './checkers/acked-durable.ts';
 import { Agreement } from './checkers/agreement.ts';
 import { Amnesia } from './checkers/amnesia.ts';
-import { Announced } from './checkers/announced.ts';
-import type { Checker, Scene } from './checkers/checker.ts';
+import { HostAgentChecker } from './checkers/announced.ts';
+import type { Checker, CheckerContext } from './checkers/checker.ts';
 import { CriticalReadings } from './checkers/critical-readings.ts';
 import { Digests } from './checkers/digests.ts';
 import { Divergence } from './checkers/divergence.ts';
@@ -21,17 +21,17 @@ import { GaspRecovery } from './checkers/gasp-recovery.ts';
 import { Identity } from './checkers/identity.ts';
 import { Linearizable } from './checkers/linearizable.ts';
 import { PrimaryOrder } from './checkers/primary-order.ts';
-import { Published } from './checkers/published.ts';
+import { MqttChecker } from './checkers/published.ts';
 import { QuotaCounts } from './checkers/quotas.ts';
 import { Recovery } from './checkers/recovery.ts';
 import { Results } from './checkers/results.ts';
-import { restMs, Sessions, TIMEOUT_TICKS_MAX } from './checkers/sessions.ts';
+import { idlePhaseMs, Sessions, TIMEOUT_TICKS_MAX } from './checkers/sessions.ts';
 import { Coverage, type CoverageEvent } from './checkers/sightings.ts';
 import { Silence } from './checkers/silence.ts';
 import { SoftFaults } from './checkers/soft-faults.ts';
 import { Transients } from './checkers/transients.ts';
 import { addressOf, SimEnsemble } from './ensemble.ts';
-import { foreignCards } from './foreign-data.ts';
+import { createForeignCards } from './foreign-data.ts';
 import { Nemesis } from './nemesis.ts';
 import type { Plan } from './plan.ts';
 import { CREDENTIALS } from './regions.ts';
@@ -71,9 +71,9 @@ class Run {
   private readonly ensemble: SimEnsemble;
   private readonly history = new ClientHistory();
   private readonly checkers: readonly Checker[];
-  private readonly stepping: readonly Checker[];
+  private readonly stepCheckers: readonly Checker[];
   private readonly sendCheckers: readonly Checker[];
-  private readonly sightings: Coverage;
+  private readonly coverage: Coverage;
   private readonly agreement: Agreement;
   private readonly identity: Identity;
   private readonly clients: readonly SimClient[];
@@ -87,27 +87,27 @@ class Run {
       linesMax: options.linesMax ?? 0,
       echo: options.echo ?? null,
       onStarted: (board) => {
-        attach(board, board.hasForeignCard ? [this.identity] : [...this.checkers, this.nemesis]);
+        attachCheckers(board, board.hasForeignCard ? [this.identity] : [...this.checkers, this.nemesis]);
       },
-      onHalted: (board) => this.notify((checker) => checker.halted?.(board)),
+      onHalted: (board) => this.notify((checker) => checker.onHalt?.(board)),
       hooks: (board) => ({
-        onTreeReplaced: () => this.notify((checker) => checker.replaced?.(board)),
+        onTreeReplaced: () => this.notify((checker) => checker.onTreeReplaced?.(board)),
       }),
     });
     this.workload = new Workload(plan);
     this.clients = Array.from({ length: plan.clients }, (_, index) => this.newClient(index));
     const { ensemble, history, clients } = this;
-    const scene: Scene = { plan, ensemble, history, clients };
+    const scene: CheckerContext = { plan, ensemble, history, clients };
     this.agreement = new Agreement(scene);
     this.identity = new Identity(scene);
     const results = new Results(scene, this.agreement);
-    const published = new Published(scene, results);
-    this.sightings = new Coverage(scene, this.agreement, published);
+    const published = new MqttChecker(scene, results);
+    this.coverage = new Coverage(scene, this.agreement, published);
     this.checkers = [
       this.agreement,
       new PrimaryOrder(scene, this.agreement),
-      { finished: () => checkAppliedOnce(history.operations, this.agreement.committed) },
-      { finished: () => checkNothingLost(history.operations, this.agreement.committed) },
+      { finish: () => checkAppliedOnce(history.operations, this.agreement.committed) },
+      { finish: () => checkNothingLost(history.operations, this.agreement.committed) },
       new AckedDurable(scene),
       new Digests(this.agreement),
       new Silence(),
@@ -115,30 +115,30 @@ class Run {
       new CriticalReadings(scene),
       new GaspRecovery(scene),
       new Recovery(scene),
-      new Announced(),
+      new HostAgentChecker(),
       new Amnesia(),
       this.identity,
       new Sessions(scene),
       results,
-      { finished: () => checkWatches(history, results) },
+      { finish: () => checkWatches(history, results) },
       published,
       new QuotaCounts(scene),
       new Transients(scene),
       new Linearizable(scene),
       new Divergence(scene),
       new FailoverClients(scene, this.agreement, plan),
-      this.sightings,
+      this.coverage,
     ];
-    this.stepping = this.checkers.filter((checker) => checker.stepped !== undefined);
-    this.sendCheckers = this.checkers.filter((checker) => checker.sent !== undefined);
-    history.onReply = (operation) => this.notify((checker) => checker.replied?.(operation));
+    this.stepCheckers = this.checkers.filter((checker) => checker.afterEvent !== undefined);
+    this.sendCheckers = this.checkers.filter((checker) => checker.onSend !== undefined);
+    history.onReply = (operation) => this.notify((checker) => checker.onReply?.(operation));
     ensemble.network.onSent = (host, process) => {
-      for (const checker of this.sendCheckers) checker.sent?.(host, process);
+      for (const checker of this.sendCheckers) checker.onSend?.(host, process);
     };
     const { hosts } = ensemble;
     if (hosts !== null) {
-      hosts.onAnnounced = (by, run) => this.notify((checker) => checker.announced?.(by, run));
-      hosts.onKill = (board, why) => this.notify((checker) => checker.killedByHost?.(board, why));
+      hosts.onDyingGasp = (sender, run) => this.notify((checker) => checker.onDyingGasp?.(sender, run));
+      hosts.onKill = (board, reason) => this.notify((checker) => checker.onAgentKill?.(board, reason));
     }
     this.nemesis = new Nemesis(this.ensemble, plan, this.clients);
   }
@@ -146,24 +146,24 @@ class Run {
   async execute(): Promise<RunResult> {
     let violation: Violation | null = null;
     if (this.plan.faults.some(({ kind }) => kind === 'foreignCard')) {
-      this.nemesis.foreignCards = await foreignCards(this.ensemble.boards.length);
+      this.nemesis.foreignCards = await createForeignCards(this.ensemble.boards.length);
     }
     try {
       for (const board of this.ensemble.boards) board.start();
       this.ensemble.hosts?.start();
       for (const client of this.clients) {
         client.start();
-        this.workload.begin(client);
+        this.workload.startClient(client);
       }
       await this.runUntil(this.plan.durationMs, () => false);
       this.nemesis.end();
-      this.workload.end();
+      this.workload.stop();
       if (this.plan.vanishes) this.clients.at(-1)?.stop();
       await this.settle();
-      await this.rest();
+      await this.runIdlePhase();
       for (const client of this.clients) this.workload.readFinalState(client);
       await this.settle();
-      this.notify((checker) => checker.finished?.());
+      this.notify((checker) => checker.finish?.());
     } catch (error) {
       violation = asViolation(error);
       this.ensemble.log.note(0, violation.message);
@@ -175,7 +175,7 @@ class Run {
       operations: this.history.operations.length,
       committed: this.agreement.committed.length,
       faults: this.nemesis.counts,
-      sightings: this.sightings.counts,
+      sightings: this.coverage.counts,
       trace: this.ensemble.log.lines,
     };
   }
@@ -197,33 +197,33 @@ class Run {
     });
   }
 
-  private notify(what: (checker: Checker) => void): void {
-    for (const checker of this.checkers) what(checker);
+  private notify(callback: (checker: Checker) => void): void {
+    for (const checker of this.checkers) callback(checker);
   }
 
-  private async runUntil(endMs: number, isOver: () => boolean): Promise<void> {
+  private async runUntil(endMs: number, isDone: () => boolean): Promise<void> {
     const { time } = this.ensemble;
-    while (!isOver() && time.runNext(endMs)) {
+    while (!isDone() && time.runNext(endMs)) {
       // The product's start and stop use promises; let them settle.
       await null;
-      for (const checker of this.stepping) checker.stepped?.();
+      for (const checker of this.stepCheckers) checker.afterEvent?.();
     }
   }
 
   /** Idles, with only pings, until the abandoned session has expired. */
-  private async rest(): Promise<void> {
-    this.notify((checker) => checker.resting?.());
+  private async runIdlePhase(): Promise<void> {
+    this.notify((checker) => checker.onIdlePhase?.());
     if (!this.plan.vanishes) return;
-    const endMs = this.ensemble.time.nowMs + restMs(this.plan);
+    const endMs = this.ensemble.time.nowMs + idlePhaseMs(this.plan);
     await this.runUntil(endMs, () => false);
   }
 
   private async settle(): Promise<void> {
     const { time } = this.ensemble;
     const endMs = time.nowMs + SETTLE_TICKS * this.plan.tickTimeMs;
-    await this.runUntil(endMs, () => this.isAtRest());
-    if (this.isAtRest()) return;
-    const states = this.ensemble.boards.map((board) => stateOf(board)).join('; ');
+    await this.runUntil(endMs, () => this.isQuiescent());
+    if (this.isQuiescent()) return;
+    const states = this.ensemble.boards.map((board) => describeBoard(board)).join('; ');
     const waiting = this.clients.map((client) => `${client.name} ${client.pending}`).join(' ');
     throw new Violation(
       'progress',
@@ -231,12 +231,12 @@ class Run {
     );
   }
 
-  private isAtRest(): boolean {
+  private isQuiescent(): boolean {
     const { boards } = this.ensemble;
     const isIdle = this.clients.every(
-      (client) => client.hasLeft || (client.isConnected && client.pending === 0),
+      (client) => client.hasStopped || (client.isConnected && client.pending === 0),
     );
-    if (!isIdle || this.ensemble.broker?.isAtRest === false) return false;
+    if (!isIdle || this.ensemble.broker?.isQuiescent === false) return false;
     const last = this.agreement.committed.at(-1)?.zxid ?? 0;
     return boards.every(
       ({ peer }) => peer !== null && peer.role !== 'looking' && peer.replica.tree.lastZxid === last,
@@ -254,30 +254,30 @@ function clientOptionsOf(index: number) {
 }
 
 /** Attaches the checkers to the Zab core and the replica of a newly started process. */
-export function attach(board: SimBoard, checkers: readonly Checker[]): void {
+export function attachCheckers(board: SimBoard, checkers: readonly Checker[]): void {
   const { peer } = board;
   if (peer === null) return;
-  for (const checker of checkers) checker.started?.(board);
+  for (const checker of checkers) checker.onStart?.(board);
   const { replica, peer: zab } = peer;
-  const stepping = checkers.filter((checker) => checker.zabStepped !== undefined);
+  const stepCheckers = checkers.filter((checker) => checker.onZabStep !== undefined);
   const step = zab.step.bind(zab);
   zab.step = (nowMs, input) => {
     const outputs = step(nowMs, input);
-    for (const checker of stepping) checker.zabStepped?.(board, input, outputs);
+    for (const checker of stepCheckers) checker.onZabStep?.(board, input, outputs);
     return outputs;
   };
-  const applying = checkers.filter((checker) => checker.applying !== undefined);
-  const appliedCheckers = checkers.filter((checker) => checker.applied !== undefined);
+  const applyCheckers = checkers.filter((checker) => checker.beforeApply !== undefined);
+  const appliedCheckers = checkers.filter((checker) => checker.afterApply !== undefined);
   const apply = replica.apply.bind(replica);
   replica.apply = (entry) => {
-    for (const checker of applying) checker.applying?.(board, entry);
+    for (const checker of applyCheckers) checker.beforeApply?.(board, entry);
     const applied = apply(entry);
-    for (const checker of appliedCheckers) checker.applied?.(board, applied);
+    for (const checker of appliedCheckers) checker.afterApply?.(board, applied);
     return applied;
   };
 }
 
-function stateOf({ sid, peer, halted }: SimBoard): string {
+function describeBoard({ sid, peer, lastHalt: halted }: SimBoard): string {
   if (peer === null) return `${sid} down (${halted?.reason ?? 'exited'})`;
   return `${sid} ${peer.role} at ${formatZxid(peer.replica.tree.lastZxid)}`;
 }

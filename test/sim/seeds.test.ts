@@ -1,7 +1,7 @@
 /** Runs the first few seeds and checks determinism. `npm run suite -- long` runs more. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { leaderPlanOf, planOf } from './plan.ts';
+import { generateLeaderPlan, generatePlan } from './plan.ts';
 import { run } from './run.ts';
 
 const SEEDS = 6;
@@ -11,7 +11,7 @@ const DURATION_MS = 20_000;
 test('ensembles under random faults violate no rule', async () => {
   let committed = 0;
   for (let seed = 1; seed <= SEEDS; seed += 1) {
-    const result = await run(planOf(seed, DURATION_MS), { linesMax: 60 });
+    const result = await run(generatePlan(seed, DURATION_MS), { linesMax: 60 });
     const { violation, trace } = result;
     assert.equal(violation, null, `seed ${seed}: ${violation?.message}\n${trace.join('\n')}`);
     committed += result.committed;
@@ -20,18 +20,18 @@ test('ensembles under random faults violate no rule', async () => {
 });
 
 test('clients of the surviving servers stay connected through a failover', async () => {
-  let fallen = 0;
+  let leaderFailures = 0;
   for (let seed = 1; seed <= LEADER_SEEDS; seed += 1) {
-    const plan = leaderPlanOf(seed, DURATION_MS);
+    const plan = generateLeaderPlan(seed, DURATION_MS);
     const { violation, trace, faults } = await run(plan, { linesMax: 60 });
     assert.equal(violation, null, `seed ${seed}: ${violation?.message}\n${trace.join('\n')}`);
-    fallen += faults.get('fell') ?? 0;
+    leaderFailures += faults.get('fell') ?? 0;
   }
-  assert.ok(fallen > LEADER_SEEDS, `only ${fallen} leaders failed`);
+  assert.ok(leaderFailures > LEADER_SEEDS, `only ${leaderFailures} leaders failed`);
 });
 
 test('a plan is deterministic', async () => {
-  const plan = planOf(4, DURATION_MS);
+  const plan = generatePlan(4, DURATION_MS);
   const [first, second] = [await run(plan), await run(plan)];
   assert.equal(first.hash, second.hash);
   assert.equal(first.operations, second.operations);

@@ -7,7 +7,7 @@ import { OpCode } from '../../node/core/request/op-code.ts';
 import { CreateMode, type Request } from '../../node/core/request/requests.ts';
 import { RandomRequests } from '../../node/lab/clients/random-requests.ts';
 import type { Plan } from './plan.ts';
-import { REGION_PATHS, Regions } from './regions.ts';
+import { RACE_PATHS, RaceRequests } from './regions.ts';
 
 /** Number of keys in use at a time, and requests per key. */
 const REGISTERS = 3;
@@ -24,7 +24,7 @@ export type WorkloadOptions = Pick<Plan, 'workload' | 'thinkMaxMs' | 'window' | 
 export class Workload extends RandomRequests {
   private readonly kind: Plan['workload'];
   private readonly publishes: boolean;
-  private readonly regions = new Regions(() => this.data());
+  private readonly raceRequests = new RaceRequests(() => this.data());
   private registerRequests = 0;
   private largeMultis = 0;
 
@@ -35,7 +35,7 @@ export class Workload extends RandomRequests {
   }
 
   protected override paths(): readonly string[] {
-    return [...super.paths(), ...(this.kind === 'wide' ? REGION_PATHS : [])];
+    return [...super.paths(), ...(this.kind === 'wide' ? RACE_PATHS : [])];
   }
 
   protected override requests(prng: Prng): readonly Request[] {
@@ -46,7 +46,7 @@ export class Workload extends RandomRequests {
       const ops = Array.from({ length: LARGE_MULTI }, () => this.setData(path, -1));
       return [this.create(path, CreateMode.persistent), { type: OpCode.multi, ops }];
     }
-    if (this.kind === 'wide' && !prng.oneIn(3)) return this.regions.next(prng);
+    if (this.kind === 'wide' && !prng.oneIn(3)) return this.raceRequests.next(prng);
     return super.requests(prng);
   }
 

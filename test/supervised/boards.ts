@@ -8,27 +8,27 @@ import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import process from 'node:process';
-import { addressOf, onBoard, setCable } from '../../node/lab/boards/virtual/network.ts';
+import { addressOf, wrapInBoardNamespace, setCable } from '../../node/lab/boards/virtual/network.ts';
 import { lockOwner } from '../../node/log/lock/lock-file.ts';
 import { fourLetter, parseSrvr } from '../helpers/admin/four-letter.ts';
-import { FORGETS_FAULTS } from '../helpers/boards/forgets-faults.ts';
+import { NO_FAULT_STORE_ENV } from '../helpers/boards/forgets-faults.ts';
 import { assertNoPoweroff } from '../helpers/boards/no-poweroff.ts';
 import { SupervisorBoard } from '../helpers/boards/supervisor-board.ts';
 import { REPO_DIR } from '../helpers/servers/picket.ts';
 import { killOnExit, SOURCE_MAPS, until } from '../helpers/system/processes.ts';
-import { command } from '../helpers/system/system-commands.ts';
+import { runCommand } from '../helpers/system/system-commands.ts';
 import { BOARDS } from './namespaces.ts';
 
 const MAIN = path.join(REPO_DIR, 'dist/node/cli/main.js');
 const CLIENT_PORT = 2181;
 const SUPPLY_MV = 5100;
 const START_MS = 60_000;
-const ANSWER_MS = 1000;
+const RESPONSE_TIMEOUT_MS = 1000;
 const RESTART_MS = 1000;
 
 export interface BoardsOptions {
   /** The server is started separately, as under systemd, instead of by the host agent. */
-  readonly hasOwnPeer?: boolean;
+  readonly isServerExternal?: boolean;
   /** The sid of a board whose relay is not configured in any `zoo.cfg`. */
   readonly unwired?: number;
 }
@@ -39,13 +39,13 @@ export class SupervisedBoard {
   readonly configFile: string;
   isPlugged = false;
   host: ChildProcess | null = null;
-  private readonly hasOwnPeer: boolean;
+  private readonly isServerExternal: boolean;
 
-  constructor(sid: number, root: string, hasOwnPeer: boolean) {
+  constructor(sid: number, root: string, isServerExternal: boolean) {
     this.sid = sid;
     this.directory = path.join(root, `board${sid}`);
     this.configFile = path.join(this.directory, 'zoo.cfg');
-    this.hasOwnPeer = hasOwnPeer;
+    this.isServerExternal = isServerExternal;
     fs.mkdirSync(this.dataDir, { recursive: true });
     fs.writeFileSync(path.join(this.dataDir, 'myid'), `${sid}\n`);
   }
@@ -62,64 +62,64 @@ export class SupervisedBoard {
     return fs.readFileSync(path.join(this.directory, 'log'), 'utf8');
   }
 
-  get peerPid(): number | undefined {
+  get serverPid(): number | undefined {
     return lockOwner(this.dataDir) ?? undefined;
   }
 
   startHost(): void {
     assertNoPoweroff(this.configFile);
-    const how = this.hasOwnPeer ? ['--watch'] : [];
-    this.host = this.spawn('host', ...how);
+    const modeArgs = this.isServerExternal ? ['--watch'] : [];
+    this.host = this.spawn('host', ...modeArgs);
   }
 
   /** Like a systemd service, the server is restarted however it exits. */
-  private startPeer(): void {
+  private startServer(): void {
     this.spawn('server').once('exit', () => {
       setTimeout(() => {
-        if (this.isPlugged && this.peerPid === undefined) this.startPeer();
+        if (this.isPlugged && this.serverPid === undefined) this.startServer();
       }, RESTART_MS);
     });
   }
 
-  signalPeer(signal: NodeJS.Signals): void {
-    const pid = this.peerPid;
+  signalServer(signal: NodeJS.Signals): void {
+    const pid = this.serverPid;
     if (pid !== undefined) process.kill(pid, signal);
   }
 
   /**
-   * The board stops responding immediately, and its processes are killed slightly later. `onSilent`
+   * The board stops responding immediately, and its processes are killed slightly later. `onUnreachable`
    * runs in between, because a real board is dead before its voltage drop can be measured.
    */
-  losePower(onSilent: () => void = () => undefined): void {
-    const pids = [this.peerPid, this.host?.pid].filter((pid) => pid !== undefined);
+  losePower(onUnreachable: () => void = () => undefined): void {
+    const pids = [this.serverPid, this.host?.pid].filter((pid) => pid !== undefined);
     for (const pid of pids) process.kill(pid, 'SIGSTOP');
-    onSilent();
-    command(...setCable(this.sid, false));
+    onUnreachable();
+    runCommand(...setCable(this.sid, false));
     for (const pid of pids) process.kill(pid, 'SIGKILL');
     this.isPlugged = false;
   }
 
   async boot(): Promise<void> {
     await until(`the previous server of board ${this.sid} to exit`, START_MS, () => {
-      return this.peerPid === undefined;
+      return this.serverPid === undefined;
     });
-    command(...setCable(this.sid, true));
+    runCommand(...setCable(this.sid, true));
     this.isPlugged = true;
-    if (this.hasOwnPeer) this.startPeer();
+    if (this.isServerExternal) this.startServer();
     this.startHost();
   }
 
   async mode(): Promise<string | undefined> {
     if (!this.isPlugged) return undefined;
-    return parseSrvr(await fourLetter(CLIENT_PORT, 'srvr', ANSWER_MS, this.address))?.mode;
+    return parseSrvr(await fourLetter(CLIENT_PORT, 'srvr', RESPONSE_TIMEOUT_MS, this.address))?.mode;
   }
 
-  private spawn(...words: readonly string[]): ChildProcess {
+  private spawn(...subcommand: readonly string[]): ChildProcess {
     const log = fs.openSync(path.join(this.directory, 'log'), 'a');
-    const [program, ...args] = onBoard(this.sid, [process.execPath, ...SOURCE_MAPS, MAIN]);
-    const child = spawn(program, [...args, ...words, this.configFile], {
+    const [program, ...args] = wrapInBoardNamespace(this.sid, [process.execPath, ...SOURCE_MAPS, MAIN]);
+    const child = spawn(program, [...args, ...subcommand, this.configFile], {
       stdio: ['ignore', log, log],
-      env: { ...process.env, ...FORGETS_FAULTS, PICKET_LOG: 'json', PICKET_LOG_LEVEL: 'info' },
+      env: { ...process.env, ...NO_FAULT_STORE_ENV, PICKET_LOG: 'json', PICKET_LOG_LEVEL: 'info' },
     });
     killOnExit(child);
     fs.closeSync(log);
@@ -137,20 +137,20 @@ export class SupervisedBoards {
     const supervisor = await SupervisorBoard.start();
     const boards = new SupervisedBoards(supervisor, options);
     await Promise.all(boards.boards.map((board) => board.boot()));
-    await boards.together();
+    await boards.awaitEnsemble();
     return boards;
   }
 
-  private constructor(supervisor: SupervisorBoard, { hasOwnPeer = false, unwired }: BoardsOptions) {
+  private constructor(supervisor: SupervisorBoard, { isServerExternal = false, unwired }: BoardsOptions) {
     this.supervisor = supervisor;
     this.root = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-supervised-'));
     process.once('exit', () => fs.rmSync(this.root, { recursive: true, force: true }));
     fs.writeFileSync(path.join(this.root, 'key'), 'a key that all boards of this test share\n');
     const sids = Array.from({ length: BOARDS }, (_, index) => index + 1);
-    this.boards = sids.map((sid) => new SupervisedBoard(sid, this.root, hasOwnPeer));
+    this.boards = sids.map((sid) => new SupervisedBoard(sid, this.root, isServerExternal));
     for (const board of this.boards)
-      fs.writeFileSync(board.configFile, this.configOf(board, unwired));
-    supervisor.on('relay', (sid, isOn) => this.switched(sid, isOn));
+      fs.writeFileSync(board.configFile, this.buildConfig(board, unwired));
+    supervisor.on('relay', (sid, isOn) => this.handleRelaySwitch(sid, isOn));
   }
 
   board(sid: number): SupervisedBoard {
@@ -160,16 +160,16 @@ export class SupervisedBoards {
   }
 
   unplug(sid: number): void {
-    this.board(sid).losePower(() => this.supervisor.volts(sid, 0));
+    this.board(sid).losePower(() => this.supervisor.setVoltage(sid, 0));
   }
 
   async plug(sid: number): Promise<void> {
-    this.supervisor.volts(sid, SUPPLY_MV);
+    this.supervisor.setVoltage(sid, SUPPLY_MV);
     await this.board(sid).boot();
   }
 
   /** Resolves to the leader's sid once all powered boards are serving. */
-  async together(): Promise<number> {
+  async awaitEnsemble(): Promise<number> {
     return await until('a leader and its followers', START_MS, async () => {
       const boards = this.boards.filter(({ isPlugged }) => isPlugged);
       const modes = await Promise.all(boards.map((board) => board.mode()));
@@ -184,7 +184,7 @@ export class SupervisedBoards {
   }
 
   /** The firmware has switched a relay, so its board gains or loses power. */
-  private switched(sid: number, isOn: boolean): void {
+  private handleRelaySwitch(sid: number, isOn: boolean): void {
     const board = this.boards[sid - 1];
     if (board === undefined || board.isPlugged === isOn) return;
     if (isOn) void board.boot();
@@ -192,7 +192,7 @@ export class SupervisedBoards {
   }
 
   /** The supervisor's serial line is connected to two boards. */
-  private configOf({ sid, dataDir }: SupervisedBoard, unwired?: number): string {
+  private buildConfig({ sid, dataDir }: SupervisedBoard, unwired?: number): string {
     const port = this.supervisor.ports[sid - 1];
     const wired = this.boards.filter((board) => board.sid !== unwired);
     const power = wired.map((board) => {

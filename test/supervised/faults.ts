@@ -11,14 +11,14 @@ import { OpCode } from '../../node/core/request/op-code.ts';
 import { CreateMode } from '../../node/core/request/requests.ts';
 import { type SupervisedBoard, SupervisedBoards } from './boards.ts';
 import { IncarnationLog } from './incarnations.ts';
-import { enter, missing } from './namespaces.ts';
+import { rerunInNamespaces, namespacesSkipReason } from './namespaces.ts';
 
 const CLIENT_PORT = 2181;
 /** Enough to block a server's event loop for a while. */
 const BUSY_CREATES = 5000;
 const NOISE_BYTES = 200;
 
-interface Scene {
+interface FaultContext {
   readonly all: SupervisedBoards;
   readonly board: SupervisedBoard;
   readonly lives: IncarnationLog;
@@ -26,7 +26,7 @@ interface Scene {
 }
 
 /** Each resolves when the fault is over. */
-const FAULTS: Readonly<Record<string, (scene: Scene) => Promise<void>>> = {
+const FAULTS: Readonly<Record<string, (context: FaultContext) => Promise<void>>> = {
   'host agent killed': async ({ board, random }) => {
     board.host?.kill('SIGKILL');
     await pause(random.below(1500));
@@ -37,24 +37,24 @@ const FAULTS: Readonly<Record<string, (scene: Scene) => Promise<void>>> = {
     await pause(200 + random.below(2000));
     board.host?.kill('SIGCONT');
   },
-  'server killed': async ({ board, lives }) => {
-    lives.ends(board.sid);
-    board.signalPeer('SIGKILL');
+  'server killed': async ({ board, lives: incarnations }) => {
+    incarnations.markKilled(board.sid);
+    board.signalServer('SIGKILL');
   },
-  'server paused': async ({ board, lives, random }) => {
-    lives.mayEnd(board.sid);
-    board.signalPeer('SIGSTOP');
+  'server paused': async ({ board, lives: incarnations, random }) => {
+    incarnations.markKillable(board.sid);
+    board.signalServer('SIGSTOP');
     await pause(random.below(1500));
-    board.signalPeer('SIGCONT');
+    board.signalServer('SIGCONT');
   },
   'server busy': async ({ board }) => {
     const connectString = `${board.address}:${CLIENT_PORT}`;
     const client = new ZooKeeperClient({ connectString, sessionTimeoutMs: 10_000 });
     try {
       await client.connect();
-      const home = await client.create('/busy-', '', { flags: CreateMode.persistentSequential });
+      const parentPath = await client.create('/busy-', '', { flags: CreateMode.persistentSequential });
       const creates = Array.from({ length: BUSY_CREATES }, (_, index) => {
-        return createRequest(OpCode.create, `${home}/${index}`, '', {});
+        return createRequest(OpCode.create, `${parentPath}/${index}`, '', {});
       });
       await client.multi(creates);
     } catch {
@@ -63,22 +63,22 @@ const FAULTS: Readonly<Record<string, (scene: Scene) => Promise<void>>> = {
       await client.close().catch(() => undefined);
     }
   },
-  'board without power': async ({ all, board, lives, random }) => {
-    lives.ends(board.sid);
-    all.unplug(board.sid);
+  'board without power': async ({ all: cluster, board, lives: incarnations, random }) => {
+    incarnations.markKilled(board.sid);
+    cluster.unplug(board.sid);
     await pause(random.below(2000));
-    await all.plug(board.sid);
+    await cluster.plug(board.sid);
   },
-  'supervisor reset': async ({ all }) => all.supervisor.pressReset(),
-  'supervisor hangs': async ({ all }) => all.supervisor.hang(),
-  'wire broken': async ({ all, board, random }) => {
-    all.supervisor.breakWire(board.sid);
+  'supervisor reset': async ({ all: cluster }) => cluster.supervisor.pressReset(),
+  'supervisor hangs': async ({ all: cluster }) => cluster.supervisor.hang(),
+  'wire broken': async ({ all: cluster, board, random }) => {
+    cluster.supervisor.breakWire(board.sid);
     await pause(random.below(1000));
-    all.supervisor.repairWire(board.sid);
+    cluster.supervisor.repairWire(board.sid);
   },
-  'noise on the line': async ({ all, random }) => {
+  'noise on the line': async ({ all: cluster, random }) => {
     const noise = Uint8Array.from({ length: NOISE_BYTES }, () => random.below(256));
-    all.supervisor.send(1 + random.below(2), Buffer.from(noise));
+    cluster.supervisor.send(1 + random.below(2), Buffer.from(noise));
   },
 };
 
@@ -93,29 +93,29 @@ function pause(ms: number): Promise<void> {
 
 async function run(seed: number, faults: number): Promise<void> {
   const random = new Prng(seed);
-  const all = await SupervisedBoards.start({ hasOwnPeer: true });
-  const lives = new IncarnationLog(all);
+  const cluster = await SupervisedBoards.start({ isServerExternal: true });
+  const incarnations = new IncarnationLog(cluster);
   const kinds = Object.keys(FAULTS);
   const counts = new Map(kinds.map((kind) => [kind, 0]));
   for (let done = 0; done < faults; ) {
-    await all.together();
-    await lives.note();
+    await cluster.awaitEnsemble();
+    await incarnations.recordCurrent();
     // With two of three boards affected, the quorum may be lost briefly.
     const boards = random.oneIn(3) ? 2 : 1;
-    const first = random.below(all.boards.length);
-    const under = Array.from({ length: boards }, async (_, index) => {
+    const first = random.below(cluster.boards.length);
+    const activeFaults = Array.from({ length: boards }, async (_, index) => {
       const kind = kinds[random.below(kinds.length)] ?? '';
-      const board = all.board(1 + ((first + index) % all.boards.length));
+      const board = cluster.board(1 + ((first + index) % cluster.boards.length));
       counts.set(kind, (counts.get(kind) ?? 0) + 1);
       print(`${done + index + 1}/${faults} board ${board.sid}: ${kind}`);
-      await FAULTS[kind]?.({ all, board, lives, random });
+      await FAULTS[kind]?.({ all: cluster, board, lives: incarnations, random });
     });
-    await Promise.all(under);
+    await Promise.all(activeFaults);
     done += boards;
   }
-  await all.together();
-  const announced = lives.verify();
-  await all.stop();
+  await cluster.awaitEnsemble();
+  const announced = incarnations.verify();
+  await cluster.stop();
   print(`\n${[...counts].map(([kind, count]) => `${kind} ${count}`).join(', ')}`);
   print(`${announced} dying gasps, all for servers that were dead`);
 }
@@ -126,12 +126,12 @@ const { values } = parseArgs({
     seed: { type: 'string', default: '1' },
   },
 });
-const lack = missing();
-if (lack !== undefined) {
-  print(`missing requirement: ${lack}`);
+const missingReason = namespacesSkipReason();
+if (missingReason !== undefined) {
+  print(`missing requirement: ${missingReason}`);
   process.exitCode = 1;
 } else {
-  const code = await enter(import.meta.filename, process.argv.slice(2));
+  const code = await rerunInNamespaces(import.meta.filename, process.argv.slice(2));
   if (code === null) await run(Number(values.seed), Number(values.faults));
   process.exit(code ?? 0);
 }

@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import net from 'node:net';
-import { decodeFromPeer, PEER_SOCKET } from '../../node/net/local/host-messages.ts';
+import { decodeServerMessage, SERVER_SOCKET } from '../../node/net/local/host-messages.ts';
 import { LocalLink, localAddress } from '../../node/net/local/local-link.ts';
 import type { SupervisedBoard, SupervisedBoards } from './boards.ts';
 
@@ -13,7 +13,7 @@ interface IncarnationRecord {
   /** Milliseconds since 1970; Infinity while it is running. */
   endedMs: number;
   /** A fault was injected for which the host agent may kill it. */
-  mayEnd: boolean;
+  isKillable: boolean;
 }
 
 /** The host agent's log messages, and a tolerance for clock rounding between two processes. */
@@ -22,34 +22,34 @@ const KILLED = 'killed the server';
 const ROUNDING_MS = 2;
 
 export class IncarnationLog {
-  private readonly all: SupervisedBoards;
-  private readonly byBoot = new Map<string, IncarnationRecord>();
+  private readonly cluster: SupervisedBoards;
+  private readonly byIncarnation = new Map<string, IncarnationRecord>();
   private readonly last = new Map<number, string>();
 
-  constructor(all: SupervisedBoards) {
-    this.all = all;
+  constructor(cluster: SupervisedBoards) {
+    this.cluster = cluster;
   }
 
   /** Records the current incarnations. Call when all servers are online. */
-  async note(): Promise<void> {
-    for (const board of this.all.boards) {
-      const boot = await nameOf(board);
-      this.last.set(board.sid, boot);
-      if (!this.byBoot.has(boot)) {
-        this.byBoot.set(boot, { sid: board.sid, endedMs: Number.POSITIVE_INFINITY, mayEnd: false });
+  async recordCurrent(): Promise<void> {
+    for (const board of this.cluster.boards) {
+      const incarnationId = await readIncarnationId(board);
+      this.last.set(board.sid, incarnationId);
+      if (!this.byIncarnation.has(incarnationId)) {
+        this.byIncarnation.set(incarnationId, { sid: board.sid, endedMs: Number.POSITIVE_INFINITY, isKillable: false });
       }
     }
   }
 
   /** The server is about to be killed. */
-  ends(sid: number): void {
+  markKilled(sid: number): void {
     const record = this.recordOf(sid);
     if (record !== undefined) record.endedMs = Math.min(record.endedMs, Date.now());
   }
 
-  mayEnd(sid: number): void {
+  markKillable(sid: number): void {
     const record = this.recordOf(sid);
-    if (record !== undefined) record.mayEnd = true;
+    if (record !== undefined) record.isKillable = true;
   }
 
   /**
@@ -58,23 +58,23 @@ export class IncarnationLog {
    */
   verify(): number {
     let announced = 0;
-    for (const { sid, log } of this.all.boards) {
+    for (const { sid, log } of this.cluster.boards) {
       const lines = log.split('\n').filter((line) => line.startsWith('{'));
       for (const { msg = '', time, run } of lines.map((line) => JSON.parse(line))) {
         if (msg.startsWith(KILLED)) {
-          const isKnown = [...this.byBoot.values()].some(
-            (record) => record.sid === sid && record.mayEnd,
+          const isKnown = [...this.byIncarnation.values()].some(
+            (record) => record.sid === sid && record.isKillable,
           );
           assert.ok(isKnown, `host agent ${sid} killed a working server: ${msg}`);
         }
         if (!msg.startsWith(ANNOUNCED)) continue;
         announced += 1;
-        const record = this.byBoot.get(run);
+        const record = this.byIncarnation.get(run);
         assert.ok(
           record !== undefined,
           `host agent ${sid} announced an unknown incarnation: ${msg}`,
         );
-        const hasEnded = record.mayEnd || record.endedMs <= Number(new Date(time)) + ROUNDING_MS;
+        const hasEnded = record.isKillable || record.endedMs <= Number(new Date(time)) + ROUNDING_MS;
         assert.ok(hasEnded, `host agent ${sid} announced a live server: ${msg}`);
       }
     }
@@ -82,19 +82,19 @@ export class IncarnationLog {
   }
 
   private recordOf(sid: number): IncarnationRecord | undefined {
-    return this.byBoot.get(this.last.get(sid) ?? '');
+    return this.byIncarnation.get(this.last.get(sid) ?? '');
   }
 }
 
-function nameOf({ sid, dataDir }: SupervisedBoard): Promise<string> {
+function readIncarnationId({ sid, dataDir }: SupervisedBoard): Promise<string> {
   return new Promise((resolve, reject) => {
-    const socket = net.connect(localAddress(dataDir, PEER_SOCKET));
+    const socket = net.connect(localAddress(dataDir, SERVER_SOCKET));
     socket.once('error', reject);
     const link = new LocalLink(socket, (fields) => {
-      const word = decodeFromPeer(fields);
-      const boot = word?.type === 'peer' ? word.runs.get(sid) : undefined;
-      if (boot === undefined) return;
-      resolve(boot);
+      const message = decodeServerMessage(fields);
+      const incarnationId = message?.type === 'peer' ? message.runs.get(sid) : undefined;
+      if (incarnationId === undefined) return;
+      resolve(incarnationId);
       link.close();
     });
   });

@@ -8,14 +8,14 @@ import { after, before, describe, it } from 'node:test';
 import type { Boards } from '../../node/lab/boards/boards.ts';
 import { openBoards } from '../../node/lab/boards/open-boards.ts';
 import { boardsContract } from '../contract/boards-contract.ts';
-import { killedRuns, type Subject } from '../lab/killed/killed-runs.ts';
+import { defineKillTests, type Subject } from '../lab/killed/killed-runs.ts';
 import { SupervisedBoards } from './boards.ts';
-import { enter, missing } from './namespaces.ts';
+import { rerunInNamespaces, namespacesSkipReason } from './namespaces.ts';
 
 /** The lab's own check, which runs before any command is sent to the host agent. */
-const KEEPS_MAJORITY = /refuses to break the quorum: omit --power/;
+const QUORUM_REFUSAL = /refuses to break the quorum: omit --power/;
 
-function trials(): void {
+function defineTests(): void {
   let ensemble: SupervisedBoards;
   let boards: Boards;
   const addresses = (): string => ensemble.boards.map(({ address }) => address).join();
@@ -34,7 +34,7 @@ function trials(): void {
 
   it("refuses to switch its own board, a majority, or another ensemble's relays", async () => {
     await assert.rejects(boards.inject({ kind: 'power', sids: [1] }), /itself runs on board 1/);
-    await assert.rejects(boards.inject({ kind: 'power', sids: [2, 3] }), KEEPS_MAJORITY);
+    await assert.rejects(boards.inject({ kind: 'power', sids: [2, 3] }), QUORUM_REFUSAL);
     const { configFile } = ensemble.board(1);
     const text = fs.readFileSync(configFile, 'utf8');
     for (const other of [
@@ -64,7 +64,7 @@ function trials(): void {
 
   boardsContract(
     () => boards,
-    () => assert.rejects(boards.inject({ kind: 'power', sids: [2] }), KEEPS_MAJORITY),
+    () => assert.rejects(boards.inject({ kind: 'power', sids: [2] }), QUORUM_REFUSAL),
   );
 
   // On a busy machine, the simulated chip's clock lags until it rejects every command as too far in
@@ -78,23 +78,23 @@ function trials(): void {
       `--power=${ensemble.board(1).configFile}`,
     ],
     steps: ['unplug board 3 for 300ms'],
-    lasting: 'unplug board 3',
+    lastingFault: 'unplug board 3',
     isFaultActive: () => ensemble.supervisor.relayOf(3) === 'off',
     repairText: /Switched on: the relay of board 3/,
-    afterwards: async () => {
-      await ensemble.together();
+    verifyCleanup: async () => {
+      await ensemble.awaitEnsemble();
       for (const { sid } of ensemble.boards) assert.equal(ensemble.supervisor.relayOf(sid), 'on');
       resetClock();
     },
   };
   describe('interrupted runs', () => {
     before(resetClock);
-    killedRuns(subject, process.argv.includes('--all') ? 'all' : 'few');
+    defineKillTests(subject, process.argv.includes('--all') ? 'all' : 'few');
   });
 }
 
-const lack = missing();
-if (lack !== undefined) throw new Error(`not on this machine: ${lack}`);
-const code = await enter(import.meta.filename, process.argv.slice(2));
-if (code === null) describe('real boards, by relays', trials);
+const missingReason = namespacesSkipReason();
+if (missingReason !== undefined) throw new Error(`not on this machine: ${missingReason}`);
+const code = await rerunInNamespaces(import.meta.filename, process.argv.slice(2));
+if (code === null) describe('real boards, by relays', defineTests);
 else process.exitCode = code;

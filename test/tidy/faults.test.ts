@@ -1,9 +1,9 @@
 /** Checks the manual's fault policy and table of supported boards against the product. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { boardModelOf, KNOWN_MODELS } from '../../firmware-host/signals/board-model.ts';
+import { parseBoardModel, KNOWN_MODELS } from '../../firmware-host/signals/board-model.ts';
 import { DEFAULT_FAULT_RULES } from '../../firmware-host/signals/fault-rules.ts';
-import { faultTable } from '../../firmware-host/signals/fault-table.ts';
+import { buildFaultTable } from '../../firmware-host/signals/fault-table.ts';
 import { formatPolicyRow } from '../../firmware-host/signals/signal-format.ts';
 import { codesIn, rowsOf } from '../manual/pages.ts';
 import { readFile } from './source-files.ts';
@@ -12,8 +12,8 @@ const { text } = readFile('docs/sensors.md');
 
 describe('docs/sensors.md', () => {
   it('lists exactly the default fault policy', () => {
-    const model = boardModelOf('Raspberry Pi 5 Model B Rev 1.0');
-    const rows = faultTable({ model, rules: DEFAULT_FAULT_RULES, criticalCelsius: 110 });
+    const model = parseBoardModel('Raspberry Pi 5 Model B Rev 1.0');
+    const rows = buildFaultTable({ model, rules: DEFAULT_FAULT_RULES, criticalCelsius: 110 });
     assert.deepEqual(
       rowsOf(text, 'signal').map(([signal, ...cells]) => [codesIn(signal)[0], ...cells]),
       rows.map(formatPolicyRow),
@@ -26,7 +26,7 @@ describe('docs/sensors.md', () => {
         .split(', ')
         .map((board) => [board, ...codesIn(lacks), '|', ...codesIn(needsHost)]);
     });
-    const known = KNOWN_MODELS.map(({ name, lacks }) => {
+    const known = KNOWN_MODELS.map(({ name, unsupportedSignals: lacks }) => {
       const viaAgent = ['inputVoltage', 'throttling'] as const;
       return [name, ...lacks.keys(), '|', ...viaAgent.filter((signal) => !lacks.has(signal))];
     });

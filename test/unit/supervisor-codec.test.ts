@@ -5,12 +5,12 @@
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { describe, it } from 'node:test';
-import { built, missing } from '../helpers/boards/supervisor-programs.ts';
+import { buildProgram, supervisorSkipReason } from '../helpers/boards/supervisor-programs.ts';
 import { vectors } from '../helpers/boards/supervisor-vectors.ts';
 
 /** The codec's output for the input lines. */
-function answers(lines: readonly string[]): string {
-  const { stdout, stderr, status } = spawnSync(built('codec'), {
+function runCodec(lines: readonly string[]): string {
+  const { stdout, stderr, status } = spawnSync(buildProgram('codec'), {
     input: lines.map((line) => `${line}\n`).join(''),
     encoding: 'utf8',
   });
@@ -18,9 +18,9 @@ function answers(lines: readonly string[]): string {
   return stdout;
 }
 
-describe("the firmware's codec", { skip: missing('codec') }, () => {
+describe("the firmware's codec", { skip: supervisorSkipReason('codec') }, () => {
   it('encodes every message', () => {
-    const frames = answers(vectors.messages.map(({ items }) => `frame ${items.join(' ')}`));
+    const frames = runCodec(vectors.messages.map(({ items }) => `frame ${items.join(' ')}`));
     assert.deepEqual(
       frames.trimEnd().split('\n'),
       vectors.messages.map(({ frame }) => frame),
@@ -29,14 +29,14 @@ describe("the firmware's codec", { skip: missing('codec') }, () => {
 
   it('decodes every frame', () => {
     for (const { about, items, frame } of vectors.messages) {
-      assert.equal(answers([`stream ${frame}`]), `${items.join(' ')}\ndropped 0\n`, about);
+      assert.equal(runCodec([`stream ${frame}`]), `${items.join(' ')}\ndropped 0\n`, about);
     }
   });
 
   it('finds the messages among garbage, partial frames and foreign frames', () => {
     for (const { about, bytes, messages, dropped } of vectors.streams) {
       const expected = [...messages.map((items) => items.join(' ')), `dropped ${dropped}`];
-      assert.equal(answers([`stream ${bytes}`]), `${expected.join('\n')}\n`, about);
+      assert.equal(runCodec([`stream ${bytes}`]), `${expected.join('\n')}\n`, about);
     }
   });
 
@@ -46,7 +46,7 @@ describe("the firmware's codec", { skip: missing('codec') }, () => {
       const noise = Buffer.from(Array.from({ length }, () => Math.random() * 256));
       return `stream ${noise.toString('hex')}00${frame}`;
     });
-    const found = answers(streams).match(/^1 1 2 7\ndropped \d+$/gm);
-    assert.equal(found?.length, streams.length, streams.join('\n'));
+    const matches = runCodec(streams).match(/^1 1 2 7\ndropped \d+$/gm);
+    assert.equal(matches?.length, streams.length, streams.join('\n'));
   });
 });

@@ -3,25 +3,25 @@ import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import fs from 'node:fs';
 import { describe, it } from 'node:test';
-import { built, missing } from '../helpers/boards/supervisor-programs.ts';
+import { buildProgram, supervisorSkipReason } from '../helpers/boards/supervisor-programs.ts';
 import { readFile } from '../tidy/source-files.ts';
 
 /** Debian 12's version. Other versions generate different code. */
-const COMPILER = '5.4.0';
+const COMPILER_VERSION = '5.4.0';
 const BYTES_MAX = 16 * 1024;
 
 const { text } = readFile('hw/firmware/supervisor.hex');
 
-function notComparable(): string | false {
-  const lack = missing('firmware');
-  if (lack !== false) return lack;
+function skipReason(): string | false {
+  const missingTools = supervisorSkipReason('firmware');
+  if (missingTools !== false) return missingTools;
   const version = spawnSync('avr-gcc', ['-dumpversion'], { encoding: 'utf8' }).stdout.trim();
-  return version !== COMPILER && `avr-gcc is ${version}, not ${COMPILER}`;
+  return version !== COMPILER_VERSION && `avr-gcc is ${version}, not ${COMPILER_VERSION}`;
 }
 
 describe('supervisor.hex', () => {
-  it('matches a build of the sources', { skip: notComparable() }, () => {
-    assert.equal(fs.readFileSync(built('firmware'), 'utf8'), text, 'run make -C hw/firmware');
+  it('matches a build of the sources', { skip: skipReason() }, () => {
+    assert.equal(fs.readFileSync(buildProgram('firmware'), 'utf8'), text, 'run make -C hw/firmware');
   });
 
   it('uses less than 16 KB of flash', (t) => {

@@ -21,14 +21,14 @@ export function binaryOf(line: string): string {
 
 /** Installs the missing release lines, each under its own alias. */
 export function installLines(): void {
-  const absent = LINES.filter((line) => !fs.existsSync(binaryOf(line)));
-  if (absent.length === 0) return;
+  const missingLines = LINES.filter((line) => !fs.existsSync(binaryOf(line)));
+  if (missingLines.length === 0) return;
   const system = process.platform === 'win32' ? 'win' : process.platform;
-  const wanted = absent.map((line) => `node${line}@npm:node-${system}-${process.arch}@${line}`);
-  process.stdout.write(`versions: npm install ${wanted.join(' ')}\n`);
+  const packages = missingLines.map((line) => `node${line}@npm:node-${system}-${process.arch}@${line}`);
+  process.stdout.write(`versions: npm install ${packages.join(' ')}\n`);
   fs.mkdirSync(CACHE_DIR, { recursive: true });
   const manifest = path.join(CACHE_DIR, 'package.json');
   if (!fs.existsSync(manifest)) fs.writeFileSync(manifest, '{ "private": true }\n');
   const options = ['--no-audit', '--no-fund', '--ignore-scripts', '--prefix', CACHE_DIR];
-  spawnSync('npm', ['install', ...options, ...wanted], { stdio: 'inherit' });
+  spawnSync('npm', ['install', ...options, ...packages], { stdio: 'inherit' });
 }

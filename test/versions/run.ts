@@ -18,7 +18,7 @@ function print(line: string): void {
 }
 
 /** Runs the tests on one release line and prints the result. */
-function passes(line: string, files: readonly string[]): boolean {
+function runTests(line: string, files: readonly string[]): boolean {
   const binary = binaryOf(line);
   const version = spawnSync(binary, ['--version'], { encoding: 'utf8' }).stdout?.trim();
   if (version === undefined || version === '') {
@@ -41,6 +41,6 @@ if (files.length === 0) {
   print('versions: there are no tests in dist: npm run build');
   process.exitCode = 1;
 } else {
-  const failed = LINES.filter((line) => !passes(line, files));
+  const failed = LINES.filter((line) => !runTests(line, files));
   if (failed.length > 0) process.exitCode = 1;
 }

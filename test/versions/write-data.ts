@@ -20,10 +20,10 @@ import { CreateMode } from '../../node/core/request/requests.ts';
 import { Perms } from '../../node/core/tree/acl/acl.ts';
 import { formatZxid } from '../../node/core/zxid.ts';
 import { fourLetter, serverReport } from '../helpers/admin/four-letter.ts';
-import { clientOf } from '../helpers/clients/client-tree.ts';
+import { connectClient } from '../helpers/clients/client-tree.ts';
 import {
   asSeenByClients,
-  contentOf,
+  extractContent,
   readZnodes,
   sessionText,
 } from '../helpers/servers/peer-content.ts';
@@ -49,7 +49,7 @@ const dataDir = path.join(ensemble.server(SID).dir, 'data');
 
 /** Forces a SNAP: wipes the server once the leader has dropped the start of its history. */
 async function sendSnapshot(): Promise<void> {
-  const client = await clientOf(ensemble, OTHERS);
+  const client = await connectClient(ensemble, OTHERS);
   await client.create('/long', null);
   for (let i = 0; i < 6; i += 1) await client.setData('/long', Buffer.alloc(900_000, i));
   await client.setData('/long', 'short');
@@ -60,7 +60,7 @@ async function sendSnapshot(): Promise<void> {
   await ensemble.restart(SID);
 }
 
-async function lead(): Promise<void> {
+async function makeLeader(): Promise<void> {
   await until(`server ${SID} to lead`, WAIT_MS, async () => {
     const leader = await ensemble.leader();
     if (leader === undefined || leader === SID) return leader === SID;
@@ -118,8 +118,8 @@ async function loseWrite(client: ZooKeeperClient): Promise<void> {
   await until('the write to be logged', WAIT_MS, () => isLogged(LOST));
   for (const sid of [...OTHERS, SID]) await ensemble.kill(sid);
   for (const sid of OTHERS) await ensemble.restart(sid, false);
-  await ensemble.serving(OTHERS);
-  const after = await clientOf(ensemble, OTHERS);
+  await ensemble.awaitServing(OTHERS);
+  const after = await connectClient(ensemble, OTHERS);
   await after.create('/after-the-loss', 'in its place');
   await after.close();
   await ensemble.restart(SID);
@@ -135,7 +135,7 @@ function isLogged(text: string): boolean {
 }
 
 /** Stops the server with `signal`, and saves its data directory and last state. */
-async function keep(
+async function saveFixture(
   servers: PicketEnsemble,
   name: string,
   signal: NodeJS.Signals,
@@ -143,7 +143,7 @@ async function keep(
 ): Promise<void> {
   const { clientPort, dir } = servers.server(SID);
   const dataDir = path.join(dir, 'data');
-  const reader = await clientOf(servers, [SID]);
+  const reader = await connectClient(servers, [SID]);
   await reader.addAuth('digest', 'pi:secret');
   const znodes = await readZnodes(reader);
   await reader.close();
@@ -157,7 +157,7 @@ async function keep(
   const { readPicketData }: typeof import('../../node/cli/storage/picket-data.ts') = await import(
     tools.href
   );
-  const content = contentOf(readPicketData({ dataDir, dataLogDir: dataDir }).tree);
+  const content = extractContent(readPicketData({ dataDir, dataLogDir: dataDir }).tree);
   assert.deepEqual(
     { ...content, znodes: asSeenByClients(content.znodes) },
     { lastZxid, sessions, znodes },
@@ -172,24 +172,24 @@ async function keep(
 
 try {
   await sendSnapshot();
-  await lead();
+  await makeLeader();
   // This session must stay open in the saved data.
-  const owner = await clientOf(ensemble, [SID, ...OTHERS], DAY_MS);
+  const owner = await connectClient(ensemble, [SID, ...OTHERS], DAY_MS);
   await writeAllKinds(ensemble, owner);
   await loseWrite(owner);
   await until('the session to resume', WAIT_MS, () =>
     owner.exists('/ephemeral').catch(() => false),
   );
-  await keep(ensemble, 'after-stop', 'SIGTERM', owner);
+  await saveFixture(ensemble, 'after-stop', 'SIGTERM', owner);
   await ensemble.restart(SID);
   await owner.setData('/long', 'written after the stop');
   await owner.delete('/acl/later');
-  await keep(ensemble, 'after-kill', 'SIGKILL', owner);
+  await saveFixture(ensemble, 'after-kill', 'SIGKILL', owner);
 
-  const single = await clientOf(standalone, [SID], DAY_MS);
-  await single.create('/long', 'short');
-  await writeAllKinds(standalone, single);
-  await keep(standalone, 'standalone', 'SIGTERM', single);
+  const standaloneClient = await connectClient(standalone, [SID], DAY_MS);
+  await standaloneClient.create('/long', 'short');
+  await writeAllKinds(standalone, standaloneClient);
+  await saveFixture(standalone, 'standalone', 'SIGTERM', standaloneClient);
 } finally {
   await standalone.stop();
   await ensemble.stop();

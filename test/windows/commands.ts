@@ -22,14 +22,14 @@ function script(name: string): string[] {
   return ['cmd', '/c', path.join(BIN, name)];
 }
 
-function printed([program = '', ...args]: readonly string[], code = 0): string {
+function runCommand([program = '', ...args]: readonly string[], code = 0): string {
   const { status, stdout, stderr } = spawnSync(program, args, options);
   assert.equal(status, code, `${stdout}${stderr}`);
   return `${stdout}${stderr}`;
 }
 
 /** Starts a server; resolves to a function that kills it, given its data directory. */
-async function serving(t: TestContext, [program = '', ...args]: readonly string[], port: number) {
+async function startServer(t: TestContext, [program = '', ...args]: readonly string[], port: number) {
   const child = spawn(program, args, options);
   let output = '';
   for (const stream of [child.stdout, child.stderr]) stream.on('data', (it) => (output += it));
@@ -50,23 +50,23 @@ test('zkServer.cmd persists writes from zkCli.cmd, and locks out a second server
   const lines = [`dataDir=${dataDir}`, `clientPort=${port}`, 'clientPortAddress=127.0.0.1'];
   fs.writeFileSync(path.join(dir, 'zoo.cfg'), lines.join('\r\n'));
   const zkCli = [...script('zkCli.cmd'), '–server', `127.0.0.1:${port}`];
-  printed([...PICKET, 'check', 'zoo.cfg']);
-  const kill = await serving(t, [...script('zkServer.cmd'), 'start'], port);
-  assert.match(printed([...zkCli, 'create', '/kept', 'two words']), /Created \/kept/);
-  printed([...zkCli, 'get', '/none'], 1);
-  printed([...PICKET, 'server', 'zoo.cfg'], 22);
+  runCommand([...PICKET, 'check', 'zoo.cfg']);
+  const kill = await startServer(t, [...script('zkServer.cmd'), 'start'], port);
+  assert.match(runCommand([...zkCli, 'create', '/kept', 'two words']), /Created \/kept/);
+  runCommand([...zkCli, 'get', '/none'], 1);
+  runCommand([...PICKET, 'server', 'zoo.cfg'], 22);
   await kill(dataDir);
-  await serving(t, [...PICKET, 'server', 'zoo.cfg'], port);
-  assert.match(printed([...zkCli, 'get', '/kept']), /^two words/m);
+  await startServer(t, [...PICKET, 'server', 'zoo.cfg'], port);
+  assert.match(runCommand([...zkCli, 'get', '/kept']), /^two words/m);
 });
 
 test('picket up serves status and bench', async (t) => {
   const [port = 0] = await claimPorts(1);
-  await serving(t, [...PICKET, 'up', '--base-port', String(port)], port);
+  await startServer(t, [...PICKET, 'up', '--base-port', String(port)], port);
   const server = ['--server', `127.0.0.1:${port}`];
   assert.match(
-    printed([...PICKET, 'bench', 'write', '--duration', '3', '--connections', '1', ...server]),
+    runCommand([...PICKET, 'bench', 'write', '--duration', '3', '--connections', '1', ...server]),
     /write/,
   );
-  assert.match(printed([...PICKET, 'status', ...server]), /Leader: server \d/);
+  assert.match(runCommand([...PICKET, 'status', ...server]), /Leader: server \d/);
 });

@@ -10,7 +10,7 @@ import type { Log } from '../../../node/core/log-sink.ts';
 import { FrameSplitter } from '../../../node/formats/frames.ts';
 import { Listener, type ListenPolicy } from '../../../node/net/listener.ts';
 import { LogBurst } from '../../../node/net/log-burst.ts';
-import { COMMAND_BYTES_MAX, newChallenge, signResponse, verifyCommand } from './authentication.ts';
+import { COMMAND_BYTES_MAX, createChallenge, signResponse, verifyCommand } from './authentication.ts';
 import {
   outcome,
   type PowerCommand,
@@ -30,7 +30,7 @@ export interface AgentPortOptions {
   readonly listenPolicy?: ListenPolicy;
   readonly timers: Timers;
   readonly log: Log;
-  readonly execute: (order: PowerCommand, say: ReportProgress) => Promise<PowerOutcome>;
+  readonly execute: (command: PowerCommand, report: ReportProgress) => Promise<PowerOutcome>;
 }
 
 const AUTH_TIMEOUT_MS = 2000;
@@ -41,7 +41,7 @@ const COMMANDS_MAX = 8;
 const RESUMABLE_MAX = 64;
 
 /** A command with an id, and the connection that receives its responses. */
-interface Resumable {
+interface ResumableCommand {
   readonly result: Promise<PowerOutcome>;
   send: (message: PowerMessage) => void;
   socket: net.Socket;
@@ -49,16 +49,16 @@ interface Resumable {
 
 export class AgentPort {
   private readonly options: AgentPortOptions;
-  private readonly bursts: LogBurst;
+  private readonly logLimiter: LogBurst;
   private readonly listener: Listener;
   /** Connections that have not sent a valid command, oldest first. */
   private readonly unauthenticated = new Set<net.Socket>();
   private readonly authenticated = new Set<net.Socket>();
-  private readonly resumable = new Map<number, Resumable>();
+  private readonly resumableCommands = new Map<number, ResumableCommand>();
 
   constructor(options: AgentPortOptions) {
     this.options = options;
-    this.bursts = new LogBurst(options.timers);
+    this.logLimiter = new LogBurst(options.timers);
     const server = net.createServer((socket) => this.accept(socket));
     this.listener = new Listener(server, {
       ...options.listenPolicy,
@@ -84,7 +84,7 @@ export class AgentPort {
     const [oldest] = this.unauthenticated;
     if (this.unauthenticated.size >= UNAUTHENTICATED_MAX) oldest?.destroy();
     this.unauthenticated.add(socket);
-    const challenge = newChallenge();
+    const challenge = createChallenge();
     const splitter = new FrameSplitter(COMMAND_BYTES_MAX);
     const cancel = this.options.timers.after(AUTH_TIMEOUT_MS, () => socket.destroy());
     socket.on('error', () => undefined);
@@ -94,17 +94,17 @@ export class AgentPort {
       this.authenticated.delete(socket);
     });
     socket.on('data', (chunk) => {
-      const contents = splitter.split(chunk);
-      const [content] = contents ?? [];
-      if (contents?.length === 0 && !this.authenticated.has(socket)) return;
+      const frames = splitter.split(chunk);
+      const [frame] = frames ?? [];
+      if (frames?.length === 0 && !this.authenticated.has(socket)) return;
       const { sid, key } = this.options;
-      const opened = content === undefined ? null : verifyCommand(content, sid, challenge, key);
+      const verified = frame === undefined ? null : verifyCommand(frame, sid, challenge, key);
       // Each connection carries one command.
-      if (opened === null || this.authenticated.has(socket)) return this.refuse(socket);
+      if (verified === null || this.authenticated.has(socket)) return this.refuse(socket);
       cancel();
       this.unauthenticated.delete(socket);
       this.authenticated.add(socket);
-      void this.serve(socket, opened.order, opened.mac);
+      void this.serve(socket, verified.command, verified.mac);
     });
     socket.write(challenge);
   }
@@ -112,48 +112,48 @@ export class AgentPort {
   private refuse(socket: net.Socket): void {
     const from = socket.remoteAddress ?? 'somebody';
     socket.destroy();
-    const hidden = this.bursts.open('refused');
+    const hidden = this.logLimiter.open('refused');
     if (hidden === null) return;
     const { log } = this.options;
     log.warn(`${from} sent a command that is not valid under the cluster key`, { hidden });
   }
 
-  private async serve(socket: net.Socket, order: PowerCommand, mac: Buffer): Promise<void> {
+  private async serve(socket: net.Socket, command: PowerCommand, mac: Buffer): Promise<void> {
     const { key, timers } = this.options;
-    let count = 0;
+    let sequence = 0;
     const send = (message: PowerMessage): void => {
-      if (!socket.destroyed) socket.write(signResponse(message, count++, mac, key));
+      if (!socket.destroyed) socket.write(signResponse(message, sequence++, mac, key));
     };
-    await respondWithHeartbeats(timers, send, () => this.outcomeOf(order, socket, send));
+    await respondWithHeartbeats(timers, send, () => this.executeOrResume(command, socket, send));
     // A sender that has lost power never closes its end, and must not keep its slot.
     socket.destroySoon();
   }
 
-  private outcomeOf(
-    order: PowerCommand,
+  private executeOrResume(
+    command: PowerCommand,
     socket: net.Socket,
-    send: Resumable['send'],
+    send: ResumableCommand['send'],
   ): Promise<PowerOutcome> {
     const { execute } = this.options;
-    const { id, deed } = order;
-    const earlier = id === undefined ? undefined : this.resumable.get(id);
-    if (earlier !== undefined) {
-      earlier.socket.destroy();
-      Object.assign(earlier, { socket, send });
-      return earlier.result;
+    const { id, deed } = command;
+    const existing = id === undefined ? undefined : this.resumableCommands.get(id);
+    if (existing !== undefined) {
+      existing.socket.destroy();
+      Object.assign(existing, { socket, send });
+      return existing.result;
     }
     if (this.authenticated.size > COMMANDS_MAX) {
       const text = 'The host agent has too many commands in progress; try again.';
       return Promise.resolve(outcome('failed', text));
     }
     const receiver = { socket, send };
-    const result = execute(order, (text, isProgress) =>
+    const result = execute(command, (text, isProgress) =>
       receiver.send(progressMessage(text, isProgress)),
     );
     if (id !== undefined && deed !== 'busy') {
-      this.resumable.set(id, Object.assign(receiver, { result }));
-      const [oldest = id] = this.resumable.keys();
-      if (this.resumable.size > RESUMABLE_MAX) this.resumable.delete(oldest);
+      this.resumableCommands.set(id, Object.assign(receiver, { result }));
+      const [oldest = id] = this.resumableCommands.keys();
+      if (this.resumableCommands.size > RESUMABLE_MAX) this.resumableCommands.delete(oldest);
     }
     return result;
   }

@@ -10,7 +10,7 @@
 
 import { createHmac, randomBytes, timingSafeEqual } from 'node:crypto';
 import { decodeFields, encodeCbor } from '../../../node/formats/cbor.ts';
-import { frameOf } from '../../../node/formats/frames.ts';
+import { encodeLengthPrefixed } from '../../../node/formats/frames.ts';
 import type { Fields } from '../../../node/net/local/local-link.ts';
 import {
   decodePowerCommand,
@@ -36,27 +36,27 @@ export interface SignedCommand {
 }
 
 export interface VerifiedCommand {
-  readonly order: PowerCommand;
+  readonly command: PowerCommand;
   readonly fromSid: number;
   readonly mac: Buffer;
 }
 
-export function newChallenge(): Buffer {
+export function createChallenge(): Buffer {
   return randomBytes(CHALLENGE_BYTES);
 }
 
 /** `toSid` names the receiver, so the command cannot be redirected to another host agent. */
 export function signCommand(
-  order: PowerCommand,
+  command: PowerCommand,
   [fromSid, toSid]: readonly [number, number],
   challenge: Uint8Array,
   key: Uint8Array,
 ): SignedCommand {
   // Without the nonce, two equal commands for one challenge would have interchangeable responses.
   const nonce = randomBytes(NONCE_BYTES).toString('base64');
-  const body = encodeCbor({ ...order, fromSid, toSid, nonce });
-  const mac = macOf(key, COMMAND_LABEL, challenge, body);
-  return { frame: frameOf(mac, body), mac };
+  const body = encodeCbor({ ...command, fromSid, toSid, nonce });
+  const mac = computeMac(key, COMMAND_LABEL, challenge, body);
+  return { frame: encodeLengthPrefixed(mac, body), mac };
 }
 
 /** Returns null unless a holder of the key sent the command to `ownSid` for this challenge. */
@@ -67,52 +67,52 @@ export function verifyCommand(
   key: Uint8Array,
 ): VerifiedCommand | null {
   const mac = content.subarray(0, MAC_BYTES);
-  const fields = verifyBody(content, (body) => macOf(key, COMMAND_LABEL, challenge, body));
-  const order = fields === null ? null : decodePowerCommand(fields);
+  const fields = verifyBody(content, (body) => computeMac(key, COMMAND_LABEL, challenge, body));
+  const command = fields === null ? null : decodePowerCommand(fields);
   const fromSid = fields?.get('fromSid');
-  if (order === null || typeof fromSid !== 'number' || fields?.get('toSid') !== ownSid) return null;
-  return { order, fromSid, mac };
+  if (command === null || typeof fromSid !== 'number' || fields?.get('toSid') !== ownSid) return null;
+  return { command, fromSid, mac };
 }
 
-/** `count` is the sequence number of the response, starting at 0. */
+/** `sequence` is the sequence number of the response, starting at 0. */
 export function signResponse(
   message: PowerMessage,
-  count: number,
-  order: Uint8Array,
+  sequence: number,
+  commandMac: Uint8Array,
   key: Uint8Array,
 ): Buffer {
   const body = encodeCbor(message);
-  return frameOf(macOf(key, RESPONSE_LABEL, order, countBytes(count), body), body);
+  return encodeLengthPrefixed(computeMac(key, RESPONSE_LABEL, commandMac, encodeSequence(sequence), body), body);
 }
 
-/** Returns null unless this is response number `count` to this command. */
+/** Returns null unless this is response number `sequence` to this command. */
 export function verifyResponse(
   content: Buffer,
-  count: number,
-  order: Uint8Array,
+  sequence: number,
+  commandMac: Uint8Array,
   key: Uint8Array,
 ): PowerMessage | null {
   const fields = verifyBody(content, (body) =>
-    macOf(key, RESPONSE_LABEL, order, countBytes(count), body),
+    computeMac(key, RESPONSE_LABEL, commandMac, encodeSequence(sequence), body),
   );
   return fields === null ? null : decodePowerMessage(fields);
 }
 
-function verifyBody(content: Buffer, expected: (body: Buffer) => Buffer): Fields | null {
+function verifyBody(content: Buffer, computeExpectedMac: (body: Buffer) => Buffer): Fields | null {
   if (content.length <= MAC_BYTES) return null;
   const body = content.subarray(MAC_BYTES);
-  if (!timingSafeEqual(expected(body), content.subarray(0, MAC_BYTES))) return null;
+  if (!timingSafeEqual(computeExpectedMac(body), content.subarray(0, MAC_BYTES))) return null;
   return decodeFields(body);
 }
 
-function macOf(key: Uint8Array, label: string, ...parts: readonly Uint8Array[]): Buffer {
+function computeMac(key: Uint8Array, label: string, ...parts: readonly Uint8Array[]): Buffer {
   const mac = createHmac('sha256', key).update(label);
   for (const part of parts) mac.update(part);
   return mac.digest();
 }
 
-function countBytes(count: number): Buffer {
+function encodeSequence(sequence: number): Buffer {
   const bytes = Buffer.alloc(4);
-  bytes.writeUInt32BE(count);
+  bytes.writeUInt32BE(sequence);
   return bytes;
 }

@@ -22,11 +22,11 @@ const PERMISSIONS: Readonly<
   shutDown: /**/ { person: 'none', personWithoutKey: 'none', host: 'own' },
 };
 
-const NO_KEY = 'Without picket.cluster.keyFile';
-const SEE = 'see docs/host-agent.md, "Authorization"';
+const NO_KEY_PREFIX = 'Without picket.cluster.keyFile';
+const DOCS_HINT = 'see docs/host-agent.md, "Authorization"';
 
 export interface AuthorizationRequest {
-  readonly asker: PowerRequester;
+  readonly requester: PowerRequester;
   readonly deed: PowerAction;
   /** The target board. */
   readonly sid: number;
@@ -36,15 +36,15 @@ export interface AuthorizationRequest {
 
 /** Returns null if the command is allowed, or else a user-facing reason. */
 export function denialReason({
-  asker,
+  requester,
   deed,
   sid,
   ownSid,
   hasKey,
 }: AuthorizationRequest): string | null {
-  const scope = PERMISSIONS[deed][asker === 'person' && !hasKey ? 'personWithoutKey' : asker];
+  const scope = PERMISSIONS[deed][requester === 'person' && !hasKey ? 'personWithoutKey' : requester];
   if (scope === 'every' || (scope === 'own' && sid === ownSid)) return null;
   return hasKey
     ? `The host agent of board ${ownSid} does not accept this command for board ${sid}.`
-    : `${NO_KEY}, the host agent of board ${ownSid} cannot switch other boards: ${SEE}.`;
+    : `${NO_KEY_PREFIX}, the host agent of board ${ownSid} cannot switch other boards: ${DOCS_HINT}.`;
 }

@@ -19,7 +19,7 @@ export interface CommandPortOptions {
   /** The server's dataDir. No other host agent uses it. */
   readonly directory: string;
   readonly timers: Timers;
-  readonly execute: (command: PowerCommand, say: ReportProgress) => Promise<PowerOutcome>;
+  readonly execute: (command: PowerCommand, report: ReportProgress) => Promise<PowerOutcome>;
 }
 
 const COMMANDS_MAX = 8;

@@ -9,7 +9,7 @@ export const CONFIRMATION_MINUTES = 5;
 
 interface Confirmation {
   readonly number: number;
-  readonly untilMs: number;
+  readonly expiresAtMs: number;
 }
 
 export class Confirmations {
@@ -26,16 +26,16 @@ export class Confirmations {
     const number = randomInt(1000, 10_000);
     this.confirmations.set(sid, {
       number,
-      untilMs: this.timers.nowMs() + CONFIRMATION_MINUTES * 60_000,
+      expiresAtMs: this.timers.nowMs() + CONFIRMATION_MINUTES * 60_000,
     });
     return number;
   }
 
   /** Checks `number` against the latest refusal. Only one attempt is allowed. */
-  isOverridden(sid: number, number: number | null): boolean {
+  redeem(sid: number, number: number | null): boolean {
     const confirmation = this.confirmations.get(sid);
     if (number === null || confirmation === undefined) return false;
     this.confirmations.delete(sid);
-    return confirmation.number === number && this.timers.nowMs() < confirmation.untilMs;
+    return confirmation.number === number && this.timers.nowMs() < confirmation.expiresAtMs;
   }
 }

@@ -7,7 +7,7 @@ import type { Log } from '../../../node/core/log-sink.ts';
 import { errorMessage } from '../../../node/core/system-error.ts';
 import type { HostContext } from '../component.ts';
 import { denialReason, type PowerRequester } from './authorization.ts';
-import { howToCancel, PowerJob } from './job.ts';
+import { cancelHint, PowerJob } from './job.ts';
 import {
   OFF_MS_MAX,
   OFF_MS_MIN,
@@ -19,8 +19,8 @@ import {
 } from './protocol.ts';
 import { AgentUnreachableError } from './remote-agents.ts';
 import { shutDown } from './shut-down.ts';
-import { inWords, pause, type SwitchContext } from './switch-context.ts';
-import { restartText, switchOff, wiringFault } from './switch-off.ts';
+import { formatDuration, pause, type SwitchContext } from './switch-context.ts';
+import { restartHint, switchOff, checkWiring } from './switch-off.ts';
 
 /** If the host agent dies during a power cycle, power is restored with this extra delay. */
 const CYCLE_RESERVE_MS = 60_000;
@@ -40,51 +40,51 @@ export class PowerDispatcher {
 
   /** Never rejects: errors become a `failed` outcome. */
   async execute(
-    order: PowerCommand,
-    asker: PowerRequester,
+    command: PowerCommand,
+    requester: PowerRequester,
     report: ReportProgress,
   ): Promise<PowerOutcome> {
-    const { deed, sid } = order;
+    const { deed, sid } = command;
     const { ownSid } = this.power;
     const hasKey = this.context.clusterKey !== undefined;
-    const denial = denialReason({ asker, deed, sid, ownSid, hasKey });
+    const denial = denialReason({ requester, deed, sid, ownSid, hasKey });
     if (denial !== null) return outcome('failed', denial);
     try {
-      if (deed === 'status') return await this.status(asker);
-      const switching = this.running?.job.order.sid ?? null;
+      if (deed === 'status') return await this.status(requester);
+      const switching = this.running?.job.command.sid ?? null;
       if (deed === 'busy') return outcome('done', '', { switching });
       const result =
-        deed === 'shutDown' ? await shutDown(this.context) : await this.route(order, asker, report);
-      this.log.info(`power ${deed} of board ${sid}: ${result.text}`, { asker, end: result.end });
+        deed === 'shutDown' ? await shutDown(this.context) : await this.route(command, requester, report);
+      this.log.info(`power ${deed} of board ${sid}: ${result.text}`, { asker: requester, end: result.end });
       return result;
     } catch (error) {
-      const why = errorMessage(error);
-      this.log.error(`power ${deed} of board ${sid} failed: ${why}`);
-      return outcome('failed', `The command failed: ${why}.`);
+      const reason = errorMessage(error);
+      this.log.error(`power ${deed} of board ${sid} failed: ${reason}`);
+      return outcome('failed', `The command failed: ${reason}.`);
     }
   }
 
   /** Executes the command here, or forwards it (one hop only) to an agent that has the relay. */
   private async route(
-    order: PowerCommand,
-    asker: PowerRequester,
+    command: PowerCommand,
+    requester: PowerRequester,
     report: ReportProgress,
   ): Promise<PowerOutcome> {
     // A board cannot cut its own power once it is down.
-    const others = this.power.others.sids.filter((sid) => sid !== order.sid);
-    const busy = asker === 'host' ? undefined : await this.hostToCancel(order, others);
-    const own = busy === undefined ? await this.executeLocally(order, report) : null;
-    if (own !== null && (own.end !== 'notHere' || asker === 'host')) return own;
-    const problems = own === null ? [] : [own.text];
-    for (const sid of busy === undefined ? others : [busy]) {
+    const otherSids = this.power.agents.sids.filter((sid) => sid !== command.sid);
+    const busySid = requester === 'host' ? undefined : await this.findBusyAgent(command, otherSids);
+    const localOutcome = busySid === undefined ? await this.executeLocally(command, report) : null;
+    if (localOutcome !== null && (localOutcome.end !== 'notHere' || requester === 'host')) return localOutcome;
+    const problems = localOutcome === null ? [] : [localOutcome.text];
+    for (const sid of busySid === undefined ? otherSids : [busySid]) {
       try {
-        const result = await this.power.others.command(sid, order, report);
+        const result = await this.power.agents.execute(sid, command, report);
         if (result.end !== 'notHere') return result;
         problems.push(result.text);
       } catch (error) {
         if (!(error instanceof AgentUnreachableError)) throw error;
         if (error.hasStarted)
-          return outcome('failed', `${error.message} ${unknownStateText(order)}`);
+          return outcome('failed', `${error.message} ${formatUnknownState(command)}`);
         problems.push(error.message);
       }
     }
@@ -92,29 +92,29 @@ export class PowerDispatcher {
   }
 
   /** Several host agents may reach one relay, but only the one running a command can cancel it. */
-  private async hostToCancel(
-    order: PowerCommand,
+  private async findBusyAgent(
+    command: PowerCommand,
     sids: readonly number[],
   ): Promise<number | undefined> {
-    if (this.running !== null || !(order.deed === 'on' || order.isNow)) return undefined;
-    const boards = await Promise.all(sids.map((sid) => this.power.others.switchingAt(sid)));
-    return sids[boards.indexOf(order.sid)];
+    if (this.running !== null || !(command.deed === 'on' || command.isNow)) return undefined;
+    const boards = await Promise.all(sids.map((sid) => this.power.agents.querySwitchingBoard(sid)));
+    return sids[boards.indexOf(command.sid)];
   }
 
-  private async executeLocally(order: PowerCommand, report: ReportProgress): Promise<PowerOutcome> {
-    const earlier = this.running;
-    if (earlier !== null && !earlier.job.yieldsTo(order)) {
-      const { sid, deed } = earlier.job.order;
-      const cancel = deed === 'on' ? '' : ` ${howToCancel(sid)}`;
+  private async executeLocally(command: PowerCommand, report: ReportProgress): Promise<PowerOutcome> {
+    const current = this.running;
+    if (current !== null && !current.job.isPreemptedBy(command)) {
+      const { sid, deed } = current.job.command;
+      const cancel = deed === 'on' ? '' : ` ${cancelHint(sid)}`;
       const text = `Board ${sid} is being switched. Try again after that.${cancel}`;
       return outcome('failed', text, { isBusy: true });
     }
-    const job = new PowerJob(order, this.power, report);
+    const job = new PowerJob(command, this.power, report);
     const run = async (): Promise<PowerOutcome> => {
-      const end = earlier === null ? null : await this.takeOver(earlier.job, earlier.result, job);
-      if (end !== null) return end;
-      const obstacle = await this.localObstacle(order);
-      return obstacle === null ? await this.switch(job) : outcome('notHere', obstacle);
+      const earlyOutcome = current === null ? null : await this.preempt(current.job, current.result, job);
+      if (earlyOutcome !== null) return earlyOutcome;
+      const blocker = await this.checkCanExecuteLocally(command);
+      return blocker === null ? await this.switch(job) : outcome('notHere', blocker);
     };
     const running = { job, result: run() };
     this.running = running;
@@ -126,102 +126,102 @@ export class PowerDispatcher {
   }
 
   /** Cancels the earlier command and waits for it. Returns null if `job` still has work to do. */
-  private async takeOver(
-    earlier: PowerJob,
+  private async preempt(
+    previous: PowerJob,
     result: Promise<PowerOutcome>,
     job: PowerJob,
   ): Promise<PowerOutcome | null> {
-    const { sid, deed } = job.order;
-    job.report(`Canceling \`picket power ${earlier.order.deed} ${sid}\`.`);
-    earlier.cancel();
-    const ended = await job.during('waiting for it to finish.', () => result.catch(() => null));
+    const { sid, deed } = job.command;
+    job.report(`Canceling \`picket power ${previous.command.deed} ${sid}\`.`);
+    previous.cancel();
+    const previousOutcome = await job.withProgress('waiting for it to finish.', () => result.catch(() => null));
     if (deed !== 'on') return null;
     // The board has power and its server will not restart, so there is nothing to wait for.
-    if (earlier.isLeftRunning && ended !== null) return outcome('done', ended.text);
+    if (previous.isLeftRunning && previousOutcome !== null) return outcome('done', previousOutcome.text);
     // After a shorter cut, a halted board might not start.
-    const offForMs = this.power.times.of(sid)?.offForMs ?? OFF_MS_MIN;
+    const offForMs = this.power.scheduler.remainingTime(sid)?.offForMs ?? OFF_MS_MIN;
     await pause(this.power.clock, Math.max(0, OFF_MS_MIN - offForMs));
     return null;
   }
 
   /** Returns why another host agent must execute the command, or null if this one can. */
-  private async localObstacle({ sid, deed, isNow }: PowerCommand): Promise<string | null> {
-    const { others, ownSid, relays } = this.power;
+  private async checkCanExecuteLocally({ sid, deed, isNow }: PowerCommand): Promise<string | null> {
+    const { agents, ownSid, relays } = this.power;
     try {
-      const { relay } = await relays.reach(sid);
+      const { relay } = await relays.query(sid);
       if (sid !== ownSid || deed === 'on' || (isNow && relay.hasTimer)) return null;
-      const what = isNow ? 'restore its own power' : 'cut its own power once it is down';
-      const how = others.sids.length > 0 ? '' : ', which requires picket.cluster.keyFile on both';
-      return `Board ${sid} cannot ${what}: another board must do it${how}.`;
+      const operation = isNow ? 'restore its own power' : 'cut its own power once it is down';
+      const keyHint = agents.sids.length > 0 ? '' : ', which requires picket.cluster.keyFile on both';
+      return `Board ${sid} cannot ${operation}: another board must do it${keyHint}.`;
     } catch (error) {
       return `From board ${ownSid}: ${errorMessage(error)}.`;
     }
   }
 
   private async switch(job: PowerJob): Promise<PowerOutcome> {
-    const { order } = job;
-    const { sid, deed, forMs } = order;
+    const { command } = job;
+    const { sid, deed, forMs } = command;
     if (deed === 'on') return await switchOn(sid, this.power, job);
-    if (deed === 'off') return await switchOff(order, this.power, job);
-    const longerMs = Math.min(forMs + CYCLE_RESERVE_MS, OFF_MS_MAX);
-    const { timeouts: paces, times } = this.power;
+    if (deed === 'off') return await switchOff(command, this.power, job);
+    const fallbackOffMs = Math.min(forMs + CYCLE_RESERVE_MS, OFF_MS_MAX);
+    const { timeouts, scheduler } = this.power;
     // A cycle does not last longer just because the other servers have not noticed the outage yet.
-    const quick: SwitchContext['timeouts'] = {
-      ...paces,
-      seenMsMax: Math.min(paces.seenMsMax, forMs),
+    const cycleTimeouts: SwitchContext['timeouts'] = {
+      ...timeouts,
+      detectionMsMax: Math.min(timeouts.detectionMsMax, forMs),
     };
     const off = await switchOff(
-      { ...order, forMs: longerMs },
-      { ...this.power, timeouts: quick },
+      { ...command, forMs: fallbackOffMs },
+      { ...this.power, timeouts: cycleTimeouts },
       job,
     );
     if (off.end !== 'done') return off;
-    job.report(`Board ${sid} is off for ${inWords(forMs)}.`);
-    const leftMs = Math.max(0, forMs - (times.of(sid)?.offForMs ?? 0));
-    await job.during(`board ${sid} is off. ${howToCancel(sid)}`, () => job.pause(leftMs));
+    job.report(`Board ${sid} is off for ${formatDuration(forMs)}.`);
+    const remainingMs = Math.max(0, forMs - (scheduler.remainingTime(sid)?.offForMs ?? 0));
+    await job.withProgress(`board ${sid} is off. ${cancelHint(sid)}`, () => job.sleep(remainingMs));
     if (job.isCanceled) return outcome('failed', `Canceled by another command for board ${sid}.`);
     return await switchOn(sid, this.power, job);
   }
 
-  private async status(asker: PowerRequester): Promise<PowerOutcome> {
-    const { others, relays } = this.power;
-    const targets = asker === 'host' ? [] : others.sids;
+  private async status(requester: PowerRequester): Promise<PowerOutcome> {
+    const { agents, relays } = this.power;
+    const targets = requester === 'host' ? [] : agents.sids;
     // Query in parallel: an unresponsive device delays every host agent.
     const reports = await Promise.all([
-      ...relays.sids.map(async (sid) => [await this.stateOf(sid)]),
-      ...targets.map(async (sid) => (await others.query(sid, 'status'))?.boards ?? []),
+      ...relays.sids.map(async (sid) => [await this.readState(sid)]),
+      ...targets.map(async (sid) => (await agents.query(sid, 'status'))?.boards ?? []),
     ]);
-    const best = new Map<number, PowerState>();
+    const statesBySid = new Map<number, PowerState>();
     for (const state of reports.flat()) {
-      const known = best.get(state.sid);
-      if (known === undefined || rankOf(state) > rankOf(known)) best.set(state.sid, state);
+      const known = statesBySid.get(state.sid);
+      if (known === undefined || rankOf(state) > rankOf(known)) statesBySid.set(state.sid, state);
     }
-    const boards = [...best.values()].sort((a, b) => a.sid - b.sid);
+    const boards = [...statesBySid.values()].sort((a, b) => a.sid - b.sid);
     return outcome('done', '', { boards });
   }
 
-  private async stateOf(sid: number): Promise<PowerState> {
-    const { relays, times } = this.power;
-    const time = times.of(sid);
-    const since = { offForMs: time?.offForMs ?? null, returnsInMs: time?.returnsInMs ?? null };
+  private async readState(sid: number): Promise<PowerState> {
+    const { relays, scheduler } = this.power;
+    const time = scheduler.remainingTime(sid);
+    const offTimes = { offForMs: time?.offForMs ?? null, returnsInMs: time?.returnsInMs ?? null };
     try {
-      const { relay, isOn } = await relays.reach(sid);
+      const { relay, isOn } = await relays.query(sid);
       // If the relay cannot report its state, assume the last state that was set.
       const state = isOn ?? (time === null ? null : false);
-      const isOff = state === false ? since : { offForMs: null, returnsInMs: null };
+      const isOff = state === false ? offTimes : { offForMs: null, returnsInMs: null };
       return { sid, relay: relay.name, isOn: state, ...isOff, problem: '' };
     } catch (error) {
       const problem = errorMessage(error);
-      return { sid, relay: '', isOn: null, ...since, problem };
+      return { sid, relay: '', isOn: null, ...offTimes, problem };
     }
   }
 }
 
 /** Advice for a command whose host agent stopped responding. */
-function unknownStateText({ sid, deed, isNow }: PowerCommand): string {
-  const see = 'See `picket power status`.';
-  if (deed === 'on' || isNow) return see;
-  return `${see} Board ${sid} may be halted with its power on; if so, ${restartText(sid)}.`;
+function formatUnknownState({ sid, deed, isNow }: PowerCommand): string {
+  const statusHint = 'See `picket power status`.';
+  if (deed === 'on' || isNow) return statusHint;
+  return `${statusHint} Board ${sid} may be halted with its power on; if so, ${restartHint(sid)}.`;
 }
 
 /** Prefers the report of the agent that switched the relay, then of any that reaches it. */
@@ -231,17 +231,17 @@ function rankOf({ problem, returnsInMs }: PowerState): number {
 
 /** Switches a board on and waits until the other servers see it online. */
 async function switchOn(sid: number, power: SwitchContext, job: PowerJob): Promise<PowerOutcome> {
-  const { ensemble, timeouts: paces, relays, times } = power;
-  const { relay, isOn } = await relays.reach(sid);
-  const wrong = wiringFault(sid, isOn, await ensemble.probe(sid));
-  if (wrong !== null) return wrong;
+  const { ensemble, timeouts, relays, scheduler } = power;
+  const { relay, isOn } = await relays.query(sid);
+  const wiringError = checkWiring(sid, isOn, await ensemble.probe(sid));
+  if (wiringError !== null) return wiringError;
   await relay.on();
-  times.forget(sid);
-  const timeout = inWords(paces.startMsMax);
+  scheduler.remove(sid);
+  const timeout = formatDuration(timeouts.startMsMax);
   job.report(
     `Switched board ${sid} on with ${relay.name}. Its server may take up to ${timeout} to start.`,
   );
-  return await job.during(`waiting for server ${sid} to start.`, () =>
+  return await job.withProgress(`waiting for server ${sid} to start.`, () =>
     awaitServerStart(sid, power, job),
   );
 }
@@ -251,19 +251,19 @@ async function awaitServerStart(
   power: SwitchContext,
   job: PowerJob,
 ): Promise<PowerOutcome> {
-  const { clock, ensemble, timeouts: paces } = power;
-  const untilMs = clock.nowMs() + paces.startMsMax;
+  const { clock, ensemble, timeouts } = power;
+  const deadlineMs = clock.nowMs() + timeouts.startMsMax;
   for (;;) {
-    const { answers, isOnline: isAtWork } = await ensemble.probe(sid);
-    if (isAtWork === true) return outcome('done', `Board ${sid} is on, and its server is online.`);
-    if (clock.nowMs() > untilMs) {
-      const what = answers ? 'its server has no leader yet' : 'its server does not respond';
-      const after = `after ${inWords(paces.startMsMax)} ${what}`;
-      return outcome('failed', `The relay reports that board ${sid} is on, but ${after}.`);
+    const { isResponding, isOnline } = await ensemble.probe(sid);
+    if (isOnline === true) return outcome('done', `Board ${sid} is on, and its server is online.`);
+    if (clock.nowMs() > deadlineMs) {
+      const symptom = isResponding ? 'its server has no leader yet' : 'its server does not respond';
+      const timeoutText = `after ${formatDuration(timeouts.startMsMax)} ${symptom}`;
+      return outcome('failed', `The relay reports that board ${sid} is on, but ${timeoutText}.`);
     }
     if (job.isCanceled) {
       return outcome('failed', `Canceled by another command before server ${sid} started.`);
     }
-    await job.pause(paces.pollMs);
+    await job.sleep(timeouts.pollMs);
   }
 }

@@ -1,13 +1,13 @@
 /** A running power command. It reports its progress, and another command can cancel it. */
 import type { Cancel } from '../../../node/core/clock.ts';
 import type { PowerCommand, ReportProgress } from './protocol.ts';
-import { inWords, type SwitchContext } from './switch-context.ts';
+import { formatDuration, type SwitchContext } from './switch-context.ts';
 
 /** The number of poll intervals between two progress reports (ten seconds by default). */
-const POLLS_PER_LINE = 20;
+const POLLS_PER_PROGRESS_REPORT = 20;
 
 export class PowerJob {
-  readonly order: PowerCommand;
+  readonly command: PowerCommand;
   readonly report: ReportProgress;
   /** Cancellation is cooperative: a step ignores it if stopping would leave the board halted. */
   isCanceled = false;
@@ -16,15 +16,15 @@ export class PowerJob {
   private readonly context: SwitchContext;
   private wake: () => void = () => undefined;
 
-  constructor(order: PowerCommand, context: SwitchContext, say: ReportProgress) {
-    this.order = order;
+  constructor(command: PowerCommand, context: SwitchContext, report: ReportProgress) {
+    this.command = command;
     this.context = context;
-    this.report = say;
+    this.report = report;
   }
 
   /** Whether the given command preempts this one. `on` preempts `off` and `cycle`; `--now`, any. */
-  yieldsTo({ sid, deed, isNow }: PowerCommand): boolean {
-    return sid === this.order.sid && (isNow || (deed === 'on' && this.order.deed !== 'on'));
+  isPreemptedBy({ sid, deed, isNow }: PowerCommand): boolean {
+    return sid === this.command.sid && (isNow || (deed === 'on' && this.command.deed !== 'on'));
   }
 
   cancel(): void {
@@ -33,7 +33,7 @@ export class PowerJob {
   }
 
   /** Sleeps for `ms`, or until the job is canceled. */
-  async pause(ms: number): Promise<void> {
+  async sleep(ms: number): Promise<void> {
     if (this.isCanceled) return;
     await new Promise<void>((resolve) => {
       const cancel = this.context.clock.after(ms, resolve);
@@ -44,25 +44,25 @@ export class PowerJob {
     });
   }
 
-  /** Runs `work` and periodically reports its progress, at growing intervals. */
-  async during<Result>(what: string, work: () => Promise<Result>): Promise<Result> {
-    const { clock, timeouts: paces } = this.context;
-    const sinceMs = clock.nowMs();
-    const intervalMs = POLLS_PER_LINE * paces.pollMs;
+  /** Runs `operation` and periodically reports its progress, at growing intervals. */
+  async withProgress<Result>(description: string, operation: () => Promise<Result>): Promise<Result> {
+    const { clock, timeouts } = this.context;
+    const startMs = clock.nowMs();
+    const intervalMs = POLLS_PER_PROGRESS_REPORT * timeouts.pollMs;
     const report = (): void => {
-      const elapsedMs = clock.nowMs() - sinceMs;
-      this.report(`After ${inWords(elapsedMs)}: ${what}`, true);
+      const elapsedMs = clock.nowMs() - startMs;
+      this.report(`After ${formatDuration(elapsedMs)}: ${description}`, true);
       cancel = clock.after(Math.max(intervalMs, elapsedMs / 10), report);
     };
     let cancel: Cancel = clock.after(intervalMs, report);
     try {
-      return await work();
+      return await operation();
     } finally {
       cancel();
     }
   }
 }
 
-export function howToCancel(sid: number): string {
+export function cancelHint(sid: number): string {
   return `To cancel, run \`picket power on ${sid}\`.`;
 }

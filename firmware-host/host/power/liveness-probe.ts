@@ -1,7 +1,7 @@
 /** Checks whether a board is running. Its kernel answers TCP even if no program is listening. */
 import net from 'node:net';
 import { errorCode } from '../../../node/core/system-error.ts';
-import { systemNames } from '../../../node/net/names.ts';
+import { systemResolver } from '../../../node/net/names.ts';
 import type { NetAddress } from '../../../node/net/sockets.ts';
 
 export interface LivenessProbe {
@@ -10,19 +10,19 @@ export interface LivenessProbe {
 
 const TIMEOUT_MS = 1000;
 /** These errors come from the remote kernel. */
-const REPLIES: ReadonlySet<string> = new Set(['ECONNREFUSED', 'ECONNRESET']);
+const REMOTE_ERROR_CODES: ReadonlySet<string> = new Set(['ECONNREFUSED', 'ECONNRESET']);
 
 /** Resolves the name now, because a board stops answering name queries early in its shutdown. */
 export async function createLivenessProbe({ host, port }: NetAddress): Promise<LivenessProbe> {
-  const addresses = await systemNames.lookUp(host).catch(() => [host]);
+  const addresses = await systemResolver.lookUp(host).catch(() => [host]);
   const isReachable = async (): Promise<boolean> => {
-    const replies = addresses.map((address) => isAnswered({ host: address, port }));
+    const replies = addresses.map((address) => probeAddress({ host: address, port }));
     return (await Promise.all(replies)).includes(true);
   };
   return { isReachable };
 }
 
-function isAnswered(address: NetAddress): Promise<boolean> {
+function probeAddress(address: NetAddress): Promise<boolean> {
   return new Promise((resolve) => {
     const socket = net.connect(address);
     const timer = setTimeout(() => socket.destroy(), TIMEOUT_MS);
@@ -32,7 +32,7 @@ function isAnswered(address: NetAddress): Promise<boolean> {
       socket.destroy();
     });
     socket.once('error', (error) => {
-      hasReply = REPLIES.has(errorCode(error));
+      hasReply = REMOTE_ERROR_CODES.has(errorCode(error));
     });
     socket.once('close', () => {
       clearTimeout(timer);

@@ -11,7 +11,7 @@ import type { Log } from '../../../node/core/log-sink.ts';
 import { errorMessage } from '../../../node/core/system-error.ts';
 import { SID_MAX } from '../../../node/core/tree/sessions/session-id-generator.ts';
 
-export interface OffTimesOptions {
+export interface RestoreSchedulerOptions {
   /** The server's dataDir. */
   readonly directory: string;
   readonly clock: Clock;
@@ -20,7 +20,7 @@ export interface OffTimesOptions {
   readonly restore: (sid: number) => Promise<void>;
 }
 
-interface OffTime {
+interface OffPeriod {
   readonly sid: number;
   /** Wall-clock time, because it must outlive this process. */
   readonly sinceMs: number;
@@ -29,30 +29,30 @@ interface OffTime {
   readonly hasTimer: boolean;
 }
 
-interface Pending {
-  readonly time: OffTime;
+interface PendingRestore {
+  readonly time: OffPeriod;
   /** When the power is restored, on the monotonic clock. */
-  readonly returnsAtMs: number;
+  readonly restoreAtMs: number;
   cancel: Cancel;
 }
 
 const FILE = 'picket-power.json';
 const RETRY_MS = 5000;
 
-export class OffTimes {
-  private readonly options: OffTimesOptions;
-  private readonly pending = new Map<number, Pending>();
+export class RestoreScheduler {
+  private readonly options: RestoreSchedulerOptions;
+  private readonly pending = new Map<number, PendingRestore>();
 
-  constructor(options: OffTimesOptions) {
+  constructor(options: RestoreSchedulerOptions) {
     this.options = options;
   }
 
   /** Resumes the timers of the previous incarnation. */
   start(): void {
-    for (const time of this.read()) {
+    for (const period of this.read()) {
       // After a boot, the clock of a board without a battery may be in the past.
-      const elapsedMs = Math.max(0, this.options.clock.wallMs() - time.sinceMs);
-      this.schedule(time, Math.max(0, time.forMs - elapsedMs));
+      const elapsedMs = Math.max(0, this.options.clock.wallMs() - period.sinceMs);
+      this.schedule(period, Math.max(0, period.forMs - elapsedMs));
     }
   }
 
@@ -63,17 +63,17 @@ export class OffTimes {
 
   /** Call before cutting the power. Throws if the time cannot be stored. */
   record(sid: number, forMs: number, hasTimer: boolean): void {
-    const time = { sid, sinceMs: this.options.clock.wallMs(), forMs, hasTimer };
-    this.write([...this.times().filter((each) => each.sid !== sid), time]);
-    this.schedule(time, forMs);
+    const period = { sid, sinceMs: this.options.clock.wallMs(), forMs, hasTimer };
+    this.write([...this.periods().filter((each) => each.sid !== sid), period]);
+    this.schedule(period, forMs);
   }
 
   /** Call when the board has power again, or never lost it. */
-  forget(sid: number): void {
+  remove(sid: number): void {
     this.pending.get(sid)?.cancel();
     if (!this.pending.delete(sid)) return;
     try {
-      this.write(this.times());
+      this.write(this.periods());
     } catch (error) {
       // A stale entry is harmless: it only switches on a board that is already on.
       this.options.log.warn(`cannot write ${FILE}: ${errorMessage(error)}`);
@@ -81,10 +81,10 @@ export class OffTimes {
   }
 
   /** Returns null if this host agent did not switch the board off. */
-  of(sid: number): { readonly offForMs: number; readonly returnsInMs: number } | null {
+  remainingTime(sid: number): { readonly offForMs: number; readonly returnsInMs: number } | null {
     const pending = this.pending.get(sid);
     if (pending === undefined) return null;
-    const returnsInMs = Math.max(0, pending.returnsAtMs - this.options.clock.nowMs());
+    const returnsInMs = Math.max(0, pending.restoreAtMs - this.options.clock.nowMs());
     const { forMs } = pending.time;
     return {
       offForMs: Math.round(Math.max(0, forMs - returnsInMs)),
@@ -92,39 +92,39 @@ export class OffTimes {
     };
   }
 
-  private times(): OffTime[] {
-    return Array.from(this.pending.values(), ({ time }) => time);
+  private periods(): OffPeriod[] {
+    return Array.from(this.pending.values(), ({ time: period }) => period);
   }
 
-  private schedule(time: OffTime, inMs: number): void {
+  private schedule(period: OffPeriod, delayMs: number): void {
     const { clock } = this.options;
-    this.pending.get(time.sid)?.cancel();
-    const cancel = clock.after(inMs, () => void this.due(time.sid));
-    this.pending.set(time.sid, { time, returnsAtMs: clock.nowMs() + inMs, cancel });
+    this.pending.get(period.sid)?.cancel();
+    const cancel = clock.after(delayMs, () => void this.restorePower(period.sid));
+    this.pending.set(period.sid, { time: period, restoreAtMs: clock.nowMs() + delayMs, cancel });
   }
 
-  private async due(sid: number): Promise<void> {
+  private async restorePower(sid: number): Promise<void> {
     const pending = this.pending.get(sid);
     if (pending === undefined) return;
     const { clock, log, restore } = this.options;
     try {
       if (!pending.time.hasTimer) await restore(sid);
       if (this.pending.get(sid) !== pending) return;
-      this.forget(sid);
+      this.remove(sid);
       log.info(`restored power to board ${sid}: its off time has elapsed`);
     } catch (error) {
       if (this.pending.get(sid) !== pending) return;
       log.error(`cannot restore power to board ${sid}: ${errorMessage(error)}`);
-      pending.cancel = clock.after(RETRY_MS, () => void this.due(sid));
+      pending.cancel = clock.after(RETRY_MS, () => void this.restorePower(sid));
     }
   }
 
-  private read(): OffTime[] {
+  private read(): OffPeriod[] {
     const file = path.join(this.options.directory, FILE);
     if (!fs.existsSync(file)) return [];
     try {
       const items: unknown = JSON.parse(fs.readFileSync(file, 'utf8'));
-      return Array.isArray(items) ? items.flatMap(timeOf) : [];
+      return Array.isArray(items) ? items.flatMap(parseOffPeriod) : [];
     } catch (error) {
       const remedy = 'check with `picket power status` that every board has power';
       this.options.log.error(`cannot read ${file} (${errorMessage(error)}); ${remedy}`);
@@ -133,11 +133,11 @@ export class OffTimes {
   }
 
   /** Replaces the file atomically, even if this board loses power. */
-  private write(times: readonly OffTime[]): void {
+  private write(periods: readonly OffPeriod[]): void {
     const file = path.join(this.options.directory, FILE);
     const fd = fs.openSync(`${file}.tmp`, 'w', 0o600);
     try {
-      fs.writeSync(fd, JSON.stringify(times));
+      fs.writeSync(fd, JSON.stringify(periods));
       fs.fsyncSync(fd);
     } finally {
       fs.closeSync(fd);
@@ -152,9 +152,9 @@ export class OffTimes {
   }
 }
 
-function timeOf(item: unknown): OffTime[] {
+function parseOffPeriod(item: unknown): OffPeriod[] {
   if (typeof item !== 'object' || item === null) return [];
-  const { sid, sinceMs, forMs, hasTimer }: Partial<Record<keyof OffTime, unknown>> = item;
+  const { sid, sinceMs, forMs, hasTimer }: Partial<Record<keyof OffPeriod, unknown>> = item;
   if (typeof sid !== 'number' || typeof sinceMs !== 'number' || typeof forMs !== 'number')
     return [];
   if (!Number.isInteger(sid) || sid < 0 || sid > SID_MAX) return [];

@@ -5,14 +5,14 @@
  * It must never leave a board off for longer than requested, or execute an unauthorized command.
  */
 import type { PeerConfig } from '../../../node/config/peer-config.ts';
-import { isLoopback, type Names, systemNames } from '../../../node/net/names.ts';
+import { isLoopback, type NameResolver, systemResolver } from '../../../node/net/names.ts';
 import type { HostComponent, HostContext } from '../component.ts';
 import { AgentPort } from './agent-port.ts';
 import { CommandPort } from './command-port.ts';
 import { Confirmations } from './confirmations.ts';
 import { PowerDispatcher } from './dispatcher.ts';
 import { createLivenessProbe, type LivenessProbe } from './liveness-probe.ts';
-import { OffTimes } from './off-times.ts';
+import { RestoreScheduler } from './off-times.ts';
 import { RelayBank, type RelayOpeners } from './relay-bank.ts';
 import { RemoteAgents } from './remote-agents.ts';
 import type { EnsembleProbe } from './switch-context.ts';
@@ -28,7 +28,7 @@ export interface PowerControlOptions {
 
 export class PowerControl implements HostComponent {
   private readonly relays: RelayBank;
-  private readonly times: OffTimes;
+  private readonly scheduler: RestoreScheduler;
   private readonly commandPort: CommandPort;
   /** Null without a key: commands from other host agents are then not accepted. */
   private readonly agentPort: AgentPort | null;
@@ -38,27 +38,27 @@ export class PowerControl implements HostComponent {
     const { sid, servers, dataDir: directory } = config;
     const { port } = config.host;
     const addresses = new Map(servers.map((server) => [server.sid, { host: server.host, port }]));
-    const machineOf = (other: number): Promise<LivenessProbe> =>
+    const defaultProbe = (other: number): Promise<LivenessProbe> =>
       createLivenessProbe(addresses.get(other) ?? { host: 'localhost', port });
     const others = new Map([...addresses].filter(([other]) => other !== sid));
     this.relays = new RelayBank(options.relays);
-    this.times = new OffTimes({
+    this.scheduler = new RestoreScheduler({
       directory,
       clock,
       log,
-      restore: async (board) => (await this.relays.reach(board)).relay.on(),
+      restore: async (board) => (await this.relays.query(board)).relay.on(),
     });
     const dispatcher = new PowerDispatcher(context, {
       ownSid: sid,
       clock,
       relays: this.relays,
-      times: this.times,
+      scheduler: this.scheduler,
       confirmations: new Confirmations(clock),
       ensemble: options.ensemble,
-      others: new RemoteAgents({ sid, key, addresses: others, timers: clock }),
-      createLivenessProbe: options.createLivenessProbe ?? machineOf,
-      brokerOn: (board) => brokerOnBoard(config, board),
-      incarnationOf: (board) => context.peer.word?.runs.get(board) ?? null,
+      agents: new RemoteAgents({ sid, key, addresses: others, timers: clock }),
+      createLivenessProbe: options.createLivenessProbe ?? defaultProbe,
+      findBrokerOnBoard: (board) => findBrokerOnBoard(config, board),
+      incarnationOf: (board) => context.server.message?.runs.get(board) ?? null,
       timeouts: { ...POWER_TIMEOUTS, ...options.timeouts },
     });
     this.commandPort = new CommandPort({
@@ -75,7 +75,7 @@ export class PowerControl implements HostComponent {
             key,
             listenHost: config.quorumListenOnAllIps ? '' : ownHost,
             listenPort: port,
-            listenPolicy: { others: [...others.values()].map(({ host }) => host) },
+            listenPolicy: { peerHosts: [...others.values()].map(({ host }) => host) },
             timers: clock,
             log,
             execute: (command, report) => dispatcher.execute(command, 'host', report),
@@ -84,7 +84,7 @@ export class PowerControl implements HostComponent {
 
   /** Overdue boards get their power back first, even if a later step fails. */
   async start(): Promise<void> {
-    this.times.start();
+    this.scheduler.start();
     await this.commandPort.start();
     await this.agentPort?.start();
   }
@@ -92,16 +92,16 @@ export class PowerControl implements HostComponent {
   async stop(): Promise<void> {
     await this.commandPort.stop();
     await this.agentPort?.stop();
-    this.times.stop();
+    this.scheduler.stop();
     await this.relays.close();
   }
 }
 
 /** Returns the URL of the relay's MQTT broker if it runs on the board being switched, or null. */
-export async function brokerOnBoard(
+export async function findBrokerOnBoard(
   { power, servers }: Pick<PeerConfig, 'power' | 'servers'>,
   sid: number,
-  names: Pick<Names, 'lookUp'> = systemNames,
+  names: Pick<NameResolver, 'lookUp'> = systemResolver,
 ): Promise<string | null> {
   const line = power.get(sid);
   const server = servers.find((each) => each.sid === sid);

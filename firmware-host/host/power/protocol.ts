@@ -22,7 +22,7 @@ export const OFF_MS_MAX = 24 * 3_600_000;
 export const OFF_MS_MIN = 5000;
 
 export interface PowerCommand {
-  /** The action (`deed` on the wire). */
+  /** The action (`action` on the wire). */
   readonly deed: PowerAction;
   /** The id of the board's server. Ignored by `status` and `busy`. */
   readonly sid: number;
@@ -95,16 +95,16 @@ export const HEARTBEAT_TIMEOUT_MS = 5000;
 const TEXT_MAX = 600;
 
 /** Builds a command without options. */
-export function plainCommand(deed: PowerAction, sid = 0): PowerCommand {
-  return { deed, sid, forMs: 0, isNow: false, anyway: null };
+export function createCommand(action: PowerAction, sid = 0): PowerCommand {
+  return { deed: action, sid, forMs: 0, isNow: false, anyway: null };
 }
 
 export function outcome(
   end: PowerResult,
   text: string,
-  more: Partial<PowerOutcome> = {},
+  extraFields: Partial<PowerOutcome> = {},
 ): PowerOutcome {
-  return { end, text, number: null, boards: [], switching: null, isBusy: false, ...more };
+  return { end, text, number: null, boards: [], switching: null, isBusy: false, ...extraFields };
 }
 
 export function progressMessage(text: string, isProgress = false): PowerMessage {
@@ -137,15 +137,15 @@ export function forwardProgress(message: PowerMessage, report: ReportProgress): 
 /** Returns null for an invalid command, or one from a later version. */
 export function decodePowerCommand(fields: Fields): PowerCommand | null {
   const deed = POWER_ACTIONS.find((known) => known === fields.get('deed'));
-  const sid = countOf(fields.get('sid'), SID_MAX);
-  const forMs = countOf(fields.get('forMs'), OFF_MS_MAX);
+  const sid = decodeCount(fields.get('sid'), SID_MAX);
+  const forMs = decodeCount(fields.get('forMs'), OFF_MS_MAX);
   const isNow = fields.get('isNow');
   if (deed === undefined || sid === null || forMs === null || typeof isNow !== 'boolean')
     return null;
-  const isCut = deed === 'off' || deed === 'cycle';
-  if (isCut && forMs < OFF_MS_MIN) return null;
-  const command = { deed, sid, forMs, isNow, anyway: countOf(fields.get('anyway')) };
-  const id = countOf(fields.get('id'));
+  const cutsPower = deed === 'off' || deed === 'cycle';
+  if (cutsPower && forMs < OFF_MS_MIN) return null;
+  const command = { deed, sid, forMs, isNow, anyway: decodeCount(fields.get('anyway')) };
+  const id = decodeCount(fields.get('id'));
   return id === null ? command : { ...command, id };
 }
 
@@ -154,57 +154,57 @@ export function decodePowerMessage(fields: Fields): PowerMessage | null {
   switch (fields.get('type')) {
     case 'beat':
       return fields.has('text')
-        ? progressMessage(textOf(fields.get('text')), true)
+        ? progressMessage(decodeText(fields.get('text')), true)
         : { type: 'beat' };
     case 'step':
-      return { type: 'step', text: textOf(fields.get('text')) };
+      return { type: 'step', text: decodeText(fields.get('text')) };
     case 'outcome': {
-      const { end: rawEnd, text, ...rest } = objectOf(fields.get('outcome'));
+      const { end: rawEnd, text, ...rest } = asRecord(fields.get('outcome'));
       const end = POWER_RESULTS.find((known) => known === rawEnd);
       if (end === undefined) return null;
       const { number, boards, switching, isBusy } = rest;
       const states: readonly unknown[] = Array.isArray(boards) ? boards.slice(0, SID_MAX + 1) : [];
-      const more = {
-        number: countOf(number),
-        boards: states.flatMap(stateOf),
-        switching: countOf(switching, SID_MAX),
+      const extraFields = {
+        number: decodeCount(number),
+        boards: states.flatMap(decodePowerState),
+        switching: decodeCount(switching, SID_MAX),
         isBusy: isBusy === true,
       };
-      return { type: 'outcome', outcome: outcome(end, textOf(text), more) };
+      return { type: 'outcome', outcome: outcome(end, decodeText(text), extraFields) };
     }
     default:
       return null;
   }
 }
 
-function stateOf(item: unknown): PowerState[] {
-  const { sid, relay, isOn, offForMs, returnsInMs, problem } = objectOf(item);
-  const number = countOf(sid, SID_MAX);
+function decodePowerState(item: unknown): PowerState[] {
+  const { sid, relay, isOn, offForMs, returnsInMs, problem } = asRecord(item);
+  const number = decodeCount(sid, SID_MAX);
   if (number === null) return [];
   return [
     {
       sid: number,
-      relay: textOf(relay),
+      relay: decodeText(relay),
       isOn: typeof isOn === 'boolean' ? isOn : null,
-      offForMs: countOf(offForMs),
-      returnsInMs: countOf(returnsInMs),
-      problem: textOf(problem),
+      offForMs: decodeCount(offForMs),
+      returnsInMs: decodeCount(returnsInMs),
+      problem: decodeText(problem),
     },
   ];
 }
 
-function countOf(value: unknown, max = Number.MAX_SAFE_INTEGER): number | null {
+function decodeCount(value: unknown, max = Number.MAX_SAFE_INTEGER): number | null {
   const isCount = typeof value === 'number' && Number.isInteger(value);
   return isCount && value >= 0 && value <= max ? value : null;
 }
 
 /** Replaces terminal control characters. */
-function textOf(value: unknown): string {
+function decodeText(value: unknown): string {
   return typeof value === 'string'
     ? value.slice(0, TEXT_MAX).replace(/[\p{C}\p{Zl}\p{Zp}]/gu, '?')
     : '';
 }
 
-function objectOf(value: unknown): Readonly<Record<string, unknown>> {
+function asRecord(value: unknown): Readonly<Record<string, unknown>> {
   return typeof value === 'object' && value !== null ? { ...value } : {};
 }

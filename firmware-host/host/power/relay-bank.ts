@@ -23,7 +23,7 @@ export class RelayBank {
   }
 
   /** Queries the device's state. Rejects with a RelayError if it does not respond. */
-  async reach(sid: number): Promise<RelayState> {
+  async query(sid: number): Promise<RelayState> {
     const relay = await this.open(sid);
     return { relay, isOn: await relay.isOn() };
   }
@@ -37,8 +37,8 @@ export class RelayBank {
   }
 
   private open(sid: number): Promise<Relay> {
-    const known = this.opened.get(sid);
-    if (known !== undefined) return known;
+    const cached = this.opened.get(sid);
+    if (cached !== undefined) return cached;
     const open = this.openers.get(sid);
     if (open === undefined) {
       const remedy = `add a line picket.power.${sid} to zoo.cfg`;

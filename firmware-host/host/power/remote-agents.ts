@@ -18,7 +18,7 @@ import {
   type PowerCommand,
   type PowerMessage,
   type PowerOutcome,
-  plainCommand,
+  createCommand,
   type ReportProgress,
 } from './protocol.ts';
 
@@ -34,7 +34,7 @@ export interface RemoteAgentsOptions {
 const QUERY_TIMEOUT_MS = 2000;
 
 /** Maximum number of reconnections for one command. */
-const REDIALS_MAX = 3;
+const RECONNECTS_MAX = 3;
 
 const KEY_MISMATCH =
   'rejects commands from this board: the file in picket.cluster.keyFile must be identical on both';
@@ -67,14 +67,14 @@ export class RemoteAgents {
   }
 
   /** Returns the board that host agent `sid` is switching; null if none or unreachable. */
-  async switchingAt(sid: number): Promise<number | null> {
+  async querySwitchingBoard(sid: number): Promise<number | null> {
     return (await this.query(sid, 'busy'))?.switching ?? null;
   }
 
   /** Sends a read-only command. Resolves to null if the host agent is unreachable. */
   async query(sid: number, action: 'busy' | 'status'): Promise<PowerOutcome | null> {
     try {
-      return await this.request(sid, plainCommand(action), undefined, QUERY_TIMEOUT_MS);
+      return await this.request(sid, createCommand(action), undefined, QUERY_TIMEOUT_MS);
     } catch (error) {
       if (error instanceof AgentUnreachableError) return null;
       throw error;
@@ -85,21 +85,21 @@ export class RemoteAgents {
    * Like `request`, for a command that switches a board. If the connection times out, it reconnects
    * and resumes the command, which is never sent twice.
    */
-  async command(sid: number, order: PowerCommand, report: ReportProgress): Promise<PowerOutcome> {
+  async execute(sid: number, command: PowerCommand, report: ReportProgress): Promise<PowerOutcome> {
     const id = randomInt(2 ** 32);
     try {
-      return await this.request(sid, { ...order, id }, report);
+      return await this.request(sid, { ...command, id }, report);
     } catch (error) {
       if (!(error instanceof AgentUnreachableError && error.hasStarted)) throw error;
-      for (let redial = 0; redial < REDIALS_MAX; redial += 1) {
+      for (let attempt = 0; attempt < RECONNECTS_MAX; attempt += 1) {
         report(`${error.message} Reconnecting.`, true);
         await new Promise<void>((resolve) => this.options.timers.after(HEARTBEAT_MS, resolve));
-        const resumed = await this.request(sid, { ...plainCommand('busy'), id }, report).catch(
+        const resumedOutcome = await this.request(sid, { ...createCommand('busy'), id }, report).catch(
           () => null,
         );
         // An empty text means that it restarted, never received the command, or runs version 0.2.0.
-        if (resumed?.text === '') break;
-        if (resumed !== null) return resumed;
+        if (resumedOutcome?.text === '') break;
+        if (resumedOutcome !== null) return resumedOutcome;
       }
       throw error;
     }
@@ -111,7 +111,7 @@ export class RemoteAgents {
    */
   request(
     sid: number,
-    order: PowerCommand,
+    command: PowerCommand,
     report: ReportProgress = () => undefined,
     timeoutMs = HEARTBEAT_TIMEOUT_MS,
   ): Promise<PowerOutcome> {
@@ -125,37 +125,37 @@ export class RemoteAgents {
     return new Promise((resolve, reject) => {
       const socket = dial(address);
       let hasStarted = false;
-      let isGivenUp = false;
-      const giveUp = (): void => {
-        isGivenUp = true;
+      let isAborted = false;
+      const abort = (): void => {
+        isAborted = true;
         socket.destroy();
       };
-      let cancel = timers.after(timeoutMs, giveUp);
-      const exchange = new CommandExchange([ownSid, sid], order, key);
+      let cancel = timers.after(timeoutMs, abort);
+      const exchange = new CommandExchange([ownSid, sid], command, key);
       socket.on('data', (chunk) => {
         const responses = exchange.read(chunk, (frame) => socket.write(frame));
-        if (responses === null) return giveUp();
+        if (responses === null) return abort();
         for (const response of responses) {
           hasStarted = true;
           cancel();
-          cancel = timers.after(HEARTBEAT_TIMEOUT_MS, giveUp);
+          cancel = timers.after(HEARTBEAT_TIMEOUT_MS, abort);
           forwardProgress(response, report);
           if (response.type !== 'outcome') continue;
           resolve(response.outcome);
-          return giveUp();
+          return abort();
         }
       });
       // The `close` handler reports the error.
       socket.on('error', () => undefined);
       socket.on('close', () => {
         cancel();
-        const isRefused = exchange.isSent && !hasStarted && !isGivenUp;
+        const isRefused = exchange.isSent && !hasStarted && !isAborted;
         // A command that was sent may have arrived even if no response did.
         hasStarted ||= exchange.isSent && !isRefused;
-        const what = isRefused
+        const problem = isRefused
           ? KEY_MISMATCH
           : `${hasStarted ? 'has stopped responding' : 'does not respond'}`;
-        const message = `The host agent of board ${sid} ${what}.`;
+        const message = `The host agent of board ${sid} ${problem}.`;
         reject(new AgentUnreachableError(message, { hasStarted, isRefused }));
       });
     });
@@ -165,16 +165,16 @@ export class RemoteAgents {
 /** One exchange: receives the challenge, sends the command, and reads the responses. */
 class CommandExchange {
   private readonly route: readonly [number, number];
-  private readonly order: PowerCommand;
+  private readonly command: PowerCommand;
   private readonly key: Uint8Array;
   private readonly splitter = new FrameSplitter(RESPONSE_BYTES_MAX);
   private challenge: Buffer = Buffer.alloc(0);
   private mac: Buffer | null = null;
-  private count = 0;
+  private sequence = 0;
 
-  constructor(route: readonly [number, number], order: PowerCommand, key: Uint8Array) {
+  constructor(route: readonly [number, number], command: PowerCommand, key: Uint8Array) {
     this.route = route;
-    this.order = order;
+    this.command = command;
     this.key = key;
   }
 
@@ -186,17 +186,17 @@ class CommandExchange {
   read(chunk: Buffer, send: (frame: Buffer) => void): PowerMessage[] | null {
     let rest = chunk;
     if (this.mac === null) {
-      const lacking = CHALLENGE_BYTES - this.challenge.length;
-      this.challenge = Buffer.concat([this.challenge, chunk.subarray(0, lacking)]);
+      const missingBytes = CHALLENGE_BYTES - this.challenge.length;
+      this.challenge = Buffer.concat([this.challenge, chunk.subarray(0, missingBytes)]);
       if (this.challenge.length < CHALLENGE_BYTES) return [];
-      const { frame, mac } = signCommand(this.order, this.route, this.challenge, this.key);
+      const { frame, mac } = signCommand(this.command, this.route, this.challenge, this.key);
       this.mac = mac;
       send(frame);
-      rest = chunk.subarray(lacking);
+      rest = chunk.subarray(missingBytes);
     }
     const responses = [];
     for (const content of this.splitter.split(rest) ?? [null]) {
-      const response = content && verifyResponse(content, this.count++, this.mac, this.key);
+      const response = content && verifyResponse(content, this.sequence++, this.mac, this.key);
       if (response === null) return null;
       responses.push(response);
     }

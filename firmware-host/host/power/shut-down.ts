@@ -6,11 +6,11 @@ import { errorMessage } from '../../../node/core/system-error.ts';
 import type { HostContext } from '../component.ts';
 import { outcome, type PowerOutcome } from './protocol.ts';
 
-const PROGRAM_MS_MAX = 30_000;
+const POWEROFF_TIMEOUT_MS = 30_000;
 /** The service name is the one in docs/host-agent.md. */
-const START = 'start it on that board, for example with `sudo systemctl start picket`';
+const START_HINT = 'start it on that board, for example with `sudo systemctl start picket`';
 
-export async function shutDown({ config, log, peer }: HostContext): Promise<PowerOutcome> {
+export async function shutDown({ config, log, server }: HostContext): Promise<PowerOutcome> {
   const { sid, host } = config;
   const [program, ...args] = host.poweroff;
   if (program === undefined) {
@@ -21,20 +21,20 @@ export async function shutDown({ config, log, peer }: HostContext): Promise<Powe
     );
   }
   // A leader transfers leadership before it exits.
-  await peer.stop();
+  await server.stop();
   const command = host.poweroff.join(' ');
   log.warn(`the server has stopped; shutting down the board: ${command}`);
   try {
-    await promisify(execFile)(program, args, { timeout: PROGRAM_MS_MAX, killSignal: 'SIGKILL' });
+    await promisify(execFile)(program, args, { timeout: POWEROFF_TIMEOUT_MS, killSignal: 'SIGKILL' });
     return outcome('done', `Board ${sid} is shutting down.`);
   } catch (error) {
-    const [why = ''] = errorMessage(error).split('\n').slice(-2);
-    const serverState = peer.restart()
+    const [reason = ''] = errorMessage(error).split('\n').slice(-2);
+    const serverState = server.restart()
       ? 'Its server is restarting.'
-      : `Its server has stopped: ${START}.`;
-    log.error(`cannot shut down the board: ${why}. ${serverState}`);
+      : `Its server has stopped: ${START_HINT}.`;
+    log.error(`cannot shut down the board: ${reason}. ${serverState}`);
     const remedy = "allow the host agent's user to run it";
-    const text = `Board ${sid} cannot shut down: ${command} failed (${why}); ${remedy}.`;
+    const text = `Board ${sid} cannot shut down: ${command} failed (${reason}); ${remedy}.`;
     return outcome('failed', `${text} ${serverState}`);
   }
 }

@@ -3,7 +3,7 @@ import type { Clock } from '../../../node/core/clock.ts';
 import type { Confirmations } from './confirmations.ts';
 
 import type { LivenessProbe } from './liveness-probe.ts';
-import type { OffTimes } from './off-times.ts';
+import type { RestoreScheduler } from './off-times.ts';
 import type { RelayBank } from './relay-bank.ts';
 import type { RemoteAgents } from './remote-agents.ts';
 
@@ -11,13 +11,13 @@ export interface SwitchContext {
   readonly ownSid: number;
   readonly clock: Clock;
   readonly relays: RelayBank;
-  readonly times: OffTimes;
+  readonly scheduler: RestoreScheduler;
   readonly confirmations: Confirmations;
   readonly ensemble: EnsembleProbe;
-  readonly others: RemoteAgents;
+  readonly agents: RemoteAgents;
   readonly createLivenessProbe: (sid: number) => Promise<LivenessProbe>;
   /** The URL of the MQTT broker that switches a board, if it runs on that board. */
-  readonly brokerOn: (sid: number) => Promise<string | null>;
+  readonly findBrokerOnBoard: (sid: number) => Promise<string | null>;
   /** The id of a server's latest incarnation, as known to the local server. */
   readonly incarnationOf: (sid: number) => string | null;
   readonly timeouts: PowerTimeouts;
@@ -39,7 +39,7 @@ export interface SpareVerdict {
 /** The state of a board as observed over the network. */
 export interface BoardProbeResult {
   /** Its server responds. */
-  readonly answers: boolean;
+  readonly isResponding: boolean;
   /** Whether the other servers report it as online; null while none of them has a leader. */
   readonly isOnline: boolean | null;
   /** All other servers that are offline. */
@@ -51,11 +51,11 @@ export interface PowerTimeouts {
   /** How long a board must be unreachable to count as halted. Allows for its last disk writes. */
   readonly haltMs: number;
   /** systemd gives a service 90 seconds to stop. */
-  readonly downMsMax: number;
+  readonly shutdownMsMax: number;
   /** How long the cut of a halted board is retried. */
   readonly cutMsMax: number;
   /** How long the ensemble may take to notice that a board is offline. */
-  readonly seenMsMax: number;
+  readonly detectionMsMax: number;
   /** Timeout from power-on until the server is online. */
   readonly startMsMax: number;
 }
@@ -63,9 +63,9 @@ export interface PowerTimeouts {
 export const POWER_TIMEOUTS: PowerTimeouts = {
   pollMs: 500,
   haltMs: 10_000,
-  downMsMax: 120_000,
+  shutdownMsMax: 120_000,
   cutMsMax: 30_000,
-  seenMsMax: 15_000,
+  detectionMsMax: 15_000,
   startMsMax: 180_000,
 };
 
@@ -74,11 +74,11 @@ export function pause(clock: Clock, ms: number): Promise<void> {
 }
 
 /** Formats a duration, for example `40 s`, `10 min` or `2 h 30 min`. */
-export function inWords(ms: number): string {
+export function formatDuration(ms: number): string {
   const seconds = Math.round(ms / 1000);
   if (seconds < 120) return `${seconds} s`;
   const minutes = Math.round(seconds / 60);
   if (minutes < 120) return `${minutes} min`;
-  const rest = minutes % 60;
-  return `${Math.floor(minutes / 60)} h${rest === 0 ? '' : ` ${rest} min`}`;
+  const extraMinutes = minutes % 60;
+  return `${Math.floor(minutes / 60)} h${extraMinutes === 0 ? '' : ` ${extraMinutes} min`}`;
 }

@@ -11,15 +11,15 @@ import { mayHalt } from '../../signals/fault-rules.ts';
 import { type AgentReading, toAgentReading } from '../../signals/sources/host-readings.ts';
 import { findInputVoltage } from '../../signals/sources/input-voltage.ts';
 import { findThrottling } from '../../signals/sources/throttling.ts';
-import { PROGRAM_EVERY_MS, type RunProgram } from '../../signals/sources/vcgencmd.ts';
+import { PROGRAM_INTERVAL_MS, type RunProgram } from '../../signals/sources/vcgencmd.ts';
 import type { HostComponent, HostContext } from '../component.ts';
 import { readFacts } from './read-facts.ts';
 import { runProgram } from './run-program.ts';
 import { SupplySensor } from './supply-sensor.ts';
 
 /** The same interval at which a server polls a UPS that has a kernel driver. */
-const SUPPLY_EVERY_MS = 2000;
-const FACTS_EVERY_MS = 3_600_000;
+const SUPPLY_INTERVAL_MS = 2000;
+const FACTS_INTERVAL_MS = 3_600_000;
 
 export interface HostSensorsOptions {
   /** The directory that contains the board's `sys` and `proc`. */
@@ -32,22 +32,22 @@ export class HostSensors implements HostComponent {
   private readonly context: HostContext;
   private readonly options: Required<HostSensorsOptions>;
   private readonly supply: SupplySensor | null;
-  private readonly rounds = new Set<Cancel>();
+  private readonly pendingTimers = new Set<Cancel>();
   private facts: BoardFacts = {};
   private isStopped = false;
 
   constructor(context: HostContext, options: HostSensorsOptions = {}) {
     this.context = context;
     this.options = { root: '/', run: runProgram, readFacts, ...options };
-    const { config, clock: timers, log, peer } = context;
+    const { config, clock: timers, log, server } = context;
     const { supplies } = config;
     const hasSupply = supplies.ups !== undefined || supplies.mainsLost !== undefined;
     this.supply = hasSupply
       ? new SupplySensor({
           ...{ supplies, timers, log, run: this.options.run },
-          report: (readings) => peer.send({ type: 'readings', readings }),
-          powerFails: (reason) => {
-            if (mayHalt(config.faults, 'battery')) peer.powerFails(reason);
+          report: (readings) => server.send({ type: 'readings', readings }),
+          onPowerFailure: (reason) => {
+            if (mayHalt(config.faults, 'battery')) server.notifyPowerFailure(reason);
           },
         })
       : null;
@@ -57,21 +57,21 @@ export class HostSensors implements HostComponent {
     const { supply } = this;
     if (supply !== null) {
       await supply.start();
-      this.repeat(SUPPLY_EVERY_MS, () => supply.poll());
+      this.repeat(SUPPLY_INTERVAL_MS, () => supply.poll());
     }
-    const { peer } = this.context;
+    const { server } = this.context;
     const readFirmware = await findFirmwareSensor(this.options.root, this.options.run);
-    this.repeat(PROGRAM_EVERY_MS, async () => {
-      peer.send({ type: 'readings', readings: await readFirmware() });
+    this.repeat(PROGRAM_INTERVAL_MS, async () => {
+      server.send({ type: 'readings', readings: await readFirmware() });
       // Resent on every poll, because the server may have restarted.
-      peer.send({ type: 'facts', facts: { ...this.facts } });
+      server.send({ type: 'facts', facts: { ...this.facts } });
     });
-    this.repeat(FACTS_EVERY_MS, () => this.refreshFacts());
+    this.repeat(FACTS_INTERVAL_MS, () => this.refreshFacts());
   }
 
   async stop(): Promise<void> {
     this.isStopped = true;
-    for (const cancel of this.rounds) cancel();
+    for (const cancel of this.pendingTimers) cancel();
     this.supply?.stop();
   }
 
@@ -81,21 +81,21 @@ export class HostSensors implements HostComponent {
     } catch (error) {
       this.context.log.info(`cannot read the board's hardware description: ${error}`);
     }
-    this.context.peer.send({ type: 'facts', facts: { ...this.facts } });
+    this.context.server.send({ type: 'facts', facts: { ...this.facts } });
   }
 
-  /** Polls immediately, and then `everyMs` after each poll completes. */
-  private repeat(everyMs: number, poll: () => Promise<void>): void {
-    const round = async (): Promise<void> => {
+  /** Polls immediately, and then `intervalMs` after each poll completes. */
+  private repeat(intervalMs: number, poll: () => Promise<void>): void {
+    const pollAndReschedule = async (): Promise<void> => {
       await poll();
       if (this.isStopped) return;
-      const cancel = this.context.clock.after(everyMs, () => {
-        this.rounds.delete(cancel);
-        void round();
+      const cancel = this.context.clock.after(intervalMs, () => {
+        this.pendingTimers.delete(cancel);
+        void pollAndReschedule();
       });
-      this.rounds.add(cancel);
+      this.pendingTimers.add(cancel);
     };
-    if (!this.isStopped) void round();
+    if (!this.isStopped) void pollAndReschedule();
   }
 }
 

@@ -17,7 +17,7 @@ const RETRY_MS = 10_000;
 const NO_PROGRAM = 'gpiomon or setpriv is not installed: apt-get install gpiod util-linux';
 
 /** The GPIO chip of the Raspberry Pi's pin header. Its number depends on the kernel. */
-const HEADER = /^(gpiochip\d+) \[pinctrl-(?:bcm2835|bcm2711|rp1)\]/m;
+const HEADER_CHIP_PATTERN = /^(gpiochip\d+) \[pinctrl-(?:bcm2835|bcm2711|rp1)\]/m;
 
 export interface MainsLineOptions {
   readonly line: LineConfig;
@@ -33,8 +33,8 @@ export class MainsLine {
   reading: Reading = unknown('gpiomon has not reported yet');
   private child: ChildProcess | null = null;
   private isStopped = false;
-  private cancel: Cancel | null = null;
-  private problem = '';
+  private cancelRetry: Cancel | null = null;
+  private lastProblem = '';
 
   constructor(options: MainsLineOptions) {
     this.options = options;
@@ -45,7 +45,7 @@ export class MainsLine {
       const { level, child } = await this.open();
       if (this.isStopped) return void child.kill();
       this.watch(child);
-      this.set(level);
+      this.setLevel(level);
     } catch (error) {
       this.fail(errorCode(error) === 'ENOENT' ? NO_PROGRAM : printable(errorMessage(error)));
     }
@@ -53,7 +53,7 @@ export class MainsLine {
 
   stop(): void {
     this.isStopped = true;
-    this.cancel?.();
+    this.cancelRetry?.();
     this.child?.kill();
   }
 
@@ -63,16 +63,16 @@ export class MainsLine {
    */
   private async open(): Promise<{ level: boolean; child: ChildProcess }> {
     const { run, line } = this.options;
-    const isFirstVersion = /\bv1\./.test(await run('gpiomon', ['--version']));
-    const [, chip] = HEADER.exec(await run('gpiodetect', [])) ?? [];
+    const isLibgpiod1 = /\bv1\./.test(await run('gpiomon', ['--version']));
+    const [, chip] = HEADER_CHIP_PATTERN.exec(await run('gpiodetect', [])) ?? [];
     if (chip === undefined) throw new Error('gpiodetect found no Raspberry Pi GPIO header');
     const offset = String(line.offset);
-    const lineArgs = isFirstVersion ? [chip, offset] : ['--chip', chip, offset];
+    const lineArgs = isLibgpiod1 ? [chip, offset] : ['--chip', chip, offset];
     const level = (
-      await run('gpioget', [...(isFirstVersion ? [] : ['--numeric']), ...lineArgs])
+      await run('gpioget', [...(isLibgpiod1 ? [] : ['--numeric']), ...lineArgs])
     ).trim();
     if (level !== '0' && level !== '1') throw new Error('gpioget did not print a level');
-    const flags = [...(isFirstVersion ? ['--line-buffered'] : []), '--format=%e'];
+    const flags = [...(isLibgpiod1 ? ['--line-buffered'] : []), '--format=%e'];
     // gpiomon must die with its parent, or it would keep the line from the next host agent.
     const command = ['--pdeathsig', 'KILL', 'gpiomon', ...flags, ...lineArgs];
     const child = spawn('setpriv', command, { stdio: ['ignore', 'pipe', 'ignore'] });
@@ -81,21 +81,21 @@ export class MainsLine {
 
   private watch(child: ChildProcess): void {
     this.child = child;
-    let rest = '';
+    let partialLine = '';
     child.stdout?.setEncoding('latin1').on('data', (chunk: string) => {
-      const lines = `${rest}${chunk}`.split('\n');
-      rest = lines.pop()?.slice(0, 100) ?? '';
+      const lines = `${partialLine}${chunk}`.split('\n');
+      partialLine = lines.pop()?.slice(0, 100) ?? '';
       // A rising edge is 1 in both versions; a falling edge is 0 in version 1 and 2 in version 2.
       const edge = lines.findLast((line) => /^[012]$/.test(line));
       if (edge === undefined) return;
-      this.problem = '';
-      this.set(edge === '1');
+      this.lastProblem = '';
+      this.setLevel(edge === '1');
     });
     child.once('error', () => this.fail(NO_PROGRAM));
     child.once('exit', (code, signal) => this.fail(`gpiomon exited with ${code ?? signal}`));
   }
 
-  private set(isHigh: boolean): void {
+  private setLevel(isHigh: boolean): void {
     const isLost = isHigh === this.options.line.isLostWhenHigh;
     this.reading = isLost ? known(0, 'lost') : known(1, 'present');
     this.options.onChange();
@@ -106,10 +106,10 @@ export class MainsLine {
     if (this.isStopped) return;
     const { line, log, timers } = this.options;
     this.reading = unknown('gpiomon is not running');
-    if (problem !== this.problem)
+    if (problem !== this.lastProblem)
       log.warn(`cannot watch gpio${line.offset} for mains power: ${problem}`);
-    this.problem = problem;
-    this.cancel?.();
-    this.cancel = timers.after(RETRY_MS, () => void this.start());
+    this.lastProblem = problem;
+    this.cancelRetry?.();
+    this.cancelRetry = timers.after(RETRY_MS, () => void this.start());
   }
 }

@@ -7,7 +7,7 @@ import type { SupplyConfig } from '../../../node/config/peer-config.ts';
 import type { Timers } from '../../../node/core/clock.ts';
 import type { Log } from '../../../node/core/log-sink.ts';
 import { printable } from '../../../node/core/printable.ts';
-import { ALARM_CONFIRMED } from '../../signals/signal.ts';
+import { ALARM_CONFIRM_COUNT } from '../../signals/signal.ts';
 import {
   type AgentReading,
   alarmToAgentReading,
@@ -25,7 +25,7 @@ export interface SupplySensorOptions {
   readonly run: RunProgram;
   readonly report: (readings: readonly AgentReading[]) => void;
   /** Called once for each imminent power failure. */
-  readonly powerFails: (reason: string) => void;
+  readonly onPowerFailure: (reason: string) => void;
 }
 
 export class SupplySensor {
@@ -33,7 +33,7 @@ export class SupplySensor {
   private readonly service: UpsService | null;
   private readonly line: MainsLine | null;
   private ups: UpsReadings | null = null;
-  private problem: string | null = null;
+  private lastProblem: string | null = null;
   /** Consecutive responses that reported an imminent power failure. */
   private alarmCount = 0;
   private hasAlarmed = false;
@@ -80,19 +80,19 @@ export class SupplySensor {
     ]);
   }
 
-  private trackAlarm(end: string | null): void {
-    this.alarmCount = end === null ? 0 : this.alarmCount + 1;
-    this.hasAlarmed ||= end !== null;
-    if (end === null || this.alarmCount !== ALARM_CONFIRMED) return;
-    this.options.log.warn(`power failure is imminent: ${end}`);
-    this.options.powerFails(end);
+  private trackAlarm(alarmReason: string | null): void {
+    this.alarmCount = alarmReason === null ? 0 : this.alarmCount + 1;
+    this.hasAlarmed ||= alarmReason !== null;
+    if (alarmReason === null || this.alarmCount !== ALARM_CONFIRM_COUNT) return;
+    this.options.log.warn(`power failure is imminent: ${alarmReason}`);
+    this.options.onPowerFailure(alarmReason);
   }
 
   /** Logs each problem with the service once, and the recovery. */
   private logProblem(problem: string | null): void {
     const { log, supplies } = this.options;
-    if (problem === this.problem) return;
-    this.problem = problem;
+    if (problem === this.lastProblem) return;
+    this.lastProblem = problem;
     const { name = '', host = '', port = 0 } = supplies.ups ?? {};
     const ups = printable(`${name}@${host}:${port}`);
     if (problem === null) log.info(`the UPS ${ups} responds again`);

@@ -9,24 +9,24 @@ import type { Timers } from '../../../node/core/clock.ts';
 export type UpsResponse =
   | { readonly kind: 'value'; readonly text: string }
   /** An error code such as `DATA-STALE`. */
-  | { readonly kind: 'error'; readonly word: string }
+  | { readonly kind: 'error'; readonly errorCode: string }
   /** No valid response arrived in time. */
   | { readonly kind: 'none' };
 
 const TIMEOUT_MS = 1500;
 const LINE_CHARS_MAX = 2000;
-const NONE: UpsResponse = { kind: 'none' };
+const NO_RESPONSE: UpsResponse = { kind: 'none' };
 
 interface PendingRequest {
   readonly variable: string;
-  readonly answer: (answer: UpsResponse) => void;
+  readonly resolve: (answer: UpsResponse) => void;
 }
 
 export class UpsService {
   private readonly ups: UpsConfig;
   private readonly timers: Timers;
   private socket: net.Socket | null = null;
-  private rest = '';
+  private partialLine = '';
   private pending: PendingRequest | null = null;
 
   constructor(ups: UpsConfig, timers: Timers) {
@@ -38,12 +38,12 @@ export class UpsService {
   get(variable: string): Promise<UpsResponse> {
     return new Promise((resolve) => {
       const cancel = this.timers.after(TIMEOUT_MS, () => this.close());
-      const answer = (given: UpsResponse): void => {
+      const settle = (response: UpsResponse): void => {
         cancel();
         this.pending = null;
-        resolve(given);
+        resolve(response);
       };
-      this.pending = { variable, answer };
+      this.pending = { variable, resolve: settle };
       this.socket ??= this.connect();
       this.socket.write(`GET VAR ${this.ups.name} ${variable}\n`);
     });
@@ -53,18 +53,18 @@ export class UpsService {
   close(): void {
     this.socket?.destroy();
     this.socket = null;
-    this.rest = '';
-    this.pending?.answer(NONE);
+    this.partialLine = '';
+    this.pending?.resolve(NO_RESPONSE);
   }
 
   private connect(): net.Socket {
     const { host, port } = this.ups;
     const socket = net.connect({ host, port });
-    const lost = (): void => {
+    const onDisconnect = (): void => {
       if (this.socket === socket) this.close();
     };
     socket.setEncoding('latin1');
-    socket.on('error', lost).on('close', lost);
+    socket.on('error', onDisconnect).on('close', onDisconnect);
     socket.on('data', (chunk: string) => {
       if (this.socket === socket) this.read(chunk);
     });
@@ -72,24 +72,24 @@ export class UpsService {
   }
 
   private read(chunk: string): void {
-    const lines = `${this.rest}${chunk}`.split('\n');
-    this.rest = lines.pop() ?? '';
-    const [line, ...more] = lines;
+    const lines = `${this.partialLine}${chunk}`.split('\n');
+    this.partialLine = lines.pop() ?? '';
+    const [line, ...extraLines] = lines;
     if (line !== undefined) {
       const { pending } = this;
-      const given = pending === null ? NONE : this.parse(line.trimEnd(), pending.variable);
+      const response = pending === null ? NO_RESPONSE : this.parse(line.trimEnd(), pending.variable);
       // A real `upsd` sends exactly one line per request.
-      if (given.kind === 'none' || more.length > 0) return this.close();
-      pending?.answer(given);
+      if (response.kind === 'none' || extraLines.length > 0) return this.close();
+      pending?.resolve(response);
     }
-    if (this.rest.length > LINE_CHARS_MAX) this.close();
+    if (this.partialLine.length > LINE_CHARS_MAX) this.close();
   }
 
   private parse(line: string, variable: string): UpsResponse {
-    const [, word] = /^ERR ([A-Z-]{1,40})(?: |$)/.exec(line) ?? [];
-    if (word !== undefined) return { kind: 'error', word };
-    const start = `VAR ${this.ups.name} ${variable} "`;
-    if (!line.startsWith(start) || !line.endsWith('"')) return NONE;
-    return { kind: 'value', text: line.slice(start.length, -1) };
+    const [, errorCode] = /^ERR ([A-Z-]{1,40})(?: |$)/.exec(line) ?? [];
+    if (errorCode !== undefined) return { kind: 'error', errorCode };
+    const prefix = `VAR ${this.ups.name} ${variable} "`;
+    if (!line.startsWith(prefix) || !line.endsWith('"')) return NO_RESPONSE;
+    return { kind: 'value', text: line.slice(prefix.length, -1) };
   }
 }

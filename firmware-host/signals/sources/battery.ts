@@ -9,7 +9,7 @@ export async function findBattery(root: string): Promise<SourceLookup> {
   if (battery === undefined) return NO_UPS;
   const capacity = path.join(battery, 'capacity');
   return {
-    everyMs: 2000,
+    intervalMs: 2000,
     read: async () => {
       const percent = await readNumber(capacity);
       return percent === null ? unknown() : known(percent, `${percent} %`);

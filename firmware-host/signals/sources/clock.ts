@@ -7,24 +7,24 @@ import { known, type SignalSource } from './source.ts';
 
 /** A smaller difference may just be the delay between reading the two clocks. */
 const STEP_MS = 500;
-const SHOWN_MS = 60_000;
+const REPORT_DURATION_MS = 60_000;
 
-export function clockSource(timers: Pick<Timers, 'nowMs'>, wallMs: () => number): SignalSource {
-  const ahead = (): number => wallMs() - timers.nowMs();
-  let before = ahead();
+export function createClockSource(timers: Pick<Timers, 'nowMs'>, wallMs: () => number): SignalSource {
+  const readOffset = (): number => wallMs() - timers.nowMs();
+  let previousOffset = readOffset();
   let stepMs = 0;
   let steppedAtMs = Number.NEGATIVE_INFINITY;
   return {
-    everyMs: 0,
-    needsNoFile: true,
+    intervalMs: 0,
+    isInProcess: true,
     read: async () => {
-      const now = ahead();
-      if (Math.abs(now - before) >= STEP_MS) {
-        stepMs = now - before;
+      const offset = readOffset();
+      if (Math.abs(offset - previousOffset) >= STEP_MS) {
+        stepMs = offset - previousOffset;
         steppedAtMs = timers.nowMs();
       }
-      before = now;
-      if (timers.nowMs() - steppedAtMs >= SHOWN_MS) return known(0, 'steady');
+      previousOffset = offset;
+      if (timers.nowMs() - steppedAtMs >= REPORT_DURATION_MS) return known(0, 'steady');
       const seconds = (Math.abs(stepMs) / 1000).toFixed(1);
       return known(Math.abs(stepMs), `set ${stepMs < 0 ? 'back' : 'forward'} by ${seconds} s`);
     },

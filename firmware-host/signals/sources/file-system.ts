@@ -15,21 +15,21 @@ export async function findFileSystem(
   if (disk === null) return unsupported('the journal is not on a block device');
   const { partition } = disk;
   const counters = path.join(root, 'sys/fs/ext4', partition);
-  const first = await readNumber(path.join(counters, 'errors_count'));
-  if (first === null) return unsupported(`${partition} is not ext4, and only ext4 counts errors`);
+  const initialCount = await readNumber(path.join(counters, 'errors_count'));
+  if (initialCount === null) return unsupported(`${partition} is not ext4, and only ext4 counts errors`);
   const lastError = await readNumber(path.join(counters, 'last_error_time'));
-  const isRecent = (lastError ?? 0) * 1000 >= (await startOf(root, wallMs));
-  const old = isRecent ? 0 : first;
+  const isRecent = (lastError ?? 0) * 1000 >= (await readBootTimeMs(root, wallMs));
+  const baseline = isRecent ? 0 : initialCount;
   return {
-    everyMs: 5000,
+    intervalMs: 5000,
     read: async () => {
       const count = await readNumber(path.join(counters, 'errors_count'));
       const readOnly = await isReadOnly(root, disk);
       if (count === null || readOnly === null) return unknown();
       // fsck resets the counter.
-      const errors = Math.max(0, count - old);
-      const counted = errors === 1 ? '1 new error' : `${errors || 'no'} new errors`;
-      const text = `${partition}, ${counted}`;
+      const errors = Math.max(0, count - baseline);
+      const countText = errors === 1 ? '1 new error' : `${errors || 'no'} new errors`;
+      const text = `${partition}, ${countText}`;
       if (!readOnly) return known(errors, text);
       return known(Math.max(1, errors), `${text}, read-only`);
     },
@@ -47,7 +47,7 @@ export async function isReadOnly(
 }
 
 /** The wall-clock time of the boot; infinity if unknown. */
-async function startOf(root: string, wallMs: () => number): Promise<number> {
+async function readBootTimeMs(root: string, wallMs: () => number): Promise<number> {
   const [seconds] = (await readText(path.join(root, 'proc/uptime')))?.split(' ') ?? [];
   return seconds === undefined ? Number.POSITIVE_INFINITY : wallMs() - Number(seconds) * 1000;
 }

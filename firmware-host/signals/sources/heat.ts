@@ -1,6 +1,6 @@
 /** The processor temperature, and the temperature at which the kernel shuts the board down. */
 import path from 'node:path';
-import { devicesIn, readNumber, readText } from '../kernel-files.ts';
+import { listDevices, readNumber, readText } from '../kernel-files.ts';
 import { known, type SignalSource, type Unsupported, unknown, unsupported } from './source.ts';
 
 export interface HeatSource extends SignalSource {
@@ -9,15 +9,15 @@ export interface HeatSource extends SignalSource {
 }
 
 export async function findHeat(root: string): Promise<HeatSource | Unsupported> {
-  const zones = await devicesIn(path.join(root, 'sys/class/thermal'), 'type');
+  const zones = await listDevices(path.join(root, 'sys/class/thermal'), 'type');
   const zone =
     zones.find(({ kind }) => kind === 'cpu-thermal') ??
     zones.find(({ kind }) => /cpu|soc/i.test(kind));
   if (zone === undefined) return unsupported('the kernel does not report a processor temperature');
   const temperature = path.join(zone.directory, 'temp');
   return {
-    everyMs: 2000,
-    criticalCelsius: await criticalTripOf(zone.directory),
+    intervalMs: 2000,
+    criticalCelsius: await readCriticalTrip(zone.directory),
     read: async () => {
       const millidegrees = await readNumber(temperature);
       if (millidegrees === null) return unknown();
@@ -28,7 +28,7 @@ export async function findHeat(root: string): Promise<HeatSource | Unsupported> 
 }
 
 /** The other trip points only start fans or throttle the processor. */
-async function criticalTripOf(zone: string): Promise<number | null> {
+async function readCriticalTrip(zone: string): Promise<number | null> {
   for (let index = 0; ; index += 1) {
     const trip = path.join(zone, `trip_point_${index}`);
     const kind = await readText(`${trip}_type`);

@@ -7,8 +7,8 @@ import { READING_EXPIRES_MS, type Reading, type UpsAlarm } from '../signal.ts';
 import { known, unknown, unsupported } from './source.ts';
 
 /** The signals that a host agent may report. Any other is ignored. */
-export const HOST_READS = ['inputVoltage', 'throttling', 'battery', 'mains'] as const;
-export type HostSignal = (typeof HOST_READS)[number];
+export const HOST_SIGNALS = ['inputVoltage', 'throttling', 'battery', 'mains'] as const;
+export type HostSignal = (typeof HOST_SIGNALS)[number];
 
 /** A reading from the host agent. `text` is the display value, or the reason why there is none. */
 export interface AgentReading {
@@ -35,16 +35,16 @@ export class HostReadings {
     else this.expected = supplies.mainsLost === undefined ? [] : ['mains'];
   }
 
-  take(readings: readonly AgentReading[]): void {
+  update(readings: readonly AgentReading[]): void {
     const atMs = this.timers.nowMs();
     for (const each of readings) {
-      const isWanted = each.signal === ALARM || HOST_READS.some((name) => name === each.signal);
-      if (isWanted) this.latest.set(each.signal, { reading: readingOf(each), atMs });
+      const isSupported = each.signal === ALARM || HOST_SIGNALS.some((name) => name === each.signal);
+      if (isSupported) this.latest.set(each.signal, { reading: fromAgentReading(each), atMs });
     }
   }
 
   /** True until every configured power supply has been reported, even if as unknown. */
-  get isAwaited(): boolean {
+  get isPending(): boolean {
     return this.expected.some((signal) => !this.latest.has(signal));
   }
 
@@ -56,11 +56,11 @@ export class HostReadings {
 
   /** Returns the same object until a new reading arrives or this one expires. */
   current(signal: HostSignal | typeof ALARM): Reading | undefined {
-    const toAgentReading = this.latest.get(signal);
-    if (toAgentReading === undefined) return undefined;
-    if (this.timers.nowMs() - toAgentReading.atMs < READING_EXPIRES_MS)
-      return toAgentReading.reading;
-    return toAgentReading.reading.state === 'unsupported' ? undefined : EXPIRED;
+    const entry = this.latest.get(signal);
+    if (entry === undefined) return undefined;
+    if (this.timers.nowMs() - entry.atMs < READING_EXPIRES_MS)
+      return entry.reading;
+    return entry.reading.state === 'unsupported' ? undefined : EXPIRED;
   }
 }
 
@@ -76,7 +76,7 @@ export function toAgentReading(signal: HostSignal, reading: Reading): AgentReadi
   return { signal, state, value: 0, text: reading.why };
 }
 
-function readingOf({ state, value, text }: AgentReading): Reading {
+function fromAgentReading({ state, value, text }: AgentReading): Reading {
   if (state === 'known') return known(value, text);
   return state === 'unknown' ? unknown(text) : unsupported(text);
 }

@@ -1,7 +1,7 @@
 /** The number of physical network interfaces with a link. Virtual interfaces are ignored. */
 import fs from 'node:fs';
 import path from 'node:path';
-import { namesIn, readText } from '../kernel-files.ts';
+import { listDirectory, readText } from '../kernel-files.ts';
 import { known, type SourceLookup, unknown, unsupported } from './source.ts';
 
 /** Some drivers only ever report `unknown`. */
@@ -9,11 +9,11 @@ const HAS_LINK = / (?:up|unknown)$/;
 
 export async function findLink(root: string): Promise<SourceLookup> {
   const directory = path.join(root, 'sys/class/net');
-  const names = await namesIn(directory);
+  const names = await listDirectory(directory);
   const interfaces = names.filter((name) => fs.existsSync(path.join(directory, name, 'device')));
   if (interfaces.length === 0) return unsupported('no physical network interface is visible');
   return {
-    everyMs: 5000,
+    intervalMs: 5000,
     read: async () => {
       const states: string[] = [];
       for (const name of interfaces) {

@@ -1,6 +1,6 @@
 /** Whether the UPS has mains power (1) or runs on battery (0). */
 import path from 'node:path';
-import { namesIn, readText } from '../kernel-files.ts';
+import { listDirectory, readText } from '../kernel-files.ts';
 import { findPowerSupplies, NO_UPS } from './power-supplies.ts';
 import { known, type SourceLookup, unknown, unsupported } from './source.ts';
 
@@ -16,11 +16,11 @@ export async function findMains(root: string): Promise<SourceLookup> {
   const { battery, chargers } = await findPowerSupplies(root);
   if (battery === undefined) return NO_UPS;
   const status = path.join(battery, 'status');
-  if (chargers.length === 0 && !(await namesIn(battery)).includes('status')) {
+  if (chargers.length === 0 && !(await listDirectory(battery)).includes('status')) {
     return unsupported('the UPS does not report whether it runs on battery');
   }
   return {
-    everyMs: 2000,
+    intervalMs: 2000,
     read: async () => {
       const hasMains = HAS_MAINS[(await readText(status)) ?? ''] ?? (await isAnyOnline(chargers));
       if (hasMains === null) return unknown();

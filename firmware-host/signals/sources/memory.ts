@@ -9,11 +9,11 @@ export async function findMemory(root: string): Promise<SourceLookup> {
     return unsupported('the kernel does not measure it: add psi=1 to its command line');
   }
   return {
-    everyMs: 5000,
+    intervalMs: 5000,
     read: async () => {
-      const [, share] = /^full avg10=(\d+\.\d+)/m.exec((await readText(file)) ?? '') ?? [];
-      if (share === undefined) return unknown();
-      return known(Number(share), `${Math.round(Number(share))} % of the time`);
+      const [, percent] = /^full avg10=(\d+\.\d+)/m.exec((await readText(file)) ?? '') ?? [];
+      if (percent === undefined) return unknown();
+      return known(Number(percent), `${Math.round(Number(percent))} % of the time`);
     },
   };
 }

@@ -7,11 +7,11 @@ import { known, type SourceLookup, unsupported } from './source.ts';
  */
 export type LongestMs = () => number;
 
-export function findPeerTime(longestMs: LongestMs | undefined): SourceLookup {
+export function findLatencySource(longestMs: LongestMs | undefined): SourceLookup {
   if (longestMs === undefined) return unsupported('only a running server measures it');
   return {
-    everyMs: 0,
-    needsNoFile: true,
+    intervalMs: 0,
+    isInProcess: true,
     read: async () => {
       const ms = longestMs();
       return known(ms, `${Math.round(ms)} ms`);

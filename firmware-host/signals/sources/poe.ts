@@ -4,17 +4,17 @@
  */
 import path from 'node:path';
 import { readNumber, readText } from '../kernel-files.ts';
-import { suppliesIn } from './power-supplies.ts';
+import { powerSupplyDirectory } from './power-supplies.ts';
 import { known, type SourceLookup, unknown, unsupported } from './source.ts';
 
 export async function findPoe(root: string): Promise<SourceLookup> {
-  const hat = path.join(suppliesIn(root), 'rpi-poe');
+  const hat = path.join(powerSupplyDirectory(root), 'rpi-poe');
   if ((await readText(path.join(hat, 'type'))) === null) {
     return unsupported('the kernel reports no PoE+ HAT');
   }
   const online = path.join(hat, 'online');
   return {
-    everyMs: 5000,
+    intervalMs: 5000,
     read: async () => {
       const isOnline = await readNumber(online);
       if (isOnline === null) return unknown();

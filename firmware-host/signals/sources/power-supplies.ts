@@ -1,6 +1,6 @@
 /** Finds the kernel's power supply devices: UPS batteries, chargers and PoE. */
 import path from 'node:path';
-import { devicesIn, readText } from '../kernel-files.ts';
+import { listDevices, readText } from '../kernel-files.ts';
 import { unsupported } from './source.ts';
 
 export const NO_UPS = unsupported(
@@ -18,7 +18,7 @@ export interface PowerSupplies {
 export async function findPowerSupplies(root: string): Promise<PowerSupplies> {
   const batteries: string[] = [];
   const chargers: string[] = [];
-  for (const { directory, kind } of await devicesIn(suppliesIn(root), 'type')) {
+  for (const { directory, kind } of await listDevices(powerSupplyDirectory(root), 'type')) {
     // Skip the batteries of peripherals such as keyboards and mice.
     if ((await readText(path.join(directory, 'scope'))) === 'Device') continue;
     if (kind === 'Battery' || kind === 'UPS') batteries.push(directory);
@@ -27,6 +27,6 @@ export async function findPowerSupplies(root: string): Promise<PowerSupplies> {
   return { battery: batteries[0], chargers };
 }
 
-export function suppliesIn(root: string): string {
+export function powerSupplyDirectory(root: string): string {
   return path.join(root, 'sys/class/power_supply');
 }

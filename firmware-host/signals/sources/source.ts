@@ -3,9 +3,9 @@ import type { Reading } from '../signal.ts';
 
 export interface SignalSource {
   /** The minimum useful interval between reads; 0 reads on every poll. */
-  readonly everyMs: number;
+  readonly intervalMs: number;
   /** The source reads only in-process state, so it cannot hang. */
-  readonly needsNoFile?: true;
+  readonly isInProcess?: true;
   read(): Promise<Reading>;
 }
 
@@ -14,12 +14,12 @@ export type Unsupported = Extract<Reading, { state: 'unsupported' }>;
 /** The result of discovery: a source, or the reason why this board has none. */
 export type SourceLookup = SignalSource | Unsupported;
 
-export function unsupported(why: string): Unsupported {
-  return { state: 'unsupported', why };
+export function unsupported(reason: string): Unsupported {
+  return { state: 'unsupported', why: reason };
 }
 
-export function unknown(why = 'the sensor does not respond'): Reading {
-  return { state: 'unknown', why };
+export function unknown(reason = 'the sensor does not respond'): Reading {
+  return { state: 'unknown', why: reason };
 }
 
 export function known(value: number, text: string): Reading {

@@ -4,7 +4,7 @@
  */
 import type { BoardModel } from '../board-model.ts';
 import { known, type SourceLookup, unsupported } from './source.ts';
-import { NO_RESPONSE, PROGRAM_EVERY_MS, type RunProgram, vcgencmdOf } from './vcgencmd.ts';
+import { NO_RESPONSE, PROGRAM_INTERVAL_MS, type RunProgram, createVcgencmd } from './vcgencmd.ts';
 
 /** An additional argument would clear the firmware's flags, which other programs read too. */
 const ARGS = ['get_throttled'];
@@ -13,10 +13,10 @@ const THROTTLED = 0x2 | 0x4;
 
 export function findThrottling(model: BoardModel, run: RunProgram | undefined): SourceLookup {
   if (!model.isKnown) return unsupported('this is not a known Raspberry Pi model');
-  const query = vcgencmdOf(run);
+  const query = createVcgencmd(run);
   if (typeof query !== 'function') return query;
   return {
-    everyMs: PROGRAM_EVERY_MS,
+    intervalMs: PROGRAM_INTERVAL_MS,
     read: async () => {
       const output = await query(...ARGS);
       if (typeof output !== 'string') return output;

@@ -10,7 +10,7 @@ import { type Unsupported, unknown, unsupported } from './source.ts';
 export type RunProgram = (program: string, args: readonly string[]) => Promise<string>;
 
 /** Starting a subprocess is expensive, so poll rarely. */
-export const PROGRAM_EVERY_MS = 10_000;
+export const PROGRAM_INTERVAL_MS = 10_000;
 
 export const NO_RESPONSE = unknown('vcgencmd does not respond');
 const NO_PROGRAM = unsupported('vcgencmd is not installed: apt-get install raspi-utils');
@@ -19,7 +19,7 @@ const NO_PROGRAM = unsupported('vcgencmd is not installed: apt-get install raspi
 export type Vcgencmd = (...args: readonly string[]) => Promise<string | Reading>;
 
 /** `run` is undefined in a server. */
-export function vcgencmdOf(run: RunProgram | undefined): Vcgencmd | Unsupported {
+export function createVcgencmd(run: RunProgram | undefined): Vcgencmd | Unsupported {
   if (run === undefined) return unsupported('requires vcgencmd, which the host agent runs');
   return async (...args) => {
     try {

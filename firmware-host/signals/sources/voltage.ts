@@ -1,19 +1,19 @@
 /** The Raspberry Pi's undervoltage detector: 1 if it triggered in the last two seconds. */
 import path from 'node:path';
 import type { BoardModel } from '../board-model.ts';
-import { devicesIn, readNumber } from '../kernel-files.ts';
+import { listDevices, readNumber } from '../kernel-files.ts';
 import { known, type SourceLookup, unknown, unsupported } from './source.ts';
 
 export async function findVoltage(root: string, model: BoardModel): Promise<SourceLookup> {
   // The file also exists on these models, but always reads 0.
-  const lack = model.lacks.get('voltage');
-  if (lack !== undefined) return unsupported(lack);
-  const monitors = await devicesIn(path.join(root, 'sys/class/hwmon'), 'name');
+  const missingReason = model.unsupportedSignals.get('voltage');
+  if (missingReason !== undefined) return unsupported(missingReason);
+  const monitors = await listDevices(path.join(root, 'sys/class/hwmon'), 'name');
   const monitor = monitors.find(({ kind }) => kind === 'rpi_volt');
   if (monitor === undefined) return unsupported('the kernel reports no undervoltage detector');
   const alarmFile = path.join(monitor.directory, 'in0_lcrit_alarm');
   return {
-    everyMs: 0,
+    intervalMs: 0,
     read: async () => {
       const alarm = await readNumber(alarmFile);
       if (alarm === null) return unknown();

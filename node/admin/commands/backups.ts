@@ -10,9 +10,9 @@ import type { AdminConfig } from '../../config/keys/http-keys.ts';
 import type { Log } from '../../core/log-sink.ts';
 import { checkAcl } from '../../core/tree/acl/access.ts';
 import { Perms } from '../../core/tree/acl/acl.ts';
-import { grantedTo } from '../../core/tree/acl/acl-grants.ts';
+import { grantedPermissions } from '../../core/tree/acl/acl-grants.ts';
 import { formatZxid } from '../../core/zxid.ts';
-import { asDownload, type Exchange } from '../../http/exchange.ts';
+import { downloadHeaders, type Exchange } from '../../http/exchange.ts';
 import { HttpError } from '../../http/http-error.ts';
 import type { PeerRuntime } from '../../runtime/peer-runtime.ts';
 
@@ -45,15 +45,15 @@ export class Backups {
     const { tree } = replica;
     const options = { exportEpoch: peer.history.currentEpoch, hasLastZxid: true };
     // The size goes into a header, so the same state is walked twice.
-    const measured = new ApacheSnapshot(tree, options);
-    const sent = new ApacheSnapshot(tree, options);
+    const sizingSnapshot = new ApacheSnapshot(tree, options);
+    const streamedSnapshot = new ApacheSnapshot(tree, options);
     const abort = (reason: string): void => {
       this.log.warn(`aborted a backup: ${reason}`);
       exchange.request.socket.destroy();
     };
     const timer = setInterval(() => {
       if (replica.tree !== tree) abort('the leader replaced the tree; try again');
-      else if (measured.backlogBytes + sent.backlogBytes > config.treeBytesMax * BACKLOG_SHARE) {
+      else if (sizingSnapshot.backlogBytes + streamedSnapshot.backlogBytes > config.treeBytesMax * BACKLOG_SHARE) {
         abort(
           'the tree changes faster than it is downloaded; use a faster link or retry under ' +
             'less load',
@@ -61,11 +61,11 @@ export class Backups {
       }
     }, POLL_MS);
     try {
-      await this.stream(exchange, sent, await sizeOf(measured, exchange));
+      await this.stream(exchange, streamedSnapshot, await measureSize(sizingSnapshot, exchange));
     } finally {
       clearInterval(timer);
-      measured.close();
-      sent.close();
+      sizingSnapshot.close();
+      streamedSnapshot.close();
       this.isSending = false;
     }
   }
@@ -77,10 +77,10 @@ export class Backups {
     }
     const { isSuper, ids } = exchange.caller();
     const acl = this.runtime.replica.tree.get('/')?.acl ?? [];
-    const named = acl.filter(({ id }) => id.scheme !== 'world');
-    if (isSuper || (grantedTo(ids, named) & Perms.all) === Perms.all) return;
-    const who = 'the super user, or a user with all permissions in the ACL of /';
-    throw new HttpError(403, `Not authorized: a backup requires ${who}`);
+    const userEntries = acl.filter(({ id }) => id.scheme !== 'world');
+    if (isSuper || (grantedPermissions(ids, userEntries) & Perms.all) === Perms.all) return;
+    const requirement = 'the super user, or a user with all permissions in the ACL of /';
+    throw new HttpError(403, `Not authorized: a backup requires ${requirement}`);
   }
 
   /** Any client can add itself to the default ACL of /, which must not expose other znodes. */
@@ -115,7 +115,7 @@ export class Backups {
   private async stream(exchange: Exchange, snapshot: ApacheSnapshot, bytes: number): Promise<void> {
     const zxid = formatZxid(snapshot.zxid);
     exchange.writeHead(200, {
-      ...asDownload(`snapshot.${snapshot.zxid.toString(16)}`),
+      ...downloadHeaders(`snapshot.${snapshot.zxid.toString(16)}`),
       'Content-Length': bytes,
       last_zxid: zxid,
       snapshot_size: bytes,
@@ -130,7 +130,7 @@ export class Backups {
   }
 }
 
-async function sizeOf(snapshot: ApacheSnapshot, exchange: Exchange): Promise<number> {
+async function measureSize(snapshot: ApacheSnapshot, exchange: Exchange): Promise<number> {
   let bytes = 0;
   for (const chunk of snapshot.chunks(CHUNK_BYTES)) {
     bytes += chunk.length;

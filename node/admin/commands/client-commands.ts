@@ -3,7 +3,7 @@ import type { SessionId } from '../../core/session-id.ts';
 import type { ConnectionView, ServerView } from '../view/view-types.ts';
 import { addressText, operationText } from '../words/stat.ts';
 import { type AdminCommandContext, type Command, resetCommand } from './command.ts';
-import { Fields, type JsonObject } from './json-text.ts';
+import { LazyObject, type JsonObject } from './json-text.ts';
 
 export const CLIENT_COMMANDS: readonly Command[] = [
   { names: ['connections', 'cons'], run: connections },
@@ -14,7 +14,7 @@ export const CLIENT_COMMANDS: readonly Command[] = [
   { names: ['watches_by_path', 'wchp'], run: watchesByPath },
 ];
 
-export function briefConnection(connection: ConnectionView): JsonObject {
+export function formatBriefConnection(connection: ConnectionView): JsonObject {
   return {
     remote_socket_address: addressText(connection).slice(1),
     interest_ops: connection.isReading ? 1 : 0,
@@ -25,13 +25,13 @@ export function briefConnection(connection: ConnectionView): JsonObject {
 }
 
 function connections({ view }: AdminCommandContext): JsonObject {
-  return { connections: lazily(view.connections, fullConnection), secure_connections: [] };
+  return { connections: mapLazily(view.connections, formatFullConnection), secure_connections: [] };
 }
 
-function fullConnection(connection: ConnectionView): JsonObject {
+function formatFullConnection(connection: ConnectionView): JsonObject {
   const { session } = connection;
   return {
-    ...briefConnection(connection),
+    ...formatBriefConnection(connection),
     session_id: session === undefined ? 0 : asLong(session.id),
     last_operation: operationText(session?.lastOp),
     established: connection.establishedMs,
@@ -50,8 +50,8 @@ function dump({ view }: AdminCommandContext): JsonObject {
   const { global } = view.sessions;
   const sets = global.kind === 'tracked' ? global.sets : [];
   return {
-    expiry_time_to_session_ids: new Fields(
-      sets.map(({ expiresAtMs, ids }) => [Math.round(expiresAtMs), lazily(ids, asLong)]),
+    expiry_time_to_session_ids: new LazyObject(
+      sets.map(({ expiresAtMs, ids }) => [Math.round(expiresAtMs), mapLazily(ids, asLong)]),
     ),
     session_id_to_ephemeral_paths: pathsBySession(view.ephemerals),
   };
@@ -70,12 +70,12 @@ function watches({ view }: AdminCommandContext): JsonObject {
 }
 
 function watchesByPath({ view }: AdminCommandContext): JsonObject {
-  const entries = lazily(view.watchesByPath, ([path, ids]) => [path, lazily(ids, asLong)] as const);
-  return { path_to_session_ids: new Fields(entries) };
+  const entries = mapLazily(view.watchesByPath, ([path, ids]) => [path, mapLazily(ids, asLong)] as const);
+  return { path_to_session_ids: new LazyObject(entries) };
 }
 
-function pathsBySession(groups: ServerView['ephemerals']): Fields {
-  return new Fields(lazily(groups, ([id, paths]) => [asLong(id), paths] as const));
+function pathsBySession(groups: ServerView['ephemerals']): LazyObject {
+  return new LazyObject(mapLazily(groups, ([id, paths]) => [asLong(id), paths] as const));
 }
 
 /** Java's long is signed: session ids are negative for server ids of 128 and above. */
@@ -84,6 +84,6 @@ function asLong(id: SessionId): bigint {
 }
 
 /** There can be a million items, so each is mapped only when it is written. */
-function* lazily<T, U>(items: Iterable<T>, map: (item: T) => U): Generator<U> {
+function* mapLazily<T, U>(items: Iterable<T>, map: (item: T) => U): Generator<U> {
   for (const item of items) yield map(item);
 }

@@ -15,7 +15,7 @@ import { Backups } from './backups.ts';
 import { CLIENT_COMMANDS } from './client-commands.ts';
 import type { Command } from './command.ts';
 import { ENSEMBLE_COMMANDS } from './ensemble-commands.ts';
-import { type JsonObject, jsonText } from './json-text.ts';
+import { type JsonObject, serializeJson } from './json-text.ts';
 import { SERVER_COMMANDS } from './server-commands.ts';
 
 export interface CommandDependencies {
@@ -31,7 +31,7 @@ const RESTORE: Command['names'] = ['restore', 'rest'];
 export const COMMAND_NAMES = [...COMMANDS.map(({ names }) => names), SNAPSHOT, RESTORE];
 
 /** Replacing the tree of a running voter would break the promises recorded in its journal. */
-const NO_RESTORE =
+const RESTORE_UNSUPPORTED =
   'A running server cannot restore a backup. Stop all servers, move their data aside, and run ' +
   'on each board: picket import BACKUP --to zoo.cfg --sid N, where N is its server id. Then ' +
   "make the server's user the owner of the new files.";
@@ -40,28 +40,28 @@ const CHUNK_CHARS = 32 * 1024;
 
 export class CommandSite implements Site {
   private readonly url: string;
-  private readonly parts: CommandDependencies;
+  private readonly deps: CommandDependencies;
   private readonly backups: Backups;
 
-  constructor(config: AdminConfig, parts: CommandDependencies) {
+  constructor(config: AdminConfig, deps: CommandDependencies) {
     this.url = config.commandUrl;
-    this.parts = parts;
-    this.backups = new Backups(config, parts.runtime, parts.log);
+    this.deps = deps;
+    this.backups = new Backups(config, deps.runtime, deps.log);
   }
 
   async handle(exchange: Exchange): Promise<void> {
     if (exchange.method === 'OPTIONS') return exchange.empty(200, { Allow: 'GET, HEAD, OPTIONS' });
     const name = exchange.path.slice(this.url.length + 1);
     if (RESTORE.includes(name)) {
-      return await send(exchange, 503, { command: 'restore', error: NO_RESTORE });
+      return await send(exchange, 503, { command: 'restore', error: RESTORE_UNSUPPORTED });
     }
     exchange.allow('GET');
-    if (name === '') return exchange.send(200, 'text/html', this.index());
+    if (name === '') return exchange.send(200, 'text/html', this.renderIndex());
     if (SNAPSHOT.includes(name)) return await this.snapshot(exchange);
     await send(exchange, 200, this.run(name, exchange.query));
   }
 
-  private index(): string {
+  private renderIndex(): string {
     const names = COMMAND_NAMES.map(([name]) => name).sort();
     return names.map((name) => `<a href="${this.url}/${name}">${name}</a>\n<br/>\n`).join('');
   }
@@ -69,24 +69,24 @@ export class CommandSite implements Site {
   private run(name: string, query: URLSearchParams): JsonObject {
     const command = COMMANDS.find(({ names }) => names.includes(name));
     if (command === undefined) return { command: name, error: `Unknown command: ${name}` };
-    const view = this.parts.view();
+    const view = this.deps.view();
     if (!view.isServing && !command.worksWithoutQuorum) {
       return { command: name, error: NOT_SERVING };
     }
-    const answer = command.run({ ...this.parts, view, query });
-    const { error = null } = answer;
-    return { ...answer, command: command.names[0], error };
+    const result = command.run({ ...this.deps, view, query });
+    const { error = null } = result;
+    return { ...result, command: command.names[0], error };
   }
 
   private async snapshot(exchange: Exchange): Promise<void> {
     try {
       // With status 200, `curl --fail` would save the error as the backup.
-      if (!this.parts.view().isServing) throw new HttpError(503, NOT_SERVING);
+      if (!this.deps.view().isServing) throw new HttpError(503, NOT_SERVING);
       await this.backups.send(exchange);
     } catch (error) {
       if (!(error instanceof HttpError) || exchange.response.headersSent) throw error;
-      const answer = { command: 'snapshot', error: error.message };
-      await send(exchange, error.status, answer, error.headers);
+      const result = { command: 'snapshot', error: error.message };
+      await send(exchange, error.status, result, error.headers);
     }
   }
 }
@@ -94,12 +94,12 @@ export class CommandSite implements Site {
 async function send(
   exchange: Exchange,
   status: number,
-  answer: JsonObject,
+  result: JsonObject,
   headers: HttpError['headers'] = {},
 ): Promise<void> {
   const { response } = exchange;
   let text = '';
-  for (const piece of jsonText(answer)) {
+  for (const piece of serializeJson(result)) {
     text += piece;
     if (text.length < CHUNK_CHARS) continue;
     if (!response.headersSent) exchange.writeHead(status, { 'Content-Type': 'application/json' });

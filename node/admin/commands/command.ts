@@ -15,16 +15,16 @@ export interface Command {
   readonly names: readonly [string, ...string[]];
   readonly worksWithoutQuorum?: boolean;
   /** Returns the response fields except `command`. Sets `error` only on failure. */
-  readonly run: (call: AdminCommandContext) => JsonObject;
+  readonly run: (context: AdminCommandContext) => JsonObject;
 }
 
 /** A command that resets statistics and returns an empty response. */
 export function resetCommand(
   names: Command['names'],
-  reset: (call: AdminCommandContext) => void,
+  reset: (context: AdminCommandContext) => void,
 ): Command {
-  const run = (call: AdminCommandContext): JsonObject => {
-    reset(call);
+  const run = (context: AdminCommandContext): JsonObject => {
+    reset(context);
     return {};
   };
   return { names, run };

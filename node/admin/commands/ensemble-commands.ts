@@ -4,7 +4,7 @@ import type { LearnerHandler } from '../../core/zab/leader/learner-handler.ts';
 import { counterOf, epochOf, formatZxid } from '../../core/zxid.ts';
 import { formatAddress } from '../../net/sockets.ts';
 import { type AdminCommandContext, type Command, resetCommand } from './command.ts';
-import { Fields, type JsonObject } from './json-text.ts';
+import { LazyObject, type JsonObject } from './json-text.ts';
 
 export const ENSEMBLE_COMMANDS: readonly Command[] = [
   { names: ['leader', 'lead'], run: leader },
@@ -19,20 +19,20 @@ function isInEnsemble({ runtime }: AdminCommandContext): boolean {
   return runtime.config.mode === 'replicated' && runtime.peer.isServing;
 }
 
-function leader(call: AdminCommandContext): JsonObject {
-  const { mode, memory: room } = call.view;
-  if (!isInEnsemble(call) || room.leader === null) return { error: 'server is not initialized' };
-  return { is_leader: mode === 'leader', leader_id: room.leader.sid, leader_ip: room.leader.host };
+function leader(context: AdminCommandContext): JsonObject {
+  const { mode, memory } = context.view;
+  if (!isInEnsemble(context) || memory.leader === null) return { error: 'server is not initialized' };
+  return { is_leader: mode === 'leader', leader_id: memory.leader.sid, leader_ip: memory.leader.host };
 }
 
-function votingView(call: AdminCommandContext): JsonObject {
-  const { config } = call.runtime;
-  const servers = isInEnsemble(call) ? config.servers : [];
+function votingView(context: AdminCommandContext): JsonObject {
+  const { config } = context.runtime;
+  const servers = isInEnsemble(context) ? config.servers : [];
   const voters = servers.filter(({ role }) => role === 'participant');
-  return { current_config: new Fields(voters.map((it) => [it.sid, voter(it, config)])) };
+  return { current_config: new LazyObject(voters.map((it) => [it.sid, formatVoter(it, config)])) };
 }
 
-function voter(server: ServerSpec, config: PeerConfig): JsonObject {
+function formatVoter(server: ServerSpec, config: PeerConfig): JsonObject {
   return {
     server_addresses: [formatAddress(server.host, server.quorumPort)],
     election_addresses: [formatAddress(server.host, server.electionPort)],
@@ -41,17 +41,17 @@ function voter(server: ServerSpec, config: PeerConfig): JsonObject {
   };
 }
 
-function zabState(call: AdminCommandContext): JsonObject {
-  const { config, peer } = call.runtime;
-  const own = config.servers.find(({ sid }) => sid === config.sid);
-  if (!isInEnsemble(call) || own === undefined) return { voting: false, zabstate: '' };
+function zabState(context: AdminCommandContext): JsonObject {
+  const { config, peer } = context.runtime;
+  const localServer = config.servers.find(({ sid }) => sid === config.sid);
+  if (!isInEnsemble(context) || localServer === undefined) return { voting: false, zabstate: '' };
   const { last } = peer.history;
   return {
     myid: config.sid,
-    is_leader: call.view.mode === 'leader',
-    quorum_address: multipleAddresses(own.host, own.quorumPort),
-    election_address: multipleAddresses(own.host, own.electionPort),
-    client_address: clientAddress(own, config),
+    is_leader: context.view.mode === 'leader',
+    quorum_address: multipleAddresses(localServer.host, localServer.quorumPort),
+    election_address: multipleAddresses(localServer.host, localServer.electionPort),
+    client_address: clientAddress(localServer, config),
     voting: !config.isObserver,
     last_zxid: formatZxid(last),
     zab_epoch: epochOf(last),
@@ -79,15 +79,15 @@ function multipleAddresses(host: string, port: number): JsonObject {
 
 /** The client address of another server is known only from its `server.N` line. */
 function clientAddress(server: ServerSpec, config: PeerConfig): string | null {
-  const isOwn = server.sid === config.sid;
-  const host = isOwn ? config.clientPortAddress : server.clientHost;
-  const port = isOwn ? config.clientPort : (server.clientPort ?? 0);
+  const isLocal = server.sid === config.sid;
+  const host = isLocal ? config.clientPortAddress : server.clientHost;
+  const port = isLocal ? config.clientPort : (server.clientPort ?? 0);
   return port === 0 ? null : formatAddress(host ?? '0.0.0.0', port);
 }
 
-function observers(call: AdminCommandContext): JsonObject {
-  const all = syncedObservers(call).flatMap(({ sid, link }) => {
-    const stats = call.runtime.linkStats(link);
+function observers(context: AdminCommandContext): JsonObject {
+  const all = syncedObservers(context).flatMap(({ sid, link }) => {
+    const stats = context.runtime.linkStats(link);
     if (stats === undefined) return [];
     return {
       remote_socket_address: stats.remote,
@@ -105,8 +105,8 @@ function observers(call: AdminCommandContext): JsonObject {
   return { synced_observers: all.length, observers: all };
 }
 
-function resetObservers(call: AdminCommandContext): void {
-  for (const { link } of syncedObservers(call)) call.runtime.linkStats(link)?.counts.reset();
+function resetObservers(context: AdminCommandContext): void {
+  for (const { link } of syncedObservers(context)) context.runtime.linkStats(link)?.counts.reset();
 }
 
 function syncedObservers({ runtime }: AdminCommandContext): LearnerHandler[] {

@@ -10,8 +10,8 @@ export type Json =
   | number
   | bigint
   | string
-  | Digits
-  | Fields
+  | RawNumber
+  | LazyObject
   | JsonList
   | JsonObject;
 export interface JsonList extends Iterable<Json> {}
@@ -20,7 +20,7 @@ export interface JsonObject {
 }
 
 /** A preformatted number, such as Java's `0.0`. */
-export class Digits {
+export class RawNumber {
   readonly text: string;
 
   constructor(text: string) {
@@ -29,44 +29,44 @@ export class Digits {
 }
 
 /** An object whose entries are generated lazily during serialization. */
-export class Fields {
+export class LazyObject {
   readonly entries: Iterable<readonly [key: string | number | bigint, value: Json]>;
 
-  constructor(entries: Fields['entries']) {
+  constructor(entries: LazyObject['entries']) {
     this.entries = entries;
   }
 }
 
-export function* jsonText(value: Json, indent = ''): Generator<string> {
+export function* serializeJson(value: Json, indent = ''): Generator<string> {
   if (typeof value === 'bigint') yield String(value);
   else if (value === null || typeof value !== 'object') yield JSON.stringify(value);
-  else if (value instanceof Digits) yield Number.isFinite(Number(value.text)) ? value.text : 'null';
-  else if (value instanceof Fields) yield* objectText(value.entries, indent);
-  else if (isList(value)) yield* listText(value, indent);
-  else yield* objectText(Object.entries(value), indent);
+  else if (value instanceof RawNumber) yield Number.isFinite(Number(value.text)) ? value.text : 'null';
+  else if (value instanceof LazyObject) yield* serializeObject(value.entries, indent);
+  else if (isList(value)) yield* serializeList(value, indent);
+  else yield* serializeObject(Object.entries(value), indent);
 }
 
 function isList(value: JsonList | JsonObject): value is JsonList {
   return Symbol.iterator in value;
 }
 
-function* listText(items: JsonList, indent: string): Generator<string> {
-  let before = '[';
+function* serializeList(items: JsonList, indent: string): Generator<string> {
+  let separator = '[';
   for (const item of items) {
-    yield `${before} `;
-    yield* jsonText(item, indent);
-    before = ',';
+    yield `${separator} `;
+    yield* serializeJson(item, indent);
+    separator = ',';
   }
-  yield before === '[' ? '[ ]' : ' ]';
+  yield separator === '[' ? '[ ]' : ' ]';
 }
 
-function* objectText(entries: Fields['entries'], indent: string): Generator<string> {
-  const inner = `${indent}  `;
-  let before = '{';
+function* serializeObject(entries: LazyObject['entries'], indent: string): Generator<string> {
+  const childIndent = `${indent}  `;
+  let separator = '{';
   for (const [key, value] of entries) {
-    yield `${before}\n${inner}${JSON.stringify(String(key))} : `;
-    yield* jsonText(value, inner);
-    before = ',';
+    yield `${separator}\n${childIndent}${JSON.stringify(String(key))} : `;
+    yield* serializeJson(value, childIndent);
+    separator = ',';
   }
-  yield before === '{' ? '{ }' : `\n${indent}}`;
+  yield separator === '{' ? '{ }' : `\n${indent}}`;
 }

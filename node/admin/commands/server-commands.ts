@@ -5,9 +5,9 @@ import { DIGEST_VERSION } from '../../core/tree/digest/digest.ts';
 import { snapshotName, snapshotZxid } from '../../log/snapshots/snapshot-format.ts';
 import type { LastMinMax } from '../view/view-types.ts';
 import { formatDouble, mntrNumbers, mntrStates } from '../words/mntr.ts';
-import { briefConnection } from './client-commands.ts';
+import { formatBriefConnection } from './client-commands.ts';
 import { type AdminCommandContext, type Command, resetCommand } from './command.ts';
-import { Digits, type JsonObject } from './json-text.ts';
+import { RawNumber, type JsonObject } from './json-text.ts';
 
 export const SERVER_COMMANDS: readonly Command[] = [
   { names: ['ruok'], run: () => ({}) },
@@ -85,23 +85,23 @@ function setTraceMask({ control, query }: AdminCommandContext): JsonObject {
 }
 
 function monitor({ view }: AdminCommandContext): JsonObject {
-  const numbers = mntrNumbers(view).map(([name, text]) => [name, new Digits(text)]);
+  const numbers = mntrNumbers(view).map(([name, text]) => [name, new RawNumber(text)]);
   // Observers always sync directly from the leader.
   const master =
     view.mode === 'observer' ? [['observer_master_id', view.memory.leader?.sid ?? -1]] : [];
   return Object.fromEntries([...mntrStates(view), ...numbers, ...master]);
 }
 
-function serverStats(call: AdminCommandContext): JsonObject {
-  const { view } = call;
+function serverStats(context: AdminCommandContext): JsonObject {
+  const { view } = context;
   const { conf, latencyMs, leader } = view;
   return {
     version: view.version,
-    ...isReadOnly(call),
+    ...isReadOnly(context),
     server_stats: {
       packets_sent: view.packetsSent,
       packets_received: view.packetsReceived,
-      fsync_threshold_exceed_count: call.runtime.slowFlushes.count,
+      fsync_threshold_exceed_count: context.runtime.slowFlushes.count,
       client_response_stats: bufferSizes(view.clientResponseBytes),
       data_dir_size: conf.dataDirBytes,
       log_dir_size: conf.dataLogBytes,
@@ -109,10 +109,10 @@ function serverStats(call: AdminCommandContext): JsonObject {
       server_state: view.mode,
       last_processed_zxid: view.zxid,
       outstanding_requests: view.outstandingRequests,
-      avg_latency: new Digits(formatDouble(latencyMs.avg)),
+      avg_latency: new RawNumber(formatDouble(latencyMs.avg)),
       max_latency: latencyMs.max,
       min_latency: latencyMs.min,
-      num_alive_client_connections: call.runtime.clientPort.connectionCount,
+      num_alive_client_connections: context.runtime.clientPort.connectionCount,
       auth_failed_count: view.authFailedCount,
       non_mtlsremote_conn_count: 0,
       non_mtlslocal_conn_count: 0,
@@ -128,9 +128,9 @@ function bufferSizes({ last, min, max }: LastMinMax): JsonObject {
   return { last_buffer_size: last, min_buffer_size: min, max_buffer_size: max };
 }
 
-function stats(call: AdminCommandContext): JsonObject {
-  const connections = call.view.connections.map(briefConnection);
-  return { ...serverStats(call), connections, secure_connections: [] };
+function stats(context: AdminCommandContext): JsonObject {
+  const connections = context.view.connections.map(formatBriefConnection);
+  return { ...serverStats(context), connections, secure_connections: [] };
 }
 
 function dirs({ view: { conf } }: AdminCommandContext): JsonObject {

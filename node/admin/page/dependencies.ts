@@ -7,7 +7,7 @@ import type { EventLog } from './memory/event-log.ts';
 
 export interface WebUiDependencies {
   readonly runtime: PeerRuntime;
-  readonly inner: InProcessClients;
+  readonly inProcessClients: InProcessClients;
   readonly view: () => ServerView;
   readonly events: EventLog;
   readonly changes: ChangeLog;

@@ -11,7 +11,7 @@ import type { WebUiDependencies } from './dependencies.ts';
 import { WEB_UI_LIMITS } from './limits.ts';
 import type { RecordedChange } from './memory/change-log.ts';
 import type { AccessChecker } from './queries/access-checker.ts';
-import { boardsOf } from './queries/boards.ts';
+import { buildBoardsResponse } from './queries/boards.ts';
 import { ChangeHistory, idOf, withoutSelfRegistrations } from './queries/history.ts';
 
 /** Interval for readings such as temperature. Role and health changes go out on the next tick. */
@@ -36,25 +36,25 @@ export class LiveStreams {
   private readonly deps: WebUiDependencies;
   private readonly subscribers = new Set<Subscriber>();
   private timer: NodeJS.Timeout | undefined;
-  private since = 0;
+  private sinceSerial = 0;
 
   constructor(deps: WebUiDependencies) {
     this.deps = deps;
   }
 
   add(stream: EventStream, access: AccessChecker, path: string | null): void {
-    const since = this.deps.changes.end;
+    const sinceSerial = this.deps.changes.end;
     const subscriber = {
       stream,
       access,
       path,
-      since,
+      since: sinceSerial,
       sentBoards: '',
       sentEvents: -1,
       sentZnode: '',
     };
     if (this.subscribers.size === 0) {
-      this.since = since;
+      this.sinceSerial = sinceSerial;
       this.timer = setInterval(() => this.tick(), WEB_UI_LIMITS.liveIntervalMs).unref();
     }
     this.subscribers.add(subscriber);
@@ -66,30 +66,30 @@ export class LiveStreams {
   }
 
   private tick(): void {
-    this.sendUpdates(this.subscribers, this.since);
-    this.since = this.deps.changes.end;
+    this.sendUpdates(this.subscribers, this.sinceSerial);
+    this.sinceSerial = this.deps.changes.end;
   }
 
-  private sendUpdates(subscribers: Iterable<Subscriber>, since: number): void {
+  private sendUpdates(subscribers: Iterable<Subscriber>, sinceSerial: number): void {
     const { runtime, view, changes, events } = this.deps;
     const { tree } = runtime.replica;
-    const boards = boardsOf(runtime, view());
-    const state = stateOf(boards);
-    const history = new ChangeHistory(tree, changes, since);
+    const boards = buildBoardsResponse(runtime, view());
+    const fingerprint = fingerprintBoards(boards);
+    const history = new ChangeHistory(tree, changes, sinceSerial);
     const latest = latestOfEachPath(history.changes);
     for (const subscriber of subscribers) {
       const { access, path } = subscriber;
       const message: Message = {};
-      if (subscriber.sentBoards !== state) message.boards = boards;
+      if (subscriber.sentBoards !== fingerprint) message.boards = boards;
       if (subscriber.sentEvents !== events.serial) message.events = events.serial;
-      subscriber.sentBoards = state;
+      subscriber.sentBoards = fingerprint;
       subscriber.sentEvents = events.serial;
       if (path !== null && boards.tree !== 'closed') {
-        const znode = liveZnodeOf(tree, access, path);
+        const znode = readLiveZnode(tree, access, path);
         const json = JSON.stringify(znode);
         if (subscriber.sentZnode !== json) message.znode = znode;
         subscriber.sentZnode = json;
-        const visible = withoutSelfRegistrations(history.visible(access, path, latest), path);
+        const visible = withoutSelfRegistrations(history.filterVisible(access, path, latest), path);
         addChangedPaths(message, visible, subscriber.since);
       }
       if (Object.keys(message).length > 0) subscriber.stream.send('news', message);
@@ -98,7 +98,7 @@ export class LiveStreams {
 }
 
 /** A fingerprint that changes whenever the board state must be resent. */
-function stateOf({ timeMs, leaderSid, mayFail, tree, boards }: BoardsResponse): string {
+function fingerprintBoards({ timeMs, leaderSid, mayFail, tree, boards }: BoardsResponse): string {
   const states = boards.map(({ role, health, reason }) => [role, health, reason]);
   const interval = Math.floor(timeMs / READINGS_INTERVAL_MS);
   return JSON.stringify([interval, leaderSid, mayFail, tree, states]);
@@ -110,19 +110,19 @@ function latestOfEachPath(changes: readonly RecordedChange[]): RecordedChange[] 
   return [...latest.values()];
 }
 
-function liveZnodeOf(tree: DataTree, access: AccessChecker, path: string): LiveZnode {
+function readLiveZnode(tree: DataTree, access: AccessChecker, path: string): LiveZnode {
   const node = tree.get(path);
   if (node === undefined) return 'missing';
-  if (!access.mayRead(node.acl)) return 'forbidden';
+  if (!access.canRead(node.acl)) return 'forbidden';
   return { mzxid: formatZxid(node.mzxid), pzxid: formatZxid(node.pzxid), aversion: node.aversion };
 }
 
-function addChangedPaths(message: Message, changes: Iterable<RecordedChange>, since: number): void {
+function addChangedPaths(message: Message, changes: Iterable<RecordedChange>, sinceSerial: number): void {
   const paths: string[] = [];
   let chars = 0;
   for (const change of changes) {
     message.newest ??= idOf(change);
-    if (change.serial < since) break;
+    if (change.serial < sinceSerial) break;
     chars += change.path.length;
     paths.push(change.path);
     if (paths.length === WEB_UI_LIMITS.changedPathsMax || chars > CHANGED_PATHS_CHARS_MAX) break;

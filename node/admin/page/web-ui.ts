@@ -15,27 +15,27 @@ import { API_ROUTES } from './calls/routes.ts';
 import type { WebUiDependencies } from './dependencies.ts';
 import { LiveStreams } from './live.ts';
 
-const API = '/api/';
+const API_PREFIX = '/api/';
 /** Being leaderless for longer than this is treated as an outage, not an election. */
 const ELECTION_MS = 1000;
 const POLL_MS = 25;
 
 export class WebUi implements Site {
   private readonly state: WebUiState;
-  private readonly calls = new Map(Object.entries(API_ROUTES));
+  private readonly routes = new Map(Object.entries(API_ROUTES));
 
   constructor(deps: WebUiDependencies) {
     this.state = {
       ...deps,
       live: new LiveStreams(deps),
-      registry: new Registry(deps.runtime, deps.inner),
+      registry: new Registry(deps.runtime, deps.inProcessClients),
       running: { scans: 0, subtrees: 0 },
     };
   }
 
   async handle(exchange: Exchange): Promise<void> {
     const { path, method } = exchange;
-    const methods = path.startsWith(API) ? this.calls.get(path.slice(API.length)) : undefined;
+    const methods = path.startsWith(API_PREFIX) ? this.routes.get(path.slice(API_PREFIX.length)) : undefined;
     if (methods === undefined) return sendFile(exchange);
     exchange.allow(...Object.keys(methods));
     const call = new ApiCall(exchange, this.state);
@@ -43,8 +43,8 @@ export class WebUi implements Site {
       throw new HttpError(401, 'Log in to change the tree.');
     }
     await waitForElection(this.state);
-    const answer = await methods[method]?.(call);
-    if (!exchange.response.headersSent) exchange.json(200, answer ?? {});
+    const result = await methods[method]?.(call);
+    if (!exchange.response.headersSent) exchange.json(200, result ?? {});
   }
 }
 
@@ -59,9 +59,9 @@ function sendFile(exchange: Exchange): void {
   const file = BROWSER_FILES.find(({ name }) => exchange.path === `/${name}`);
   if (file === undefined) throw new HttpError(404, 'Not found; the web UI is at /.');
   exchange.allow('GET');
-  const packed = Buffer.from(file.gzip, 'base64');
+  const compressed = Buffer.from(file.gzip, 'base64');
   const acceptsGzip = /\bgzip\b/.test(String(exchange.request.headers['accept-encoding']));
-  exchange.send(200, file.type, acceptsGzip ? packed : gunzipSync(packed), {
+  exchange.send(200, file.type, acceptsGzip ? compressed : gunzipSync(compressed), {
     Vary: 'Accept-Encoding',
     ...(acceptsGzip ? { 'Content-Encoding': 'gzip' } : {}),
     ...(file.name === '' ? {} : { 'Cache-Control': 'max-age=31536000, immutable' }),

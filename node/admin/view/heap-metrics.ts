@@ -5,7 +5,7 @@ import { Gauge, type Registry, Summary } from 'prom-client';
 /** Call after the default process metrics have been added to the registry. */
 export function addHeapMetrics(processRegistry: Registry): void {
   const registers = [processRegistry];
-  const gauge = (name: string, label: 'area' | 'pool', values: () => Map<string, number>): void => {
+  const addGauge = (name: string, label: 'area' | 'pool', values: () => Map<string, number>): void => {
     new Gauge({
       name,
       help: name,
@@ -16,33 +16,33 @@ export function addHeapMetrics(processRegistry: Registry): void {
       },
     });
   };
-  const ofHeap = (value: number) => new Map([['heap', value]]);
-  gauge('jvm_memory_bytes_used', 'area', () => ofHeap(v8.getHeapStatistics().used_heap_size));
-  gauge('jvm_memory_bytes_max', 'area', () => ofHeap(v8.getHeapStatistics().heap_size_limit));
-  gauge('jvm_memory_pool_bytes_used', 'pool', () => {
+  const heapSample = (value: number) => new Map([['heap', value]]);
+  addGauge('jvm_memory_bytes_used', 'area', () => heapSample(v8.getHeapStatistics().used_heap_size));
+  addGauge('jvm_memory_bytes_max', 'area', () => heapSample(v8.getHeapStatistics().heap_size_limit));
+  addGauge('jvm_memory_pool_bytes_used', 'pool', () => {
     const spaces = v8.getHeapSpaceStatistics();
     return new Map(spaces.map((space) => [space.space_name, space.space_used_size]));
   });
-  addCollections(processRegistry);
+  addGcMetrics(processRegistry);
 }
 
 /** Derives GC times from the default process metrics, which already observe the collector. */
-function addCollections(processRegistry: Registry): void {
-  const watched = processRegistry.getSingleMetric('nodejs_gc_duration_seconds');
-  if (watched === undefined) return;
+function addGcMetrics(processRegistry: Registry): void {
+  const gcHistogram = processRegistry.getSingleMetric('nodejs_gc_duration_seconds');
+  if (gcHistogram === undefined) return;
   const name = 'jvm_gc_collection_seconds';
   const family = new Summary({ name, help: name, labelNames: ['gc'], registers: [] });
-  const shape = family.get();
+  const metadata = family.get();
   family.get = async () => {
-    const values: readonly HistogramSample[] = (await watched.get()).values;
+    const values: readonly HistogramSample[] = (await gcHistogram.get()).values;
     const samples = [];
     for (const { metricName = '', labels, value } of values) {
-      const end = /_(?:sum|count)$/.exec(metricName)?.[0];
-      if (end === undefined) continue;
+      const suffix = /_(?:sum|count)$/.exec(metricName)?.[0];
+      if (suffix === undefined) continue;
       const { kind = '' } = labels;
-      samples.push({ metricName: `${name}${end}`, labels: { gc: kind }, value });
+      samples.push({ metricName: `${name}${suffix}`, labels: { gc: kind }, value });
     }
-    return { ...(await shape), values: samples };
+    return { ...(await metadata), values: samples };
   };
   processRegistry.registerMetric(family);
 }

@@ -1,5 +1,5 @@
 /** The operations that four-letter words perform on a running server. */
-import type { DigestAt } from '../../core/tree/digest/digest-log.ts';
+import type { DigestEntry } from '../../core/tree/digest/digest-log.ts';
 import type { PeerRuntime } from '../../runtime/peer-runtime.ts';
 import type { ServerControl } from './view-types.ts';
 
@@ -19,7 +19,7 @@ export class PeerControl implements ServerControl {
   }
 
   resetStatistics(): void {
-    const { clients, clientPort, metrics, leaderInfo } = this.runtime;
+    const { clients, clientPort, metrics, leaderService: leaderInfo } = this.runtime;
     clients.latency.reset();
     clients.responseBytes.reset();
     clientPort.stats.reset();
@@ -27,7 +27,7 @@ export class PeerControl implements ServerControl {
     leaderInfo?.proposalBytes.reset();
   }
 
-  digests(): readonly DigestAt[] {
+  digests(): readonly DigestEntry[] {
     const { digests, tree } = this.runtime.replica;
     const { checkpoints } = digests;
     if (checkpoints.at(-1)?.zxid === tree.lastZxid) return checkpoints;

@@ -13,27 +13,27 @@ interface MetricsSource extends Pick<PeerRuntime, 'metrics'> {
 export function metricsView(runtime: MetricsSource): MetricsView {
   const { metrics } = runtime;
   return {
-    counters: countersOf(runtime),
+    counters: collectCounters(runtime),
     summaries: Object.entries(metrics.summaries),
     detailed: Object.entries(metrics.detailed),
-    sets: setsOf(metrics.namespaces),
-    detailedSets: setsOf(metrics.peers),
+    sets: toSetViews(metrics.namespaces),
+    detailedSets: toSetViews(metrics.peers),
   };
 }
 
-function setsOf(sets: Readonly<Record<string, SummarySet>>): readonly SummarySetView[] {
+function toSetViews(sets: Readonly<Record<string, SummarySet>>): readonly SummarySetView[] {
   return Object.entries(sets).map(([name, { byKey }]) => [name, byKey]);
 }
 
-function* countersOf({ metrics, clientPort }: MetricsSource): Generator<[string, number]> {
+function* collectCounters({ metrics, clientPort }: MetricsSource): Generator<[string, number]> {
   yield* Object.entries(metrics.counters);
   const { stats } = clientPort;
   yield ['bytes_received_count', stats.bytesReceived];
-  yield ['connection_rejected', stats.refused + stats.endings.throttled];
-  yield ['connection_drop_count', stats.endings.client];
-  yield ['sessionless_connections_expired', stats.endings.noSession];
+  yield ['connection_rejected', stats.refused + stats.closeCounts.throttled];
+  yield ['connection_drop_count', stats.closeCounts.client];
+  yield ['sessionless_connections_expired', stats.closeCounts.noSession];
   yield ['dropped_log_lines', droppedLogLines()];
-  for (const name of ABSENT) yield [name, 0];
+  for (const name of ALWAYS_ZERO) yield [name, 0];
 }
 
 /**
@@ -41,7 +41,7 @@ function* countersOf({ metrics, clientPort }: MetricsSource): Generator<[string,
  * cache or dead-watcher thread, does not count insecure admin requests, and halts on an
  * unrecoverable error. docs/metrics.md lists the ZooKeeper metrics that are omitted.
  */
-const ABSENT = [
+const ALWAYS_ZERO = [
   ...['ensemble_auth_success', 'ensemble_auth_fail', 'ensemble_auth_skip'],
   ...['tls_handshake_exceeded', 'unsuccessful_handshake', 'insecure_admin_count'],
   ...['response_packet_cache_hits', 'response_packet_cache_misses'],

@@ -17,7 +17,7 @@ import type { PeerRuntime } from '../../runtime/peer-runtime.ts';
 import { boardsView } from '../words/boards.ts';
 import { processEnvironment } from '../words/environment.ts';
 import { metricsView } from './server-metrics.ts';
-import { ephemeralsOf, sessionsView, watchesByPath, watchesBySession } from './session-views.ts';
+import { listEphemerals, sessionsView, watchesByPath, watchesBySession } from './session-views.ts';
 import type {
   ConfView,
   ConnectionView,
@@ -31,7 +31,7 @@ import type {
 /** The ZooKeeper release that Picket is compatible with. Tools parse it from the version prefix. */
 const ZOOKEEPER_VERSION = '3.9.5';
 /** Read at startup: an upgrade replaces or removes the file while the server runs. */
-const BUILT_ON = builtOn();
+const BUILT_ON = readBuildTime();
 
 export interface ViewContext {
   /** Picket's own version. */
@@ -43,7 +43,7 @@ export interface ViewContext {
 }
 
 /** Expensive values are lazy getters. */
-export function viewOf(runtime: PeerRuntime, context: ViewContext): ServerView {
+export function createServerView(runtime: PeerRuntime, context: ViewContext): ServerView {
   const { clients, replica, clientPort } = runtime;
   const { latency } = clients;
   return {
@@ -86,7 +86,7 @@ export function viewOf(runtime: PeerRuntime, context: ViewContext): ServerView {
       return sessionsView(runtime);
     },
     get ephemerals() {
-      return ephemeralsOf(runtime);
+      return listEphemerals(runtime);
     },
     watchSummary: replica.watches.summary,
     get watchesBySession() {
@@ -105,7 +105,7 @@ export function viewOf(runtime: PeerRuntime, context: ViewContext): ServerView {
     get boards() {
       const { members, history, ensembleId, foreignServers: foreign } = runtime.peer;
       const foreignServers = foreign.map(({ sid, ensembleId }) => ({ sid, ensembleId }));
-      const { waitsFor, otherKeySids, idConflicts } = runtime;
+      const { waitReason: waitsFor, keyMismatchSids: otherKeySids, idConflicts } = runtime;
       return {
         ...boardsView(runtime.config, runtime.boards.view(), members, history.hasVote, Date.now()),
         ...(waitsFor === null ? {} : { waitsFor }),
@@ -158,7 +158,7 @@ function connectionView(runtime: PeerRuntime, connection: ClientConnection): Con
     received: stats.received,
     sent: stats.sent,
     establishedMs: stats.establishedAtMs,
-    expiresAtMs: expiryOf(
+    expiresAtMs: computeExpiry(
       Math.max(stats.establishedAtMs, stats.lastReplyAtMs),
       hasSession ? session.timeoutMs : runtime.config.sessionlessTimeoutMs,
     ),
@@ -184,7 +184,7 @@ function connectionView(runtime: PeerRuntime, connection: ClientConnection): Con
 /** ZooKeeper rounds connection expiry times up to a multiple of this. */
 const EXPIRY_INTERVAL_MS = 10_000;
 
-function expiryOf(lastActiveMs: number, timeoutMs: number): number {
+function computeExpiry(lastActiveMs: number, timeoutMs: number): number {
   return (Math.floor((lastActiveMs + timeoutMs) / EXPIRY_INTERVAL_MS) + 1) * EXPIRY_INTERVAL_MS;
 }
 
@@ -200,7 +200,7 @@ function splitRemote(remote: string): { address: string; port: number } {
 
 function leaderView(runtime: PeerRuntime): LeaderView | undefined {
   const { leading } = runtime.peer;
-  const service = runtime.leaderInfo;
+  const service = runtime.leaderService;
   if (leading === null || service === null || runtime.config.mode === 'standalone')
     return undefined;
   const learners = [...leading.learners];
@@ -241,12 +241,12 @@ function confView(runtime: PeerRuntime): ConfView {
 
 function quorumView(runtime: PeerRuntime): QuorumConfView {
   const { config } = runtime;
-  const own = config.servers.find((server) => server.sid === config.sid);
+  const localServer = config.servers.find((server) => server.sid === config.sid);
   return {
     initLimitTicks: config.initLimitTicks,
     syncLimitTicks: config.syncLimitTicks,
-    electionPort: own?.electionPort ?? 0,
-    quorumPort: own?.quorumPort ?? 0,
+    electionPort: localServer?.electionPort ?? 0,
+    quorumPort: localServer?.quorumPort ?? 0,
     isObserver: config.isObserver,
     membership: configText(config),
     size: config.servers.filter((server) => server.role === 'participant').length,
@@ -262,7 +262,7 @@ function peerState(runtime: PeerRuntime): string {
 }
 
 /** The build time, taken from the mtime of this module's file. */
-function builtOn(): string {
+function readBuildTime(): string {
   const { mtime } = fs.statSync(new URL(import.meta.url));
   return `${mtime.toISOString().slice(0, 16).replace('T', ' ')} UTC`;
 }

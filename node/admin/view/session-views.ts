@@ -9,7 +9,7 @@ import type { SessionsView } from './view-types.ts';
 const PATHS_PER_BATCH = 1000;
 
 export function sessionsView(runtime: PeerRuntime): SessionsView {
-  const { clients, config, leaderInfo, replica } = runtime;
+  const { clients, config, leaderService: leaderInfo, replica } = runtime;
   const { localSessions } = clients;
   // If only in-process clients use local sessions, show the section only when it is not empty.
   const isAlwaysShown = config.localSessions !== 'off' || clients.isReadOnly;
@@ -23,15 +23,15 @@ export function sessionsView(runtime: PeerRuntime): SessionsView {
   };
 }
 
-export function* ephemeralsOf({ replica }: PeerRuntime): Generator<[SessionId, Iterable<string>]> {
+export function* listEphemerals({ replica }: PeerRuntime): Generator<[SessionId, Iterable<string>]> {
   const { tree } = replica;
   for (const [id] of tree.sessions.entries()) {
-    if (tree.ephemeralsCountOf(id) > 0) yield [id, pathsOf(tree, id)];
+    if (tree.ephemeralsCountOf(id) > 0) yield [id, listEphemeralPaths(tree, id)];
   }
 }
 
 /** The tree may change between two paths. */
-function* pathsOf(tree: DataTree, id: SessionId): Generator<string> {
+function* listEphemeralPaths(tree: DataTree, id: SessionId): Generator<string> {
   const paths: string[] = [];
   const sink = { string: (path: string) => paths.push(path), latin1: () => undefined };
   const walk = tree.listEphemerals(id);

@@ -1,7 +1,7 @@
 /** The read-only view of a server that four-letter words and metrics use. */
 import type { OpCode } from '../../core/request/op-code.ts';
 import type { SessionId } from '../../core/session-id.ts';
-import type { DigestAt } from '../../core/tree/digest/digest-log.ts';
+import type { DigestEntry } from '../../core/tree/digest/digest-log.ts';
 import type { Zxid } from '../../core/zxid.ts';
 import type { BoardsView } from '../words/boards.ts';
 
@@ -215,5 +215,5 @@ export interface ServerControl {
   /** Signed 64-bit mask for `stmk` and `gtmk`. It has no effect, because Picket has no tracing. */
   traceMask: bigint;
   /** The tree digests at every 128th zxid and at the current one, oldest first. */
-  digests(): readonly DigestAt[];
+  digests(): readonly DigestEntry[];
 }

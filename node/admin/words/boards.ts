@@ -3,7 +3,7 @@
  * for `picket status`. It also works without a leader. Field names are part of the wire format.
  */
 
-import { quorumVerifierOf } from '../../config/config-text.ts';
+import { buildQuorumVerifier } from '../../config/config-text.ts';
 import type { PeerConfig } from '../../config/peer-config.ts';
 import type { EnsembleView } from '../../core/boards/board-report.ts';
 import { analyzeDomains, type DomainFindings } from '../../core/boards/domains.ts';
@@ -51,8 +51,8 @@ export interface BrdsResponse extends BoardsView {
 }
 
 export function boardsText({ version, boards }: { version: string; boards: BoardsView }): string {
-  const answer: BrdsResponse = { version, ...boards };
-  return `${JSON.stringify(answer)}\n`;
+  const response: BrdsResponse = { version, ...boards };
+  return `${JSON.stringify(response)}\n`;
 }
 
 /** `view` is the server's state at `timeMs`. */
@@ -68,19 +68,19 @@ export function boardsView(
     ...view,
     timeMs,
     hasGroups: config.groups.size > 0,
-    domains: domainsOf(config),
+    domains: cachedDomainFindings(config),
     voters: { own: members.own, others, remembered: members.remembered },
     hasVote,
   };
 }
 
 /** Cached: the result depends only on the configuration and is slow for large ensembles. */
-function domainsOf(config: PeerConfig): DomainFindings {
-  const known = FINDINGS.get(config);
-  if (known !== undefined) return known;
-  const findings = analyzeDomains(quorumVerifierOf(config), config.domains);
-  FINDINGS.set(config, findings);
+function cachedDomainFindings(config: PeerConfig): DomainFindings {
+  const cached = FINDINGS_CACHE.get(config);
+  if (cached !== undefined) return cached;
+  const findings = analyzeDomains(buildQuorumVerifier(config), config.domains);
+  FINDINGS_CACHE.set(config, findings);
   return findings;
 }
 
-const FINDINGS = new WeakMap<PeerConfig, DomainFindings>();
+const FINDINGS_CACHE = new WeakMap<PeerConfig, DomainFindings>();

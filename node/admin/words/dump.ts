@@ -90,13 +90,13 @@ function connectionText(connection: ConnectionView): string {
 /** Formats items grouped by expiry time, as ZooKeeper dumps its expiry queue. */
 function* setsText<T>(
   sets: ReadonlyArray<{ readonly expiresAtMs: number; readonly items: readonly T[] }>,
-  textOf: (item: T) => string,
+  format: (item: T) => string,
 ): Generator<string> {
   const total = sets.reduce((sum, { items }) => sum + items.length, 0);
   yield `Sets (${sets.length})/(${total}):\n`;
   for (const { expiresAtMs, items } of sets) {
     yield `${items.length} expire at ${formatJavaDate(expiresAtMs)}:\n`;
-    for (const item of items) yield `\t${textOf(item)}\n`;
+    for (const item of items) yield `\t${format(item)}\n`;
   }
 }
 

@@ -1,6 +1,6 @@
 /** Output of mntr: one `zk_<key>` TAB value per line, with ZooKeeper's keys. */
 
-import { gaugesOf } from '../view/gauges.ts';
+import { collectGauges } from '../view/gauges.ts';
 import type { MetricsView, ServerView, SummaryView } from '../view/view-types.ts';
 
 type Line = readonly [name: string, text: string];
@@ -18,7 +18,7 @@ export function* mntrStates({ version, mode, conf: { quorum } }: ServerView): Ge
 }
 
 export function mntrNumbers(view: ServerView): Line[] {
-  const values = [...gaugesOf(view), ...metricValues(view.metrics)];
+  const values = [...collectGauges(view), ...metricValues(view.metrics)];
   return values.map(([name, value]) => [name, numberText(name, value)]);
 }
 

@@ -22,10 +22,10 @@ export class FourLetterService {
   answer(connection: ClientConnection, word: string, argument: Uint8Array): void {
     const onError = (error: unknown): void => this.fail(connection, word, error);
     try {
-      const answer = runFourLetterWord(word, argument, this.server);
-      if (answer === null) connection.close(`${word} is missing its argument`);
-      else if (typeof answer === 'string') connection.answer(answer);
-      else this.slices.add(new SlicedResponse(connection, answer, onError));
+      const response = runFourLetterWord(word, argument, this.server);
+      if (response === null) connection.close(`${word} is missing its argument`);
+      else if (typeof response === 'string') connection.respond(response);
+      else this.slices.add(new SlicedResponse(connection, response, onError));
     } catch (error) {
       onError(error);
     }
@@ -34,9 +34,9 @@ export class FourLetterService {
   /** An error fails only the request, unless it indicates corrupt state. */
   private fail(connection: ClientConnection, word: string, error: unknown): void {
     if (error instanceof InvariantError) throw error;
-    const hidden = this.bursts.open(word);
-    if (hidden !== null) this.log.error(`the four-letter word ${word} failed`, { error, hidden });
-    connection.answer(`${word} failed; see the server's log.\n`);
+    const suppressed = this.bursts.open(word);
+    if (suppressed !== null) this.log.error(`the four-letter word ${word} failed`, { error, hidden: suppressed });
+    connection.respond(`${word} failed; see the server's log.\n`);
   }
 }
 
@@ -73,10 +73,10 @@ class SlicedResponse implements SlicedJob {
       this.chunks.return(undefined);
       return true;
     }
-    for (let left = units; left > 0; left -= WorkUnits.path) {
+    for (let unitsLeft = units; unitsLeft > 0; unitsLeft -= WorkUnits.path) {
       const { done, value } = this.chunks.next();
       if (done === true) {
-        this.connection.answer(this.text);
+        this.connection.respond(this.text);
         return true;
       }
       this.text += value;

@@ -9,11 +9,11 @@ import { errorMessage } from '../../core/system-error.ts';
 import { systemTimers } from '../../net/system-clock.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { ownCommand } from '../invocation.ts';
-import { refusalReason } from '../refusal-reason.ts';
-import { caveatFor, HEADING, type Measurement, resultLine, resultsJson } from './bench-report.ts';
+import { queryRefusalReason } from '../refusal-reason.ts';
+import { findCaveat, HEADING, type Measurement, formatResultLine, formatResultsJson } from './bench-report.ts';
 import { BenchTree } from './bench-tree.ts';
 import { LoadSession } from './load-session.ts';
-import { prepare, WORKLOADS, type Workload, type WorkloadSettings } from './workloads.ts';
+import { prepareWorkload, WORKLOADS, type Workload, type WorkloadSettings } from './workloads.ts';
 
 const PROGRESS_MS = 250;
 const WARMUP_MS_MAX = 1000;
@@ -32,9 +32,9 @@ export interface BenchOptions {
 
 /** Resolves to the exit code. `names` selects the workloads; an empty list selects all. */
 export async function runBench(names: readonly string[], options: BenchOptions): Promise<number> {
-  const unknown = names.find((name) => !isWorkload(name));
-  if (unknown !== undefined) {
-    printError(`unknown workload '${unknown}'; choose from ${Object.keys(WORKLOADS).join(', ')}`);
+  const unknownName = names.find((name) => !isWorkload(name));
+  if (unknownName !== undefined) {
+    printError(`unknown workload '${unknownName}'; choose from ${Object.keys(WORKLOADS).join(', ')}`);
     return ExitCode.invalidInvocation;
   }
   let hosts: readonly HostPort[];
@@ -45,11 +45,11 @@ export async function runBench(names: readonly string[], options: BenchOptions):
     return ExitCode.invalidInvocation;
   }
   const workloads = (names.length === 0 ? Object.keys(WORKLOADS) : names).filter(isWorkload);
-  const stopping = new AbortController();
-  const stop = (): void => stopping.abort();
+  const abortSignal = new AbortController();
+  const stop = (): void => abortSignal.abort();
   for (const signal of SIGNALS) process.once(signal, stop);
   try {
-    return await measureAll(workloads, hosts, options, stopping.signal);
+    return await measureAll(workloads, hosts, options, abortSignal.signal);
   } catch (error) {
     printError(errorMessage(error));
     return ExitCode.unexpected;
@@ -62,7 +62,7 @@ async function measureAll(
   workloads: readonly Workload[],
   hosts: readonly HostPort[],
   options: BenchOptions,
-  stopping: AbortSignal,
+  abortSignal: AbortSignal,
 ): Promise<number> {
   // Load on a server that accepts no session would only measure timeouts.
   const reasons = await Promise.all(hosts.map(probeServer));
@@ -71,61 +71,61 @@ async function measureAll(
     return reasons[index] === null;
   });
   if (servers.length === 0) throw new Error(`no server of ${options.server} accepts a session`);
-  const work = workloadSettings(options, servers);
+  const settings = buildWorkloadSettings(options, servers);
   const print = options.json
     ? () => undefined
     : (line: string) => process.stdout.write(`${line}\n`);
   const names = servers.map(formatHostPort);
-  const rate = work.rate === null ? 'no rate limit' : `${work.rate} requests/s`;
+  const rate = settings.rate === null ? 'no rate limit' : `${settings.rate} requests/s`;
   print(
-    `${names.join(', ')}: ${work.connections} connections, up to ${work.outstanding} requests ` +
-      `outstanding on each, ${work.dataBytes} bytes of data, ${rate}\n\n${HEADING}`,
+    `${names.join(', ')}: ${settings.connections} connections, up to ${settings.outstanding} requests ` +
+      `outstanding on each, ${settings.dataBytes} bytes of data, ${rate}\n\n${HEADING}`,
   );
-  const all: Measurement[] = [];
-  const tree = await BenchTree.make(options.server);
+  const measurements: Measurement[] = [];
+  const tree = await BenchTree.create(options.server);
   try {
     for (const workload of workloads) {
-      if (stopping.aborted) break;
-      const measured = await measure({ ...work, workload }, tree, stopping);
-      all.push(measured);
-      print(resultLine(measured));
+      if (abortSignal.aborted) break;
+      const measurement = await measure({ ...settings, workload }, tree, abortSignal);
+      measurements.push(measurement);
+      print(formatResultLine(measurement));
     }
   } finally {
     await tree.remove().catch((error: Error) => {
-      const remove = `${ownCommand()} cli -server ${names.join(',')} deleteall ${tree.root}`;
-      printError(`${error.message}; to remove the remaining benchmark znodes, run: ${remove}`);
+      const removeCommand = `${ownCommand()} cli -server ${names.join(',')} deleteall ${tree.root}`;
+      printError(`${error.message}; to remove the remaining benchmark znodes, run: ${removeCommand}`);
     });
   }
-  for (const remark of all.map(caveatFor)) if (remark !== null) printError(remark);
-  if (options.json) process.stdout.write(`${resultsJson(names, work, all)}\n`);
-  if (stopping.aborted) return ExitCode.ok;
-  return all.some(({ result }) => result.latency.count === 0) ? ExitCode.unexpected : ExitCode.ok;
+  for (const caveat of measurements.map(findCaveat)) if (caveat !== null) printError(caveat);
+  if (options.json) process.stdout.write(`${formatResultsJson(names, settings, measurements)}\n`);
+  if (abortSignal.aborted) return ExitCode.ok;
+  return measurements.some(({ result }) => result.latency.count === 0) ? ExitCode.unexpected : ExitCode.ok;
 }
 
 async function measure(
-  work: WorkloadSettings,
+  settings: WorkloadSettings,
   tree: BenchTree,
-  stopping: AbortSignal,
+  abortSignal: AbortSignal,
 ): Promise<Measurement> {
-  const driver = await prepare(work, tree, systemTimers);
+  const driver = await prepareWorkload(settings, tree, systemTimers);
   const stop = (): void => driver.stop();
-  stopping.addEventListener('abort', stop);
+  abortSignal.addEventListener('abort', stop);
   const progress = process.stderr.isTTY
-    ? setInterval(() => showProgress(`${work.workload}: ${driver.operations}`), PROGRESS_MS)
+    ? setInterval(() => showProgress(`${settings.workload}: ${driver.operations}`), PROGRESS_MS)
     : undefined;
-  const before = performance.eventLoopUtilization();
+  const startUtilization = performance.eventLoopUtilization();
   try {
     const result = await driver.run();
-    const generatorBusy = performance.eventLoopUtilization(before).utilization;
-    return { workload: work.workload, result, generatorBusy };
+    const generatorBusy = performance.eventLoopUtilization(startUtilization).utilization;
+    return { workload: settings.workload, result, generatorBusy };
   } finally {
     clearInterval(progress);
     if (progress !== undefined) showProgress('');
-    stopping.removeEventListener('abort', stop);
+    abortSignal.removeEventListener('abort', stop);
   }
 }
 
-function workloadSettings(
+function buildWorkloadSettings(
   options: BenchOptions,
   servers: readonly HostPort[],
 ): Omit<WorkloadSettings, 'workload'> {
@@ -158,7 +158,7 @@ function showProgress(text: string): void {
 /** Resolves to null if the server accepts a session, otherwise to the reason. */
 function probeServer(host: HostPort): Promise<string | null> {
   return new Promise((resolve) => {
-    const fail = (error: Error): void => resolve(refusalReason(host, error));
+    const fail = (error: Error): void => resolve(queryRefusalReason(host, error));
     const session = new LoadSession(host, {
       ready: () => session.close().then(() => resolve(null), fail),
       replies: () => undefined,

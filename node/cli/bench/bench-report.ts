@@ -20,20 +20,20 @@ export const HEADING = [
   '  errors',
 ].join('');
 
-export function resultLine({ workload, result }: Measurement): string {
+export function formatResultLine({ workload, result }: Measurement): string {
   const { latency, errors, perSecond } = result;
   const times = [...PERCENTILES.map((percent) => latency.percentileMs(percent)), latency.maxMs];
-  const failed = [...errors].map(([name, count]) => `${count} ${name}`).join(', ');
+  const errorSummary = [...errors].map(([name, count]) => `${count} ${name}`).join(', ');
   return [
     workload.padEnd(8),
     Math.round(perSecond).toLocaleString('en').padStart(12),
-    ...times.map((ms) => milliseconds(ms).padStart(11)),
-    `  ${failed === '' ? 'none' : failed}`,
+    ...times.map((ms) => formatMilliseconds(ms).padStart(11)),
+    `  ${errorSummary === '' ? 'none' : errorSummary}`,
   ].join('');
 }
 
 /** A caveat about the result, or null. */
-export function caveatFor({ workload, result, generatorBusy }: Measurement): string | null {
+export function findCaveat({ workload, result, generatorBusy }: Measurement): string | null {
   if (result.latency.count === 0) return `${workload}: no request succeeded`;
   if (generatorBusy < BUSY_LIMIT) return null;
   return (
@@ -43,24 +43,24 @@ export function caveatFor({ workload, result, generatorBusy }: Measurement): str
   );
 }
 
-export function resultsJson(
+export function formatResultsJson(
   servers: readonly string[],
   shape: LoadShape & { readonly dataBytes: number },
-  all: readonly Measurement[],
+  measurements: readonly Measurement[],
 ): string {
-  const results = all.map(({ workload, result, generatorBusy }) => {
+  const results = measurements.map(({ workload, result, generatorBusy }) => {
     const { latency, errors, perSecond } = result;
     const latencyMs = Object.fromEntries([
       ...PERCENTILES.map((percent) => [`p${percent}`, latency.percentileMs(percent)]),
       ['max', latency.maxMs],
     ]);
     const { count: operations } = latency;
-    const named = Object.fromEntries(errors);
-    return { workload, perSecond, operations, latencyMs, errors: named, generatorBusy };
+    const errorCounts = Object.fromEntries(errors);
+    return { workload, perSecond, operations, latencyMs, errors: errorCounts, generatorBusy };
   });
   return JSON.stringify({ servers, ...shape, results }, null, 2);
 }
 
-function milliseconds(ms: number): string {
+function formatMilliseconds(ms: number): string {
   return `${ms.toFixed(ms < 10 ? 2 : 1)} ms`;
 }

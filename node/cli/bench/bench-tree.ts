@@ -14,7 +14,7 @@ export class BenchTree {
   private readonly client: ZooKeeperClient;
 
   /** Rejects if no server responds or the root znode cannot be created. */
-  static async make(connectString: string): Promise<BenchTree> {
+  static async create(connectString: string): Promise<BenchTree> {
     const client = new ZooKeeperClient({ connectString });
     const { chroot } = parseConnectString(connectString);
     try {
@@ -45,7 +45,7 @@ export class BenchTree {
     const data = new Uint8Array(dataBytes);
     await this.client.create(parent, '');
     const names = Array.from({ length: count }, (_, index) => `${index}`);
-    await inBatches(names, CREATES_IN_FLIGHT, (child) =>
+    await runInBatches(names, CREATES_IN_FLIGHT, (child) =>
       this.client.create(`${parent}/${child}`, data),
     );
     return names.map((child) => `${this.fullPath(name)}/${child}`);
@@ -55,7 +55,7 @@ export class BenchTree {
   async remove(): Promise<void> {
     try {
       for (const name of await this.client.getChildren(this.root)) {
-        await this.prune(`${this.root}/${name}`);
+        await this.deleteDirectory(`${this.root}/${name}`);
       }
       await this.client.delete(this.root);
     } finally {
@@ -68,13 +68,13 @@ export class BenchTree {
     await this.client.close();
   }
 
-  private async prune(directory: string): Promise<void> {
+  private async deleteDirectory(directory: string): Promise<void> {
     const names = await this.client.getChildren(directory);
     const groups: string[][] = [];
-    for (let at = 0; at < names.length; at += DELETES_PER_MULTI) {
-      groups.push(names.slice(at, at + DELETES_PER_MULTI));
+    for (let offset = 0; offset < names.length; offset += DELETES_PER_MULTI) {
+      groups.push(names.slice(offset, offset + DELETES_PER_MULTI));
     }
-    await inBatches(groups, MULTIS_IN_FLIGHT, (group) =>
+    await runInBatches(groups, MULTIS_IN_FLIGHT, (group) =>
       this.client.multi(
         group.map((name) => ({
           type: OpCode.delete,
@@ -87,12 +87,12 @@ export class BenchTree {
   }
 }
 
-async function inBatches<T>(
+async function runInBatches<T>(
   items: readonly T[],
   size: number,
   run: (item: T) => Promise<unknown>,
 ): Promise<void> {
-  for (let at = 0; at < items.length; at += size) {
-    await Promise.all(items.slice(at, at + size).map(run));
+  for (let offset = 0; offset < items.length; offset += size) {
+    await Promise.all(items.slice(offset, offset + size).map(run));
   }
 }

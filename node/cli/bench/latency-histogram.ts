@@ -1,5 +1,5 @@
 /** A fixed-size latency histogram. With 128 buckets per power of two, the error is below 1%. */
-import { bucketOf, middleOf } from '../../metrics/summary.ts';
+import { bucketOf, bucketMidpoint } from '../../metrics/summary.ts';
 
 const SUB_BITS = 7;
 /** 2^32 microseconds is over an hour; longer latencies are clamped. */
@@ -26,11 +26,11 @@ export class LatencyHistogram {
 
   /** The latency at the given percentile, in milliseconds; 0 if the histogram is empty. */
   percentileMs(percent: number): number {
-    const wanted = Math.max(1, Math.ceil((percent / 100) * this.count));
-    let seen = 0;
+    const rank = Math.max(1, Math.ceil((percent / 100) * this.count));
+    let cumulativeCount = 0;
     for (const [bucket, count] of this.buckets.entries()) {
-      seen += count;
-      if (seen >= wanted) return Math.min(middleOf(bucket, SUB_BITS), this.maxUs) / 1000;
+      cumulativeCount += count;
+      if (cumulativeCount >= rank) return Math.min(bucketMidpoint(bucket, SUB_BITS), this.maxUs) / 1000;
     }
     return 0;
   }

@@ -12,7 +12,7 @@ import type { LoadClient, OpenLoadClient } from './load-client.ts';
 
 /** Timeout for connecting at the start, and for the last responses at the end. */
 const TIMEOUT_MS = 15_000;
-const REOPEN_MS = 50;
+const RECONNECT_DELAY_MS = 50;
 
 const CONNECTION_LOSS = 'ConnectionLoss';
 const NO_ANSWER = 'no answer';
@@ -39,7 +39,7 @@ export interface LoadResult {
   readonly errors: ReadonlyMap<string, number>;
 }
 
-interface Lane {
+interface ConnectionSlot {
   readonly index: number;
   client: LoadClient | null;
   isReady: boolean;
@@ -57,19 +57,19 @@ export class LoadDriver {
   private readonly shape: LoadShape;
   private readonly open: OpenLoadClient;
   private readonly timers: Timers;
-  private readonly lanes: readonly Lane[];
+  private readonly slots: readonly ConnectionSlot[];
   private readonly latency = new LatencyHistogram();
   private readonly errors = new Map<string, number>();
   private phase: Phase = 'connecting';
   private startMs = 0;
-  private fromMs = 0;
-  private toMs = 0;
+  private measureFromMs = 0;
+  private measureUntilMs = 0;
   /** With a rate: the number of requests due so far across all connections. */
-  private released = 0;
+  private dueCount = 0;
   private answered = 0;
   /** Cached time of this event-loop iteration; null until its first call to `nowMs`. */
   private cachedNowMs: number | null = null;
-  private lastLoss: Error | null = null;
+  private lastConnectionError: Error | null = null;
   private settle: (failure?: Error) => void = () => undefined;
   private cancelDeadline: Cancel = () => undefined;
   private cancelRelease: Cancel = () => undefined;
@@ -78,7 +78,7 @@ export class LoadDriver {
     this.shape = shape;
     this.open = open;
     this.timers = timers;
-    this.lanes = Array.from({ length: shape.connections }, (_, index) => newLane(index));
+    this.slots = Array.from({ length: shape.connections }, (_, index) => createSlot(index));
   }
 
   /** Successful operations measured so far. */
@@ -88,19 +88,19 @@ export class LoadDriver {
 
   /** Rejects if a connection cannot be established. Later failures are part of the result. */
   async run(): Promise<LoadResult> {
-    const over = new Promise<Error | undefined>((resolve) => {
+    const completion = new Promise<Error | undefined>((resolve) => {
       this.settle = resolve;
     });
     this.cancelDeadline = this.timers.after(TIMEOUT_MS, () => {
-      const reason = this.lastLoss?.message ?? 'no answer';
+      const reason = this.lastConnectionError?.message ?? 'no answer';
       this.finish(new Error(`not all connections were established: ${reason}`));
     });
-    for (const lane of this.lanes) this.dial(lane);
-    const failure = await over;
-    await Promise.all(this.lanes.map((lane) => lane.client?.close()));
+    for (const slot of this.slots) this.dial(slot);
+    const failure = await completion;
+    await Promise.all(this.slots.map((slot) => slot.client?.close()));
     if (failure !== undefined) throw failure;
     const { latency, answered, errors } = this;
-    const measuredMs = this.toMs - this.fromMs;
+    const measuredMs = this.measureUntilMs - this.measureFromMs;
     const perSecond = measuredMs > 0 ? (latency.count * 1000) / measuredMs : 0;
     return { perSecond, latency, answered, errors };
   }
@@ -109,56 +109,56 @@ export class LoadDriver {
   stop(): void {
     if (this.phase === 'connecting') this.finish();
     if (this.phase !== 'running') return;
-    this.toMs = Math.min(this.toMs, this.timers.nowMs());
+    this.measureUntilMs = Math.min(this.measureUntilMs, this.timers.nowMs());
     this.drain();
   }
 
-  private dial(lane: Lane): void {
-    const attempt = lane.attempts;
-    lane.attempts += 1;
-    lane.client = this.open(lane.index, attempt, {
-      ready: () => this.onReady(lane),
+  private dial(slot: ConnectionSlot): void {
+    const attempt = slot.attempts;
+    slot.attempts += 1;
+    slot.client = this.open(slot.index, attempt, {
+      ready: () => this.onReady(slot),
       done: (count, dueMs, error) => this.onDone(count, dueMs, error),
       free: (count) => {
-        lane.outstanding -= count;
+        slot.outstanding -= count;
       },
-      batchDone: () => this.onBatchDone(lane),
-      lost: (reason) => this.onLost(lane, reason),
+      batchDone: () => this.onBatchDone(slot),
+      lost: (reason) => this.onLost(slot, reason),
     });
   }
 
-  private onReady(lane: Lane): void {
-    lane.isReady = true;
-    if (this.phase !== 'connecting') this.pump(lane);
-    else if (this.lanes.every(({ isReady }) => isReady)) this.start();
+  private onReady(slot: ConnectionSlot): void {
+    slot.isReady = true;
+    if (this.phase !== 'connecting') this.pump(slot);
+    else if (this.slots.every(({ isReady }) => isReady)) this.start();
   }
 
   private start(): void {
     const { durationMs, warmupMs, rate } = this.shape;
     this.phase = 'running';
     this.startMs = this.timers.nowMs();
-    this.fromMs = this.startMs + warmupMs;
-    this.toMs = this.fromMs + durationMs;
+    this.measureFromMs = this.startMs + warmupMs;
+    this.measureUntilMs = this.measureFromMs + durationMs;
     this.cancelDeadline();
     this.cancelDeadline = this.timers.after(warmupMs + durationMs, () => this.drain());
     if (rate !== null) this.release();
-    else for (const lane of this.lanes) this.pump(lane);
+    else for (const slot of this.slots) this.pump(slot);
   }
 
-  private onBatchDone(lane: Lane): void {
-    this.pump(lane);
+  private onBatchDone(slot: ConnectionSlot): void {
+    this.pump(slot);
     if (this.phase === 'draining') this.finishIfIdle();
   }
 
   /** Sends the requests that are due on a connection, up to its in-flight limit. */
-  private pump(lane: Lane): void {
-    const { client } = lane;
+  private pump(slot: ConnectionSlot): void {
+    const { client } = slot;
     if (client === null) return;
-    if (lane.isReady) {
-      const capacity = this.shape.outstanding - lane.outstanding;
-      if (this.shape.rate !== null) this.sendDue(lane, client, capacity);
+    if (slot.isReady) {
+      const capacity = this.shape.outstanding - slot.outstanding;
+      if (this.shape.rate !== null) this.sendDue(slot, client, capacity);
       else if (this.phase === 'running' && capacity > 0) {
-        lane.outstanding += capacity;
+        slot.outstanding += capacity;
         client.send(capacity, this.nowMs());
       }
     }
@@ -166,13 +166,13 @@ export class LoadDriver {
     this.cachedNowMs = null;
   }
 
-  private sendDue(lane: Lane, client: LoadClient, capacity: number): void {
-    const count = Math.min(capacity, lane.due - lane.sent);
+  private sendDue(slot: ConnectionSlot, client: LoadClient, capacity: number): void {
+    const count = Math.min(capacity, slot.due - slot.sent);
     for (let i = 0; i < count; i += 1) {
-      client.send(1, this.dueAtMs(lane.sent * this.lanes.length + lane.index));
-      lane.sent += 1;
+      client.send(1, this.dueAtMs(slot.sent * this.slots.length + slot.index));
+      slot.sent += 1;
     }
-    lane.outstanding += count;
+    slot.outstanding += count;
   }
 
   /** Reads the clock once per batch of responses and follow-up requests. */
@@ -188,36 +188,36 @@ export class LoadDriver {
 
   private release(): void {
     const nowMs = this.timers.nowMs();
-    for (; this.dueAtMs(this.released) <= nowMs; this.released += 1) {
-      if (this.dueAtMs(this.released) >= this.toMs) return;
-      const lane = this.lanes[this.released % this.lanes.length];
-      if (lane === undefined) return;
-      lane.due += 1;
-      this.pump(lane);
+    for (; this.dueAtMs(this.dueCount) <= nowMs; this.dueCount += 1) {
+      if (this.dueAtMs(this.dueCount) >= this.measureUntilMs) return;
+      const slot = this.slots[this.dueCount % this.slots.length];
+      if (slot === undefined) return;
+      slot.due += 1;
+      this.pump(slot);
     }
-    const delayMs = this.dueAtMs(this.released) - nowMs;
+    const delayMs = this.dueAtMs(this.dueCount) - nowMs;
     this.cancelRelease = this.timers.after(delayMs, () => this.release());
   }
 
   private onDone(count: number, dueMs: number, error: string | null): void {
     if (error !== null) {
-      this.count(error, count);
+      this.countErrors(error, count);
       return;
     }
     const nowMs = this.nowMs();
     this.answered += count;
     const atMs = this.shape.rate === null ? nowMs : dueMs;
-    if (atMs >= this.fromMs && atMs < this.toMs) this.latency.add(nowMs - dueMs, count);
+    if (atMs >= this.measureFromMs && atMs < this.measureUntilMs) this.latency.add(nowMs - dueMs, count);
   }
 
-  private onLost(lane: Lane, reason: Error): void {
-    this.lastLoss = reason;
-    this.count(CONNECTION_LOSS, lane.outstanding);
-    Object.assign(lane, { client: null, isReady: false, outstanding: 0 });
+  private onLost(slot: ConnectionSlot, reason: Error): void {
+    this.lastConnectionError = reason;
+    this.countErrors(CONNECTION_LOSS, slot.outstanding);
+    Object.assign(slot, { client: null, isReady: false, outstanding: 0 });
     if (this.phase === 'draining') this.finishIfIdle();
     if (this.phase === 'over') return;
-    this.timers.after(REOPEN_MS, () => {
-      if (this.phase !== 'over') this.dial(lane);
+    this.timers.after(RECONNECT_DELAY_MS, () => {
+      if (this.phase !== 'over') this.dial(slot);
     });
   }
 
@@ -232,7 +232,7 @@ export class LoadDriver {
   }
 
   private finishIfIdle(): void {
-    if (this.lanes.every(isIdle)) this.finish();
+    if (this.slots.every(isIdle)) this.finish();
   }
 
   private finish(failure?: Error): void {
@@ -240,21 +240,21 @@ export class LoadDriver {
     this.phase = 'over';
     this.cancelDeadline();
     this.cancelRelease();
-    for (const lane of this.lanes) {
-      this.count(NO_ANSWER, lane.outstanding + lane.due - Math.min(lane.sent, lane.due));
+    for (const slot of this.slots) {
+      this.countErrors(NO_ANSWER, slot.outstanding + slot.due - Math.min(slot.sent, slot.due));
     }
     this.settle(failure);
   }
 
-  private count(error: string, times: number): void {
+  private countErrors(error: string, times: number): void {
     if (times > 0) this.errors.set(error, (this.errors.get(error) ?? 0) + times);
   }
 }
 
-function newLane(index: number): Lane {
+function createSlot(index: number): ConnectionSlot {
   return { index, client: null, isReady: false, attempts: 0, outstanding: 0, due: 0, sent: 0 };
 }
 
-function isIdle(lane: Lane): boolean {
-  return lane.outstanding === 0 && lane.sent >= lane.due;
+function isIdle(slot: ConnectionSlot): boolean {
+  return slot.outstanding === 0 && slot.sent >= slot.due;
 }

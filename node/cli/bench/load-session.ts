@@ -22,7 +22,7 @@ const XID_MAX = 2 ** 31 - 1;
 const LENGTH_BYTES = 4;
 /** The header of a reply: xid, zxid, err. */
 const HEADER_BYTES = 16;
-const ERR_AT = 12;
+const ERR_OFFSET = 12;
 
 export interface LoadSessionEvents {
   ready(): void;
@@ -57,10 +57,10 @@ export class LoadSession {
   private sentXid = 0;
   private answeredXid = 0;
   /** Number of replies not yet reported. They all have the same tag and error code. */
-  private repliesInRow = 0;
-  private tagInRow = 0;
-  private errInRow = 0;
-  private readonly pings: NodeJS.Timeout;
+  private batchCount = 0;
+  private batchTag = 0;
+  private batchErr = 0;
+  private readonly pingTimer: NodeJS.Timeout;
 
   constructor(server: HostPort, events: LoadSessionEvents) {
     this.events = events;
@@ -68,20 +68,20 @@ export class LoadSession {
       connected: () => this.sendConnectRequest(),
       data: (chunk) => this.onData(chunk),
       lost: (reason) => {
-        clearInterval(this.pings);
+        clearInterval(this.pingTimer);
         events.lost(reason);
       },
     });
-    this.pings = setInterval(() => this.ping(), PING_INTERVAL_MS);
+    this.pingTimer = setInterval(() => this.ping(), PING_INTERVAL_MS);
   }
 
   /** Sends the frames between offsets `from` and `to`; by default, all of them. */
   send(frames: Buffer, tag: number, from = 0, to = frames.length): void {
-    let at = this.socket.write(frames, from, to);
+    let offset = this.socket.write(frames, from, to);
     const { pending } = this.socket;
-    for (const end = at + to - from; at < end; at += LENGTH_BYTES + pending.readInt32BE(at)) {
+    for (const end = offset + to - from; offset < end; offset += LENGTH_BYTES + pending.readInt32BE(offset)) {
       this.sentXid = nextXid(this.sentXid);
-      pending.writeInt32BE(this.sentXid, at + LENGTH_BYTES);
+      pending.writeInt32BE(this.sentXid, offset + LENGTH_BYTES);
       this.tags.push(tag);
     }
   }
@@ -91,13 +91,13 @@ export class LoadSession {
   }
 
   close(): Promise<void> {
-    clearInterval(this.pings);
+    clearInterval(this.pingTimer);
     if (this.state !== 'greeting') this.socket.write(CLOSE);
     return this.socket.end();
   }
 
   private sendConnectRequest(): void {
-    const greeting = encodeConnectRequest({
+    const connectRequest = encodeConnectRequest({
       protocolVersion: 0,
       lastZxidSeen: 0,
       timeoutMs: SESSION_TIMEOUT_MS,
@@ -106,42 +106,42 @@ export class LoadSession {
       readOnly: false,
       hasReadOnly: true,
     });
-    this.socket.write(greeting);
+    this.socket.write(connectRequest);
     this.socket.flush();
   }
 
   private ping(): void {
     if (this.state === 'greeting') return;
-    const at = this.socket.write(PING);
-    this.socket.pending.writeInt32BE(Xid.ping, at + LENGTH_BYTES);
+    const offset = this.socket.write(PING);
+    this.socket.pending.writeInt32BE(Xid.ping, offset + LENGTH_BYTES);
     this.socket.flush();
   }
 
   private onData(chunk: Buffer): void {
-    const at = this.parser.buffered === 0 ? this.walk(chunk) : 0;
-    if (at < chunk.length) {
-      this.parser.push(chunk.subarray(at));
+    const offset = this.parser.buffered === 0 ? this.handleCompleteFrames(chunk) : 0;
+    if (offset < chunk.length) {
+      this.parser.push(chunk.subarray(offset));
       // The parser copies the rest of the chunk when no complete frame is left.
       for (let frame = this.parser.next(); frame !== null; frame = this.parser.next()) {
         this.onFrame(frame, 0, frame.length);
       }
     }
-    this.report();
+    this.reportBatch();
     this.events.batchDone();
   }
 
   /** Handles the complete frames in the chunk. Returns the offset of the first incomplete one. */
-  private walk(chunk: Buffer): number {
-    let at = 0;
-    while (chunk.length - at >= LENGTH_BYTES + HEADER_BYTES) {
-      const start = at + LENGTH_BYTES;
-      const end = start + chunk.readInt32BE(at);
+  private handleCompleteFrames(chunk: Buffer): number {
+    let offset = 0;
+    while (chunk.length - offset >= LENGTH_BYTES + HEADER_BYTES) {
+      const start = offset + LENGTH_BYTES;
+      const end = start + chunk.readInt32BE(offset);
       // Leave frames with an invalid length to the parser, which rejects them.
       if (end < start + HEADER_BYTES || end > chunk.length) break;
       this.onFrame(chunk, start, end);
-      at = end;
+      offset = end;
     }
-    return at;
+    return offset;
   }
 
   private onFrame(bytes: Buffer, start: number, end: number): void {
@@ -150,10 +150,10 @@ export class LoadSession {
       return;
     }
     const xid = bytes.readInt32BE(start);
-    const err = bytes.readInt32BE(start + ERR_AT);
+    const err = bytes.readInt32BE(start + ERR_OFFSET);
     if (xid >= 0) this.onReply(xid, err);
     else if (xid === Xid.notification) {
-      this.report();
+      this.reportBatch();
       this.events.event(bytes, end);
     }
   }
@@ -178,20 +178,20 @@ export class LoadSession {
       this.events.ready();
       return;
     }
-    if (tag !== this.tagInRow || err !== this.errInRow) this.report();
-    this.tagInRow = tag;
-    this.errInRow = err;
-    this.repliesInRow += 1;
+    if (tag !== this.batchTag || err !== this.batchErr) this.reportBatch();
+    this.batchTag = tag;
+    this.batchErr = err;
+    this.batchCount += 1;
   }
 
-  private report(): void {
-    const count = this.repliesInRow;
+  private reportBatch(): void {
+    const count = this.batchCount;
     if (count === 0) return;
-    this.repliesInRow = 0;
+    this.batchCount = 0;
     this.events.replies(
       count,
-      this.tagInRow,
-      this.errInRow === 0 ? null : errorName(this.errInRow),
+      this.batchTag,
+      this.batchErr === 0 ? null : errorName(this.batchErr),
     );
   }
 }
@@ -228,10 +228,10 @@ class TagRing {
   }
 
   private grow(): void {
-    const grown = new Float64Array(2 * this.tags.length);
-    grown.set(this.tags.subarray(this.head));
-    grown.set(this.tags.subarray(0, this.head), this.tags.length - this.head);
-    this.tags = grown;
+    const larger = new Float64Array(2 * this.tags.length);
+    larger.set(this.tags.subarray(this.head));
+    larger.set(this.tags.subarray(0, this.head), this.tags.length - this.head);
+    this.tags = larger;
     this.head = 0;
   }
 }

@@ -14,7 +14,7 @@ const WRITE_BYTES = 16 * 1024;
 /** Timeout from connecting to the first byte, and from closing to the remote side's close. */
 const TIMEOUT_MS = 5_000;
 
-const received = Buffer.allocUnsafe(READ_BYTES);
+const readBuffer = Buffer.allocUnsafe(READ_BYTES);
 
 export interface LoadSocketEvents {
   connected(): void;
@@ -27,7 +27,7 @@ export interface LoadSocketEvents {
 export class LoadSocket {
   private readonly socket: net.Socket;
   private readonly events: LoadSocketEvents;
-  private out = Buffer.allocUnsafe(WRITE_BYTES);
+  private writeBuffer = Buffer.allocUnsafe(WRITE_BYTES);
   private length = 0;
   private hasReceived = false;
   private isClosed = false;
@@ -38,7 +38,7 @@ export class LoadSocket {
       host: server.host,
       port: server.port,
       noDelay: true,
-      onread: { buffer: received, callback: (bytes) => this.onRead(bytes) },
+      onread: { buffer: readBuffer, callback: (bytes) => this.onRead(bytes) },
     });
     this.socket.setTimeout(TIMEOUT_MS, () =>
       this.fail(new Error(`no answer within ${TIMEOUT_MS} ms`)),
@@ -50,25 +50,25 @@ export class LoadSocket {
 
   /** Queues a copy of `bytes[from..to)` for the next flush. Returns its offset in `pending`. */
   write(bytes: Buffer, from = 0, to = bytes.length): number {
-    const at = this.length;
-    const end = at + to - from;
-    if (end > this.out.length) this.grow(end);
-    bytes.copy(this.out, at, from, to);
+    const offset = this.length;
+    const end = offset + to - from;
+    if (end > this.writeBuffer.length) this.grow(end);
+    bytes.copy(this.writeBuffer, offset, from, to);
     this.length = end;
-    return at;
+    return offset;
   }
 
   /** The bytes for the next flush. The caller may patch the bytes that `write` queued. */
   get pending(): Buffer {
-    return this.out;
+    return this.writeBuffer;
   }
 
   flush(): void {
     if (this.length === 0 || this.isClosed) return;
-    this.socket.write(this.out.subarray(0, this.length));
+    this.socket.write(this.writeBuffer.subarray(0, this.length));
     this.length = 0;
     // The unfinished write still references the old buffer.
-    if (this.socket.writableLength > 0) this.out = Buffer.allocUnsafe(WRITE_BYTES);
+    if (this.socket.writableLength > 0) this.writeBuffer = Buffer.allocUnsafe(WRITE_BYTES);
   }
 
   /** Flushes and closes. Resolves when the remote side has closed too. */
@@ -88,7 +88,7 @@ export class LoadSocket {
     if (!this.hasReceived) this.socket.setTimeout(0);
     this.hasReceived = true;
     try {
-      this.events.data(received.subarray(0, bytes));
+      this.events.data(readBuffer.subarray(0, bytes));
     } catch (error) {
       this.fail(toError(error));
     }
@@ -102,9 +102,9 @@ export class LoadSocket {
     this.events.lost(reason);
   }
 
-  private grow(needed: number): void {
-    const grown = Buffer.allocUnsafe(Math.max(needed, 2 * this.out.length));
-    this.out.copy(grown, 0, 0, this.length);
-    this.out = grown;
+  private grow(minBytes: number): void {
+    const grown = Buffer.allocUnsafe(Math.max(minBytes, 2 * this.writeBuffer.length));
+    this.writeBuffer.copy(grown, 0, 0, this.length);
+    this.writeBuffer = grown;
   }
 }

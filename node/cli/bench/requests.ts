@@ -28,7 +28,7 @@ const NUMBER_DIGITS = 10;
 const POOL_BYTES = 256 * 1024;
 
 /** Encodes one frame, choosing the znode and the data. */
-export type MakeFrame = () => Buffer;
+export type FrameFactory = () => Buffer;
 
 /** Sends consecutive pre-encoded frames, starting at a random position. */
 export class EncodedRequests implements Requests {
@@ -36,12 +36,12 @@ export class EncodedRequests implements Requests {
   /** The offset of each frame, followed by the end of the last one. */
   private readonly starts: Float64Array;
 
-  constructor(make: MakeFrame) {
+  constructor(createFrame: FrameFactory) {
     const frames: Buffer[] = [];
     const starts = [0];
     let end = 0;
     while (frames.length < BATCH_MAX || (frames.length < FRAMES_MAX && end < BYTES_MAX)) {
-      const frame = make();
+      const frame = createFrame();
       frames.push(frame);
       end += frame.length;
       starts.push(end);
@@ -51,10 +51,10 @@ export class EncodedRequests implements Requests {
   }
 
   send(session: LoadSession, count: number, tag: number): void {
-    for (let left = count; left > 0; left -= BATCH_MAX) {
-      const run = Math.min(left, BATCH_MAX);
-      const first = Math.floor(Math.random() * (this.starts.length - run));
-      session.send(this.bytes, tag, this.starts[first], this.starts[first + run]);
+    for (let remaining = count; remaining > 0; remaining -= BATCH_MAX) {
+      const batchSize = Math.min(remaining, BATCH_MAX);
+      const first = Math.floor(Math.random() * (this.starts.length - batchSize));
+      session.send(this.bytes, tag, this.starts[first], this.starts[first + batchSize]);
     }
   }
 }
@@ -64,10 +64,10 @@ export class CreateRequests implements Requests {
   private readonly frame: Buffer;
   /** Offset of the last digit of the number in the path. */
   private readonly lastDigit: number;
-  private readonly dataAt: number;
+  private readonly dataOffset: number;
   private readonly dataBytes: number;
   private readonly pool: Buffer;
-  private poolAt = 0;
+  private poolOffset = 0;
 
   constructor(parent: string, dataBytes: number) {
     const path = `${parent}/${'0'.repeat(NUMBER_DIGITS)}`;
@@ -76,21 +76,21 @@ export class CreateRequests implements Requests {
     this.frame = requestFrame({ type: OpCode.create, path, data, acl, flags: 0, ttlMs: 0 });
     const pathEnd = this.frame.indexOf(path) + Buffer.byteLength(path);
     this.lastDigit = pathEnd - 1;
-    this.dataAt = pathEnd + LENGTH_BYTES;
+    this.dataOffset = pathEnd + LENGTH_BYTES;
     this.dataBytes = dataBytes;
     this.pool = randomBytes(POOL_BYTES + dataBytes);
   }
 
   send(session: LoadSession, count: number, tag: number): void {
     for (let i = 0; i < count; i += 1) {
-      this.pool.copy(this.frame, this.dataAt, this.poolAt, this.poolAt + this.dataBytes);
-      this.poolAt = (this.poolAt + this.dataBytes) % POOL_BYTES;
+      this.pool.copy(this.frame, this.dataOffset, this.poolOffset, this.poolOffset + this.dataBytes);
+      this.poolOffset = (this.poolOffset + this.dataBytes) % POOL_BYTES;
       session.send(this.frame, tag);
-      this.countUp();
+      this.incrementNumber();
     }
   }
 
-  private countUp(): void {
+  private incrementNumber(): void {
     let at = this.lastDigit;
     for (; this.frame[at] === NINE; at -= 1) this.frame[at] = ZERO;
     this.frame[at] = (this.frame[at] ?? ZERO) + 1;
@@ -98,15 +98,15 @@ export class CreateRequests implements Requests {
 }
 
 /** getData on a random znode. */
-export function reads(paths: readonly string[]): MakeFrame {
-  return () => requestFrame({ type: OpCode.getData, path: anyOf(paths), watch: false });
+export function createReadFactory(paths: readonly string[]): FrameFactory {
+  return () => requestFrame({ type: OpCode.getData, path: pickRandom(paths), watch: false });
 }
 
 /** setData on a random znode, with random data. */
-export function writes(paths: readonly string[], dataBytes: number): MakeFrame {
+export function createWriteFactory(paths: readonly string[], dataBytes: number): FrameFactory {
   return () => {
     const data = randomBytes(dataBytes);
-    return requestFrame({ type: OpCode.setData, path: anyOf(paths), data, version: -1 });
+    return requestFrame({ type: OpCode.setData, path: pickRandom(paths), data, version: -1 });
   };
 }
 
@@ -114,22 +114,22 @@ export function writes(paths: readonly string[], dataBytes: number): MakeFrame {
  * Mixes reads and writes in random order. Every hundred requests contain exactly `readShare` (0 to
  * 1) reads; otherwise a run with fewer writes would make the servers look faster.
  */
-export function mixture(readShare: number, read: MakeFrame, write: MakeFrame): MakeFrame {
-  let left = 0;
+export function createMixedFactory(readShare: number, read: FrameFactory, write: FrameFactory): FrameFactory {
+  let remaining = 0;
   let readsLeft = 0;
   return () => {
-    if (left === 0) {
-      left = 100;
-      readsLeft = Math.round(left * readShare);
+    if (remaining === 0) {
+      remaining = 100;
+      readsLeft = Math.round(remaining * readShare);
     }
-    const isRead = Math.random() * left < readsLeft;
-    left -= 1;
+    const isRead = Math.random() * remaining < readsLeft;
+    remaining -= 1;
     if (!isRead) return write();
     readsLeft -= 1;
     return read();
   };
 }
 
-function anyOf(paths: readonly string[]): string {
+function pickRandom(paths: readonly string[]): string {
   return roundRobin(paths, Math.floor(Math.random() * paths.length));
 }

@@ -11,12 +11,12 @@ import { LoadSession, requestFrame } from './load-session.ts';
 
 const ZERO = 0x30;
 
-interface Watched {
+interface WatchedZnode {
   readonly read: Buffer;
   readonly write: Buffer;
   dueMs: number;
   /** Responses and notifications still expected before the znode can be set again. */
-  missing: number;
+  pendingEvents: number;
 }
 
 export interface WatchLoadOptions {
@@ -32,13 +32,13 @@ export class WatchLoad implements LoadClient {
   private readonly events: LoadEvents;
   private readonly writer: LoadSession;
   private readonly watchers: readonly LoadSession[];
-  private readonly znodes: readonly Watched[];
-  private readonly free: number[];
+  private readonly znodes: readonly WatchedZnode[];
+  private readonly idleIndexes: number[];
   /** Number of sessions and watches that are not established yet. */
-  private unready: number;
+  private pendingSetups: number;
 
-  /** `first` is the index of the writer's server. */
-  constructor(options: WatchLoadOptions, first: number, events: LoadEvents) {
+  /** `writerIndex` is the index of the writer's server. */
+  constructor(options: WatchLoadOptions, writerIndex: number, events: LoadEvents) {
     const { servers, watchers, paths, dataBytes } = options;
     this.events = events;
     this.znodes = paths.map((path) => {
@@ -47,30 +47,30 @@ export class WatchLoad implements LoadClient {
         read: requestFrame({ type: OpCode.getData, path, watch: true }),
         write: requestFrame({ type: OpCode.setData, path, data, version: -1 }),
         dueMs: 0,
-        missing: 0,
+        pendingEvents: 0,
       };
     });
-    this.free = [...paths.keys()];
-    this.unready = 1 + watchers * paths.length;
-    this.writer = new LoadSession(roundRobin(servers, first), {
-      ready: () => this.oneReady(),
+    this.idleIndexes = [...paths.keys()];
+    this.pendingSetups = 1 + watchers * paths.length;
+    this.writer = new LoadSession(roundRobin(servers, writerIndex), {
+      ready: () => this.onSetupDone(),
       replies: (_count, index, error) => this.onSet(index, error),
       event: () => undefined,
       batchDone: () => events.batchDone(),
       lost: (reason) => this.onLost(reason),
     });
     this.watchers = Array.from({ length: watchers }, (_, n) =>
-      this.watcher(roundRobin(servers, first + n)),
+      this.openWatcher(roundRobin(servers, writerIndex + n)),
     );
   }
 
   send(count: number, dueMs: number): void {
     for (let i = 0; i < count; i += 1) {
-      const index = this.free.pop();
+      const index = this.idleIndexes.pop();
       const znode = this.znodes[index ?? -1];
       if (index === undefined || znode === undefined) throw new Error('no idle znode to set');
       znode.dueMs = dueMs;
-      znode.missing = 1 + 2 * this.watchers.length;
+      znode.pendingEvents = 1 + 2 * this.watchers.length;
       this.writer.send(znode.write, index);
     }
   }
@@ -83,13 +83,13 @@ export class WatchLoad implements LoadClient {
     await Promise.all([this.writer, ...this.watchers].map((session) => session.close()));
   }
 
-  private watcher(server: HostPort): LoadSession {
+  private openWatcher(server: HostPort): LoadSession {
     const session = new LoadSession(server, {
       ready: () => {
         for (const [index, { read }] of this.znodes.entries()) session.send(read, index);
       },
       replies: (_count, index, error) => this.onRead(index, error),
-      event: (bytes, end) => this.onNotification(session, numberBefore(bytes, end)),
+      event: (bytes, end) => this.onNotification(session, parseTrailingNumber(bytes, end)),
       batchDone: () => {
         session.flush();
         this.events.batchDone();
@@ -104,39 +104,39 @@ export class WatchLoad implements LoadClient {
     if (znode === undefined) return;
     this.events.done(1, znode.dueMs, null);
     session.send(znode.read, index);
-    this.step(index);
+    this.countEvent(index);
   }
 
   private onRead(index: number, error: string | null): void {
     if (error !== null) this.events.done(1, 0, error);
-    if (this.unready > 0) this.oneReady();
-    else this.step(index);
+    if (this.pendingSetups > 0) this.onSetupDone();
+    else this.countEvent(index);
   }
 
   private onSet(index: number, error: string | null): void {
-    if (error === null) this.step(index);
+    if (error === null) this.countEvent(index);
     else {
       // A failed set causes no notifications.
       this.events.done(1, 0, error);
-      this.finished(index);
+      this.finishRound(index);
     }
   }
 
-  private step(index: number): void {
+  private countEvent(index: number): void {
     const znode = this.znodes[index];
     if (znode === undefined) return;
-    znode.missing -= 1;
-    if (znode.missing === 0) this.finished(index);
+    znode.pendingEvents -= 1;
+    if (znode.pendingEvents === 0) this.finishRound(index);
   }
 
-  private finished(index: number): void {
-    this.free.push(index);
+  private finishRound(index: number): void {
+    this.idleIndexes.push(index);
     this.events.free(1);
   }
 
-  private oneReady(): void {
-    this.unready -= 1;
-    if (this.unready === 0) this.events.ready();
+  private onSetupDone(): void {
+    this.pendingSetups -= 1;
+    if (this.pendingSetups === 0) this.events.ready();
   }
 
   /** The rounds in progress cannot complete once any connection is lost. */
@@ -147,7 +147,7 @@ export class WatchLoad implements LoadClient {
 }
 
 /** The decimal number that ends at `end`. */
-function numberBefore(bytes: Buffer, end: number): number {
+function parseTrailingNumber(bytes: Buffer, end: number): number {
   let number = 0;
   for (let at = end - 1, unit = 1; ; at -= 1, unit *= 10) {
     const digit = (bytes[at] ?? 0) - ZERO;

@@ -13,10 +13,10 @@ import { RequestLoad } from './request-load.ts';
 import {
   CreateRequests,
   EncodedRequests,
-  mixture,
+  createMixedFactory,
   type Requests,
-  reads,
-  writes,
+  createReadFactory,
+  createWriteFactory,
 } from './requests.ts';
 import { WatchLoad } from './watch-load.ts';
 
@@ -41,18 +41,18 @@ export interface WorkloadSettings extends LoadShape {
 }
 
 /** Creates the workload's znodes in `tree` and returns its driver. */
-export async function prepare(
-  work: WorkloadSettings,
+export async function prepareWorkload(
+  settings: WorkloadSettings,
   tree: BenchTree,
   timers: Timers,
 ): Promise<LoadDriver> {
-  const shape = work.workload === 'watch' ? { ...work, connections: 1 } : work;
-  return new LoadDriver(shape, await clientsOf(work, tree), timers);
+  const shape = settings.workload === 'watch' ? { ...settings, connections: 1 } : settings;
+  return new LoadDriver(shape, await createClientFactory(settings, tree), timers);
 }
 
-async function clientsOf(work: WorkloadSettings, tree: BenchTree): Promise<OpenLoadClient> {
-  const { workload, servers, connections, outstanding, dataBytes } = work;
-  const spread = (...requests: readonly Requests[]): OpenLoadClient => {
+async function createClientFactory(settings: WorkloadSettings, tree: BenchTree): Promise<OpenLoadClient> {
+  const { workload, servers, connections, outstanding, dataBytes } = settings;
+  const distribute = (...requests: readonly Requests[]): OpenLoadClient => {
     return (index, attempt, events) =>
       new RequestLoad(roundRobin(servers, index + attempt), roundRobin(requests, index), events);
   };
@@ -60,18 +60,18 @@ async function clientsOf(work: WorkloadSettings, tree: BenchTree): Promise<OpenL
     tree.populate(workload, count, dataBytes);
   switch (workload) {
     case 'write':
-      return spread(new EncodedRequests(writes(await populate(ZNODES), dataBytes)));
+      return distribute(new EncodedRequests(createWriteFactory(await populate(ZNODES), dataBytes)));
     case 'read':
-      return spread(new EncodedRequests(reads(await populate(ZNODES))));
+      return distribute(new EncodedRequests(createReadFactory(await populate(ZNODES))));
     case 'mixed': {
       const paths = await populate(ZNODES);
-      const make = mixture(READ_SHARE, reads(paths), writes(paths, dataBytes));
-      return spread(new EncodedRequests(make));
+      const createFrame = createMixedFactory(READ_SHARE, createReadFactory(paths), createWriteFactory(paths, dataBytes));
+      return distribute(new EncodedRequests(createFrame));
     }
     case 'create': {
       const names = Array.from({ length: connections }, (_, index) => `create-${index}`);
       for (const name of names) await tree.populate(name, 0, 0);
-      return spread(...names.map((name) => new CreateRequests(tree.fullPath(name), dataBytes)));
+      return distribute(...names.map((name) => new CreateRequests(tree.fullPath(name), dataBytes)));
     }
     case 'watch': {
       const options = { watchers: connections, paths: await populate(outstanding), dataBytes };

@@ -12,12 +12,12 @@ import { loadConfigFile } from '../../config/load-config.ts';
 import type { Health } from '../../core/boards/board-report.ts';
 import { printable } from '../../core/printable.ts';
 import { errorMessage } from '../../core/system-error.ts';
-import { clearFaultsOfBoard, type Fault } from '../../runtime/board/fault-memory.ts';
-import { overrideText } from '../../runtime/board/rejoin-backoff.ts';
+import { clearBoardFaults, type Fault } from '../../runtime/board/fault-memory.ts';
+import { overrideHint } from '../../runtime/board/rejoin-backoff.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { withOwnCommand } from '../invocation.ts';
 import { inspectBoard } from './board-inspection.ts';
-import { boardLines } from './board-text.ts';
+import { formatBoardReport } from './board-text.ts';
 
 export interface BoardCommandOptions {
   readonly json: boolean;
@@ -46,7 +46,7 @@ export async function runBoard(
       readFacts,
       ...(config === undefined ? {} : { supplies: config.supplies }),
     });
-    const text = json ? JSON.stringify(report, null, 2) : boardLines(report).join('\n');
+    const text = json ? JSON.stringify(report, null, 2) : formatBoardReport(report).join('\n');
     process.stdout.write(`${text}\n`);
     return EXIT_CODES[report.health];
   } catch (error) {
@@ -59,7 +59,7 @@ export async function runBoard(
 function clearFaults(): number {
   let faults: readonly Fault[];
   try {
-    faults = clearFaultsOfBoard();
+    faults = clearBoardFaults();
   } catch (error) {
     process.stderr.write(
       `cannot remove a fault record: ${errorMessage(error)}; try again with sudo\n`,
@@ -71,7 +71,7 @@ function clearFaults(): number {
   else lines.push('the servers on this board no longer wait because of these faults');
   for (const { cause } of faults.filter(({ isCritical }) => isCritical)) {
     lines.push('if the reading is still critical, the server does not rejoin; to override that,');
-    lines.push(overrideText(cause));
+    lines.push(overrideHint(cause));
   }
   process.stdout.write(`${lines.join('\n')}\n`);
   return ExitCode.ok;

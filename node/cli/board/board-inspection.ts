@@ -3,7 +3,7 @@ import { readUps } from '../../../firmware-host/host/senses/ups-readings.ts';
 import { UpsService } from '../../../firmware-host/host/senses/ups-service.ts';
 import { BoardSensors } from '../../../firmware-host/signals/board.ts';
 import type { FaultRules } from '../../../firmware-host/signals/fault-rules.ts';
-import { blockDeviceOf } from '../../../firmware-host/signals/flash-device.ts';
+import { findBlockDevice } from '../../../firmware-host/signals/flash-device.ts';
 import type { Finding, Reading, SignalName } from '../../../firmware-host/signals/signal.ts';
 import { isReadOnly } from '../../../firmware-host/signals/sources/file-system.ts';
 import {
@@ -16,9 +16,9 @@ import type { SupplyConfig } from '../../config/peer-config.ts';
 import type { BoardFacts } from '../../core/boards/board-facts.ts';
 import type { Health } from '../../core/boards/board-report.ts';
 import { systemClock } from '../../net/system-clock.ts';
-import { type Fault, faultsOfBoard } from '../../runtime/board/fault-memory.ts';
+import { type Fault, readBoardFaults } from '../../runtime/board/fault-memory.ts';
 import { deviceOf } from './device-of.ts';
-import { policyLines } from './policy-lines.ts';
+import { formatPolicy } from './policy-lines.ts';
 
 export interface BoardInspection {
   /** `failed` means that no server can run on this board. */
@@ -64,16 +64,16 @@ export async function inspectBoard(options: InspectionOptions): Promise<BoardIns
   const base = { rules, timers, root, device };
   const host = await queryUps(supplies);
   const board = await BoardSensors.open({ ...base, host, ...(run ? { run } : {}) });
-  const { watched } = await BoardSensors.open(base);
+  const { monitoredSignals } = await BoardSensors.open(base);
   const { readings } = await board.poll();
-  const findings = board.policy.wouldFind(timers.nowMs(), readings);
-  const medium = blockDeviceOf(root, device);
+  const findings = board.policy.predictFindings(timers.nowMs(), readings);
+  const medium = findBlockDevice(root, device);
   const isDiskReadOnly = medium !== null && (await isReadOnly(root, medium)) === true;
   const { model } = board;
-  const lastFaults = faultsOfBoard();
+  const lastFaults = readBoardFaults();
   const hasCardFailed = lastFaults.some(({ cause }) => cause === 'card');
   return {
-    health: isDiskReadOnly || hasCardFailed ? 'failed' : healthOf(findings),
+    health: isDiskReadOnly || hasCardFailed ? 'failed' : computeHealth(findings),
     model: model.name,
     isKnown: model.isKnown,
     facts: (await readFacts?.()) ?? {},
@@ -81,10 +81,10 @@ export async function inspectBoard(options: InspectionOptions): Promise<BoardIns
     isReadOnly: isDiskReadOnly,
     signals: Object.fromEntries(readings),
     findings: findings.map(({ sinceMs: _now, ...finding }) => {
-      return { ...finding, isActedOn: watched.has(finding.signal) };
+      return { ...finding, isActedOn: monitoredSignals.has(finding.signal) };
     }),
     lastFaults,
-    policy: await policyLines({ rules, root, device, ...(supplies ? { supplies } : {}) }),
+    policy: await formatPolicy({ rules, root, device, ...(supplies ? { supplies } : {}) }),
   };
 }
 
@@ -93,14 +93,14 @@ async function queryUps(supplies: SupplyConfig | undefined): Promise<HostReading
   const host = new HostReadings(systemClock);
   if (supplies?.ups === undefined) return host;
   const service = new UpsService(supplies.ups, systemClock);
-  const { mains, battery, alarmReason: end } = await readUps(service);
+  const { mains, battery, alarmReason } = await readUps(service);
   service.close();
-  host.take([toAgentReading('mains', mains), toAgentReading('battery', battery)]);
-  if (end !== null) host.take([alarmToAgentReading({ reason: end, count: 1 })]);
+  host.update([toAgentReading('mains', mains), toAgentReading('battery', battery)]);
+  if (alarmReason !== null) host.update([alarmToAgentReading({ reason: alarmReason, count: 1 })]);
   return host;
 }
 
-function healthOf(findings: readonly Finding[]): Health {
+function computeHealth(findings: readonly Finding[]): Health {
   if (findings.some(({ action }) => action === 'halt')) return 'failed';
   return findings.some(({ action }) => action === 'degrade') ? 'degraded' : 'sound';
 }

@@ -2,18 +2,18 @@
 import { BoardSensors, type BoardSensorsOptions } from '../../../firmware-host/signals/board.ts';
 import { formatPolicyRow } from '../../../firmware-host/signals/signal-format.ts';
 import {
-  HOST_READS,
+  HOST_SIGNALS,
   type HostSignal,
 } from '../../../firmware-host/signals/sources/host-readings.ts';
 import type { SupplyConfig } from '../../config/peer-config.ts';
 import { systemClock } from '../../net/system-clock.ts';
-import { tableLines } from './table-lines.ts';
+import { formatTable } from './table-lines.ts';
 
 export interface PolicyLinesOptions extends Pick<BoardSensorsOptions, 'rules' | 'root' | 'device'> {
   readonly supplies?: SupplyConfig;
 }
 
-export async function policyLines(options: PolicyLinesOptions): Promise<string[]> {
+export async function formatPolicy(options: PolicyLinesOptions): Promise<string[]> {
   const { rules, supplies, ...location } = options;
   if (rules.isTrial) return ['board signals are only logged, because picket.trial is set'];
   const board = await BoardSensors.open({
@@ -24,30 +24,30 @@ export async function policyLines(options: PolicyLinesOptions): Promise<string[]
     longestPauseMs: () => 0,
     longestFlushMs: () => 0,
   });
-  const { model, policy, watched } = board;
+  const { model, policy, monitoredSignals } = board;
   if (!model.isKnown) {
     return [`signals are only logged, because the limits of this board are unknown: ${model.name}`];
   }
   const rows = policy.rows.filter(({ signal, action }) => {
-    return watched.has(signal) && action !== 'observe';
+    return monitoredSignals.has(signal) && action !== 'observe';
   });
   return [
     `fault policy for this ${model.name}:`,
-    ...tableLines([['signal', 'limit', 'for', 'the server'], ...rows.map(formatPolicyRow)]),
-    hostLine(board, supplies),
+    ...formatTable([['signal', 'limit', 'for', 'the server'], ...rows.map(formatPolicyRow)]),
+    formatHostSignals(board, supplies),
   ];
 }
 
 /** Lists the signals that the server receives only from a host agent. */
-function hostLine({ model, watched }: BoardSensors, supplies: SupplyConfig | undefined): string {
+function formatHostSignals({ model, monitoredSignals }: BoardSensors, supplies: SupplyConfig | undefined): string {
   const { ups, mainsLost } = supplies ?? {};
   const isAvailable: Readonly<Record<HostSignal, boolean>> = {
-    inputVoltage: !model.lacks.has('inputVoltage'),
+    inputVoltage: !model.unsupportedSignals.has('inputVoltage'),
     throttling: true,
     battery: ups !== undefined,
     mains: ups !== undefined || mainsLost !== undefined,
   };
-  const signals = HOST_READS.filter((signal) => isAvailable[signal] && !watched.has(signal));
-  const hint = isAvailable.mains || watched.has('mains') ? [] : ['a UPS configured in picket.ups'];
+  const signals = HOST_SIGNALS.filter((signal) => isAvailable[signal] && !monitoredSignals.has(signal));
+  const hint = isAvailable.mains || monitoredSignals.has('mains') ? [] : ['a UPS configured in picket.ups'];
   return `a host agent (picket host) adds: ${[...signals, ...hint].join(', ')}`;
 }

@@ -3,7 +3,7 @@
 const GAP = '  ';
 
 /** The last column is not padded. */
-export function tableLines(rows: ReadonlyArray<readonly string[]>, indent = GAP): string[] {
+export function formatTable(rows: ReadonlyArray<readonly string[]>, indent = GAP): string[] {
   const widths: number[] = [];
   for (const row of rows) {
     for (const [column, { length }] of row.slice(0, -1).entries()) {

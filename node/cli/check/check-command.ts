@@ -6,22 +6,22 @@
 import process from 'node:process';
 import { unknownWordsWarning } from '../../admin/words/four-letter.ts';
 import { ConfigError, type ConfigProblem, formatProblem } from '../../config/config-error.ts';
-import { configText, quorumVerifierOf } from '../../config/config-text.ts';
+import { configText, buildQuorumVerifier } from '../../config/config-text.ts';
 import { type ConfigReadResult, readConfig, readConfigText } from '../../config/load-config.ts';
 import type { PeerConfig } from '../../config/peer-config.ts';
-import { analyzeDomains, criticalDomainText, sharedText } from '../../core/boards/domains.ts';
+import { analyzeDomains, formatCriticalDomain, formatSharedDomain } from '../../core/boards/domains.ts';
 import { printable } from '../../core/printable.ts';
-import type { Names } from '../../net/names.ts';
+import type { NameResolver } from '../../net/names.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { deviceOf } from '../board/device-of.ts';
-import { policyLines } from '../board/policy-lines.ts';
+import { formatPolicy } from '../board/policy-lines.ts';
 import { withOwnCommand } from '../invocation.ts';
 import { checkData } from './data-findings.ts';
-import { checkPortNumbers, tryPorts } from './port-findings.ts';
+import { checkPortNumbers, probePorts } from './port-findings.ts';
 import { powerWarnings } from './power-warnings.ts';
 
-const WORDS_KEY = '4lw.commands.whitelist';
-const NO_KEY =
+const WHITELIST_KEY = '4lw.commands.whitelist';
+const NO_CLUSTER_KEY_NOTE =
   'without picket.cluster.keyFile, the other servers are not notified immediately when a board ' +
   'fails or its server hangs: see docs/failures.md, "Power failures"';
 
@@ -33,11 +33,11 @@ export interface CheckFinding {
 }
 
 export async function runCheck(file: string, { json }: { json: boolean }): Promise<number> {
-  let reading: ConfigReadResult | undefined;
+  let readResult: ConfigReadResult | undefined;
   let findings: CheckFinding[];
   try {
-    reading = await checkConfig(file);
-    findings = listFindings(reading);
+    readResult = await checkConfig(file);
+    findings = listFindings(readResult);
   } catch (error) {
     if (!(error instanceof ConfigError)) throw error;
     findings = error.problems.map((it) => toFinding('error', it));
@@ -48,23 +48,23 @@ export async function runCheck(file: string, { json }: { json: boolean }): Promi
   } else {
     for (const finding of findings) {
       const stream = finding.severity === 'error' ? process.stderr : process.stdout;
-      stream.write(`${findingLine(finding)}\n`);
+      stream.write(`${formatFinding(finding)}\n`);
     }
-    const summary = valid && reading !== undefined ? await summaryLines(reading) : [];
+    const summary = valid && readResult !== undefined ? await summaryLines(readResult) : [];
     for (const line of summary) process.stdout.write(`${printable(line)}\n`);
   }
   return valid ? ExitCode.ok : ExitCode.invalidInvocation;
 }
 
 /** Checks the file, then this machine. Throws ConfigError if the file cannot be read. */
-export async function checkConfig(file: string, names?: Names): Promise<ConfigReadResult> {
-  const reading = readConfig(readConfigText(file), { file, mayBeElsewhere: true });
-  const words = unknownWordsWarning(reading.config.fourLetterWhitelist);
-  if (words !== undefined) reading.settings.warn(WORDS_KEY, words.replace(`${WORDS_KEY}: `, ''));
-  checkPortNumbers(reading);
-  if (reading.ownSid === 'elsewhere') return reading;
-  await tryPorts(reading, checkData(reading) === 'in use', names);
-  return reading;
+export async function checkConfig(file: string, names?: NameResolver): Promise<ConfigReadResult> {
+  const readResult = readConfig(readConfigText(file), { file, allowsRemoteCheck: true });
+  const whitelistWarning = unknownWordsWarning(readResult.config.fourLetterWhitelist);
+  if (whitelistWarning !== undefined) readResult.settings.warn(WHITELIST_KEY, whitelistWarning.replace(`${WHITELIST_KEY}: `, ''));
+  checkPortNumbers(readResult);
+  if (readResult.ownSid === 'elsewhere') return readResult;
+  await probePorts(readResult, checkData(readResult) === 'in use', names);
+  return readResult;
 }
 
 export function listFindings({ config, findings, note }: ConfigReadResult): CheckFinding[] {
@@ -80,15 +80,15 @@ export function listFindings({ config, findings, note }: ConfigReadResult): Chec
   ];
 }
 
-export function findingLine({ severity, text }: CheckFinding): string {
+export function formatFinding({ severity, text }: CheckFinding): string {
   return printable(severity === 'error' ? text : `${severity}: ${text}`);
 }
 
 /** Warns about each failure domain whose loss would cost the quorum, and lists the shared ones. */
 export function domainLines(config: PeerConfig): { warnings: string[]; summary: string[] } {
-  const { lethal, shared } = analyzeDomains(quorumVerifierOf(config), config.domains);
-  const warnings = lethal.map((each) => `${config.file}: ${criticalDomainText(each)}`);
-  return { warnings, summary: shared.map(sharedText) };
+  const { lethal, shared } = analyzeDomains(buildQuorumVerifier(config), config.domains);
+  const warnings = lethal.map((domain) => `${config.file}: ${formatCriticalDomain(domain)}`);
+  return { warnings, summary: shared.map(formatSharedDomain) };
 }
 
 function toFinding(severity: CheckFinding['severity'], problem: ConfigProblem): CheckFinding {
@@ -102,12 +102,12 @@ function toFinding(severity: CheckFinding['severity'], problem: ConfigProblem): 
 
 async function summaryLines({ config, ownSid }: ConfigReadResult): Promise<string[]> {
   const { file, mode, sid, dataDir, clientPort, faults: rules, supplies } = config;
-  const isHere = ownSid !== 'elsewhere';
+  const isLocal = ownSid !== 'elsewhere';
   const clients = clientPort === 0 ? 'no client port' : `clients on port ${clientPort}`;
-  const role = isHere ? `sid ${sid}, ${clients}` : 'for other machines';
+  const role = isLocal ? `sid ${sid}, ${clients}` : 'for other machines';
   const lines = [...domainLines(config).summary, `${file}: ${mode}, ${role}, data in ${dataDir}`];
-  if (config.servers.length > 1 && config.clusterKeyFile === undefined) lines.push(NO_KEY);
+  if (config.servers.length > 1 && config.clusterKeyFile === undefined) lines.push(NO_CLUSTER_KEY_NOTE);
   if (mode === 'replicated') lines.push(...configText(config).split('\n'));
-  if (!isHere) return lines;
-  return lines.concat(await policyLines({ rules, supplies, device: deviceOf(config.dataLogDir) }));
+  if (!isLocal) return lines;
+  return lines.concat(await formatPolicy({ rules, supplies, device: deviceOf(config.dataLogDir) }));
 }

@@ -12,7 +12,7 @@ import {
   ForeignJournalError,
   StorageError,
 } from '../../log/errors.ts';
-import { nearestExisting } from '../../log/file-system.ts';
+import { findExistingAncestor } from '../../log/file-system.ts';
 import { findJournal } from '../../log/journal/journal-files.ts';
 import { lockOwner } from '../../log/lock/lock-file.ts';
 import { OsDisk } from '../../log/os-disk.ts';
@@ -23,11 +23,11 @@ import { journalDirectoryOf } from '../storage/picket-data.ts';
 export function checkData({ config, settings, ownSid }: ConfigReadResult): 'in use' | 'free' {
   if (config.dataDir === '') return 'free';
   for (const key of ['dataDir', 'dataLogDir'] as const) {
-    const existing = nearestExisting(config[key]);
-    if (fs.statSync(existing, { throwIfNoEntry: false })?.isDirectory() !== true) {
+    const existingPath = findExistingAncestor(config[key]);
+    if (fs.statSync(existingPath, { throwIfNoEntry: false })?.isDirectory() !== true) {
       settings.problemWithTarget(
         key,
-        `${existing} is not a directory; move it, or correct the path`,
+        `${existingPath} is not a directory; move it, or correct the path`,
       );
       return 'free';
     }
@@ -51,8 +51,8 @@ export function checkData({ config, settings, ownSid }: ConfigReadResult): 'in u
     const directories = [config.dataDir, config.dataLogDir];
     const error = explainOwnership(explainDirectoryError(thrown, config.dataDir), directories);
     if (!(error instanceof StorageError)) throw error;
-    const isWrongPlace = error instanceof ApacheDataError || error instanceof ForeignJournalError;
-    if (isWrongPlace) settings.problemWithTarget('dataDir', error.message);
+    const isWrongDirectory = error instanceof ApacheDataError || error instanceof ForeignJournalError;
+    if (isWrongDirectory) settings.problemWithTarget('dataDir', error.message);
     else settings.warn('dataDir', `the server would fail to start: ${error.message}`);
   }
   return owner === undefined ? 'free' : 'in use';

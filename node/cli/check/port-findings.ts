@@ -13,11 +13,11 @@ import { localNames } from '../../config/local-names.ts';
 import type { PeerConfig } from '../../config/peer-config.ts';
 import { errorCode } from '../../core/system-error.ts';
 import { findListenAddress, type ListenAddress } from '../../net/listen-address.ts';
-import { isLoopback, type Names } from '../../net/names.ts';
+import { isLoopback, type NameResolver } from '../../net/names.ts';
 
 const LOOKUP_TIMEOUT_MS = 2000;
 
-interface OwnPort {
+interface LocalPort {
   readonly purpose: string;
   readonly port: number;
   /** Empty for all addresses. */
@@ -29,51 +29,51 @@ interface OwnPort {
   readonly isOptional?: boolean;
 }
 
-export function checkPortNumbers(reading: ConfigReadResult): void {
-  const { config, settings } = reading;
-  const ports = ownPorts(reading);
+export function checkPortNumbers(readResult: ConfigReadResult): void {
+  const { config, settings } = readResult;
+  const ports = listLocalPorts(readResult);
   for (const [index, { port, host, portKey, isOptional }] of ports.entries()) {
     const other = ports
       .slice(0, index)
       .find((it) => it.port === port && (it.host === host || it.host === '' || host === ''));
     if (other === undefined) continue;
-    const clash = clashWith(other.purpose, port);
-    if (isOptional) settings.warn(portKey, clash);
-    else settings.problem(portKey, clash);
+    const conflict = describePortConflict(other.purpose, port);
+    if (isOptional) settings.warn(portKey, conflict);
+    else settings.problem(portKey, conflict);
   }
   if (config.clusterKeyFile !== undefined && config.http.isosPort === config.host.port) {
-    settings.warn('picket.isos.port', clashWith('host', config.host.port));
+    settings.warn('picket.isos.port', describePortConflict('host', config.host.port));
   }
 }
 
-function clashWith(purpose: string, port: number): string {
+function describePortConflict(purpose: string, port: number): string {
   return `${port} is also the ${purpose} port; use different port numbers`;
 }
 
 /** Opens each port briefly, unless the server for this file is running and holds them. */
-export async function tryPorts(
-  reading: ConfigReadResult,
-  isPeerRunning: boolean,
-  names?: Names,
+export async function probePorts(
+  readResult: ConfigReadResult,
+  isServerRunning: boolean,
+  names?: NameResolver,
 ): Promise<void> {
-  const { config, settings } = reading;
-  const others = config.servers.filter(({ sid }) => sid !== config.sid).map(({ host }) => host);
+  const { config, settings } = readResult;
+  const otherHosts = config.servers.filter(({ sid }) => sid !== config.sid).map(({ host }) => host);
   const addresses = new Map<string, ListenAddress>();
-  for (const { purpose, port, host, portKey, hostKey } of ownPorts(reading)) {
-    const found = addresses.get(host) ?? (await addressOf(host, others, names));
-    addresses.set(host, found);
-    if (!found.isAvailable) {
+  for (const { purpose, port, host, portKey, hostKey } of listLocalPorts(readResult)) {
+    const resolved = addresses.get(host) ?? (await resolveListenAddress(host, otherHosts, names));
+    addresses.set(host, resolved);
+    if (!resolved.isAvailable) {
       const hint = hostKey === `server.${config.sid}` ? myIdHint(config) : '';
-      settings.warn(hostKey, `${found.reason}; a start would wait for it${hint}`, {
+      settings.warn(hostKey, `${resolved.reason}; a start would wait for it${hint}`, {
         code: 'address-unavailable',
         host,
       });
       continue;
     }
-    if (found.warning !== undefined) {
-      settings.warn(hostKey, found.warning, { code: 'name-is-loopback', host });
+    if (resolved.warning !== undefined) {
+      settings.warn(hostKey, resolved.warning, { code: 'name-is-loopback', host });
     }
-    const code = isPeerRunning ? undefined : await listenErrorCode(found.address, port);
+    const code = isServerRunning ? undefined : await listenErrorCode(resolved.address, port);
     if (code === undefined) continue;
     const subject = `the ${purpose} port ${port}`;
     if (code === 'EADDRINUSE') {
@@ -86,24 +86,24 @@ export async function tryPorts(
 
 /** A cloned SD card carries the myid of another board. */
 function myIdHint({ servers, sid }: PeerConfig): string {
-  const local = localNames().filter((name) => !isLoopback(name));
-  const other = servers.find((it) => it.sid !== sid && local.includes(it.host));
+  const localHosts = localNames().filter((name) => !isLoopback(name));
+  const other = servers.find((it) => it.sid !== sid && localHosts.includes(it.host));
   if (other === undefined) return '';
   return `; myid is ${sid}, but server.${other.sid} names this machine: was the SD card cloned?`;
 }
 
-function ownPorts({ config, settings, ownSid }: ConfigReadResult): OwnPort[] {
+function listLocalPorts({ config, settings, ownSid }: ConfigReadResult): LocalPort[] {
   const { clientPort, clientPortAddress = '', metrics, http } = config;
   const self = config.servers.find(({ sid }) => sid === ownSid);
-  const line = { portKey: `server.${ownSid}`, hostKey: `server.${ownSid}` };
-  const ports: OwnPort[] = [];
+  const serverLineKeys = { portKey: `server.${ownSid}`, hostKey: `server.${ownSid}` };
+  const ports: LocalPort[] = [];
   if (self !== undefined && config.mode === 'replicated') {
     const host = config.quorumListenOnAllIps ? '' : self.host;
-    ports.push({ purpose: 'quorum', port: self.quorumPort, host, ...line });
-    ports.push({ purpose: 'election', port: self.electionPort, host, ...line });
+    ports.push({ purpose: 'quorum', port: self.quorumPort, host, ...serverLineKeys });
+    ports.push({ purpose: 'election', port: self.electionPort, host, ...serverLineKeys });
   }
   const client =
-    self?.clientPort === undefined ? { portKey: 'clientPort', hostKey: 'clientPortAddress' } : line;
+    self?.clientPort === undefined ? { portKey: 'clientPort', hostKey: 'clientPortAddress' } : serverLineKeys;
   ports.push({ purpose: 'client', port: clientPort, host: clientPortAddress, ...client });
   if (metrics !== undefined) {
     const keys = { portKey: 'metricsProvider.httpPort', hostKey: 'metricsProvider.httpHost' };
@@ -127,13 +127,13 @@ function ownPorts({ config, settings, ownSid }: ConfigReadResult): OwnPort[] {
     .map((it) => (isAnyAddress(it.host) ? { ...it, host: '' } : it));
 }
 
-function addressOf(host: string, others: readonly string[], names?: Names): Promise<ListenAddress> {
+function resolveListenAddress(host: string, otherHosts: readonly string[], names?: NameResolver): Promise<ListenAddress> {
   const timedOut: ListenAddress = {
     isAvailable: false,
     reason: `no name server answers for ${host}`,
   };
   return Promise.race([
-    findListenAddress(host, others, names),
+    findListenAddress(host, otherHosts, names),
     delay(LOOKUP_TIMEOUT_MS, timedOut, { ref: false }),
   ]);
 }

@@ -24,15 +24,15 @@ export function powerWarnings({
     lines.push(`${file}: picket.host.poweroff: there is no program ${program}; ${remedy}`);
   }
   if (power.size > 0 && servers.length > 1 && clusterKeyFile === undefined) {
-    const what =
+    const problem =
       'without picket.cluster.keyFile, a host agent cannot switch the power of another board';
-    lines.push(`${file}: picket.power: ${what}: see docs/host-agent.md, "Authorization"`);
+    lines.push(`${file}: picket.power: ${problem}: see docs/host-agent.md, "Authorization"`);
   }
   for (const [sid, line] of power) {
     if (line.driver !== 'lcus' || !line.port.startsWith('/dev/serial/by-id/')) continue;
-    const what = 'an LCUS relay has no serial number, so other USB devices can get this name too';
+    const problem = 'an LCUS relay has no serial number, so other USB devices can get this name too';
     const remedy = 'use its name in /dev/serial/by-path';
-    lines.push(`${file}: picket.power.${sid}: ${what}; ${remedy}`);
+    lines.push(`${file}: picket.power.${sid}: ${problem}; ${remedy}`);
   }
   return lines;
 }

@@ -16,7 +16,7 @@ import { ServiceManager } from '../../net/local/service-manager.ts';
 import { systemClock } from '../../net/system-clock.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { exitCodeOf } from '../../runtime/halt.ts';
-import { exitSoon, reportFailedStart } from '../../server/shutdown.ts';
+import { scheduleExit, reportFailedStart } from '../../server/shutdown.ts';
 import { onStopSignal } from '../../server/signals.ts';
 import { withOwnCommand } from '../invocation.ts';
 import { MAIN_FILE } from '../package-files.ts';
@@ -29,7 +29,7 @@ export interface HostCommandOptions {
 }
 
 /** The server is not restarted after these exit codes. It can recover from a full disk. */
-const FINAL_CODES: ReadonlySet<number> = new Set([
+const NO_RESTART_CODES: ReadonlySet<number> = new Set([
   ExitCode.ok,
   ExitCode.invalidInvocation,
   ExitCode.journalDamaged,
@@ -56,16 +56,16 @@ export async function runHost(file: string, { watch }: HostCommandOptions): Prom
       clock: systemClock,
       log,
       command: watch ? null : serverCommand(file),
-      finalCodes: FINAL_CODES,
-      parts: hostComponents,
+      noRestartExitCodes: NO_RESTART_CODES,
+      components: createHostComponents,
     });
     // init and UPS daemons may send SIGPWR only to the host agent.
-    process.on('SIGPWR', () => host.powerFails('SIGPWR'));
+    process.on('SIGPWR', () => host.notifyPowerFailure('SIGPWR'));
     await host.start();
-    manager?.ready();
+    manager?.notifyReady();
     manager?.startWatchdog(systemClock, () => true);
     await stopRequested;
-    manager?.stopping();
+    manager?.notifyStopping();
     await host.stop();
     return ExitCode.ok;
   } catch (error) {
@@ -75,7 +75,7 @@ export async function runHost(file: string, { watch }: HostCommandOptions): Prom
     await reportFailedStart(manager, exitCode, error);
     return exitCode;
   } finally {
-    exitSoon();
+    scheduleExit();
   }
 }
 
@@ -84,7 +84,7 @@ function serverCommand(file: string): readonly string[] {
 }
 
 /** The components that run in addition to managing the server, in start order. */
-function hostComponents(context: HostContext, announcer: Announcer): readonly HostComponent[] {
+function createHostComponents(context: HostContext, announcer: Announcer): readonly HostComponent[] {
   const { config, clock: timers } = context;
   const supervisor = new SupervisorComponent(context, announcer);
   const relays = new Map(

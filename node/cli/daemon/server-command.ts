@@ -23,8 +23,8 @@ export async function runServer(file: string): Promise<number> {
   const manager = ServiceManager.open(log);
   try {
     const { config, warnings, note } = loadConfigFile(file);
-    const words = unknownWordsWarning(config.fourLetterWhitelist);
-    for (const warning of words === undefined ? warnings : [...warnings, words]) log.warn(warning);
+    const whitelistWarning = unknownWordsWarning(config.fourLetterWhitelist);
+    for (const warning of whitelistWarning === undefined ? warnings : [...warnings, whitelistWarning]) log.warn(warning);
     if (note !== undefined) log.info(note);
     return await serve(config, log, packageVersion(), systemClock, manager);
   } catch (error) {

@@ -25,20 +25,20 @@ export function keepHeapSmall(): void {
   setFlagsFromString('--heap-growing-percent=100');
   // Waking other threads for a young generation of a few megabytes costs more than it saves.
   setFlagsFromString('--no-parallel-scavenge');
-  let factor = growYoung(1);
+  let factor = setGrowthFactor(1);
   setInterval(() => {
-    const wanted = youngBytes() < YOUNG_BYTES ? 2 : 1;
-    if (wanted !== factor) factor = growYoung(wanted);
+    const targetFactor = readYoungGenerationBytes() < YOUNG_BYTES ? 2 : 1;
+    if (targetFactor !== factor) factor = setGrowthFactor(targetFactor);
   }, POLL_MS).unref();
 }
 
 /** V8 grows the young generation by this factor once the surviving bytes exceed its capacity. */
-function growYoung(factor: number): number {
+function setGrowthFactor(factor: number): number {
   setFlagsFromString(`--semi-space-growth-factor=${factor}`);
   return factor;
 }
 
-function youngBytes(): number {
+function readYoungGenerationBytes(): number {
   const young = getHeapSpaceStatistics().find(({ space_name }) => space_name === 'new_space');
   return young?.space_size ?? YOUNG_BYTES;
 }

@@ -8,43 +8,43 @@ import { TextFileError } from '../../config/text-file.ts';
 import { printableLines } from '../../core/printable.ts';
 import { BoardsError, type OperatorPrompt } from '../../lab/boards/boards.ts';
 import { cleanUp } from '../../lab/boards/cleanup/clean.ts';
-import { checkOther, usesOther } from '../../lab/boards/local/other-version.ts';
+import { checkOtherVersion, usesOtherVersion } from '../../lab/boards/local/other-version.ts';
 import type { RunRecord } from '../../lab/record.ts';
 import { formatElapsed } from '../../lab/report/format.ts';
-import { liveView } from '../../lab/report/live-view.ts';
+import { createLiveView } from '../../lab/report/live-view.ts';
 import { runScenario } from '../../lab/run/run-scenario.ts';
-import { findScenario, namesIn, ScenarioError } from '../../lab/scenario/read-scenario.ts';
+import { findScenario, listScenarioNames, ScenarioError } from '../../lab/scenario/read-scenario.ts';
 import type { Scenario } from '../../lab/scenario/scenario.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
-import { tableLines } from '../board/table-lines.ts';
+import { formatTable } from '../board/table-lines.ts';
 import { ownCommand } from '../invocation.ts';
 import { PACKAGE_DIR, packageVersion } from '../package-files.ts';
 import { prepareReports, ReportError, writeReport } from './report-file.ts';
 import {
   type LabRunOptions,
-  problemOf,
-  realOptionsOf,
+  validateRunOptions,
+  buildRealOptions,
   repeatCommand,
   waitTimeoutMsOf,
 } from './run-options.ts';
 
-const BUNDLED = path.join(PACKAGE_DIR, 'deploy/lab');
+const SCENARIO_DIR = path.join(PACKAGE_DIR, 'deploy/lab');
 /** Random seeds are kept short enough to read out to a class. */
-const SEEDS = 100_000;
+const SEED_LIMIT = 100_000;
 const USER_ERRORS = [ScenarioError, TextFileError, BoardsError, ReportError];
 
 export function runList({ json }: { json: boolean }): Promise<number> {
-  return reportingErrors(() => {
-    const all = namesIn(BUNDLED).map((name) => findScenario(BUNDLED, name));
+  return runWithErrorReporting(() => {
+    const scenarios = listScenarioNames(SCENARIO_DIR).map((name) => findScenario(SCENARIO_DIR, name));
     if (json)
       printLines(
         process.stdout,
-        JSON.stringify(all.map(({ name, title, lesson }) => ({ name, title, lesson }))),
+        JSON.stringify(scenarios.map(({ name, title, lesson }) => ({ name, title, lesson }))),
       );
     else
       printLines(
         process.stdout,
-        ...tableLines(all.map(({ name, title }) => [name, title])),
+        ...formatTable(scenarios.map(({ name, title }) => [name, title])),
         '',
         `Start with: ${ownCommand()} lab run leader-unplugged`,
       );
@@ -53,40 +53,40 @@ export function runList({ json }: { json: boolean }): Promise<number> {
 }
 
 export function runShow(name: string): Promise<number> {
-  return reportingErrors(() => {
-    printLines(process.stdout, findScenario(BUNDLED, name).text.trimEnd());
+  return runWithErrorReporting(() => {
+    printLines(process.stdout, findScenario(SCENARIO_DIR, name).text.trimEnd());
     return ExitCode.ok;
   });
 }
 
 export function runClean(): Promise<number> {
-  return reportingErrors(async () => {
+  return runWithErrorReporting(async () => {
     const { done, left } = await cleanUp();
     for (const line of done) printLines(process.stdout, line);
-    for (const thing of left) printLines(process.stderr, `Not cleaned up: ${thing}`);
+    for (const item of left) printLines(process.stderr, `Not cleaned up: ${item}`);
     if (done.length + left.length === 0) printLines(process.stdout, 'Nothing to clean up.');
     return left.length === 0 ? ExitCode.ok : ExitCode.unexpected;
   });
 }
 
 export function runLab(names: readonly string[], options: LabRunOptions): Promise<number> {
-  return reportingErrors(async () => {
-    const problem = problemOf(names, options);
+  return runWithErrorReporting(async () => {
+    const problem = validateRunOptions(names, options);
     if (problem !== undefined) throw new ScenarioError(problem);
-    const asked = (options.all ? namesIn(BUNDLED) : names).map((name) => ({
+    const selected = (options.all ? listScenarioNames(SCENARIO_DIR) : names).map((name) => ({
       name,
-      scenario: findScenario(BUNDLED, name),
+      scenario: findScenario(SCENARIO_DIR, name),
     }));
     prepareReports(options.reports);
     // Check --other now, or a bad path fails minutes later and Ctrl-C has to wait for npm.
-    if (options.other !== undefined && asked.some(({ scenario }) => usesOther(scenario.layout))) {
-      await checkOther(options.other, (line) => printLines(viewOf(options), line));
+    if (options.other !== undefined && selected.some(({ scenario }) => usesOtherVersion(scenario.layout))) {
+      await checkOtherVersion(options.other, (line) => printLines(progressStream(options), line));
     }
-    const signal = interruption();
+    const signal = createInterruptSignal();
     const outcomes: RunRecord['outcome'][] = [];
     const rows: string[][] = [];
-    for (const { name, scenario } of asked) {
-      if (rows.length > 0) printLines(viewOf(options), '');
+    for (const { name, scenario } of selected) {
+      if (rows.length > 0) printLines(progressStream(options), '');
       const { outcome, durationMs, summary } = await runOne(name, scenario, options, signal);
       if (signal.aborted) return signal.reason;
       outcomes.push(outcome);
@@ -94,12 +94,12 @@ export function runLab(names: readonly string[], options: LabRunOptions): Promis
       // Inject no more faults into real boards after a failed or aborted run.
       if (options.boards === 'real' && (outcome === 'broken' || outcome === 'aborted')) break;
     }
-    if (asked.length > 1) printLines(viewOf(options), '', ...tableLines(rows));
+    if (selected.length > 1) printLines(progressStream(options), '', ...formatTable(rows));
     if (outcomes.includes('broken')) return ExitCode.promiseBroken;
     // With --all, some scenarios always need another kind of board or another program.
-    const isUntried =
+    const isSkipped =
       outcomes.includes('aborted') || (outcomes.includes('not tried') && !options.all);
-    return isUntried ? ExitCode.notTried : ExitCode.ok;
+    return isSkipped ? ExitCode.notTried : ExitCode.ok;
   }).finally(() => {
     // If stdin is a pipe, it would keep the process alive until the writer closes it.
     if (options.boards === 'real') process.stdin.destroy();
@@ -112,18 +112,18 @@ async function runOne(
   options: LabRunOptions,
   signal: AbortSignal,
 ): Promise<RunRecord> {
-  const seed = options.seed ?? randomInt(SEEDS);
-  const listener = liveView(viewOf(options));
-  const ask: OperatorPrompt = async (request, done) => {
-    listener.asks(request);
-    await waitForEnter(done).finally(() => listener.asks(null));
+  const seed = options.seed ?? randomInt(SEED_LIMIT);
+  const listener = createLiveView(progressStream(options));
+  const prompt: OperatorPrompt = async (request, done) => {
+    listener.onPrompt(request);
+    await waitForEnter(done).finally(() => listener.onPrompt(null));
   };
   const record = await runScenario({
     scenario,
     seed,
     version: packageVersion(),
     command: repeatCommand(name, seed, options),
-    boards: { kind: options.boards, other: options.other, real: realOptionsOf(options, ask) },
+    boards: { kind: options.boards, other: options.other, real: buildRealOptions(options, prompt) },
     waitTimeoutMs: waitTimeoutMsOf(options),
     listener,
     signal,
@@ -131,7 +131,7 @@ async function runOne(
   let report: string | null = null;
   try {
     report = writeReport(options.reports, record);
-    printLines(viewOf(options), `Report: ${report}`);
+    printLines(progressStream(options), `Report: ${report}`);
   } finally {
     if (options.json) process.stdout.write(`${JSON.stringify({ report, ...record })}\n`);
   }
@@ -139,18 +139,18 @@ async function runOne(
 }
 
 /** The abort reason is the exit code. A second signal kills the process; the guardian cleans up. */
-function interruption(): AbortSignal {
+function createInterruptSignal(): AbortSignal {
   const controller = new AbortController();
   for (const name of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const)
     process.once(name, () => controller.abort(128 + os.constants.signals[name]));
   return controller.signal;
 }
 
-function viewOf({ json }: LabRunOptions): NodeJS.WriteStream {
+function progressStream({ json }: LabRunOptions): NodeJS.WriteStream {
   return json ? process.stderr : process.stdout;
 }
 
-async function reportingErrors(command: () => number | Promise<number>): Promise<number> {
+async function runWithErrorReporting(command: () => number | Promise<number>): Promise<number> {
   try {
     return await command();
   } catch (error) {
@@ -166,15 +166,15 @@ function printLines(stream: NodeJS.WriteStream, ...lines: string[]): void {
 
 /** Also resolves when `signal` is aborted. */
 function waitForEnter(signal: AbortSignal): Promise<void> {
-  const closed = new BoardsError('cannot prompt because standard input is closed: use a terminal');
+  const closedError = new BoardsError('cannot prompt because standard input is closed: use a terminal');
   if (signal.aborted) return Promise.resolve();
-  if (process.stdin.readableEnded) return Promise.reject(closed);
+  if (process.stdin.readableEnded) return Promise.reject(closedError);
   const lines = readline.createInterface({ input: process.stdin, terminal: false, signal });
   return new Promise((resolve, reject) => {
     lines.once('line', () => {
       resolve();
       lines.close();
     });
-    lines.once('close', () => (signal.aborted ? resolve() : reject(closed)));
+    lines.once('close', () => (signal.aborted ? resolve() : reject(closedError)));
   });
 }

@@ -1,10 +1,10 @@
 /** Command-line definition of `picket lab` and its subcommands. */
 import { type Command, Option } from 'commander';
-import { duration } from '../power/duration.ts';
+import { durationParser } from '../power/duration.ts';
 import { wholeNumber } from '../whole-number.ts';
 import type { LabRunOptions } from './run-options.ts';
 
-export function addLabCommands(program: Command, end: (exitCode: number) => void): void {
+export function addLabCommands(program: Command, setExitCode: (exitCode: number) => void): void {
   const example = (args: string): string => `\nExample:\n  ${program.name()} lab ${args}`;
   const lab = program
     .command('lab')
@@ -17,7 +17,7 @@ export function addLabCommands(program: Command, end: (exitCode: number) => void
     .addHelpText('after', example('list'))
     .action(async (options: { json: boolean }) => {
       const { runList } = await import('./lab-command.ts');
-      end(await runList(options));
+      setExitCode(await runList(options));
     });
   lab
     .command('show')
@@ -26,7 +26,7 @@ export function addLabCommands(program: Command, end: (exitCode: number) => void
     .addHelpText('after', example('show split-brain > my-scenario.yaml'))
     .action(async (scenario: string) => {
       const { runShow } = await import('./lab-command.ts');
-      end(await runShow(scenario));
+      setExitCode(await runShow(scenario));
     });
   lab
     .command('run')
@@ -44,7 +44,7 @@ export function addLabCommands(program: Command, end: (exitCode: number) => void
     .option(
       '--patience <time>',
       'timeout for an election or a board start (default: 60s; real boards: 5m)',
-      duration(1000, 3_600_000),
+      durationParser(1000, 3_600_000),
     )
     .option('--json', 'print the record of each run as one line of JSON', false)
     .option('--inventory <file>', 'real boards: output of ansible-inventory --list')
@@ -56,7 +56,7 @@ export function addLabCommands(program: Command, end: (exitCode: number) => void
     .addHelpText('after', example('run split-brain --seed 7 --reports reports'))
     .action(async (scenarios: string[], options: LabRunOptions) => {
       const { runLab } = await import('./lab-command.ts');
-      end(await runLab(scenarios, options));
+      setExitCode(await runLab(scenarios, options));
     });
   lab
     .command('clean')
@@ -64,6 +64,6 @@ export function addLabCommands(program: Command, end: (exitCode: number) => void
     .addHelpText('after', example('clean'))
     .action(async () => {
       const { runClean } = await import('./lab-command.ts');
-      end(await runClean());
+      setExitCode(await runClean());
     });
 }

@@ -3,7 +3,7 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { errorCode } from '../../core/system-error.ts';
 import type { RunRecord } from '../../lab/record.ts';
-import { htmlReport } from '../../lab/report/html-report.ts';
+import { renderHtmlReport } from '../../lab/report/html-report.ts';
 
 export class ReportError extends Error {
   constructor(directory: string, cause: unknown) {
@@ -26,7 +26,7 @@ export function prepareReports(directory: string): void {
 
 /** Never overwrites a file: repeating a run must not destroy the first report. */
 export function writeReport(directory: string, record: RunRecord): string {
-  const html = htmlReport(record);
+  const html = renderHtmlReport(record);
   for (let copy = 1; ; copy += 1) {
     const file = path.resolve(
       directory,

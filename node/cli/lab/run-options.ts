@@ -20,15 +20,15 @@ export interface LabRunOptions {
 
 const REAL_ONLY = ['inventory', 'addresses', 'power'] as const;
 
-export function problemOf(names: readonly string[], options: LabRunOptions): string | undefined {
+export function validateRunOptions(names: readonly string[], options: LabRunOptions): string | undefined {
   const { all, boards, inventory, addresses } = options;
   const lab = `${ownCommand()} lab`;
   if (all && names.length > 0) return 'Use either --all or scenario names, not both.';
   if (!all && names.length === 0)
     return `Specify a scenario: ${lab} run leader-unplugged\nTo list the scenarios: ${lab} list`;
   if (boards !== 'real') {
-    const stray = REAL_ONLY.find((name) => options[name] !== undefined);
-    return stray && `--${stray} is only for real boards; add --boards real to use them.`;
+    const misplacedOption = REAL_ONLY.find((name) => options[name] !== undefined);
+    return misplacedOption && `--${misplacedOption} is only for real boards; add --boards real to use them.`;
   }
   if (all) return '--all is not allowed on real boards; list the scenarios by name.';
   if ((inventory === undefined) === (addresses === undefined))
@@ -41,7 +41,7 @@ export function waitTimeoutMsOf({ patience, boards }: LabRunOptions): number {
   return patience ?? (boards === 'real' ? 300_000 : 60_000);
 }
 
-export function realOptionsOf(
+export function buildRealOptions(
   { boards, inventory, addresses = '', power }: LabRunOptions,
   ask: OperatorPrompt,
 ): RealOptions | undefined {

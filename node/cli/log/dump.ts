@@ -18,7 +18,7 @@ import { type PlacedRecord, RecordType } from '../../log/journal/record.ts';
 import { decodeMark, decodeRecord } from '../../log/journal/record-body.ts';
 import { decodeSegmentBegin, segmentName, segmentSeq } from '../../log/journal/segment-header.ts';
 import {
-  decoded,
+  decodePayload,
   type OpenedSegment,
   openSegment,
   type Seal,
@@ -29,7 +29,7 @@ import { snapshotZxid } from '../../log/snapshots/snapshot-format.ts';
 import { loadSnapshot } from '../../log/snapshots/snapshot-reader.ts';
 import { type DumpFields, recordFields, sessionFields, txnFields, znodeFields } from './fields.ts';
 
-export type Emit = (place: string, fields: DumpFields) => void;
+export type Emit = (location: string, fields: DumpFields) => void;
 
 /** Emits all records up to the first damage, then throws StorageError. */
 export async function dumpFile(file: string, emit: Emit): Promise<void> {
@@ -38,15 +38,15 @@ export async function dumpFile(file: string, emit: Emit): Promise<void> {
   if (segmentSeq(name) !== null) {
     dumpRecords(openSegment(file, new OsDisk().readFileSync(file)), null, emit);
   }
-  if (zxid !== null) loadSnapshot(new OsDisk(), path.dirname(file), zxid, sinkFor(name, emit));
+  if (zxid !== null) loadSnapshot(new OsDisk(), path.dirname(file), zxid, createDumpSink(name, emit));
   if (isApacheLog(name)) dumpApacheLog(file, emit);
-  if (isApacheSnapshot(name)) await readApacheSnapshot(file, sinkFor(name, emit));
+  if (isApacheSnapshot(name)) await readApacheSnapshot(file, createDumpSink(name, emit));
 }
 
 /** Whether `dumpFile` supports files with this name. */
 export function isDumpable(name: string): boolean {
-  const isOurs = segmentSeq(name) !== null || snapshotZxid(name) !== null;
-  return isOurs || isApacheLog(name) || isApacheSnapshot(name);
+  const isPicketFile = segmentSeq(name) !== null || snapshotZxid(name) !== null;
+  return isPicketFile || isApacheLog(name) || isApacheSnapshot(name);
 }
 
 /** Dumps the segments in order. Segments that are purged meanwhile are listed as purged. */
@@ -61,18 +61,18 @@ function dumpRecords(segment: OpenedSegment, seal: Seal | null, emit: Emit): voi
   const name = path.basename(segment.path);
   const { sid, seq } = segment.header;
   emit(name, { type: 'segment', seq, sid });
-  const { records, damage } = recordsOf(segment, seal);
+  const { records, damage } = readRecords(segment, seal);
   for (const record of records) {
     emit(
       `${name}:${record.offset}`,
-      decoded(segment.path, record, () => placedFields(record)),
+      decodePayload(segment.path, record, () => segmentRecordFields(record)),
     );
   }
   if (damage !== null) throw damage;
 }
 
 /** Records before the damage can still be read. */
-function recordsOf(
+function readRecords(
   segment: OpenedSegment,
   seal: Seal | null,
 ): { records: readonly PlacedRecord[]; damage: JournalDamagedError | null } {
@@ -81,12 +81,12 @@ function recordsOf(
   } catch (error) {
     if (!(error instanceof JournalDamagedError)) throw error;
     const header = { ...segment.header, fileBytes: 0 };
-    const before = { ...segment, header, bytes: segment.bytes.subarray(0, error.offset) };
-    return { records: scanSegment(before, null).records, damage: error };
+    const intactPrefix = { ...segment, header, bytes: segment.bytes.subarray(0, error.offset) };
+    return { records: scanSegment(intactPrefix, null).records, damage: error };
   }
 }
 
-function placedFields(record: PlacedRecord): DumpFields {
+function segmentRecordFields(record: PlacedRecord): DumpFields {
   if (record.type === RecordType.begin) {
     const { previous } = decodeSegmentBegin(record.payload);
     // Output fields: `after` is the previous segment, and `endOfThat` its end offset.
@@ -111,7 +111,7 @@ function dumpApacheLog(file: string, emit: Emit): void {
   }
 }
 
-function sinkFor(
+function createDumpSink(
   name: string,
   emit: Emit,
 ): { addSession(id: SessionId, timeoutMs: number): void; addNode(node: ZnodeRecord): void } {

@@ -1,6 +1,6 @@
 /** Formats a record as named fields, printed as a line of text or a JSON object. */
 import { isUtf8 } from 'node:buffer';
-import { escaped } from '../../core/printable.ts';
+import { escapeChar } from '../../core/printable.ts';
 import { OpCode } from '../../core/request/op-code.ts';
 import type { SessionId } from '../../core/session-id.ts';
 import type { ZnodeRecord } from '../../core/tree/table/znode.ts';
@@ -51,8 +51,8 @@ export function znodeFields(node: ZnodeRecord): DumpFields {
     czxid: formatZxid(node.czxid),
     mzxid: formatZxid(node.mzxid),
     pzxid: formatZxid(node.pzxid),
-    ctime: timeText(node.ctime),
-    mtime: timeText(node.mtime),
+    ctime: formatTime(node.ctime),
+    mtime: formatTime(node.mtime),
     version: node.version,
     cversion: node.cversion,
     aversion: node.aversion,
@@ -73,11 +73,11 @@ function formatValue(value: DumpField): string {
   if (typeof value !== 'string') return String(value);
   const text = value.length > TEXT_MAX ? `${value.slice(0, TEXT_MAX)}…` : value;
   if (/^[\w:/.,@+=-]+$/.test(text)) return text;
-  return JSON.stringify(text).replace(FORMULA_START, escaped);
+  return JSON.stringify(text).replace(FORMULA_START, escapeChar);
 }
 
 function headerFields({ session, cxid, zxid, timeMs }: TxnHeader): DumpFields {
-  return { type: '', zxid: formatZxid(zxid), time: timeText(timeMs), session: `${session}`, cxid };
+  return { type: '', zxid: formatZxid(zxid), time: formatTime(timeMs), session: `${session}`, cxid };
 }
 
 function opFields(txn: SingleTxn): DumpFields {
@@ -101,7 +101,7 @@ function dataFields(data: Uint8Array | null): DumpFields {
 }
 
 /** A faulty clock may have written a timestamp outside the range of Date. */
-function timeText(timeMs: number): string {
+function formatTime(timeMs: number): string {
   const date = new Date(timeMs);
   return Number.isNaN(date.getTime()) ? `${timeMs} ms` : date.toISOString();
 }

@@ -7,7 +7,7 @@ import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import process from 'node:process';
-import { flashDeviceOf } from '../../../firmware-host/signals/flash-device.ts';
+import { readFlashDevice } from '../../../firmware-host/signals/flash-device.ts';
 import { estimateWear } from '../../../firmware-host/signals/flash-wear.ts';
 import {
   isApacheLog,
@@ -26,9 +26,9 @@ import { Progress } from '../storage/progress.ts';
 import { runTool } from '../storage/tool-errors.ts';
 import { dumpFile, dumpJournal, isDumpable } from './dump.ts';
 import { type DumpFields, formatDumpLine } from './fields.ts';
-import { stableReport } from './stable-report.ts';
+import { readStableReport } from './stable-report.ts';
 import { type DataReport, type FileReport, verifyData, verifyFile } from './verify.ts';
-import { journalCost, wearLines } from './wear.ts';
+import { measureJournalCost, wearLines } from './wear.ts';
 
 export interface LogOptions {
   readonly json?: boolean;
@@ -40,18 +40,18 @@ export interface LogOptions {
 /** `verify` gives up after this time if a running server keeps changing its files. */
 const VERIFY_TIMEOUT_MS = 60_000;
 
-const TOO_BUSY =
+const TOO_BUSY_MESSAGE =
   'cannot verify the files: the server recycles them faster than they can be read. Try again ' +
   'when the write load is lower';
 
 export function runDump(target: string, options: LogOptions): Promise<number> {
-  const emit = (place: string, fields: DumpFields): void => {
+  const emit = (location: string, fields: DumpFields): void => {
     const { session, zxid } = fields;
     const isTxn = session !== undefined && zxid !== undefined;
     if (options.after !== undefined && !(isTxn && Number(zxid) > options.after)) return;
     const line = options.json
-      ? JSON.stringify({ place, ...fields })
-      : `${place} ${formatDumpLine(fields)}`;
+      ? JSON.stringify({ place: location, ...fields })
+      : `${location} ${formatDumpLine(fields)}`;
     process.stdout.write(`${printable(line)}\n`);
   };
   return runTool(new Progress(), async () => {
@@ -59,8 +59,8 @@ export function runDump(target: string, options: LogOptions): Promise<number> {
       await dumpFile(target, emit);
       return ExitCode.ok;
     }
-    const directories = directoriesOf(target, options);
-    if (options.json !== true) noteOwner(lockOwner(directories.dataLogDir));
+    const directories = resolveDirectories(target, options);
+    if (options.json !== true) printLockNote(lockOwner(directories.dataLogDir));
     dumpJournal(journalDirectoryOf(directories), emit);
     return ExitCode.ok;
   });
@@ -74,22 +74,22 @@ export function runVerify(target: string, options: LogOptions): Promise<number> 
     };
     if (isFile(target)) {
       const report = await verifyFile(target);
-      print(report, [fileLine(report)]);
+      print(report, [formatFileReport(report)]);
       return report.state === 'damaged' ? ExitCode.journalDamaged : ExitCode.ok;
     }
-    const directories = directoriesOf(target, options);
+    const directories = resolveDirectories(target, options);
     const owner = lockOwner(directories.dataLogDir);
-    if (options.json !== true) noteOwner(owner);
-    const until = performance.now() + VERIFY_TIMEOUT_MS;
-    const report = stableReport(
+    if (options.json !== true) printLockNote(owner);
+    const deadlineMs = performance.now() + VERIFY_TIMEOUT_MS;
+    const report = readStableReport(
       () => verifyData(directories),
-      () => performance.now() > until,
+      () => performance.now() > deadlineMs,
     );
     if (report === null) {
-      process.stderr.write(`${TOO_BUSY}\n`);
+      process.stderr.write(`${TOO_BUSY_MESSAGE}\n`);
       return ExitCode.dataDirInUse;
     }
-    print({ ...report, isInUse: owner !== undefined }, linesOf(report));
+    print({ ...report, isInUse: owner !== undefined }, formatReport(report));
     if (report.state !== 'damaged') return ExitCode.ok;
     return report.canStart ? ExitCode.snapshotIo : ExitCode.journalDamaged;
   });
@@ -100,11 +100,11 @@ export function runWear(target: string, options: LogOptions): Promise<number> {
   return runTool(new Progress(), async () => {
     const isConfig = fs.statSync(target, { throwIfNoEntry: false })?.isFile() === true;
     const config = isConfig ? loadConfigFile(target).config : undefined;
-    const journal = journalDirectoryOf(config ?? directoriesOf(target, options));
-    const device = flashDeviceOf(journal);
+    const journal = journalDirectoryOf(config ?? resolveDirectories(target, options));
+    const device = readFlashDevice(journal);
     const rules = config?.flash ?? { ratedTerabytes: undefined, dailyBudgetMb: undefined };
     const estimate = device === null ? null : estimateWear(device, rules, os.uptime());
-    const report = { device, estimate, journal: journalCost(journal) };
+    const report = { device, estimate, journal: measureJournalCost(journal) };
     const text = options.json ? JSON.stringify(report, null, 2) : [...wearLines(report)].join('\n');
     process.stdout.write(`${text}\n`);
     return ExitCode.ok;
@@ -112,15 +112,15 @@ export function runWear(target: string, options: LogOptions): Promise<number> {
 }
 
 /** `owner` is the result of `lockOwner`. */
-function noteOwner(owner: number | null | undefined): void {
+function printLockNote(owner: number | null | undefined): void {
   if (owner === undefined) return;
   const holder =
     owner === null ? 'a process in another container or on another board' : `process ${owner}`;
   process.stderr.write(`${holder} is using this directory: a write in progress may look torn\n`);
 }
 
-function* linesOf({ files, state, canStart, problem }: DataReport): Generator<string> {
-  for (const report of files) yield fileLine(report);
+function* formatReport({ files, state, canStart, problem }: DataReport): Generator<string> {
+  for (const report of files) yield formatFileReport(report);
   if (problem !== null) yield `damaged: ${problem}`;
   else if (state === 'damaged' && canStart)
     yield 'a snapshot is damaged; the server can start without it';
@@ -129,39 +129,39 @@ function* linesOf({ files, state, canStart, problem }: DataReport): Generator<st
   else yield 'whole';
 }
 
-function fileLine({ file, state, problem, ...facts }: FileReport): string {
-  const what = problem === undefined ? formatDumpLine({ type: '', ...facts }) : ` ${problem}`;
-  return `${state.padEnd(8)}${path.basename(file)}${what}`;
+function formatFileReport({ file, state, problem, ...fields }: FileReport): string {
+  const details = problem === undefined ? formatDumpLine({ type: '', ...fields }) : ` ${problem}`;
+  return `${state.padEnd(8)}${path.basename(file)}${details}`;
 }
 
 function isFile(target: string): boolean {
   const stat = fs.statSync(target, { throwIfNoEntry: false });
-  if (stat === undefined) throw new NotPicketDataError(`${target} does not exist`, SPECIFY_TARGET);
+  if (stat === undefined) throw new NotPicketDataError(`${target} does not exist`, TARGET_REMEDY);
   if (stat.isFile() && !isDumpable(path.basename(target))) {
     throw new NotPicketDataError(
       `${target} is not a Picket or ZooKeeper file name`,
-      SPECIFY_TARGET,
+      TARGET_REMEDY,
     );
   }
   return stat.isFile();
 }
 
-const SPECIFY_TARGET =
+const TARGET_REMEDY =
   "Specify a server's dataDir, or a file: *.seg, *.snap, or ZooKeeper's log.* or snapshot.*";
 
-function directoriesOf(dataDir: string, { logDir }: LogOptions): DataDirs {
+function resolveDirectories(dataDir: string, { logDir }: LogOptions): DataDirs {
   const directories = { dataDir, dataLogDir: logDir ?? dataDir };
   const journal = journalDirectoryOf(directories);
   if (fs.existsSync(journal)) return directories;
   refuseApacheDirectory(dataDir);
-  const above = path.dirname(path.resolve(dataDir));
+  const parent = path.dirname(path.resolve(dataDir));
   if (
     logDir === undefined &&
-    fs.existsSync(journalDirectoryOf({ dataDir: above, dataLogDir: above }))
+    fs.existsSync(journalDirectoryOf({ dataDir: parent, dataLogDir: parent }))
   ) {
     throw new NotPicketDataError(
       `${dataDir} is not a dataDir`,
-      `Specify its parent directory: ${above}`,
+      `Specify its parent directory: ${parent}`,
     );
   }
   throw new NotPicketDataError(
@@ -171,15 +171,15 @@ function directoriesOf(dataDir: string, { logDir }: LogOptions): DataDirs {
 }
 
 function refuseApacheDirectory(directory: string): void {
-  const home = stripVersionDirectory(directory);
-  for (const folder of [path.join(home, VERSION_DIRECTORY), home]) {
+  const baseDirectory = stripVersionDirectory(directory);
+  for (const folder of [path.join(baseDirectory, VERSION_DIRECTORY), baseDirectory]) {
     const names = fs.existsSync(folder) ? fs.readdirSync(folder) : [];
     const name = names.find((it) => isApacheLog(it) || isApacheSnapshot(it));
     if (name === undefined) continue;
     throw new NotPicketDataError(
       `${directory} contains Apache ZooKeeper files, not a Picket journal`,
       `Specify one file, as in: picket log verify ${shellQuote(path.join(folder, name))}. ` +
-        `To check all of them without changing any: picket import ${shellQuote(home)} --to ` +
+        `To check all of them without changing any: picket import ${shellQuote(baseDirectory)} --to ` +
         'NEW-DIRECTORY',
     );
   }

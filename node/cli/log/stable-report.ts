@@ -6,25 +6,25 @@
 import { errorCode } from '../../core/system-error.ts';
 import type { DataReport } from './verify.ts';
 
-/** Returns null if `isLate` returns true before two passes agree. */
-export function stableReport(read: () => DataReport, isLate: () => boolean): DataReport | null {
-  let before = '';
+/** Returns null if `isTimedOut` returns true before two passes agree. */
+export function readStableReport(read: () => DataReport, isTimedOut: () => boolean): DataReport | null {
+  let previousDamage = '';
   do {
-    let found: string;
+    let damage: string;
     try {
       const report = read();
-      found = damageIn(report);
-      if (found === '' || found === before) return report;
+      damage = summarizeDamage(report);
+      if (damage === '' || damage === previousDamage) return report;
     } catch (error) {
-      found = String(error);
-      if (errorCode(error) !== 'ENOENT' || found === before) throw error;
+      damage = String(error);
+      if (errorCode(error) !== 'ENOENT' || damage === previousDamage) throw error;
     }
-    before = found;
-  } while (!isLate());
+    previousDamage = damage;
+  } while (!isTimedOut());
   return null;
 }
 
-function damageIn({ state, problem, files }: DataReport): string {
+function summarizeDamage({ state, problem, files }: DataReport): string {
   if (state !== 'damaged') return '';
   return JSON.stringify([problem, files.filter((file) => file.state === 'damaged')]);
 }

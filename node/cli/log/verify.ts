@@ -13,7 +13,7 @@ import { decodeTxnHeader } from '../../jute/txns.ts';
 import { expectJournal } from '../../log/data-dir.ts';
 import {
   JournalDamagedError,
-  JournalElsewhereError,
+  JournalMissingError,
   OldJournalError,
   SnapshotDamagedError,
   type StorageError,
@@ -61,7 +61,7 @@ const disk = new OsDisk();
 export function verifyData(directories: PicketDirectories): DataReport {
   const journal = journalDirectoryOf(directories);
   const snapshots = snapshotDirectoryOf(directories);
-  const seals = sealsOf(journal);
+  const seals = readSeals(journal);
   const files: FileReport[] = [];
   for (const name of disk.listSync(journal)) {
     const seq = segmentSeq(name);
@@ -69,18 +69,18 @@ export function verifyData(directories: PicketDirectories): DataReport {
     const report = catchDamage(path.join(journal, name), () => {
       const seal = seals.get(seq) ?? null;
       const segment = readLiveSegment(disk, journal, seq, seal);
-      return segment === null ? null : segmentReport(segment, seal);
+      return segment === null ? null : verifySegment(segment, seal);
     });
     if (report !== null) files.push(report);
   }
   for (const name of disk.listSync(snapshots)) {
     const zxid = snapshotZxid(name);
-    if (zxid !== null) files.push(snapshotReport(path.join(snapshots, name), zxid));
+    if (zxid !== null) files.push(verifySnapshotFile(path.join(snapshots, name), zxid));
   }
   const states = new Set(files.map(({ state }) => state));
-  const problem = problemOf(() => {
-    const place = { disk, directory: journal, snapshotDirectory: snapshots, sid: null };
-    const reading = readJournal(place, DISCARD);
+  const problem = catchProblem(() => {
+    const location = { disk, directory: journal, snapshotDirectory: snapshots, sid: null };
+    const reading = readJournal(location, DISCARDING_SINK);
     if (reading === null) {
       expectNoSnapshot(disk, journal, snapshots);
       expectJournal(journal, snapshots);
@@ -97,10 +97,10 @@ export function verifyData(directories: PicketDirectories): DataReport {
 export async function verifyFile(file: string): Promise<FileReport> {
   const name = path.basename(file);
   const zxid = snapshotZxid(name);
-  if (zxid !== null) return snapshotReport(file, zxid);
-  if (isApacheLog(name)) return catchDamage(file, () => apacheLogReport(file));
+  if (zxid !== null) return verifySnapshotFile(file, zxid);
+  if (isApacheLog(name)) return catchDamage(file, () => verifyApacheLog(file));
   if (!isApacheSnapshot(name)) {
-    return catchDamage(file, () => segmentReport(openSegment(file, disk.readFileSync(file)), null));
+    return catchDamage(file, () => verifySegment(openSegment(file, disk.readFileSync(file)), null));
   }
   let znodes = 0;
   let sessions = 0;
@@ -108,24 +108,24 @@ export async function verifyFile(file: string): Promise<FileReport> {
   try {
     await readApacheSnapshot(file, sink);
   } catch (error) {
-    return damaged(file, error);
+    return toDamageReport(file, error);
   }
   return { file, state: 'whole', znodes, sessions };
 }
 
 /** Discards transactions after checking them, because they may need as much memory as the tree. */
-const DISCARD: CommittedSink = { begin() {}, apply() {} };
+const DISCARDING_SINK: CommittedSink = { begin() {}, apply() {} };
 
 /** The end of each segment, as recorded in the next one. */
-function sealsOf(journal: string): ReadonlyMap<number, Seal> {
+function readSeals(journal: string): ReadonlyMap<number, Seal> {
   let seals: ReadonlyMap<number, Seal> = new Map();
-  problemOf(() => {
+  catchProblem(() => {
     seals = findJournal(disk, journal, null).seals;
   });
   return seals;
 }
 
-function segmentReport(segment: OpenedSegment, seal: Seal | null): FileReport {
+function verifySegment(segment: OpenedSegment, seal: Seal | null): FileReport {
   const { path: file } = segment;
   const { records, batch, tornBytes } = scanSegment(segment, seal);
   const zxids: Zxid[] = [];
@@ -134,19 +134,19 @@ function segmentReport(segment: OpenedSegment, seal: Seal | null): FileReport {
     const decoded = decodeRecord(record);
     if (decoded.type === 'txn') zxids.push(decoded.zxid);
   }
-  const counts = { records: records.length, flushes: batch, ...rangeOf(zxids) };
+  const counts = { records: records.length, flushes: batch, ...summarizeZxids(zxids) };
   if (tornBytes === 0) return { file, state: 'whole', ...counts };
   return { file, state: 'torn', ...counts, tornBytes };
 }
 
-function snapshotReport(file: string, zxid: Zxid): FileReport {
+function verifySnapshotFile(file: string, zxid: Zxid): FileReport {
   return catchDamage(file, () => {
     const { bytes } = verifySnapshot(disk, path.dirname(file), zxid);
     return { file, state: 'whole', zxid: formatZxid(zxid), bytes };
   });
 }
 
-function apacheLogReport(file: string): FileReport {
+function verifyApacheLog(file: string): FileReport {
   const reader = new ApacheLogReader(file);
   const zxids: Zxid[] = [];
   try {
@@ -156,11 +156,11 @@ function apacheLogReport(file: string): FileReport {
   } finally {
     reader.close();
   }
-  if (reader.tornBytes === 0) return { file, state: 'whole', ...rangeOf(zxids) };
-  return { file, state: 'torn', ...rangeOf(zxids), tornBytes: reader.tornBytes };
+  if (reader.tornBytes === 0) return { file, state: 'whole', ...summarizeZxids(zxids) };
+  return { file, state: 'torn', ...summarizeZxids(zxids), tornBytes: reader.tornBytes };
 }
 
-function rangeOf(zxids: readonly Zxid[]): DumpFields {
+function summarizeZxids(zxids: readonly Zxid[]): DumpFields {
   const [first] = zxids;
   const last = zxids.at(-1);
   if (first === undefined || last === undefined) return { transactions: 0 };
@@ -171,28 +171,28 @@ function catchDamage<T>(file: string, report: () => T): T | FileReport {
   try {
     return report();
   } catch (error) {
-    return damaged(file, error);
+    return toDamageReport(file, error);
   }
 }
 
 /** Rethrows errors other than damage. */
-function damaged(file: string, error: unknown): FileReport {
-  return { file, state: 'damaged', problem: damageOf(error).problem };
+function toDamageReport(file: string, error: unknown): FileReport {
+  return { file, state: 'damaged', problem: asDamageError(error).problem };
 }
 
-function problemOf(read: () => unknown): string | null {
+function catchProblem(read: () => unknown): string | null {
   try {
     read();
     return null;
   } catch (error) {
-    return damageOf(error).message;
+    return asDamageError(error).message;
   }
 }
 
-function damageOf(error: unknown): StorageError {
+function asDamageError(error: unknown): StorageError {
   const isDamage =
     error instanceof JournalDamagedError ||
-    error instanceof JournalElsewhereError ||
+    error instanceof JournalMissingError ||
     error instanceof OldJournalError ||
     error instanceof SnapshotDamagedError ||
     error instanceof ApacheDataDamagedError ||

@@ -6,8 +6,8 @@
 import type { FlashDevice } from '../../../firmware-host/signals/flash-device.ts';
 import {
   ASSUMED_REWRITES,
-  bytesText,
-  daysText,
+  formatBytes,
+  formatDays,
   type WearEstimate,
 } from '../../../firmware-host/signals/flash-wear.ts';
 import { readSegments } from '../../log/journal/journal-files.ts';
@@ -30,7 +30,7 @@ export interface WearReport {
 }
 
 /** Throws JournalDamagedError. */
-export function journalCost(directory: string): JournalCost {
+export function measureJournalCost(directory: string): JournalCost {
   const cost = { txns: 0, txnBytes: 0, flushes: 0, journalBytes: 0 };
   for (const { segment, seal } of readSegments(new OsDisk(), directory)) {
     if (segment === null) continue;
@@ -53,7 +53,7 @@ export function* wearLines({ device, estimate, journal }: WearReport): Generator
   const { txns, txnBytes, flushes, journalBytes } = journal;
   if (txns === 0) yield 'journal   no transactions yet';
   else {
-    const bytes = bytesText(journalBytes / txns);
+    const bytes = formatBytes(journalBytes / txns);
     const amplification = (journalBytes / txnBytes).toFixed(1);
     yield `journal   ${txns} transactions in ${flushes} flushes: ${bytes} and ` +
       `${(flushes / txns).toFixed(2)} flushes each, ${amplification} times their payload`;
@@ -63,10 +63,10 @@ export function* wearLines({ device, estimate, journal }: WearReport): Generator
 function* deviceLines(device: FlashDevice, estimate: WearEstimate): Generator<string> {
   const { ratedBytes, isRatingAssumed, writtenBytes, bytesPerDay, daysLeft } = estimate;
   const kind = device.isCard ? 'card' : 'not an SD card';
-  yield `device    ${device.name}, ${kind}, ${bytesText(device.sizeBytes)}`;
-  const perDay = bytesPerDay === null ? '' : `, ${bytesText(bytesPerDay)} a day`;
-  yield `written   ${bytesText(device.writtenBytes)} since boot${perDay}`;
-  yield `lifetime  ${bytesText(writtenBytes)} or more`;
+  yield `device    ${device.name}, ${kind}, ${formatBytes(device.sizeBytes)}`;
+  const perDay = bytesPerDay === null ? '' : `, ${formatBytes(bytesPerDay)} a day`;
+  yield `written   ${formatBytes(device.writtenBytes)} since boot${perDay}`;
+  yield `lifetime  ${formatBytes(writtenBytes)} or more`;
   if (device.usedPercent !== null) yield `reported  up to ${device.usedPercent} % used`;
   if (ratedBytes === null) {
     yield "rating    unknown: set picket.flash.ratedTerabytes to the manufacturer's rating";
@@ -75,8 +75,8 @@ function* deviceLines(device: FlashDevice, estimate: WearEstimate): Generator<st
   const origin = isRatingAssumed
     ? `, assumed: ${ASSUMED_REWRITES} times its size; set picket.flash.ratedTerabytes`
     : '';
-  yield `rating    ${bytesText(ratedBytes)}${origin}`;
+  yield `rating    ${formatBytes(ratedBytes)}${origin}`;
   yield daysLeft === null
     ? 'left      unknown until the board has been up for an hour'
-    : `left      ${daysText(daysLeft)} at this rate, at best: a card amplifies writes internally`;
+    : `left      ${formatDays(daysLeft)} at this rate, at best: a card amplifies writes internally`;
 }

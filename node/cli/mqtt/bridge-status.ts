@@ -1,5 +1,5 @@
 /** The MQTT section of `picket status`, built from each server's bridge report. */
-import { serversText } from '../../core/boards/domains.ts';
+import { formatServers } from '../../core/boards/domains.ts';
 import type { BridgeReport } from '../../core/bridge-report.ts';
 import type { StatusResponse } from '../status/query-server.ts';
 
@@ -10,24 +10,24 @@ export interface BridgeStatus extends BridgeReport {
 type Bridges = readonly BridgeStatus[];
 
 /** Empty when no server has a bridge. */
-export function bridgesOf(
-  answers: ReadonlyMap<number, StatusResponse>,
+export function collectBridges(
+  responses: ReadonlyMap<number, StatusResponse>,
   leaderSid: number | null,
 ): { mqtt?: Bridges } {
   // Followers infer this from the cursor too, but later and without the cause.
-  const isApacheLed = leaderSid !== null && isApache(answers.get(leaderSid));
+  const hasApacheLeader = leaderSid !== null && isApache(responses.get(leaderSid));
   const paused = {
     state: 'paused',
     reason: `the leader, server ${leaderSid}, is an Apache ZooKeeper server, which has no bridge`,
   } as const;
   const mqtt: BridgeStatus[] = [];
-  for (const [sid, answer] of answers) {
-    const report = answer.kind === 'boards' ? answer.boards.mqtt : undefined;
+  for (const [sid, response] of responses) {
+    const report = response.kind === 'boards' ? response.boards.mqtt : undefined;
     if (report === undefined) continue;
     mqtt.push({
       sid,
       ...report,
-      ...(isApacheLed && report.state !== 'disconnected' ? paused : {}),
+      ...(hasApacheLeader && report.state !== 'disconnected' ? paused : {}),
     });
   }
   return mqtt.length === 0 ? {} : { mqtt: mqtt.sort((a, b) => a.sid - b.sid) };
@@ -41,21 +41,21 @@ export function* bridgeNotes(
   bridges: Bridges | undefined,
   leaderSid: number | null,
 ): Generator<string> {
-  const main = bridges?.find(({ sid }) => sid === leaderSid) ?? bridges?.[0];
-  if (bridges === undefined || main === undefined) return;
-  const lag = main.lag === null ? '' : `, lag ${main.lag} ${main.lag === 1 ? 'change' : 'changes'}`;
-  yield `MQTT bridge on server ${main.sid}: ${main.state}${lag}.`;
-  const sidsOf = new Map<string, number[]>();
+  const mainBridge = bridges?.find(({ sid }) => sid === leaderSid) ?? bridges?.[0];
+  if (bridges === undefined || mainBridge === undefined) return;
+  const lag = mainBridge.lag === null ? '' : `, lag ${mainBridge.lag} ${mainBridge.lag === 1 ? 'change' : 'changes'}`;
+  yield `MQTT bridge on server ${mainBridge.sid}: ${mainBridge.state}${lag}.`;
+  const sidsByReason = new Map<string, number[]>();
   for (const { sid, reason } of bridges) {
-    if (reason !== '') sidsOf.set(reason, [...(sidsOf.get(reason) ?? []), sid]);
+    if (reason !== '') sidsByReason.set(reason, [...(sidsByReason.get(reason) ?? []), sid]);
   }
-  for (const [reason, sids] of sidsOf) {
-    yield `Warning: MQTT bridge on ${serversText(sids)}: ${reason}.`;
+  for (const [reason, sids] of sidsByReason) {
+    yield `Warning: MQTT bridge on ${formatServers(sids)}: ${reason}.`;
   }
 }
 
 /** Picket 0.1.0 responds like an Apache ZooKeeper server, except for its version string. */
-function isApache(answer: StatusResponse | undefined): boolean {
-  const [version = ''] = answer?.kind === 'plain' ? answer.lines : [];
+function isApache(response: StatusResponse | undefined): boolean {
+  const [version = ''] = response?.kind === 'plain' ? response.lines : [];
   return version.startsWith('Zookeeper version') && !version.includes('picket');
 }

@@ -10,7 +10,7 @@ import { SecretFileError } from '../../config/secret-file.ts';
 import { BrokerError } from '../../mqtt/cursor-client.ts';
 import { isEnsembleId } from '../../mqtt/ensemble-id.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
-import { loadOwnConfig, NotAllowedError } from '../power/own-config.ts';
+import { loadLocalConfig, PermissionDeniedError } from '../power/own-config.ts';
 import { fetchEnsembleId, openCursor, takeOverCommand } from './topic-queries.ts';
 
 export interface MqttOptions {
@@ -21,7 +21,7 @@ type Action = 'status' | 'take-over' | 'resync';
 
 export async function runMqtt(action: Action, file: string, options: MqttOptions): Promise<number> {
   try {
-    return await act(action, file, options);
+    return await runAction(action, file, options);
   } catch (error) {
     if (error instanceof BrokerError) return fail(error.message, ExitCode.unexpected);
     if (error instanceof ZooKeeperError) {
@@ -31,23 +31,23 @@ export async function runMqtt(action: Action, file: string, options: MqttOptions
     }
     const isFileError =
       error instanceof ConfigError ||
-      error instanceof NotAllowedError ||
+      error instanceof PermissionDeniedError ||
       error instanceof SecretFileError;
     if (!isFileError) throw error;
     return fail(error.message);
   }
 }
 
-async function act(action: Action, file: string, { ensemble }: MqttOptions): Promise<number> {
+async function runAction(action: Action, file: string, { ensemble }: MqttOptions): Promise<number> {
   if (ensemble !== undefined && !isEnsembleId(ensemble)) {
     return fail(
       "--ensemble must be 16 hexadecimal digits; see the `ensemble` field in the server's log",
     );
   }
-  const { mqtt, clientPort, clientPortAddress = 'localhost' } = loadOwnConfig(file);
+  const { mqtt, clientPort, clientPortAddress = 'localhost' } = loadLocalConfig(file);
   if (mqtt === undefined) return fail(`${file} has no MQTT broker: set picket.mqtt.url`);
-  const own = ensemble ?? (await fetchEnsembleId({ host: clientPortAddress, port: clientPort }));
-  if (own === undefined) {
+  const localId = ensemble ?? (await fetchEnsembleId({ host: clientPortAddress, port: clientPort }));
+  if (localId === undefined) {
     const remedy = 'it gets one once the leader runs this version with picket.mqtt.url set';
     return fail(`this ensemble has no id yet; ${remedy}`, ExitCode.unexpected);
   }
@@ -55,18 +55,18 @@ async function act(action: Action, file: string, { ensemble }: MqttOptions): Pro
   try {
     const owner = client.cursor?.ensemble;
     const topic = `The topic ${mqtt.topic} at ${mqtt.url}`;
-    if (action === 'resync' && (owner ?? own) === own) {
-      if (await client.resync(own)) return print(`${topic} has been republished.`);
+    if (action === 'resync' && (owner ?? localId) === localId) {
+      if (await client.resync(localId)) return print(`${topic} has been republished.`);
       return print(`${topic} is being republished; picket status shows the progress.`);
     }
-    if (owner === own) return print(`${topic} belongs to this ensemble (${own}).`);
+    if (owner === localId) return print(`${topic} belongs to this ensemble (${localId}).`);
     if (action === 'take-over') {
-      await client.assignTo(own);
-      return print(`${topic} now belongs to this ensemble (${own}).`);
+      await client.assignTo(localId);
+      return print(`${topic} now belongs to this ensemble (${localId}).`);
     }
     if (owner === undefined) return print(`${topic} does not belong to any ensemble yet.`);
     print(
-      `${topic} belongs to another ensemble (${owner}), so this one (${own}) publishes nothing.`,
+      `${topic} belongs to another ensemble (${owner}), so this one (${localId}) publishes nothing.`,
     );
     print('To keep both, set a different picket.mqtt.topic.');
     print(`To replace the other ensemble's retained znodes: ${takeOverCommand(file)}`);

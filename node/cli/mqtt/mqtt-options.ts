@@ -8,7 +8,7 @@ const ACTIONS = [
   ['resync', 'republish the retained state of every znode'],
 ] as const;
 
-export function addMqttCommands(program: Command, end: (exitCode: number) => void): void {
+export function addMqttCommands(program: Command, setExitCode: (exitCode: number) => void): void {
   const example = (action: string): string =>
     `\nExample:\n  ${program.name()} mqtt ${action} /etc/picket/zoo.cfg`;
   const mqtt = program
@@ -24,7 +24,7 @@ export function addMqttCommands(program: Command, end: (exitCode: number) => voi
       .addHelpText('after', example(action))
       .action(async (file: string, options: MqttOptions) => {
         const { runMqtt } = await import('./mqtt-command.ts');
-        end(await runMqtt(action, file, options));
+        setExitCode(await runMqtt(action, file, options));
       });
   }
 }

@@ -5,7 +5,7 @@ import type { MqttConfig } from '../../config/peer-config.ts';
 import { MQTT_PASSWORD, readSecret } from '../../config/secret-file.ts';
 import { shellQuote } from '../../formats/shell-quote.ts';
 import { CursorClient } from '../../mqtt/cursor-client.ts';
-import { ENSEMBLE_ID_PATH, ensembleIdOf } from '../../mqtt/ensemble-id.ts';
+import { ENSEMBLE_ID_PATH, parseEnsembleId } from '../../mqtt/ensemble-id.ts';
 import { displayPath, ownCommand } from '../invocation.ts';
 
 const TIMEOUT_MS = 5000;
@@ -18,7 +18,7 @@ export async function fetchEnsembleId(server: HostPort): Promise<string | undefi
     await client.connect();
     await client.sync(ENSEMBLE_ID_PATH);
     const { data, stat } = await client.getData(ENSEMBLE_ID_PATH);
-    return ensembleIdOf(data, stat.mtime);
+    return parseEnsembleId(data, stat.mtime);
   } finally {
     await client.close();
   }

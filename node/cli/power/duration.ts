@@ -7,7 +7,7 @@ const UNITS: ReadonlyMap<string, number> = new Map([
   ['h', 3_600_000],
 ]);
 
-export function duration(minMs: number, maxMs: number): (text: string) => number {
+export function durationParser(minMs: number, maxMs: number): (text: string) => number {
   return (text) => {
     const [, count = '', unit = ''] = /^(\d{1,6})([smh])$/.exec(text) ?? [];
     const ms = Number(count) * (UNITS.get(unit) ?? Number.NaN);

@@ -14,7 +14,7 @@ import type { PeerConfig } from '../../config/peer-config.ts';
 import { errorCode } from '../../core/system-error.ts';
 import { shellQuote } from '../../formats/shell-quote.ts';
 import { LocalLink, localAddress } from '../../net/local/local-link.ts';
-import { NotAllowedError } from './own-config.ts';
+import { PermissionDeniedError } from './own-config.ts';
 
 type AgentLocation = Pick<PeerConfig, 'dataDir' | 'file'>;
 
@@ -37,7 +37,7 @@ export function sendToLocalAgent(
       link.close();
     });
     socket.once('connect', () => link.send(command));
-    socket.once('error', (error) => reject(explained(errorCode(error), location)));
+    socket.once('error', (error) => reject(explainConnectError(errorCode(error), location)));
     socket.once('close', () => {
       clearTimeout(timer);
       reject(new Error('the local host agent has stopped responding; see its log'));
@@ -45,9 +45,9 @@ export function sendToLocalAgent(
   });
 }
 
-function explained(code: string, { dataDir, file }: AgentLocation): Error {
+function explainConnectError(code: string, { dataDir, file }: AgentLocation): Error {
   const socket = path.join(dataDir, POWER_SOCKET);
-  if (code === 'EACCES') return new NotAllowedError(socket);
+  if (code === 'EACCES') return new PermissionDeniedError(socket);
   if (code === 'ENOENT' || code === 'ECONNREFUSED') {
     const command = `picket host ${shellQuote(file)}`;
     const remedy = `start its service, or run as the server's user: ${command}`;

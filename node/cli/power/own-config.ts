@@ -7,7 +7,7 @@ import type { PeerConfig } from '../../config/peer-config.ts';
 import { decodeText, readFileBytes } from '../../config/text-file.ts';
 import { errorCode } from '../../core/system-error.ts';
 
-export class NotAllowedError extends Error {
+export class PermissionDeniedError extends Error {
   override readonly name = 'NotAllowedError';
 
   constructor(file: string) {
@@ -15,8 +15,8 @@ export class NotAllowedError extends Error {
   }
 }
 
-/** Throws a NotAllowedError, or a ConfigError. */
-export function loadOwnConfig(file: string): PeerConfig {
+/** Throws a PermissionDeniedError, or a ConfigError. */
+export function loadLocalConfig(file: string): PeerConfig {
   return loadConfigFile(file, { readText }).config;
 }
 
@@ -24,7 +24,7 @@ function readText(file: string): string | undefined {
   try {
     return decodeText(readFileBytes(file)).text;
   } catch (error) {
-    if (errorCode(error) === 'EACCES') throw new NotAllowedError(file);
+    if (errorCode(error) === 'EACCES') throw new PermissionDeniedError(file);
     if (errorCode(error) === 'ENOENT') return undefined;
     throw error;
   }

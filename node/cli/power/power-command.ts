@@ -10,20 +10,20 @@ import {
   type PowerOutcome,
   type PowerResult,
   type PowerState,
-  plainCommand,
+  createCommand,
 } from '../../../firmware-host/host/power/protocol.ts';
-import { inWords } from '../../../firmware-host/host/power/switch-context.ts';
+import { formatDuration } from '../../../firmware-host/host/power/switch-context.ts';
 import { ConfigError } from '../../config/config-error.ts';
 import type { PeerConfig } from '../../config/peer-config.ts';
-import { boardNamed } from '../../core/boards/board-name.ts';
+import { resolveBoardName } from '../../core/boards/board-name.ts';
 import { printableLines } from '../../core/printable.ts';
 import { errorMessage } from '../../core/system-error.ts';
 import { shellQuote } from '../../formats/shell-quote.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
-import { tableLines } from '../board/table-lines.ts';
+import { formatTable } from '../board/table-lines.ts';
 import { withOwnCommand } from '../invocation.ts';
 import { sendToLocalAgent } from './local-agent.ts';
-import { loadOwnConfig, NotAllowedError } from './own-config.ts';
+import { loadLocalConfig, PermissionDeniedError } from './own-config.ts';
 
 export type PowerCliAction = 'status' | 'off' | 'on' | 'cycle';
 
@@ -41,7 +41,7 @@ export interface Printer {
   readonly printError: (text: string) => void;
 }
 
-const STANDARD: Printer = {
+const STDIO_PRINTER: Printer = {
   print: (text) => void process.stdout.write(printableLines(text)),
   printError: (text) => void process.stderr.write(printableLines(text)),
 };
@@ -62,7 +62,7 @@ export async function runPower(
   action: PowerCliAction,
   board: string | undefined,
   options: PowerCommandOptions,
-  { print, printError } = STANDARD,
+  { print, printError } = STDIO_PRINTER,
 ): Promise<number> {
   const fail = (message: string, code: ExitCode): number => {
     printError(`picket power: ${withOwnCommand(message)}\n`);
@@ -70,13 +70,13 @@ export async function runPower(
   };
   let config: PeerConfig;
   try {
-    config = loadOwnConfig(options.config);
+    config = loadLocalConfig(options.config);
   } catch (error) {
-    if (error instanceof NotAllowedError) return fail(error.message, ExitCode.notSwitched);
+    if (error instanceof PermissionDeniedError) return fail(error.message, ExitCode.notSwitched);
     if (!(error instanceof ConfigError)) throw error;
     return fail(error.message, ExitCode.invalidInvocation);
   }
-  const command = commandOf(action, board, options, config);
+  const command = buildCommand(action, board, options, config);
   if (typeof command === 'string') return fail(command, ExitCode.invalidInvocation);
   let outcome: PowerOutcome;
   try {
@@ -87,26 +87,26 @@ export async function runPower(
   } catch (error) {
     return fail(errorMessage(error), ExitCode.notSwitched);
   }
-  const lines = linesOf(outcome, command, config, board === undefined);
+  const lines = formatOutcome(outcome, command, config, board === undefined);
   const text = options.json ? JSON.stringify(outcome, null, 2) : withOwnCommand(lines.join('\n'));
   print(`${text}\n`);
   return EXIT_CODES[outcome.end];
 }
 
 /** Returns the command, or an error message for invalid arguments. */
-function commandOf(
+function buildCommand(
   action: PowerCliAction,
   name: string | undefined,
   options: PowerCommandOptions,
   { servers }: PeerConfig,
 ): PowerCommand | string {
   if (name === undefined) {
-    if (action === 'status') return plainCommand(action);
+    if (action === 'status') return createCommand(action);
     return `specify a board: picket power ${action} BOARD`;
   }
-  const board = boardNamed(name, servers);
+  const board = resolveBoardName(name, servers);
   if (typeof board === 'string') return board;
-  if (action === 'on' || action === 'status') return plainCommand(action, board.sid);
+  if (action === 'on' || action === 'status') return createCommand(action, board.sid);
   return {
     deed: action,
     sid: board.sid,
@@ -116,7 +116,7 @@ function commandOf(
   };
 }
 
-function linesOf(
+function formatOutcome(
   { end, text, number, boards }: PowerOutcome,
   command: PowerCommand,
   { servers, file }: PeerConfig,
@@ -124,35 +124,35 @@ function linesOf(
 ): string[] {
   const { deed, sid } = command;
   if (deed === 'status' && end === 'done') {
-    const shown = servers.filter((server) => showsAll || server.sid === sid);
-    return powerLines(shown, boards);
+    const selected = servers.filter((server) => showsAll || server.sid === sid);
+    return formatPowerTable(selected, boards);
   }
   if (number === null) return [text];
   const invocation = {
     configFile: file === CONFIG_DEFAULT ? undefined : file,
     isSudo: isUnderSudo(),
   };
-  const how = `To override, run this command within ${CONFIRMATION_MINUTES} minutes:`;
-  return [text, how, `  ${repeatCommand(command, number, invocation)}`];
+  const instruction = `To override, run this command within ${CONFIRMATION_MINUTES} minutes:`;
+  return [text, instruction, `  ${formatOverrideCommand(command, number, invocation)}`];
 }
 
 const HEADER = ['server', 'host', 'power', 'off for', 'returns in', 'relay'];
-const NOTHING = '–';
+const EMPTY_CELL = '–';
 
 /** The table of `picket power status`, including servers without a relay. */
-function powerLines(servers: PeerConfig['servers'], states: readonly PowerState[]): string[] {
+function formatPowerTable(servers: PeerConfig['servers'], states: readonly PowerState[]): string[] {
   const rows = servers.map(({ sid, host }) => {
     const state = states.find((each) => each.sid === sid);
-    return [String(sid), host, ...cellsOf(state)];
+    return [String(sid), host, ...formatPowerCells(state)];
   });
-  return tableLines([HEADER, ...rows], '');
+  return formatTable([HEADER, ...rows], '');
 }
 
-function cellsOf(state: PowerState | undefined): readonly string[] {
-  if (state === undefined) return [NOTHING, NOTHING, NOTHING, 'none in zoo.cfg'];
+function formatPowerCells(state: PowerState | undefined): readonly string[] {
+  if (state === undefined) return [EMPTY_CELL, EMPTY_CELL, EMPTY_CELL, 'none in zoo.cfg'];
   const { isOn, offForMs, returnsInMs, relay, problem } = state;
   const power = isOn === null ? 'unknown' : isOn ? 'on' : 'off';
-  const times = [offForMs, returnsInMs].map((ms) => (ms === null ? NOTHING : inWords(ms)));
+  const times = [offForMs, returnsInMs].map((ms) => (ms === null ? EMPTY_CELL : formatDuration(ms)));
   return [power, ...times, problem === '' ? relay : problem];
 }
 
@@ -163,7 +163,7 @@ interface Invocation {
 }
 
 /** Builds the command line that overrides a refusal, with the confirmation number. */
-export function repeatCommand(
+export function formatOverrideCommand(
   { deed, sid, forMs, isNow }: PowerCommand,
   number: number,
   { configFile, isSudo }: Invocation,

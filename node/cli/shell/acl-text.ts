@@ -30,25 +30,25 @@ export function parseAcl(text: string, warn: (line: string) => void): AclList | 
 }
 
 export function aclText(acl: AclList): string {
-  return acl.map(({ perms, id }) => `${id.scheme}:${id.id}:${permsText(perms)}`).join(',');
+  return acl.map(({ perms, id }) => `${id.scheme}:${id.id}:${formatPerms(perms)}`).join(',');
 }
 
 /** The unbalanced quotes are zkCli's. */
 export function aclLines(acl: AclList): string[] {
-  return acl.flatMap(({ perms, id }) => [`'${id.scheme},'${id.id}`, `: ${permsText(perms)}`]);
+  return acl.flatMap(({ perms, id }) => [`'${id.scheme},'${id.id}`, `: ${formatPerms(perms)}`]);
 }
 
 function parsePerms(text: string, warn: (line: string) => void): number {
   let perms = 0;
   for (const letter of text) {
-    const bit = LETTERS.find(([known]) => known === letter)?.[1];
+    const bit = LETTERS.find(([candidate]) => candidate === letter)?.[1];
     if (bit === undefined) warn(`Unknown perm type: ${letter}`);
     else perms |= bit;
   }
   return perms;
 }
 
-function permsText(perms: number): string {
+function formatPerms(perms: number): string {
   return LETTERS.filter(([, bit]) => (perms & bit) !== 0)
     .map(([letter]) => letter)
     .join('');

@@ -59,7 +59,7 @@ function openShell(...[options, output]: ConstructorParameters<typeof Shell>): S
 }
 
 async function runPiped(shell: Shell): Promise<void> {
-  for await (const line of pipedLines(process.stdin)) {
+  for await (const line of readPipedLines(process.stdin)) {
     await shell.runLine(line);
     if (shell.isFinished) break;
   }
@@ -68,21 +68,21 @@ async function runPiped(shell: Shell): Promise<void> {
 }
 
 /** Yields the lines of a pipe or a command file as soon as they arrive. */
-async function* pipedLines(input: AsyncIterable<Buffer>): AsyncGenerator<string> {
-  const bytes = Readable.from(withoutUtf16(input), { objectMode: false }).setEncoding('latin1');
+async function* readPipedLines(input: AsyncIterable<Buffer>): AsyncGenerator<string> {
+  const bytes = Readable.from(transcodeUtf16(input), { objectMode: false }).setEncoding('latin1');
   for await (const line of readline.createInterface({ input: bytes, crlfDelay: Infinity })) {
     yield decodeText(Buffer.from(line, 'latin1')).text;
   }
 }
 
 /** UTF-16 cannot be split at newline bytes. Such input comes from a file, so it is read in full. */
-async function* withoutUtf16(input: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
-  const held: Buffer[] = [];
+async function* transcodeUtf16(input: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
+  const buffered: Buffer[] = [];
   let isUtf16: boolean | undefined;
   for await (const chunk of input) {
     isUtf16 ??= decodeText(chunk).encoding === 'UTF-16';
-    if (isUtf16) held.push(chunk);
+    if (isUtf16) buffered.push(chunk);
     else yield chunk;
   }
-  if (isUtf16) yield Buffer.from(decodeText(Buffer.concat(held)).text);
+  if (isUtf16) yield Buffer.from(decodeText(Buffer.concat(buffered)).text);
 }

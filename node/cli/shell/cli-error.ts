@@ -26,7 +26,7 @@ export class NotConnectedError extends Error {
 }
 
 /** zkCli's messages, verbatim, including their grammar and trailing spaces. */
-const TEXTS = new Map<number, string>([
+const MESSAGES = new Map<number, string>([
   [ErrorCode.noNode, 'Node does not exist'],
   [ErrorCode.noChildrenForEphemerals, 'Ephemerals cannot have children'],
   [ErrorCode.nodeExists, 'Node already exists'],
@@ -39,7 +39,7 @@ const TEXTS = new Map<number, string>([
   [ErrorCode.quotaExceeded, 'Quota has exceeded '],
 ]);
 /** zkCli's messages for errors without a path, verbatim, including the typo "commmitted". */
-const PATHLESS_TEXTS = new Map<number, string>([
+const PATHLESS_MESSAGES = new Map<number, string>([
   [
     ErrorCode.reconfigInProgress,
     'Another reconfiguration is in progress -- concurrent reconfigs not supported (yet)',
@@ -58,7 +58,7 @@ export function errorText(error: unknown): string {
     return error.cause.message;
   }
   if (!(error instanceof ZooKeeperError)) return errorMessage(error);
-  const text = TEXTS.get(error.code);
+  const text = MESSAGES.get(error.code);
   if (text !== undefined) return `${text}: ${error.path ?? 'null'}`;
-  return PATHLESS_TEXTS.get(error.code) ?? error.message;
+  return PATHLESS_MESSAGES.get(error.code) ?? error.message;
 }

@@ -11,7 +11,7 @@ import { CliError } from './cli-error.ts';
 /** Returns one warning per key. Throws CliError if the file is unreadable or requires TLS. */
 export function readClientConfiguration(file: string): string[] {
   const warnings: string[] = [];
-  for (const { key, value } of parseProperties(textOf(file)).entries) {
+  for (const { key, value } of parseProperties(readConfigurationText(file)).entries) {
     if (key === 'zookeeper.client.secure' && value.toLowerCase() === 'true') {
       throw new CliError(`${file}: ${key}=true requires TLS, which this client does not support`);
     }
@@ -20,7 +20,7 @@ export function readClientConfiguration(file: string): string[] {
   return warnings;
 }
 
-function textOf(file: string): string {
+function readConfigurationText(file: string): string {
   try {
     return readTextFile(file).text;
   } catch (error) {

@@ -25,7 +25,7 @@ export interface Command {
   /** Mutually exclusive flags. If one is required, `missing` is the error message. */
   readonly oneOf?: { readonly letters: string; readonly missing?: string };
   /** Index of the operand that holds znode data. */
-  readonly dataAt?: number;
+  readonly dataIndex?: number;
   readonly operandsMin: number;
   readonly operandsMax?: number;
   /** Throws CliError or a client error. */
@@ -38,7 +38,7 @@ export async function runCommand(
   context: CommandContext,
   words: readonly string[],
 ): Promise<void> {
-  const flags = parseFlags(command.letters, words, command.names, command.dataAt);
+  const flags = parseFlags(command.letters, words, command.names, command.dataIndex);
   checkOneOf(command, words, flags);
   const { length } = flags.operands;
   const { operandsMin, operandsMax = Number.POSITIVE_INFINITY } = command;
@@ -56,9 +56,9 @@ export function usageError({ name, usage }: Command): CliError {
 
 function checkOneOf({ oneOf }: Command, words: readonly string[], flags: Flags): void {
   if (oneOf === undefined) return;
-  const given = [...oneOf.letters].filter((letter) => flags.has(letter));
-  const at = (letter: string) => words.findIndex((word) => word.startsWith(`-${letter}`));
-  const [first, second] = given.sort((a, b) => at(a) - at(b));
+  const presentFlags = [...oneOf.letters].filter((letter) => flags.has(letter));
+  const positionOf = (letter: string) => words.findIndex((word) => word.startsWith(`-${letter}`));
+  const [first, second] = presentFlags.sort((a, b) => positionOf(a) - positionOf(b));
   if (first === undefined && oneOf.missing !== undefined) throw new CliError(oneOf.missing);
   if (second === undefined) return;
   throw new CliError(
@@ -68,8 +68,8 @@ function checkOneOf({ oneOf }: Command, words: readonly string[], flags: Flags):
 }
 
 /** Whether a watch is requested. zkCli's old `get path true` prints a deprecation notice. */
-export function wantsWatch(name: string, form: string, output: CliOutput, flags: Flags): boolean {
+export function wantsWatch(name: string, syntax: string, output: CliOutput, flags: Flags): boolean {
   if (flags.operands.length < 2) return flags.has('w');
-  output.err(`'${name} path [watch]' has been deprecated. Please use '${name} ${form}' instead.`);
+  output.err(`'${name} path [watch]' has been deprecated. Please use '${name} ${syntax}' instead.`);
   return true;
 }

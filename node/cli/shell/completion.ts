@@ -7,7 +7,7 @@ import { Shell } from './shell.ts';
 import { scanWords } from './words.ts';
 
 export interface CompletionSource {
-  childrenOf(path: string): Promise<string[]>;
+  listChildren(path: string): Promise<string[]>;
 }
 
 interface LastWord {
@@ -18,7 +18,7 @@ interface LastWord {
 }
 
 /** Keywords by command, or by command and preceding option. */
-const WORDS = new Map<string, readonly string[]>([
+const KEYWORDS = new Map<string, readonly string[]>([
   ['printwatches', ['on', 'off']],
   ['addWatch -m', ['PERSISTENT', 'PERSISTENT_RECURSIVE']],
   ['addauth', ['digest']],
@@ -29,18 +29,18 @@ export async function completeLine(
   source: CompletionSource,
   line: string,
 ): Promise<[string[], string]> {
-  const word = lastWord(line);
-  const before = line.slice(0, line.length - word.raw.length).trim();
-  if (before === '') return [wholeWords(Shell.commandNames(), word.raw), word.raw];
+  const word = findLastWord(line);
+  const precedingText = line.slice(0, line.length - word.raw.length).trim();
+  if (precedingText === '') return [completeWord(Shell.commandNames(), word.raw), word.raw];
   if (word.text.startsWith('/')) return [await completePath(source, word), word.raw];
-  const [command = ''] = before.split(/\s+/);
-  if (word.raw.startsWith('-')) return [wholeWords(Shell.optionsOf(command), word.raw), word.raw];
-  const option = /\s(-\S+)$/.exec(before)?.[1];
-  const known = option === undefined ? WORDS.get(before) : WORDS.get(`${command} ${option}`);
-  return [wholeWords(known ?? [], word.raw), word.raw];
+  const [command = ''] = precedingText.split(/\s+/);
+  if (word.raw.startsWith('-')) return [completeWord(Shell.optionsOf(command), word.raw), word.raw];
+  const option = /\s(-\S+)$/.exec(precedingText)?.[1];
+  const keywords = option === undefined ? KEYWORDS.get(precedingText) : KEYWORDS.get(`${command} ${option}`);
+  return [completeWord(keywords ?? [], word.raw), word.raw];
 }
 
-function lastWord(line: string): LastWord {
+function findLastWord(line: string): LastWord {
   let last: LastWord = { raw: '', quote: '', text: '' };
   for (const { text, quote, isOpen, at, end } of scanWords(line)) {
     // Do not complete a word that is terminated by a closing quote or by whitespace.
@@ -55,22 +55,22 @@ async function completePath(source: CompletionSource, word: LastWord): Promise<s
   const { quote, text, raw } = word;
   const slash = text.lastIndexOf('/');
   const parent = slash === 0 ? '/' : text.slice(0, slash);
-  const children = await source.childrenOf(parent);
+  const children = await source.listChildren(parent);
   const matches = children.filter(
     (name) => printable(name) === name && !(quote === '' ? /\s/.test(name) : name.includes(quote)),
   );
-  return startingWith(
+  return filterByPrefix(
     matches.map((name) => `${quote}${text.slice(0, slash + 1)}${name}`),
     raw,
   ).sort();
 }
 
 /** Appends a space to a unique match. Paths do not use this, because they may continue. */
-function wholeWords(words: readonly string[], prefix: string): string[] {
-  const matches = startingWith(words, prefix);
+function completeWord(words: readonly string[], prefix: string): string[] {
+  const matches = filterByPrefix(words, prefix);
   return matches.length === 1 ? matches.map((word) => `${word} `) : matches;
 }
 
-function startingWith(words: readonly string[], prefix: string): string[] {
+function filterByPrefix(words: readonly string[], prefix: string): string[] {
   return words.filter((word) => word.startsWith(prefix));
 }

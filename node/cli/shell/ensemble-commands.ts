@@ -16,7 +16,7 @@ const CONFIG: Command = {
   async run(context, flags) {
     const { data, stat } = await context.client.getConfig(flags.has('w'));
     const text = data === null ? 'null' : data.toString('utf8');
-    context.out(flags.has('c') ? clientConfig(text) : text);
+    context.out(flags.has('c') ? formatClientConfig(text) : text);
     if (flags.has('s')) printLines(context, statLines(stat));
   },
 };
@@ -30,7 +30,7 @@ const RECONFIG: Command = {
   names: ['file', 'members', 'add', 'remove'],
   operandsMin: 0,
   async run(context, flags) {
-    const { data, stat } = await context.client.reconfig(reconfiguration(flags));
+    const { data, stat } = await context.client.reconfig(parseReconfiguration(flags));
     context.out(`Committed new configuration:\n${data?.toString('utf8') ?? ''}`);
     if (flags.has('s')) printLines(context, statLines(stat));
   },
@@ -51,7 +51,7 @@ const WHO_AM_I: Command = {
 export const ENSEMBLE_COMMANDS: readonly Command[] = [CONFIG, RECONFIG, WHO_AM_I];
 
 /** Extracts the version and the client addresses from a configuration. */
-function clientConfig(text: string): string {
+function formatClientConfig(text: string): string {
   let version = '';
   const addresses: string[] = [];
   for (const { key, value } of parseProperties(text).entries) {
@@ -63,7 +63,7 @@ function clientConfig(text: string): string {
   return `${version} ${addresses.join(',')}`;
 }
 
-function reconfiguration(flags: Flags): Reconfiguration {
+function parseReconfiguration(flags: Flags): Reconfiguration {
   const [file, members] = [flags.value('file'), flags.value('members')];
   const [add, remove] = [flags.value('add'), flags.value('remove')];
   const isBulk = file !== undefined || members !== undefined;
@@ -79,7 +79,7 @@ function reconfiguration(flags: Flags): Reconfiguration {
   if (file !== undefined && members !== undefined) {
     throw new CliError("Can't use -file and -members together (conflicting non-incremental modes)");
   }
-  const newMembers = file === undefined ? members?.toLowerCase() : membersOf(file);
+  const newMembers = file === undefined ? members?.toLowerCase() : readMembers(file);
   return {
     configVersion,
     ...(add === undefined ? {} : { joiningServers: add.toLowerCase() }),
@@ -97,15 +97,15 @@ function parseVersion(text: string | undefined): number {
 }
 
 /** The membership lines of a configuration file. The leader validates them. */
-function membersOf(file: string): string {
+function readMembers(file: string): string {
   let text: string;
   try {
     text = readTextFile(file).text;
   } catch (error) {
     if (!(error instanceof TextFileError)) throw error;
-    const why = error.code === 'ENOENT' ? 'No such file or directory' : error.reason;
+    const reason = error.code === 'ENOENT' ? 'No such file or directory' : error.reason;
     // zkCli prints the file name twice, too.
-    throw new CliError(`Error processing ${file}${file} (${why})`);
+    throw new CliError(`Error processing ${file}${file} (${reason})`);
   }
   const lines = parseProperties(text)
     .entries.filter(({ key }) => /^(server|group|weight)\./.test(key))

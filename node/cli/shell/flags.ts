@@ -3,8 +3,8 @@
  * position; they can be combined (`-se`) and can take a value (`-v 3` or `-v3`). A few are words
  * with a value (`-add x`). `--` terminates the flags, so that data can start with a dash.
  */
-import { plainPunctuation } from '../../config/text-file.ts';
-import { plainValue } from '../pasted-options.ts';
+import { normalizePunctuation } from '../../config/text-file.ts';
+import { normalizeValue } from '../pasted-options.ts';
 import { CliError } from './cli-error.ts';
 
 export interface Flags {
@@ -18,31 +18,31 @@ export interface Flags {
 /**
  * `letters` lists the command's flags; a letter followed by `:` takes a value. `names` lists the
  * multi-letter flags, which all take a value. A typographic dash also starts a flag, except in
- * operand `dataAt`, which is user data. Throws CliError.
+ * operand `dataIndex`, which is user data. Throws CliError.
  */
 export function parseFlags(
   letters: string,
   words: readonly string[],
   names: readonly string[] = [],
-  dataAt?: number,
+  dataIndex?: number,
 ): Flags {
   const values = new Map<string, string>();
   const operands: string[] = [];
   let flagsEnded = false;
-  for (let at = 0; at < words.length; at += 1) {
-    const typed = words[at] ?? '';
-    const plain = plainPunctuation(typed);
-    const isData = operands.length === dataAt;
-    const word = !isData && isFlag(plain, letters, names) ? plain : typed;
+  for (let index = 0; index < words.length; index += 1) {
+    const rawWord = words[index] ?? '';
+    const normalized = normalizePunctuation(rawWord);
+    const isData = operands.length === dataIndex;
+    const word = !isData && isFlag(normalized, letters, names) ? normalized : rawWord;
     if (flagsEnded || word === '-' || !word.startsWith('-')) {
-      operands.push(typed);
+      operands.push(rawWord);
     } else if (word === '--') {
       flagsEnded = true;
     } else if (names.includes(word.slice(1))) {
-      at += 1;
-      values.set(word.slice(1), requiredValue(word.slice(1), words[at]));
-    } else if (takeFlags(letters, word, words[at + 1], values)) {
-      at += 1;
+      index += 1;
+      values.set(word.slice(1), requiredValue(word.slice(1), words[index]));
+    } else if (parseFlagWord(letters, word, words[index + 1], values)) {
+      index += 1;
     }
   }
   return {
@@ -58,7 +58,7 @@ function isFlag(word: string, letters: string, names: readonly string[]): boolea
 }
 
 /** Parses the flags in one word. Returns true if `next` was consumed as a value. */
-function takeFlags(
+function parseFlagWord(
   letters: string,
   word: string,
   next: string | undefined,
@@ -72,9 +72,9 @@ function takeFlags(
       values.set(letter, '');
       continue;
     }
-    const attached = word.slice(i + 1);
-    values.set(letter, requiredValue(letter, attached === '' ? next : attached));
-    return attached === '';
+    const inlineValue = word.slice(i + 1);
+    values.set(letter, requiredValue(letter, inlineValue === '' ? next : inlineValue));
+    return inlineValue === '';
   }
   return false;
 }
@@ -84,9 +84,9 @@ function requiredValue(name: string, value: string | undefined): string {
   return value;
 }
 
-function parseInt32(letter: string, typed: string | undefined): number | undefined {
-  if (typed === undefined) return undefined;
-  const text = plainValue(typed);
+function parseInt32(letter: string, rawWord: string | undefined): number | undefined {
+  if (rawWord === undefined) return undefined;
+  const text = normalizeValue(rawWord);
   const value = Number(text);
   if (!/^[+-]?\d+$/.test(text) || value !== (value | 0)) {
     throw new CliError(`-${letter} takes a 32-bit integer, not '${text}'`);

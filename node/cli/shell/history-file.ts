@@ -31,11 +31,11 @@ export function loadHistory(file: string): string[] {
 
 /** Replaces the file, which only its owner can read. Returns whether that succeeded. */
 export function saveHistory(file: string, lines: readonly string[]): boolean {
-  const kept = lines.filter(isKept).slice(0, HISTORY_LINES_MAX);
+  const savedLines = lines.filter(shouldSave).slice(0, HISTORY_LINES_MAX);
   const temporary = `${file}.${process.pid}.tmp`;
   try {
     fs.mkdirSync(path.dirname(file), { recursive: true, mode: 0o700 });
-    fs.writeFileSync(temporary, kept.map((line) => `${line}\n`).join(''), { mode: 0o600 });
+    fs.writeFileSync(temporary, savedLines.map((line) => `${line}\n`).join(''), { mode: 0o600 });
     fs.renameSync(temporary, file);
     return true;
   } catch {
@@ -43,6 +43,6 @@ export function saveHistory(file: string, lines: readonly string[]): boolean {
   }
 }
 
-function isKept(line: string): boolean {
+function shouldSave(line: string): boolean {
   return line !== '' && !line.startsWith(' ') && !/\baddauth\b/.test(line);
 }

@@ -29,7 +29,7 @@ export class TerminalOutput implements CliOutput {
     this.editor = editor;
   }
 
-  editing(isEditing: boolean): void {
+  setEditing(isEditing: boolean): void {
     this.isEditing = isEditing;
   }
 
@@ -70,9 +70,9 @@ export async function runInteractive(shell: Shell, output: TerminalOutput): Prom
   });
   const lines = new LineQueue(editor);
   try {
-    await Promise.race([shell.connected(CONNECT_WAIT_MS), lines.closed]);
+    await Promise.race([shell.waitForConnection(CONNECT_WAIT_MS), lines.closed]);
     while (!shell.isFinished) {
-      const line = await ask(editor, lines, output, shell.prompt);
+      const line = await promptForLine(editor, lines, output, shell.prompt);
       if (line === undefined) break;
       // Ctrl-C exits the shell even while a command is waiting for a server.
       await Promise.race([shell.runLine(line), lines.closed]);
@@ -84,17 +84,17 @@ export async function runInteractive(shell: Shell, output: TerminalOutput): Prom
 }
 
 /** Shows the prompt and waits for the next line; undefined at the end of the input. */
-async function ask(
+async function promptForLine(
   editor: readline.Interface,
   lines: LineQueue,
   output: TerminalOutput,
   prompt: string,
 ): Promise<string | undefined> {
   editor.setPrompt(prompt);
-  output.editing(true);
+  output.setEditing(true);
   editor.prompt();
   const line = await lines.next();
-  output.editing(false);
+  output.setEditing(false);
   if (line === undefined) output.out('');
   return line;
 }

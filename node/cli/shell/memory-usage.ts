@@ -1,6 +1,6 @@
 /**
  * Explains why a server rejects more data. Clients see only SystemError when the memory limit for
- * znodes or watches is reached. Picket reports the details through the four-letter word `room`;
+ * znodes or watches is reached. Picket reports the details through the four-letter word `usage`;
  * ZooKeeper does not.
  */
 import { sendFourLetterWord } from '../../client/four-letter-word.ts';
@@ -25,17 +25,17 @@ interface MemoryUsage {
 /** Explains a command's SystemError. Null if the server reports no details. */
 export async function explainSystemError(
   server: string | undefined,
-  isAboutWatch: boolean,
+  isWatchError: boolean,
 ): Promise<string | null> {
-  const room = await queryMemoryUsage(server);
-  if (room === null) return null;
-  return isAboutWatch ? watchReason(room, server) : treeReason(room);
+  const usage = await queryMemoryUsage(server);
+  if (usage === null) return null;
+  return isWatchError ? explainWatchLimit(usage, server) : explainTreeLimit(usage);
 }
 
-/** Parses the response to `room`. Null for any other response. */
-export function parseMemoryUsage(answer: string, server: string): MemoryUsage | null {
+/** Parses the response to `usage`. Null for any other response. */
+export function parseMemoryUsage(response: string, server: string): MemoryUsage | null {
   const values = new Map(
-    answer.split('\n').map((line): [string, string] => {
+    response.split('\n').map((line): [string, string] => {
       const [name = '', value = ''] = line.split('\t');
       return [name, value];
     }),
@@ -54,25 +54,25 @@ export function parseMemoryUsage(answer: string, server: string): MemoryUsage | 
   };
 }
 
-export function treeReason({ leader, isLeader, treeBytes, treeBytesMax }: MemoryUsage): string {
-  const limit = isLeader ? ` of ${mib(treeBytesMax)}` : '';
+export function explainTreeLimit({ leader, isLeader, treeBytes, treeBytesMax }: MemoryUsage): string {
+  const limit = isLeader ? ` of ${formatSize(treeBytesMax)}` : '';
   return (
     `The tree is full: ${leader} rejects writes that enlarge it. The tree uses ` +
-    `${mib(treeBytes)}${limit}; delete znodes, or raise picket.tree.bytesMax there and on every ` +
+    `${formatSize(treeBytes)}${limit}; delete znodes, or raise picket.tree.bytesMax there and on every ` +
     'other server that can become leader.'
   );
 }
 
-export function watchReason(room: MemoryUsage, server = 'this server'): string {
-  const { watchBytes, watchBytesMax, clientWatchBytesMax } = room;
+export function explainWatchLimit(usage: MemoryUsage, server = 'this server'): string {
+  const { watchBytes, watchBytesMax, clientWatchBytesMax } = usage;
   return (
-    `The memory limit for watches is reached: all clients together use ${mib(watchBytes)} of ` +
-    `${mib(watchBytesMax)} at ${server}, and one client may use ${mib(clientWatchBytesMax)}; ` +
+    `The memory limit for watches is reached: all clients together use ${formatSize(watchBytes)} of ` +
+    `${formatSize(watchBytesMax)} at ${server}, and one client may use ${formatSize(clientWatchBytesMax)}; ` +
     'remove watches, or raise picket.watches.bytesMax there.'
   );
 }
 
-export const ROOM: Command = {
+export const ROOM_COMMAND: Command = {
   name: 'room',
   usage: '',
   letters: '',
@@ -81,13 +81,13 @@ export const ROOM: Command = {
   async run({ client, out }) {
     await client.connect();
     const { server } = client;
-    const room = await queryMemoryUsage(server);
-    if (room === null)
+    const usage = await queryMemoryUsage(server);
+    if (usage === null)
       throw new CliError(`${server} does not report its memory use: it is not a Picket server`);
-    const { leader, isLeader, treeBytes, treeBytesMax, watchBytes, watchBytesMax } = room;
-    const limit = isLeader ? ` of ${mib(treeBytesMax)}` : `; ${leader} enforces the limit`;
-    out(`znodes: ${mib(treeBytes)}${limit} (picket.tree.bytesMax)`);
-    out(`watches: ${mib(watchBytes)} of ${mib(watchBytesMax)} (picket.watches.bytesMax)`);
+    const { leader, isLeader, treeBytes, treeBytesMax, watchBytes, watchBytesMax } = usage;
+    const limit = isLeader ? ` of ${formatSize(treeBytesMax)}` : `; ${leader} enforces the limit`;
+    out(`znodes: ${formatSize(treeBytes)}${limit} (picket.tree.bytesMax)`);
+    out(`watches: ${formatSize(watchBytes)} of ${formatSize(watchBytesMax)} (picket.watches.bytesMax)`);
   },
 };
 
@@ -103,6 +103,6 @@ async function queryMemoryUsage(server: string | undefined): Promise<MemoryUsage
 }
 
 /** Small sizes are printed in bytes, because tests use small limits. */
-function mib(bytes: number): string {
+function formatSize(bytes: number): string {
   return bytes < MIB ? `${bytes} bytes` : `${(bytes / MIB).toFixed(1)} MiB`;
 }

@@ -1,8 +1,8 @@
 /** The options of `picket cli`: zkCli's, with one or two dashes, then an optional command. */
 
-import { plainPunctuation } from '../../config/text-file.ts';
+import { normalizePunctuation } from '../../config/text-file.ts';
 import { ownCommand } from '../invocation.ts';
-import { plainValue } from '../pasted-options.ts';
+import { normalizeValue } from '../pasted-options.ts';
 
 export interface CliOptions {
   /** The connect string. */
@@ -21,7 +21,7 @@ export type ParsedOptions =
   | { readonly kind: 'error'; readonly message: string };
 
 const SERVER_DEFAULT = 'localhost:2181';
-const VALUED = new Set(['-server', '-timeout', '-client-configuration']);
+const OPTIONS_WITH_VALUE = new Set(['-server', '-timeout', '-client-configuration']);
 const TIMEOUT_MS_DEFAULT = 30_000;
 const TIMEOUT_MS_MAX = 24 * 60 * 60 * 1000;
 
@@ -34,23 +34,23 @@ export function parseCliOptions(argv: readonly string[]): ParsedOptions {
   let timeoutMs = TIMEOUT_MS_DEFAULT;
   let readOnly = false;
   let clientConfiguration: string | undefined;
-  let at = 0;
-  for (; at < argv.length; at += 1) {
-    const [, name = '', joined] = /^([^=]*)(?:=(.*))?$/s.exec(argv[at] ?? '') ?? [];
-    const option = plainPunctuation(name).replace(/^--(?=\w)/, '-');
+  let index = 0;
+  for (; index < argv.length; index += 1) {
+    const [, name = '', inlineValue] = /^([^=]*)(?:=(.*))?$/s.exec(argv[index] ?? '') ?? [];
+    const option = normalizePunctuation(name).replace(/^--(?=\w)/, '-');
     if (!option.startsWith('-')) break;
-    if (joined !== undefined && !VALUED.has(option)) {
-      return failure(`unknown option ${argv[at]}; usage: ${CLI_USAGE}`);
+    if (inlineValue !== undefined && !OPTIONS_WITH_VALUE.has(option)) {
+      return failure(`unknown option ${argv[index]}; usage: ${CLI_USAGE}`);
     }
     if (option === '-h' || option === '-help') return { kind: 'help' };
     if (option === '-r') readOnly = true;
-    else if (VALUED.has(option)) {
-      if (joined === undefined) at += 1;
-      const typed = joined ?? argv[at];
-      if (typed === undefined) return failure(`no argument found for option ${option}`);
-      const value = plainValue(typed);
+    else if (OPTIONS_WITH_VALUE.has(option)) {
+      if (inlineValue === undefined) index += 1;
+      const rawValue = inlineValue ?? argv[index];
+      if (rawValue === undefined) return failure(`no argument found for option ${option}`);
+      const value = normalizeValue(rawValue);
       if (option === '-server') server = value;
-      else if (option === '-client-configuration') clientConfiguration = typed;
+      else if (option === '-client-configuration') clientConfiguration = rawValue;
       else {
         timeoutMs = Number(value);
         if (!/^\d+$/.test(value) || timeoutMs < 1 || timeoutMs > TIMEOUT_MS_MAX) {
@@ -63,7 +63,7 @@ export function parseCliOptions(argv: readonly string[]): ParsedOptions {
     }
   }
   const file = clientConfiguration === undefined ? {} : { clientConfiguration };
-  const options = { server, timeoutMs, readOnly, ...file, command: argv.slice(at) };
+  const options = { server, timeoutMs, readOnly, ...file, command: argv.slice(index) };
   return { kind: 'run', options };
 }
 

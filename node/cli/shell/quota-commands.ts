@@ -15,7 +15,7 @@ const ROOT = '/zookeeper/quota';
 const LIMITS = '/zookeeper_limits';
 const STATS = '/zookeeper_stats';
 const INT_MAX = 2 ** 31 - 1;
-const NONE: QuotaNumbers = { count: -1, bytes: -1, countHardLimit: -1, byteHardLimit: -1 };
+const NO_LIMITS: QuotaNumbers = { count: -1, bytes: -1, countHardLimit: -1, byteHardLimit: -1 };
 
 type QuotaKey = keyof QuotaNumbers;
 const KEYS: readonly (readonly [string, QuotaKey])[] = [
@@ -42,11 +42,11 @@ const SET_QUOTA: Command = {
       context.err(`cannot set a quota under the path: ${ROOT}`);
       return;
     }
-    const requested = requestedLimit(context, flags);
+    const requested = parseLimit(context, flags);
     if (requested === undefined) return;
     const { client } = context;
     if ((await client.exists(path)) === null) throw new CliError(`${path} does not exist.`);
-    await refuseNested(client, path);
+    await rejectNestedQuota(client, path);
     await writeLimits(context, path, requested);
   },
 };
@@ -62,9 +62,9 @@ const LIST_QUOTA: Command = {
     context.err(`absolute path is ${ROOT}${path}${LIMITS}`);
     await withExistingQuota(context, path, async () => {
       const limits = await client.getData(ROOT + path + LIMITS);
-      context.out(`Output quota for ${path} ${quotaText(limits.data)}`);
+      context.out(`Output quota for ${path} ${formatQuota(limits.data)}`);
       const stats = await client.getData(ROOT + path + STATS);
-      context.out(`Output stat for ${path} ${quotaText(stats.data)}`);
+      context.out(`Output stat for ${path} ${formatQuota(stats.data)}`);
     });
   },
 };
@@ -87,7 +87,7 @@ const DELETE_QUOTA: Command = {
       if (key === undefined) await deleteQuota(client, ROOT + path);
       else {
         const { data } = await client.getData(ROOT + path + LIMITS);
-        await client.setData(ROOT + path + LIMITS, limitsText({ ...parseQuota(data), [key]: -1 }));
+        await client.setData(ROOT + path + LIMITS, formatLimits({ ...parseQuota(data), [key]: -1 }));
       }
     });
   },
@@ -96,8 +96,8 @@ const DELETE_QUOTA: Command = {
 export const QUOTA_COMMANDS: readonly Command[] = [SET_QUOTA, LIST_QUOTA, DELETE_QUOTA];
 
 /** The limit that the flag sets. Prints an error and returns undefined if the value is invalid. */
-function requestedLimit(context: CommandContext, flags: Flags): Partial<QuotaNumbers> | undefined {
-  const [letter = '', key = 'count'] = KEYS.find(([known]) => flags.has(known)) ?? [];
+function parseLimit(context: CommandContext, flags: Flags): Partial<QuotaNumbers> | undefined {
+  const [letter = '', key = 'count'] = KEYS.find(([flag]) => flags.has(flag)) ?? [];
   const text = flags.value(letter) ?? '';
   const value = Number(text);
   const isCount = key === 'count' || key === 'countHardLimit';
@@ -115,16 +115,16 @@ function requestedLimit(context: CommandContext, flags: Flags): Partial<QuotaNum
 }
 
 /** Quotas cannot nest: the server charges a change only to the nearest quota. */
-async function refuseNested(client: ZooKeeperClient, path: string): Promise<void> {
-  const below = await listSubtree(client, ROOT + path).catch((error) => {
+async function rejectNestedQuota(client: ZooKeeperClient, path: string): Promise<void> {
+  const descendants = await listSubtree(client, ROOT + path).catch((error) => {
     if (hasCode(error, ErrorCode.noNode)) return [];
     throw error;
   });
-  const own = ROOT + path + LIMITS;
-  const child = below.find((each) => each.endsWith(LIMITS) && each !== own);
+  const ownLimitsPath = ROOT + path + LIMITS;
+  const child = descendants.find((each) => each.endsWith(LIMITS) && each !== ownLimitsPath);
   if (child !== undefined) {
-    const limited = child.slice(ROOT.length, -LIMITS.length);
-    throw new CliError(`${path} has a child ${limited} which has a quota`);
+    const quotaPath = child.slice(ROOT.length, -LIMITS.length);
+    throw new CliError(`${path} has a child ${quotaPath} which has a quota`);
   }
   for (let end = path.indexOf('/', 1); end !== -1; end = path.indexOf('/', end + 1)) {
     const parent = path.slice(0, end);
@@ -139,21 +139,21 @@ async function writeLimits(
   requested: Partial<QuotaNumbers>,
 ): Promise<void> {
   const { client } = context;
-  const file = ROOT + path + LIMITS;
-  if ((await client.exists(file)) === null) {
+  const limitsPath = ROOT + path + LIMITS;
+  if ((await client.exists(limitsPath)) === null) {
     for (let end = path.indexOf('/', 1); end !== -1; end = path.indexOf('/', end + 1)) {
       await createIfMissing(client, ROOT + path.slice(0, end));
     }
     await createIfMissing(client, ROOT + path);
-    const limits = { ...NONE, ...requested };
-    await client.create(file, limitsText(limits));
+    const limits = { ...NO_LIMITS, ...requested };
+    await client.create(limitsPath, formatLimits(limits));
     await client.create(ROOT + path + STATS, 'count=0,bytes=0');
     await warnIfExceeded(context, path, limits);
     return;
   }
-  const limits = { ...parseQuota((await client.getData(file)).data), ...requested };
+  const limits = { ...parseQuota((await client.getData(limitsPath)).data), ...requested };
   await warnIfExceeded(context, path, limits);
-  await client.setData(file, limitsText(limits));
+  await client.setData(limitsPath, formatLimits(limits));
 }
 
 async function createIfMissing(client: ZooKeeperClient, path: string): Promise<void> {
@@ -168,9 +168,9 @@ async function warnIfExceeded(
   limits: QuotaNumbers,
 ): Promise<void> {
   const { count, bytes } = parseQuota((await context.client.getData(ROOT + path + STATS)).data);
-  const isBelow = (limit: number, now: number) => limit > -1 && limit < now;
-  const warn = (what: string, now: number): void => {
-    context.out(`[Warning]: the ${what} quota you create is less than the existing ${what}:${now}`);
+  const isBelow = (limit: number, usage: number) => limit > -1 && limit < usage;
+  const warn = (kind: string, usage: number): void => {
+    context.out(`[Warning]: the ${kind} quota you create is less than the existing ${kind}:${usage}`);
   };
   if (isBelow(limits.count, count) || isBelow(limits.countHardLimit, count)) warn('count', count);
   if (isBelow(limits.bytes, bytes) || isBelow(limits.byteHardLimit, bytes)) warn('bytes', bytes);
@@ -199,15 +199,15 @@ async function withExistingQuota(
 }
 
 /** The extra `=` in the middle hides the later keys from servers that do not support them. */
-function limitsText(limits: QuotaNumbers): string {
+function formatLimits(limits: QuotaNumbers): string {
   const { count, bytes, byteHardLimit, countHardLimit } = limits;
   const hard = `byteHardLimit=${byteHardLimit};countHardLimit=${countHardLimit}`;
   return `count=${count},bytes=${bytes}=;${hard}`;
 }
 
 /** Formats a quota as it is stored, with hard limits only if it has any. */
-function quotaText(data: Buffer | null): string {
+function formatQuota(data: Buffer | null): string {
   const numbers = parseQuota(data);
-  if (data?.includes('HardLimit')) return limitsText(numbers);
+  if (data?.includes('HardLimit')) return formatLimits(numbers);
   return `count=${numbers.count},bytes=${numbers.bytes}`;
 }

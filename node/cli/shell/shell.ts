@@ -13,12 +13,12 @@ import { ZooKeeperClient } from '../../client/zookeeper-client.ts';
 import type { SessionEvent } from '../../client/zookeeper-session.ts';
 import { ErrorCode } from '../../core/request/error-code.ts';
 import { packageVersion } from '../package-files.ts';
-import { refusalReason } from '../refusal-reason.ts';
+import { queryRefusalReason } from '../refusal-reason.ts';
 import { CliError, EXIT_NOT_FOUND, errorText, NotConnectedError } from './cli-error.ts';
 import { type CliOutput, type Command, runCommand } from './command.ts';
 import { ENSEMBLE_COMMANDS } from './ensemble-commands.ts';
 import { parseFlags } from './flags.ts';
-import { explainSystemError, ROOM } from './memory-usage.ts';
+import { explainSystemError, ROOM_COMMAND } from './memory-usage.ts';
 import { CLI_USAGE, type CliOptions } from './options.ts';
 import { QUOTA_COMMANDS } from './quota-commands.ts';
 import { READ_COMMANDS } from './read-commands.ts';
@@ -38,7 +38,7 @@ const COMMANDS = new Map(
     ...WATCH_COMMANDS,
     ...QUOTA_COMMANDS,
     ...ENSEMBLE_COMMANDS,
-    ROOM,
+    ROOM_COMMAND,
   ].map((command) => [command.name, command]),
 );
 
@@ -49,7 +49,7 @@ const BUILT_INS = new Map<string, readonly [string, BuiltIn]>([
   ['close', ['', (shell) => shell.close()]],
   ['connect', ['host:port', (shell, words) => shell.connect(words[0])]],
   ['exit', ['', (shell) => shell.quit()]],
-  ['help', ['', (shell) => shell.help()]],
+  ['help', ['', (shell) => shell.showHelp()]],
   ['history', ['', (shell) => shell.showHistory()]],
   ['printwatches', ['on|off', (shell, words) => shell.printWatches(words[0])]],
   ['quit', ['', (shell) => shell.quit()]],
@@ -63,31 +63,31 @@ export class Shell {
   private readonly history = new Map<number, string>();
   private client: ZooKeeperClient;
   private host: string;
-  private count = 0;
+  private commandNumber = 0;
   private showsWatches = true;
   private isSilent = false;
-  private status = 0;
+  private lastExitCode = 0;
   private hasQuit = false;
   private readonly reportedFailures = new Set<string>();
   private readonly pendingProbes = new Set<string>();
-  private readonly disposal = new AbortController();
+  private readonly abortController = new AbortController();
 
   /** Starts connecting. Throws if the connect string is invalid. */
   constructor(options: CliOptions, output: CliOutput) {
     this.options = options;
     this.output = output;
     this.host = options.server;
-    this.client = this.open(options.server);
+    this.client = this.openClient(options.server);
   }
 
   /** `[zk: localhost:2181(CONNECTED) 0] `, exactly as zkCli. */
   get prompt(): string {
-    return `[zk: ${this.host}(${this.client.state}) ${this.count}] `;
+    return `[zk: ${this.host}(${this.client.state}) ${this.commandNumber}] `;
   }
 
   /** The exit code of the last command, which becomes the exit code of the process. */
   get exitCode(): number {
-    return this.status;
+    return this.lastExitCode;
   }
 
   get isFinished(): boolean {
@@ -117,10 +117,10 @@ export class Shell {
   async runLine(line: string): Promise<void> {
     const words = splitWords(line);
     if (words.length === 0) return;
-    this.history.set(this.count, line);
-    this.history.delete(this.count - HISTORY_MAX);
+    this.history.set(this.commandNumber, line);
+    this.history.delete(this.commandNumber - HISTORY_MAX);
     await this.runWords(words);
-    this.count += 1;
+    this.commandNumber += 1;
   }
 
   /** Runs a command that is already split into words, and records its exit code. Never rejects. */
@@ -128,30 +128,30 @@ export class Shell {
     try {
       await this.dispatch(words);
       // `quit` preserves the exit code of the previous command.
-      if (!this.hasQuit) this.status = 0;
+      if (!this.hasQuit) this.lastExitCode = 0;
     } catch (error) {
       const isFailure = !(error instanceof NotConnectedError);
       if (isFailure) this.output.err(errorText(error));
       else this.output.out(error.message);
-      await this.explain(error, words);
+      await this.explainError(error, words);
       const code = error instanceof CliError ? error.exitCode : 1;
-      this.status = isFailure ? code : 0;
+      this.lastExitCode = isFailure ? code : 0;
     }
   }
 
-  /** Resolves when the client is connected, or after `limitMs`. */
-  async connected(limitMs: number): Promise<void> {
+  /** Resolves when the client is connected, or after `timeoutMs`. */
+  async waitForConnection(timeoutMs: number): Promise<void> {
     const { client } = this;
     let timer: NodeJS.Timeout | undefined;
-    const limit = new Promise<void>((resolve) => {
-      timer = setTimeout(resolve, limitMs);
+    const timeout = new Promise<void>((resolve) => {
+      timer = setTimeout(resolve, timeoutMs);
     });
-    await Promise.race([client.connect().catch(() => undefined), limit]);
+    await Promise.race([client.connect().catch(() => undefined), timeout]);
     clearTimeout(timer);
   }
 
   /** The children of a path, for completion. Empty if the server is unreachable. */
-  async childrenOf(path: string): Promise<string[]> {
+  async listChildren(path: string): Promise<string[]> {
     if (!this.client.state.startsWith('CONNECTED')) return [];
     return await this.client.getChildren(path).catch(() => []);
   }
@@ -159,7 +159,7 @@ export class Shell {
   /** Closes the session silently at the end of the input. */
   async dispose(): Promise<void> {
     this.isSilent = true;
-    this.disposal.abort();
+    this.abortController.abort();
     await this.client.close();
   }
 
@@ -172,7 +172,7 @@ export class Shell {
 
   async connect(host = this.host): Promise<void> {
     const previous = this.client;
-    this.client = this.open(host);
+    this.client = this.openClient(host);
     this.host = host;
     await previous.close();
   }
@@ -182,13 +182,13 @@ export class Shell {
     await this.client.close();
   }
 
-  help(): void {
+  showHelp(): void {
     this.output.out(CLI_USAGE);
     for (const line of Shell.usageLines()) this.output.out(line);
   }
 
   showHistory(): void {
-    for (let i = Math.max(0, this.count - HISTORY_SHOWN); i <= this.count; i += 1) {
+    for (let i = Math.max(0, this.commandNumber - HISTORY_SHOWN); i <= this.commandNumber; i += 1) {
       this.output.out(`${i} - ${this.history.get(i) ?? 'null'}`);
     }
   }
@@ -206,11 +206,11 @@ export class Shell {
       throw new CliError('redo takes a command number: see history');
     }
     // The next two messages are zkCli's.
-    const line = Number(number) < this.count ? this.history.get(Number(number)) : undefined;
+    const line = Number(number) < this.commandNumber ? this.history.get(Number(number)) : undefined;
     if (line === undefined) throw new CliError('Command index out of range');
     const words = splitWords(line);
     if (words[0] === 'redo') throw new CliError('No redoing redos');
-    this.history.set(this.count, line);
+    this.history.set(this.commandNumber, line);
     await this.dispatch(words);
   }
 
@@ -221,7 +221,7 @@ export class Shell {
   }
 
   /** After a SystemError, prints which server limit was reached. */
-  private async explain(error: unknown, [name]: readonly string[]): Promise<void> {
+  private async explainError(error: unknown, [name]: readonly string[]): Promise<void> {
     if (!hasCode(error, ErrorCode.systemError)) return;
     // A full tree rejects only writes. Other commands can hit only the watch limit.
     const isWrite = [...WRITE_COMMANDS, ...QUOTA_COMMANDS].some((command) => command.name === name);
@@ -230,10 +230,10 @@ export class Shell {
   }
 
   private async dispatch(words: readonly string[]): Promise<void> {
-    const [name = '', ...rest] = words;
+    const [name = '', ...args] = words;
     const builtIn = BUILT_INS.get(name)?.[1];
     if (builtIn !== undefined) {
-      await builtIn(this, rest);
+      await builtIn(this, args);
       return;
     }
     const command: Command | undefined = COMMANDS.get(name);
@@ -255,17 +255,17 @@ export class Shell {
           return client;
         },
       },
-      rest,
+      args,
     );
   }
 
-  private open(host: string): ZooKeeperClient {
+  private openClient(host: string): ZooKeeperClient {
     const client = new ZooKeeperClient({
       connectString: host,
       sessionTimeoutMs: this.options.timeoutMs,
       canBeReadOnly: this.options.readOnly,
-      onState: (event) => this.show(event, 'None', null),
-      onWatch: ({ type, path }) => this.show('SyncConnected', type, path),
+      onState: (event) => this.printEvent(event, 'None', null),
+      onWatch: ({ type, path }) => this.printEvent('SyncConnected', type, path),
       onConnectFailure: (server, reason) => void this.reportFailure(server, reason),
     });
     // Each command waits for the connection itself and reports a failure.
@@ -273,7 +273,7 @@ export class Shell {
     return client;
   }
 
-  private show(state: SessionEvent, type: WatchEventType, path: string | null): void {
+  private printEvent(state: SessionEvent, type: WatchEventType, path: string | null): void {
     if (this.isSilent || !this.showsWatches) return;
     // This is zkCli's format. It is one write, because each write redraws the input line.
     const event = `WatchedEvent state:${state} type:${type} path:${path}`;
@@ -285,7 +285,7 @@ export class Shell {
     const [address] = parseConnectString(server).hosts;
     if (this.isSilent || address === undefined || this.pendingProbes.has(server)) return;
     this.pendingProbes.add(server);
-    const reason = await refusalReason(address, failure, this.disposal.signal);
+    const reason = await queryRefusalReason(address, failure, this.abortController.signal);
     this.pendingProbes.delete(server);
     const line = `Cannot connect to ${server}: ${reason}; still trying`;
     if (this.reportedFailures.has(line)) return;

@@ -4,7 +4,7 @@ import type { ZooKeeperClient } from '../../client/zookeeper-client.ts';
 import { ErrorCode } from '../../core/request/error-code.ts';
 
 /** Maximum number of requests in flight. */
-const BATCH = 100;
+const BATCH_SIZE = 100;
 
 /**
  * Returns `root`, its sorted children, and then each child's descendants in the same order, so a
@@ -20,32 +20,32 @@ export async function listSubtree(
   if (watch) await client.getData(root, true);
   const childrenByPath = new Map<string, string[]>();
   const paths = [root];
-  for (let at = 0; at < paths.length; ) {
-    const batch = paths.slice(at, at + BATCH);
+  for (let index = 0; index < paths.length; ) {
+    const batch = paths.slice(index, index + BATCH_SIZE);
     const children = await Promise.all(
-      batch.map((path) => childrenOf(client, path, watch, path === root)),
+      batch.map((path) => listChildPaths(client, path, watch, path === root)),
     );
     batch.forEach((path, i) => {
       childrenByPath.set(path, children[i] ?? []);
     });
     for (const path of children.flat()) paths.push(path);
-    at += batch.length;
+    index += batch.length;
   }
-  return inOrder(root, childrenByPath);
+  return sortDepthFirst(root, childrenByPath);
 }
 
-function inOrder(root: string, childrenByPath: ReadonlyMap<string, readonly string[]>): string[] {
+function sortDepthFirst(root: string, childrenByPath: ReadonlyMap<string, readonly string[]>): string[] {
   const paths = [root];
-  const open = [root];
-  for (let path = open.pop(); path !== undefined; path = open.pop()) {
+  const stack = [root];
+  for (let path = stack.pop(); path !== undefined; path = stack.pop()) {
     const children = childrenByPath.get(path) ?? [];
     for (const child of children) paths.push(child);
-    for (const child of [...children].reverse()) open.push(child);
+    for (const child of [...children].reverse()) stack.push(child);
   }
   return paths;
 }
 
-async function childrenOf(
+async function listChildPaths(
   client: ZooKeeperClient,
   path: string,
   watch: boolean,

@@ -21,7 +21,7 @@ const ADD_WATCH: Command = {
   operandsMax: 1,
   async run(context, flags) {
     const [path = ''] = flags.operands;
-    await context.client.addWatch(path, modeOf(flags), true);
+    await context.client.addWatch(path, parseWatchMode(flags), true);
   },
 };
 
@@ -39,7 +39,7 @@ const REMOVE_WATCHES: Command = {
 
 export const WATCH_COMMANDS: readonly Command[] = [ADD_WATCH, REMOVE_WATCHES];
 
-function modeOf(flags: Flags): 'persistent' | 'recursive' {
+function parseWatchMode(flags: Flags): 'persistent' | 'recursive' {
   switch ((flags.value('m') ?? 'PERSISTENT_RECURSIVE').toUpperCase()) {
     case 'PERSISTENT':
       return 'persistent';

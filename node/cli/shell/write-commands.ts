@@ -19,7 +19,7 @@ const CREATE: Command = {
   name: 'create',
   usage: '[-s] [-e] [-c] [-t ttl] path [data] [acl]',
   letters: 'sect:',
-  dataAt: 1,
+  dataIndex: 1,
   operandsMin: 1,
   async run(context, flags) {
     const [path = '', data = null, aclText] = flags.operands;
@@ -27,8 +27,8 @@ const CREATE: Command = {
       context.err(`The word after the data is read as an ACL. ${quotingHint('create', flags)}`);
     }
     const options: CreateOptions = {
-      ...createMode(flags),
-      ...(aclText === undefined ? {} : { acl: aclFor(context, aclText, true) }),
+      ...parseCreateMode(flags),
+      ...(aclText === undefined ? {} : { acl: parseAclOrThrow(context, aclText, true) }),
     };
     try {
       context.err(`Created ${await context.client.create(path, data, options)}`);
@@ -43,7 +43,7 @@ const SET: Command = {
   name: 'set',
   usage: '[-s] [-v version] [-b] path data',
   letters: 'sv:b',
-  dataAt: 1,
+  dataIndex: 1,
   operandsMin: 2,
   async run(context, flags) {
     const [path = '', data = ''] = flags.operands;
@@ -83,12 +83,12 @@ const DELETE_ALL: Command = {
   operandsMin: 1,
   async run(context, flags) {
     const [path = ''] = flags.operands;
-    const batch = batchOf(flags);
+    const batchSize = parseBatchSize(flags);
     // The root and /zookeeper belong to the server, so `deleteall /` deletes everything else.
-    const isDeletable = (other: string) => other !== '/' && !/^\/zookeeper(\/|$)/.test(other);
+    const isDeletable = (candidate: string) => candidate !== '/' && !/^\/zookeeper(\/|$)/.test(candidate);
     const paths = await listSubtree(context.client, path);
     const toDelete = path === '/' ? paths.filter(isDeletable) : paths;
-    if (await deleteBottomUp(context.client, toDelete, batch)) return;
+    if (await deleteBottomUp(context.client, toDelete, batchSize)) return;
     context.err('Failed to delete some node(s) in the subtree!');
   },
 };
@@ -100,10 +100,10 @@ const SET_ACL: Command = {
   operandsMin: 2,
   async run(context, flags) {
     const [path = '', aclText = ''] = flags.operands;
-    const acl = aclFor(context, aclText, false);
+    const acl = parseAclOrThrow(context, aclText, false);
     const version = flags.int('v') ?? -1;
     if (flags.has('R')) {
-      await setAclBelow(context, path, acl, version);
+      await setAclRecursively(context, path, acl, version);
       return;
     }
     const stat = await context.client.setAcl(path, acl, version);
@@ -125,7 +125,7 @@ const ADD_AUTH: Command = {
 export const WRITE_COMMANDS = [CREATE, SET, DELETE, DELETE_ALL, SET_ACL, ADD_AUTH];
 
 /** Sets the ACL on each znode. Like zkCli, it prints a failure and continues. */
-async function setAclBelow(
+async function setAclRecursively(
   context: CommandContext,
   root: string,
   acl: AclList,
@@ -154,13 +154,13 @@ function decodeBase64(text: string): Buffer {
   return Buffer.from(text, 'base64');
 }
 
-function batchOf(flags: Flags): number {
+function parseBatchSize(flags: Flags): number {
   const text = flags.value('b') ?? String(DELETE_BATCH);
   if (!/^[+-]?\d+$/.test(text)) throw new CliError('-b argument must be an int value');
   return Math.min(Math.max(Number(text), 1), DELETE_BATCH);
 }
 
-function createMode(flags: Flags): CreateOptions {
+function parseCreateMode(flags: Flags): CreateOptions {
   const ttl = flags.value('t');
   const isSequential = flags.has('s');
   const isEphemeral = flags.has('e');
@@ -194,7 +194,7 @@ function parseTtl(text: string): number {
 }
 
 /** Throws zkCli's error for an invalid ACL: InvalidACL without a path. */
-function aclFor(context: CommandContext, text: string, isCreate: boolean): AclList {
+function parseAclOrThrow(context: CommandContext, text: string, isCreate: boolean): AclList {
   const acl = parseAcl(text, (line) => context.err(line));
   if (acl !== undefined) return acl;
   const error = new ZooKeeperError(ErrorCode.invalidAcl);
@@ -206,13 +206,13 @@ function aclFor(context: CommandContext, text: string, isCreate: boolean): AclLi
 async function deleteBottomUp(
   client: ZooKeeperClient,
   paths: readonly string[],
-  batch: number,
+  batchSize: number,
 ): Promise<boolean> {
-  const order = [...paths].reverse();
+  const reversedPaths = [...paths].reverse();
   let ok = true;
-  for (let at = 0; at < order.length; at += batch) {
+  for (let at = 0; at < reversedPaths.length; at += batchSize) {
     const results = await Promise.allSettled(
-      order.slice(at, at + batch).map((path) => client.delete(path)),
+      reversedPaths.slice(at, at + batchSize).map((path) => client.delete(path)),
     );
     ok &&= results.every(
       (result) => result.status === 'fulfilled' || hasCode(result.reason, ErrorCode.noNode),

@@ -6,48 +6,48 @@ import type {
 } from '../../../firmware-host/host/power/switch-context.ts';
 import type { HostPort } from '../../client/connect-string.ts';
 import type { PeerConfig } from '../../config/peer-config.ts';
-import { ensembleStatus, SERVING_ROLES } from '../status/ensemble-status.ts';
+import { queryEnsembleStatus, SERVING_ROLES } from '../status/ensemble-status.ts';
 import { queryAny } from '../status/query-any.ts';
 import { queryServer } from '../status/query-server.ts';
 import { querySpare } from './spare-answer.ts';
-import { spareText } from './spare-text.ts';
+import { formatSpareAnswer } from './spare-text.ts';
 
 type Addresses = ReadonlyMap<number, HostPort>;
 
 export function createEnsembleProbe(config: PeerConfig): EnsembleProbe {
   const addresses = clientAddresses(config);
   return {
-    checkSpare: (sid) => maySpare(sid, addresses),
-    probe: (sid) => lookAt(sid, addresses),
+    checkSpare: (sid) => checkSpare(sid, addresses),
+    probe: (sid) => probeBoard(sid, addresses),
   };
 }
 
-async function maySpare(sid: number, addresses: Addresses): Promise<SpareVerdict> {
+async function checkSpare(sid: number, addresses: Addresses): Promise<SpareVerdict> {
   const outcome =
     addresses.size === 0 ? null : await querySpare(String(sid), [...addresses.values()]);
   if (outcome?.kind === 'answered') {
-    return { isSpare: outcome.answer.isSpare, text: spareText(outcome.answer) };
+    return { isSpare: outcome.answer.isSpare, text: formatSpareAnswer(outcome.answer) };
   }
   const text = `No. No server could confirm that server ${sid} is safe to take down.`;
   return { isSpare: false, text };
 }
 
-async function lookAt(sid: number, addresses: Addresses): Promise<BoardProbeResult> {
-  const own = addresses.get(sid);
+async function probeBoard(sid: number, addresses: Addresses): Promise<BoardProbeResult> {
+  const targetAddress = addresses.get(sid);
   const others = [...addresses].filter(([other]) => other !== sid).map(([, address]) => address);
-  const [itself, response] = await Promise.all([
-    own === undefined ? null : queryServer(own),
+  const [targetResponse, response] = await Promise.all([
+    targetAddress === undefined ? null : queryServer(targetAddress),
     others.length === 0 ? null : queryAny(others),
   ]);
-  const answers = itself !== null && itself.kind !== 'silent';
-  if (response?.answer.kind !== 'boards') return { answers, isOnline: null, offline: [] };
-  const { leaderSid, boards } = await ensembleStatus(response.answer.boards, response.server.port);
+  const isResponding = targetResponse !== null && targetResponse.kind !== 'silent';
+  if (response?.response.kind !== 'boards') return { isResponding, isOnline: null, offline: [] };
+  const { leaderSid, boards } = await queryEnsembleStatus(response.response.boards, response.server.port);
   const role = boards.find((board) => board.sid === sid)?.role ?? null;
-  const away = boards.filter((board) => board.role === 'offline' && board.sid !== sid);
+  const offlineBoards = boards.filter((board) => board.role === 'offline' && board.sid !== sid);
   return {
-    answers,
+    isResponding,
     isOnline: leaderSid === null ? null : SERVING_ROLES.has(role),
-    offline: away.map((board) => board.sid),
+    offline: offlineBoards.map((board) => board.sid),
   };
 }
 
@@ -55,9 +55,9 @@ async function lookAt(sid: number, addresses: Addresses): Promise<BoardProbeResu
 function clientAddresses(config: PeerConfig): Addresses {
   const addresses = new Map<number, HostPort>();
   for (const { sid, host, clientHost, clientPort = config.clientPort } of config.servers) {
-    const isAnywhere = clientHost === undefined || ['0.0.0.0', '::', ''].includes(clientHost);
+    const isWildcard = clientHost === undefined || ['0.0.0.0', '::', ''].includes(clientHost);
     if (clientPort > 0)
-      addresses.set(sid, { host: isAnywhere ? host : clientHost, port: clientPort });
+      addresses.set(sid, { host: isWildcard ? host : clientHost, port: clientPort });
   }
   const { clientPortAddress: ownHost = 'localhost', clientPort } = config;
   if (clientPort > 0) addresses.set(config.sid, { host: ownHost, port: clientPort });

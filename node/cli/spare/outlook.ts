@@ -2,7 +2,7 @@
  * Computes the state of an ensemble without one of its boards: the remaining voters, and the
  * failure that would then cost the quorum.
  */
-import { mayFail } from '../../core/boards/spare.ts';
+import { toleratedFailures } from '../../core/boards/spare.ts';
 import { MajorityVerifier } from '../../core/zab/quorum-verifier.ts';
 import { type EnsembleStatus, SERVING_ROLES } from '../status/ensemble-status.ts';
 
@@ -28,40 +28,40 @@ export interface Outlook {
   readonly fatal: FatalFailure | null;
 }
 
-export function outlookWithout(sid: number, status: EnsembleStatus): Outlook {
+export function computeOutlook(sid: number, status: EnsembleStatus): Outlook {
   const voters = status.boards.filter(({ isObserver }) => !isObserver);
   const isObserver = voters.every((board) => board.sid !== sid);
   const others = voters.filter((board) => board.sid !== sid);
   const left = others.filter(({ role }) => SERVING_ROLES.has(role)).map((board) => board.sid);
   const missing = others.filter(({ role }) => !SERVING_ROLES.has(role)).map((board) => board.sid);
-  const parties = { isObserver, left, missing };
+  const membership = { isObserver, left, missing };
   if (status.hasGroups || voters.length === 0) {
-    return { ...parties, needed: null, isMajority: null, mayFail: null, fatal: null };
+    return { ...membership, needed: null, isMajority: null, mayFail: null, fatal: null };
   }
   const verifier = new MajorityVerifier({
     version: 0,
     participants: voters.map((board) => board.sid),
     observers: [],
   });
-  const spares = mayFail(verifier, new Set(left));
+  const tolerated = toleratedFailures(verifier, new Set(left));
   return {
-    ...parties,
+    ...membership,
     needed: Math.floor(voters.length / 2) + 1,
-    isMajority: spares >= 0,
-    mayFail: spares < 0 ? null : spares,
-    fatal: spares < 0 ? null : fatalFailure(left, spares, status),
+    isMajority: tolerated >= 0,
+    mayFail: tolerated < 0 ? null : tolerated,
+    fatal: tolerated < 0 ? null : findFatalFailure(left, tolerated, status),
   };
 }
 
 /** If several must fail, servers that share a power supply, rack or site are the most likely. */
-function fatalFailure(
+function findFatalFailure(
   left: readonly number[],
-  spares: number,
+  tolerated: number,
   { domains }: EnsembleStatus,
 ): FatalFailure {
-  for (const { domain, sids } of spares === 0 ? [] : domains.lethal) {
+  for (const { domain, sids } of tolerated === 0 ? [] : domains.lethal) {
     const lost = left.filter((sid) => sids.includes(sid));
-    if (lost.length > spares) return { sids: lost, domain };
+    if (lost.length > tolerated) return { sids: lost, domain };
   }
-  return { sids: spares === 0 ? left : left.slice(0, spares + 1), domain: null };
+  return { sids: tolerated === 0 ? left : left.slice(0, tolerated + 1), domain: null };
 }

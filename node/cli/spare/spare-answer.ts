@@ -5,16 +5,16 @@
  */
 import type { BrdsResponse } from '../../admin/words/boards.ts';
 import type { HostPort } from '../../client/connect-string.ts';
-import { boardNamed } from '../../core/boards/board-name.ts';
+import { resolveBoardName } from '../../core/boards/board-name.ts';
 import type { BoardRole } from '../../core/boards/board-report.ts';
 import {
   type BoardStatus,
   type EnsembleStatus,
-  ensembleStatus,
+  queryEnsembleStatus,
 } from '../status/ensemble-status.ts';
 import { queryAny } from '../status/query-any.ts';
 import { queryServer } from '../status/query-server.ts';
-import { type Outlook, outlookWithout } from './outlook.ts';
+import { type Outlook, computeOutlook } from './outlook.ts';
 
 export interface SpareAnswer extends Outlook {
   readonly sid: number;
@@ -36,13 +36,13 @@ export type SpareOutcome =
 
 /** `name` is the board's name as the user typed it. */
 export async function querySpare(name: string, hosts: readonly HostPort[]): Promise<SpareOutcome> {
-  const { server, answer } = await queryAny(hosts);
+  const { server, response: answer } = await queryAny(hosts);
   if (answer.kind === 'silent') return { kind: 'silent' };
   if (answer.kind === 'plain') return { kind: 'notKnown' };
-  const named = boardNamed(name, answer.boards.boards);
-  if (typeof named === 'string') return { kind: 'noSuchBoard', problem: named };
-  const { response, status } = await freshest(server, answer.boards);
-  const board = status.boards.find(({ sid }) => sid === named.sid);
+  const target = resolveBoardName(name, answer.boards.boards);
+  if (typeof target === 'string') return { kind: 'noSuchBoard', problem: target };
+  const { response, status } = await fetchLatestView(server, answer.boards);
+  const board = status.boards.find(({ sid }) => sid === target.sid);
   if (board === undefined) return { kind: 'notKnown' };
   return { kind: 'answered', answer: decide(board, response, status) };
 }
@@ -53,25 +53,25 @@ interface EnsembleSnapshot {
 }
 
 /** A follower's copy may be slightly stale, so query the leader. */
-async function freshest(server: HostPort, first: BrdsResponse): Promise<EnsembleSnapshot> {
-  const status = await ensembleStatus(first, server.port);
+async function fetchLatestView(server: HostPort, initialResponse: BrdsResponse): Promise<EnsembleSnapshot> {
+  const status = await queryEnsembleStatus(initialResponse, server.port);
   const leader = status.boards.find(({ sid }) => sid === status.leaderSid);
-  if (leader === undefined || leader.sid === first.askedSid) return { response: first, status };
-  const own = await queryServer({ host: leader.host, port: leader.clientPort ?? server.port });
-  if (own.kind === 'boards' && own.boards.askedSid === leader.sid) {
-    return { response: own.boards, status: await ensembleStatus(own.boards, server.port) };
+  if (leader === undefined || leader.sid === initialResponse.askedSid) return { response: initialResponse, status };
+  const leaderResponse = await queryServer({ host: leader.host, port: leader.clientPort ?? server.port });
+  if (leaderResponse.kind === 'boards' && leaderResponse.boards.askedSid === leader.sid) {
+    return { response: leaderResponse.boards, status: await queryEnsembleStatus(leaderResponse.boards, server.port) };
   }
-  if (own.kind === 'plain') return { response: first, status };
+  if (leaderResponse.kind === 'plain') return { response: initialResponse, status };
   // The leader may have died since. If so, the other servers have noticed by now.
-  const again = await queryServer(server);
-  if (again.kind !== 'boards') return { response: first, status: { ...status, leaderSid: null } };
-  return { response: again.boards, status: await ensembleStatus(again.boards, server.port) };
+  const retry = await queryServer(server);
+  if (retry.kind !== 'boards') return { response: initialResponse, status: { ...status, leaderSid: null } };
+  return { response: retry.boards, status: await queryEnsembleStatus(retry.boards, server.port) };
 }
 
 function decide(board: BoardStatus, response: BrdsResponse, status: EnsembleStatus): SpareAnswer {
   const { sid, host, role } = board;
   const { leaderSid } = status;
-  const outlook = outlookWithout(sid, status);
+  const outlook = computeOutlook(sid, status);
   const reported = response.boards.find((each) => each.sid === sid)?.isSpare ?? null;
   const isSpare = leaderSid !== null && (reported ?? outlook.isMajority === true);
   return { sid, host, isSpare, role, leaderSid, ...outlook };

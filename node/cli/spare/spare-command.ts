@@ -9,7 +9,7 @@ import { errorMessage } from '../../core/system-error.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { noResponseText } from '../status/query-any.ts';
 import { querySpare } from './spare-answer.ts';
-import { adviceText, spareText } from './spare-text.ts';
+import { formatAdvice, formatSpareAnswer } from './spare-text.ts';
 
 export interface SpareOptions {
   /** The connect string. One server is enough. */
@@ -44,7 +44,7 @@ export async function runSpare(board: string, { server, json }: SpareOptions): P
       const { answer } = outcome;
       const text = json
         ? JSON.stringify(answer, null, 2)
-        : `${spareText(answer)} ${adviceText(answer)}`.trimEnd();
+        : `${formatSpareAnswer(answer)} ${formatAdvice(answer)}`.trimEnd();
       process.stdout.write(`${printableLines(text)}\n`);
       return answer.isSpare ? ExitCode.ok : ExitCode.boardNeeded;
     }

@@ -3,13 +3,13 @@
  * another program: unknown values become null, and control characters are replaced.
  */
 import type { BrdsResponse, VotersView } from '../../admin/words/boards.ts';
-import { type BoardFacts, boardFactsOf } from '../../core/boards/board-facts.ts';
+import { type BoardFacts, parseBoardFacts } from '../../core/boards/board-facts.ts';
 import { BOARD_ROLES, type BoardView, HEALTHS } from '../../core/boards/board-report.ts';
 import type { CriticalDomain } from '../../core/boards/domains.ts';
 import { BRIDGE_STATES } from '../../core/bridge-report.ts';
 import { MEMBER_SID_MAX } from '../../core/tree/sessions/session-id-generator.ts';
 import { isIdText } from '../../core/zab/identity.ts';
-import { type VoterList, verifierOf } from '../../core/zab/voter-list.ts';
+import { type VoterList, parseVoterList } from '../../core/zab/voter-list.ts';
 import type { IdConflict } from '../../net/peer/election-identity.ts';
 
 const TEXT_MAX = 300;
@@ -22,143 +22,143 @@ export function decodeBoards(text: string): BrdsResponse | null {
   const { version, timeMs, hasGroups, hasVote, domains, voters, ...view } = parseObject(text);
   const { askedSid, leaderSid, boards, mayFail, waitsFor, otherKeySids, idConflicts } = view;
   const { ensembleId, foreignServers } = view;
-  const { lethal, shared } = objectOf(domains);
-  const sid = countOf(askedSid, 0, MEMBER_SID_MAX);
-  const atMs = countOf(timeMs);
-  const views = listOf(boards, boardOf);
+  const { lethal, shared } = asObject(domains);
+  const sid = decodeCount(askedSid, 0, MEMBER_SID_MAX);
+  const atMs = decodeCount(timeMs);
+  const views = decodeList(boards, decodeBoard);
   if (sid === null || atMs === null || !views.some((board) => board.sid === sid)) return null;
   return {
-    version: textOf(version),
+    version: decodeText(version),
     askedSid: sid,
-    leaderSid: countOf(leaderSid, 0, MEMBER_SID_MAX),
+    leaderSid: decodeCount(leaderSid, 0, MEMBER_SID_MAX),
     boards: views,
-    mayFail: countOf(mayFail),
+    mayFail: decodeCount(mayFail),
     timeMs: atMs,
     // If `hasGroups` is missing, it is unsafe to assume a majority quorum.
     hasGroups: hasGroups !== false,
     hasVote: hasVote !== false,
     domains: {
-      lethal: listOf(lethal, lethalOf),
-      shared: listOf(shared, (domain) => textOf(domain) || null),
+      lethal: decodeList(lethal, decodeCriticalDomain),
+      shared: decodeList(shared, (domain) => decodeText(domain) || null),
     },
-    voters: votersOf(voters),
-    ...bridgeOf(view),
-    ...(waitsFor === undefined ? {} : { waitsFor: textOf(waitsFor, REASON_MAX) }),
+    voters: decodeVoters(voters),
+    ...decodeBridge(view),
+    ...(waitsFor === undefined ? {} : { waitsFor: decodeText(waitsFor, REASON_MAX) }),
     ...(otherKeySids === undefined
       ? {}
-      : { otherKeySids: listOf(otherKeySids, (other) => countOf(other, 0, MEMBER_SID_MAX)) }),
+      : { otherKeySids: decodeList(otherKeySids, (other) => decodeCount(other, 0, MEMBER_SID_MAX)) }),
     ...(isIdText(ensembleId) ? { ensembleId } : {}),
-    ...(foreignServers === undefined ? {} : { foreignServers: listOf(foreignServers, foreignOf) }),
-    ...(idConflicts === undefined ? {} : { idConflicts: listOf(idConflicts, idConflictOf) }),
+    ...(foreignServers === undefined ? {} : { foreignServers: decodeList(foreignServers, decodeForeignServer) }),
+    ...(idConflicts === undefined ? {} : { idConflicts: decodeList(idConflicts, decodeIdConflict) }),
   };
 }
 
-function foreignOf(value: unknown): { sid: number; ensembleId: string } | null {
-  const { sid, ensembleId } = objectOf(value);
-  const number = countOf(sid, 0, MEMBER_SID_MAX);
-  return number === null || !isIdText(ensembleId) ? null : { sid: number, ensembleId };
+function decodeForeignServer(value: unknown): { sid: number; ensembleId: string } | null {
+  const { sid, ensembleId } = asObject(value);
+  const validSid = decodeCount(sid, 0, MEMBER_SID_MAX);
+  return validSid === null || !isIdText(ensembleId) ? null : { sid: validSid, ensembleId };
 }
 
 /** Replaces control characters, including those that change the text direction. */
-export function withoutControls(text: string): string {
+export function replaceControlCharacters(text: string): string {
   return text.replace(/[\p{C}\p{Zl}\p{Zp}]/gu, '?');
 }
 
 type Fields = Readonly<Record<string, unknown>>;
 
-function boardOf(value: unknown): BoardView | null {
-  const { sid, host, clientPort, isObserver, role, health, ...rest } = objectOf(value);
+function decodeBoard(value: unknown): BoardView | null {
+  const { sid, host, clientPort, isObserver, role, health, ...rest } = asObject(value);
   const { reason, sinceMs, rejoinsAtMs, celsius, card, facts, behind, isSpare } = rest;
-  const number = countOf(sid, 0, MEMBER_SID_MAX);
-  if (number === null || textOf(host) === '') return null;
+  const validSid = decodeCount(sid, 0, MEMBER_SID_MAX);
+  if (validSid === null || decodeText(host) === '') return null;
   return {
-    sid: number,
-    host: textOf(host),
-    clientPort: countOf(clientPort, 1, PORT_MAX),
+    sid: validSid,
+    host: decodeText(host),
+    clientPort: decodeCount(clientPort, 1, PORT_MAX),
     isObserver: isObserver === true,
     role: BOARD_ROLES.find((known) => known === role) ?? null,
     health: HEALTHS.find((known) => known === health) ?? null,
-    reason: textOf(reason),
-    sinceMs: countOf(sinceMs),
-    ...(rejoinsAtMs === undefined ? {} : { rejoinsAtMs: countOf(rejoinsAtMs) }),
+    reason: decodeText(reason),
+    sinceMs: decodeCount(sinceMs),
+    ...(rejoinsAtMs === undefined ? {} : { rejoinsAtMs: decodeCount(rejoinsAtMs) }),
     celsius: typeof celsius === 'number' ? celsius : null,
-    card: textOf(card) || null,
-    facts: factsOf(facts),
-    behind: countOf(behind),
+    card: decodeText(card) || null,
+    facts: decodeFacts(facts),
+    behind: decodeCount(behind),
     isSpare: typeof isSpare === 'boolean' ? isSpare : null,
   };
 }
 
-function bridgeOf({ mqtt }: Fields): Pick<BrdsResponse, 'mqtt'> {
-  const { state: name, reason, lag, resyncs } = objectOf(mqtt);
+function decodeBridge({ mqtt }: Fields): Pick<BrdsResponse, 'mqtt'> {
+  const { state: name, reason, lag, resyncs } = asObject(mqtt);
   const state = BRIDGE_STATES.find((known) => known === name);
   if (state === undefined) return {};
-  const counts = { lag: countOf(lag), resyncs: countOf(resyncs) ?? 0 };
-  return { mqtt: { state, reason: textOf(reason), ...counts } };
+  const counts = { lag: decodeCount(lag), resyncs: decodeCount(resyncs) ?? 0 };
+  return { mqtt: { state, reason: decodeText(reason), ...counts } };
 }
 
 /** Older versions do not report the voters. */
-function votersOf(value: unknown): VotersView {
-  const { own, others, remembered } = objectOf(value);
+function decodeVoters(value: unknown): VotersView {
+  const { own, others, remembered } = asObject(value);
   return {
-    own: voterListFrom(own) ?? '',
-    others: listOf(others, (item) => {
-      const { sid, voters } = objectOf(item);
-      const number = countOf(sid, 0, MEMBER_SID_MAX);
-      const list = voterListFrom(voters);
-      return number === null || list === null ? null : { sid: number, voters: list };
+    own: decodeVoterList(own) ?? '',
+    others: decodeList(others, (item) => {
+      const { sid, voters } = asObject(item);
+      const validSid = decodeCount(sid, 0, MEMBER_SID_MAX);
+      const list = decodeVoterList(voters);
+      return validSid === null || list === null ? null : { sid: validSid, voters: list };
     }),
-    remembered: listOf(remembered, voterListFrom),
+    remembered: decodeList(remembered, decodeVoterList),
   };
 }
 
-function voterListFrom(value: unknown): VoterList | null {
-  return typeof value === 'string' && verifierOf(value) !== null ? value : null;
+function decodeVoterList(value: unknown): VoterList | null {
+  return typeof value === 'string' && parseVoterList(value) !== null ? value : null;
 }
 
-function factsOf(value: unknown): BoardFacts {
-  const facts = Object.entries(boardFactsOf(value));
-  return Object.fromEntries(facts.map(([name, text]) => [name, withoutControls(text)]));
+function decodeFacts(value: unknown): BoardFacts {
+  const facts = Object.entries(parseBoardFacts(value));
+  return Object.fromEntries(facts.map(([name, text]) => [name, replaceControlCharacters(text)]));
 }
 
-function lethalOf(value: unknown): CriticalDomain | null {
-  const { domain, sids, remedy } = objectOf(value);
-  const servers = listOf(sids, (sid) => countOf(sid, 0, MEMBER_SID_MAX));
+function decodeCriticalDomain(value: unknown): CriticalDomain | null {
+  const { domain, sids, remedy } = asObject(value);
+  const servers = decodeList(sids, (sid) => decodeCount(sid, 0, MEMBER_SID_MAX));
   if (typeof domain !== 'string' || servers.length === 0) return null;
-  return { domain: textOf(domain), sids: servers, remedy: textOf(remedy) };
+  return { domain: decodeText(domain), sids: servers, remedy: decodeText(remedy) };
 }
 
-function idConflictOf(value: unknown): IdConflict | null {
-  const { sid, configured, from, isDuplicate } = objectOf(value);
-  const number = countOf(sid, 0, MEMBER_SID_MAX);
-  if (number === null) return null;
-  const addresses = { configured: textOf(configured), from: textOf(from) };
-  return { sid: number, ...addresses, isDuplicate: isDuplicate === true };
+function decodeIdConflict(value: unknown): IdConflict | null {
+  const { sid, configured, from, isDuplicate } = asObject(value);
+  const validSid = decodeCount(sid, 0, MEMBER_SID_MAX);
+  if (validSid === null) return null;
+  const addresses = { configured: decodeText(configured), from: decodeText(from) };
+  return { sid: validSid, ...addresses, isDuplicate: isDuplicate === true };
 }
 
 function parseObject(text: string): Fields {
   try {
-    return objectOf(JSON.parse(text));
+    return asObject(JSON.parse(text));
   } catch {
     return {};
   }
 }
 
-function objectOf(value: unknown): Fields {
+function asObject(value: unknown): Fields {
   return typeof value === 'object' && value !== null ? (value as Fields) : {};
 }
 
 /** Decodes at most one entry per possible sid. */
-function listOf<T>(value: unknown, decode: (item: unknown) => T | null): readonly T[] {
+function decodeList<T>(value: unknown, decode: (item: unknown) => T | null): readonly T[] {
   const items: readonly unknown[] = Array.isArray(value) ? value.slice(0, MEMBER_SID_MAX + 1) : [];
   return items.map(decode).filter((item) => item !== null);
 }
 
-function countOf(value: unknown, min = 0, max = Number.MAX_SAFE_INTEGER): number | null {
+function decodeCount(value: unknown, min = 0, max = Number.MAX_SAFE_INTEGER): number | null {
   const isCount = typeof value === 'number' && Number.isInteger(value);
   return isCount && value >= min && value <= max ? value : null;
 }
 
-function textOf(value: unknown, lengthMax = TEXT_MAX): string {
-  return typeof value === 'string' ? withoutControls(value.slice(0, lengthMax)) : '';
+function decodeText(value: unknown, lengthMax = TEXT_MAX): string {
+  return typeof value === 'string' ? replaceControlCharacters(value.slice(0, lengthMax)) : '';
 }

@@ -9,9 +9,9 @@ import { formatHostPort, type HostPort } from '../../client/connect-string.ts';
 import { parseMode } from '../../client/four-letter-word.ts';
 import type { BoardRole, BoardView } from '../../core/boards/board-report.ts';
 import type { DomainFindings } from '../../core/boards/domains.ts';
-import { mayFail } from '../../core/boards/spare.ts';
+import { toleratedFailures } from '../../core/boards/spare.ts';
 import { MajorityVerifier } from '../../core/zab/quorum-verifier.ts';
-import { type BridgeStatus, bridgesOf } from '../mqtt/bridge-status.ts';
+import { type BridgeStatus, collectBridges } from '../mqtt/bridge-status.ts';
 import { queryServer, type StatusResponse } from './query-server.ts';
 
 export interface BoardStatus extends Omit<BoardView, 'sinceMs' | 'rejoinsAtMs'> {
@@ -61,21 +61,21 @@ const MODES: ReadonlyMap<string, BoardRole> = new Map<string, BoardRole>([
 ]);
 
 /** `first` came from `port`, which is assumed to be the client port of servers that report none. */
-export async function ensembleStatus(first: BrdsResponse, port: number): Promise<EnsembleStatus> {
-  const answers = await queryIndividually(first, port);
-  const views = [...answers.values()].flatMap((it) => (it.kind === 'boards' ? [it.boards] : []));
+export async function queryEnsembleStatus(first: BrdsResponse, port: number): Promise<EnsembleStatus> {
+  const responses = await queryIndividually(first, port);
+  const views = [...responses.values()].flatMap((it) => (it.kind === 'boards' ? [it.boards] : []));
   const view = views.find(({ leaderSid }) => leaderSid !== null) ?? first;
   const { askedSid, waitsFor, otherKeySids, idConflicts } = first;
   // An observer that has a leader receives no votes, so fall back to the direct responses.
-  const { ensembleId, foreignServers = foreignAmong(views, ensembleId) } = view;
+  const { ensembleId, foreignServers = findForeignServers(views, ensembleId) } = view;
   // The zoo.cfg of the other servers may not list the queried server.
   const isListed = view.boards.some(({ sid }) => sid === askedSid);
-  const unlisted = isListed ? [] : first.boards.filter(({ sid }) => sid === askedSid);
-  const boards = [...view.boards, ...unlisted].map((board) =>
-    statusOf(board, view, answers.get(board.sid)),
+  const unlistedBoards = isListed ? [] : first.boards.filter(({ sid }) => sid === askedSid);
+  const boards = [...view.boards, ...unlistedBoards].map((board) =>
+    buildBoardStatus(board, view, responses.get(board.sid)),
   );
-  const leading = boards.find(({ role }) => role === 'leading')?.sid;
-  const leaderSid = view.leaderSid ?? leading ?? null;
+  const leadingSid = boards.find(({ role }) => role === 'leading')?.sid;
+  const leaderSid = view.leaderSid ?? leadingSid ?? null;
   return {
     state: leaderSid === null ? 'noQuorum' : boards.every(isHealthy) ? 'well' : 'impaired',
     toldBySid: view.askedSid,
@@ -87,8 +87,8 @@ export async function ensembleStatus(first: BrdsResponse, port: number): Promise
     boards,
     hasGroups: view.hasGroups,
     domains: view.domains,
-    voters: votersOf(first.voters, views),
-    ...bridgesOf(answers, leaderSid),
+    voters: mergeVoters(first.voters, views),
+    ...collectBridges(responses, leaderSid),
     ...(waitsFor === undefined ? {} : { waitsFor }),
     ...(otherKeySids === undefined ? {} : { otherKeySids }),
     ...(ensembleId === undefined ? {} : { ensembleId }),
@@ -97,7 +97,7 @@ export async function ensembleStatus(first: BrdsResponse, port: number): Promise
   };
 }
 
-function foreignAmong(
+function findForeignServers(
   views: readonly BrdsResponse[],
   own: string | undefined,
 ): NonNullable<BrdsResponse['foreignServers']> {
@@ -108,18 +108,18 @@ function foreignAmong(
 }
 
 /** A server's own report of its voter list overrides the queried server's view of it. */
-function votersOf(asked: VotersView, views: readonly BrdsResponse[]): VotersView {
-  if (asked.own === '') return asked;
-  const lists = new Map(asked.others.map(({ sid, voters }) => [sid, voters]));
+function mergeVoters(queried: VotersView, views: readonly BrdsResponse[]): VotersView {
+  if (queried.own === '') return queried;
+  const lists = new Map(queried.others.map(({ sid, voters }) => [sid, voters]));
   for (const { askedSid, voters } of views) if (voters.own !== '') lists.set(askedSid, voters.own);
-  const others = [...lists].filter(([, list]) => list !== asked.own).sort(([a], [b]) => a - b);
-  return { ...asked, others: others.map(([sid, voters]) => ({ sid, voters })) };
+  const others = [...lists].filter(([, list]) => list !== queried.own).sort(([a], [b]) => a - b);
+  return { ...queried, others: others.map(([sid, voters]) => ({ sid, voters })) };
 }
 
 /** Returns responses by sid: `first`, and one from each server that it does not fully describe. */
 async function queryIndividually(first: BrdsResponse, port: number): Promise<Responses> {
   const { askedSid, leaderSid, boards } = first;
-  const answers = new Map<number, StatusResponse>([[askedSid, { kind: 'boards', boards: first }]]);
+  const responses = new Map<number, StatusResponse>([[askedSid, { kind: 'boards', boards: first }]]);
   const isUnknown = ({ sid, role, health }: BoardView): boolean => {
     if (sid === askedSid) return false;
     // The leader has only the reason why a waiting server stopped, not its current health.
@@ -133,34 +133,34 @@ async function queryIndividually(first: BrdsResponse, port: number): Promise<Res
     port: clientPort ?? port,
   });
   const addresses = boards.map((board) => formatHostPort(addressOf(board)));
-  const asked = boards.filter(isUnknown).map(async (board) => {
+  const queried = boards.filter(isUnknown).map(async (board) => {
     const address = addressOf(board);
     // Skip servers on one host whose client ports are unknown: any of them could respond.
     if (addresses.filter((other) => other === formatHostPort(address)).length > 1) return;
-    answers.set(board.sid, await queryServer(address));
+    responses.set(board.sid, await queryServer(address));
   });
-  await Promise.all(asked);
-  return answers;
+  await Promise.all(queried);
+  return responses;
 }
 
-function statusOf(
+function buildBoardStatus(
   board: BoardView,
   view: BrdsResponse,
-  answer: StatusResponse | undefined,
+  response: StatusResponse | undefined,
 ): BoardStatus {
-  if (answer?.kind === 'boards') {
-    const { boards, timeMs } = answer.boards;
+  if (response?.kind === 'boards') {
+    const { boards, timeMs } = response.boards;
     const own = boards.find(({ sid }) => sid === board.sid) ?? board;
     return { ...withDuration(own, timeMs), behind: own.behind ?? board.behind };
   }
-  const known = withDuration(board, view.timeMs);
-  if (answer === undefined) return known;
-  if (answer.kind === 'plain') return { ...known, role: roleIn(answer.lines) ?? known.role };
+  const reported = withDuration(board, view.timeMs);
+  if (response === undefined) return reported;
+  if (response.kind === 'plain') return { ...reported, role: parseRole(response.lines) ?? reported.role };
   // Trust the leader's view if only the server's client port is unreachable.
-  const isServing = view.leaderSid !== null && SERVING_ROLES.has(known.role);
-  return isServing || (view.leaderSid !== null && known.role === 'waiting')
-    ? known
-    : { ...known, role: 'offline' };
+  const isServing = view.leaderSid !== null && SERVING_ROLES.has(reported.role);
+  return isServing || (view.leaderSid !== null && reported.role === 'waiting')
+    ? reported
+    : { ...reported, role: 'offline' };
 }
 
 function withDuration({ sinceMs, rejoinsAtMs, ...board }: BoardView, timeMs: number): BoardStatus {
@@ -173,7 +173,7 @@ function withDuration({ sinceMs, rejoinsAtMs, ...board }: BoardView, timeMs: num
 }
 
 /** The role in a `srvr` response, or null if it has none. */
-function roleIn(lines: readonly string[]): BoardRole | null {
+function parseRole(lines: readonly string[]): BoardRole | null {
   const mode = parseMode(lines.join('\n'));
   if (mode !== undefined) return MODES.get(mode) ?? null;
   return lines.some((line) => line.includes('not currently serving')) ? 'looking' : null;
@@ -192,7 +192,7 @@ function faultTolerance(boards: readonly BoardStatus[], hasGroups: boolean): num
     participants: voters.map(({ sid }) => sid),
     observers: [],
   });
-  const present = voters.filter(({ role }) => SERVING_ROLES.has(role)).map(({ sid }) => sid);
-  const count = mayFail(verifier, new Set(present));
+  const servingSids = voters.filter(({ role }) => SERVING_ROLES.has(role)).map(({ sid }) => sid);
+  const count = toleratedFailures(verifier, new Set(servingSids));
   return count < 0 ? null : count;
 }

@@ -4,19 +4,19 @@ import { queryServer, type StatusResponse } from './query-server.ts';
 
 export interface ServerResponse {
   readonly server: HostPort;
-  readonly answer: StatusResponse;
+  readonly response: StatusResponse;
 }
 
 /** Stops waiting for the others as soon as one server reports a leader. */
 export async function queryAny(hosts: readonly HostPort[]): Promise<ServerResponse> {
-  const cancel = new AbortController();
+  const abortController = new AbortController();
   const queries = hosts.map(async (server) => {
-    const answer = await queryServer(server, cancel.signal);
-    if (rankOf(answer) === RANK_MAX) cancel.abort();
-    return { server, answer };
+    const response = await queryServer(server, abortController.signal);
+    if (rankOf(response) === RANK_MAX) abortController.abort();
+    return { server, response };
   });
-  const all = await Promise.all(queries);
-  return all.reduce((best, each) => (rankOf(each.answer) > rankOf(best.answer) ? each : best));
+  const responses = await Promise.all(queries);
+  return responses.reduce((best, candidate) => (rankOf(candidate.response) > rankOf(best.response) ? candidate : best));
 }
 
 /** The error message for when no server responds. */
@@ -30,7 +30,7 @@ export function noResponseText(hosts: readonly HostPort[]): string {
 
 const RANK_MAX = 3;
 
-function rankOf(answer: StatusResponse): number {
-  if (answer.kind === 'boards') return answer.boards.leaderSid === null ? 2 : RANK_MAX;
-  return answer.kind === 'plain' ? 1 : 0;
+function rankOf(response: StatusResponse): number {
+  if (response.kind === 'boards') return response.boards.leaderSid === null ? 2 : RANK_MAX;
+  return response.kind === 'plain' ? 1 : 0;
 }

@@ -2,7 +2,7 @@
 import type { BrdsResponse } from '../../admin/words/boards.ts';
 import type { HostPort } from '../../client/connect-string.ts';
 import { sendFourLetterWord } from '../../client/four-letter-word.ts';
-import { decodeBoards, withoutControls } from './boards-response.ts';
+import { decodeBoards, replaceControlCharacters } from './boards-response.ts';
 import { isSrvrResponse } from './srvr-response.ts';
 
 export type StatusResponse =
@@ -15,16 +15,16 @@ export type StatusResponse =
 const TIMEOUT_MS = 2000;
 
 /** `signal` aborts the request once another server has given a sufficient response. */
-export async function queryServer(to: HostPort, signal?: AbortSignal): Promise<StatusResponse> {
-  const untilMs = performance.now() + TIMEOUT_MS;
+export async function queryServer(server: HostPort, signal?: AbortSignal): Promise<StatusResponse> {
+  const deadlineMs = performance.now() + TIMEOUT_MS;
   const query = async (word: string): Promise<string> => {
-    const timeoutMs = untilMs - performance.now();
+    const timeoutMs = deadlineMs - performance.now();
     if (timeoutMs <= 0 || signal?.aborted === true) return '';
-    const request = { ...to, timeoutMs, ...(signal === undefined ? {} : { signal }) };
+    const request = { ...server, timeoutMs, ...(signal === undefined ? {} : { signal }) };
     return Buffer.from(await sendFourLetterWord(word, request), 'latin1').toString('utf8');
   };
   const boards = decodeBoards(await query('brds'));
   if (boards !== null) return { kind: 'boards', boards };
-  const lines = (await query('srvr')).trimEnd().split('\n').map(withoutControls);
+  const lines = (await query('srvr')).trimEnd().split('\n').map(replaceControlCharacters);
   return isSrvrResponse(lines) ? { kind: 'plain', lines } : { kind: 'silent' };
 }

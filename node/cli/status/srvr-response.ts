@@ -6,18 +6,18 @@ const NOT_SERVING = 'not currently serving requests';
 
 /** Whether the lines are a `srvr` response. Any program could be listening on the port. */
 export function isSrvrResponse(lines: readonly string[]): boolean {
-  const [first = ''] = lines;
-  return VERSION.test(first) || first.includes(REFUSAL) || first.includes(NOT_SERVING);
+  const [firstLine = ''] = lines;
+  return VERSION.test(firstLine) || firstLine.includes(REFUSAL) || firstLine.includes(NOT_SERVING);
 }
 
 /** `server` is the address that sent the lines. */
 export function srvrStatusLines(server: string, lines: readonly string[]): string[] {
-  const [first = ''] = lines;
-  if (first.includes(REFUSAL)) {
+  const [firstLine = ''] = lines;
+  if (firstLine.includes(REFUSAL)) {
     return [`${server} rejects srvr: add srvr to its 4lw.commands.whitelist.`];
   }
   return [
-    `${server} runs ${softwareIn(first)}.`,
+    `${server} runs ${describeSoftware(firstLine)}.`,
     'It does not report board health: query a server that runs this version of Picket.',
     'Its response to srvr:',
     '',
@@ -25,7 +25,7 @@ export function srvrStatusLines(server: string, lines: readonly string[]): strin
   ];
 }
 
-function softwareIn(line: string): string {
+function describeSoftware(line: string): string {
   const [, zookeeper, picket] = VERSION.exec(line) ?? [];
   if (picket !== undefined) return `Picket ${picket}`;
   return zookeeper === undefined

@@ -6,7 +6,7 @@
 import { formatHostPort, type HostPort, parseConnectString } from '../../client/connect-string.ts';
 import { errorMessage } from '../../core/system-error.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
-import { type EnsembleStatus, ensembleStatus } from './ensemble-status.ts';
+import { type EnsembleStatus, queryEnsembleStatus } from './ensemble-status.ts';
 import { noResponseText, queryAny } from './query-any.ts';
 import { srvrStatusLines } from './srvr-response.ts';
 import { statusLines } from './status-text.ts';
@@ -33,21 +33,21 @@ export async function runStatus({ server, json, facts }: StatusOptions): Promise
     process.stderr.write(`picket status: ${errorMessage(error)}\n`);
     return ExitCode.invalidInvocation;
   }
-  const { server: asked, answer } = await queryAny(hosts);
-  const name = formatHostPort(asked);
+  const { server: queriedServer, response } = await queryAny(hosts);
+  const name = formatHostPort(queriedServer);
   const print = (report: object, lines: readonly string[]): void => {
     process.stdout.write(`${json ? JSON.stringify(report, null, 2) : lines.join('\n')}\n`);
   };
-  switch (answer.kind) {
+  switch (response.kind) {
     case 'silent':
       process.stderr.write(`picket status: ${noResponseText(hosts)}\n`);
       return ExitCode.notAsked;
     case 'plain':
-      print({ server: name, srvr: answer.lines }, srvrStatusLines(name, answer.lines));
+      print({ server: name, srvr: response.lines }, srvrStatusLines(name, response.lines));
       return ExitCode.notAsked;
     case 'boards': {
-      const { boards } = answer;
-      const status = await ensembleStatus(boards, asked.port);
+      const { boards } = response;
+      const status = await queryEnsembleStatus(boards, queriedServer.port);
       const { version, askedSid } = boards;
       const lines = statusLines(status, askedSid, facts);
       print({ server: name, version, askedSid, ...status }, lines);

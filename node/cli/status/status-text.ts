@@ -1,11 +1,11 @@
 /** The text output of `picket status`: a headline, a table of the boards, and notes. */
 
-import { durationText } from '../../core/boards/board-format.ts';
+import { formatAge } from '../../core/boards/board-format.ts';
 import type { BoardRole } from '../../core/boards/board-report.ts';
-import { criticalDomainText, serversText, sharedText } from '../../core/boards/domains.ts';
+import { formatCriticalDomain, formatServers, formatSharedDomain } from '../../core/boards/domains.ts';
 import { AWAITING_ALL_SERVERS } from '../../core/zab/amnesia.ts';
 import { formatVoters } from '../../core/zab/voter-list.ts';
-import { idConflictText } from '../../net/peer/election-identity.ts';
+import { formatIdConflict } from '../../net/peer/election-identity.ts';
 import { bridgeNotes, hasBridgeProblem } from '../mqtt/bridge-status.ts';
 import { type BoardStatus, type EnsembleStatus, SERVING_ROLES } from './ensemble-status.ts';
 
@@ -14,24 +14,24 @@ const GAP = '  ';
 const NO_VALUE = '–';
 const UNKNOWN = 'unknown';
 const HEADER = ['server', 'host', 'role', 'health', 'temp', 'behind', 'card'] as const;
-const HOST = 1;
+const HOST_COLUMN = 1;
 /** Host names are never truncated below this width. */
-const HOST_MIN = 12;
+const HOST_WIDTH_MIN = 12;
 const INDENT = ' '.repeat('server'.length + GAP.length);
-const ABSENT: ReadonlySet<BoardRole | null> = new Set(['offline', 'waiting', null]);
+const ABSENT_ROLES: ReadonlySet<BoardRole | null> = new Set(['offline', 'waiting', null]);
 
 /** `askedSid` is the queried server. `hasFacts` adds each board's hardware details. */
 export function statusLines(status: EnsembleStatus, askedSid: number, hasFacts = false): string[] {
-  const notes = [...notesOn(status, askedSid)].flatMap((note) => wrapped(note, ''));
+  const notes = [...generateNotes(status, askedSid)].flatMap((note) => wrapText(note, ''));
   return [
-    ...wrapped(headline(status), ''),
+    ...wrapText(formatHeadline(status), ''),
     '',
-    ...tableOf(status.boards, hasFacts),
+    ...formatTable(status.boards, hasFacts),
     ...(notes.length === 0 ? [] : ['', ...notes]),
   ];
 }
 
-function headline(status: EnsembleStatus): string {
+function formatHeadline(status: EnsembleStatus): string {
   const { state, leaderSid, mayFail } = status;
   const { own, others, remembered } = status.voters;
   if (leaderSid === null && remembered.some((list) => list !== own)) {
@@ -50,7 +50,7 @@ function headline(status: EnsembleStatus): string {
     return 'Unhealthy. No leader: the servers hold the data of different ensembles.';
   }
   if (leaderSid === null)
-    return `Unhealthy. No leader, so writes are unavailable. ${quorumOutlook(status)}`;
+    return `Unhealthy. No leader, so writes are unavailable. ${describeQuorum(status)}`;
   const tolerance = mayFail === null ? '' : ` ${toleranceText(mayFail)}`;
   const summary = `Leader: server ${leaderSid}.${tolerance}`;
   if (state !== 'well') return `Degraded. ${summary}`;
@@ -64,36 +64,36 @@ function toleranceText(failures: number): string {
 }
 
 /** Describes what is missing for an election. */
-function quorumOutlook({ boards, hasGroups, waitsFor }: EnsembleStatus): string {
+function describeQuorum({ boards, hasGroups, waitsFor }: EnsembleStatus): string {
   const voters = boards.filter(({ isObserver }) => !isObserver);
-  const present = voters.filter(({ role }) => !ABSENT.has(role)).length;
-  const verb = present === 1 ? 'is' : 'are';
-  const online = `${present} of ${voters.length} voters ${verb} online`;
-  const missing = Math.floor(voters.length / 2) + 1 - present;
+  const onlineCount = voters.filter(({ role }) => !ABSENT_ROLES.has(role)).length;
+  const verb = onlineCount === 1 ? 'is' : 'are';
+  const online = `${onlineCount} of ${voters.length} voters ${verb} online`;
+  const missingCount = Math.floor(voters.length / 2) + 1 - onlineCount;
   if (hasGroups || waitsFor?.includes(AWAITING_ALL_SERVERS)) return `${online}.`;
-  if (missing > 0) return `${online}; a quorum needs ${missing} more.`;
+  if (missingCount > 0) return `${online}; a quorum needs ${missingCount} more.`;
   return `${online} and electing a leader.`;
 }
 
-function tableOf(boards: readonly BoardStatus[], hasFacts: boolean): string[] {
-  const rows = [HEADER, ...boards.map(cellsOf)];
+function formatTable(boards: readonly BoardStatus[], hasFacts: boolean): string[] {
+  const rows = [HEADER, ...boards.map(formatCells)];
   const widths = HEADER.map((_, column) => {
     return Math.max(...rows.map((cells) => (cells[column] ?? '').length));
   });
-  const tooWide =
+  const excessWidth =
     widths.reduce((sum, width) => sum + width + GAP.length, -GAP.length) - COLUMNS_MAX;
-  const host = widths[HOST] ?? 0;
-  widths[HOST] = Math.min(host, Math.max(HOST_MIN, host - tooWide));
+  const host = widths[HOST_COLUMN] ?? 0;
+  widths[HOST_COLUMN] = Math.min(host, Math.max(HOST_WIDTH_MIN, host - excessWidth));
   return rows.flatMap((cells, row) => {
-    const padded = cells.map((cell, column) => cut(cell, widths[column] ?? 0));
-    const line = cut(padded.join(GAP).trimEnd(), COLUMNS_MAX).trimEnd();
+    const padded = cells.map((cell, column) => fitToWidth(cell, widths[column] ?? 0));
+    const line = fitToWidth(padded.join(GAP).trimEnd(), COLUMNS_MAX).trimEnd();
     const board = boards[row - 1];
     if (board === undefined) return [line];
     return [line, ...reasonLines(board), ...(hasFacts ? factLines(board) : [])];
   });
 }
 
-function cellsOf(board: BoardStatus): readonly string[] {
+function formatCells(board: BoardStatus): readonly string[] {
   const { sid, host, role, health, celsius, behind, card } = board;
   return [
     String(sid),
@@ -109,47 +109,47 @@ function cellsOf(board: BoardStatus): readonly string[] {
 /** Why a board is unhealthy, and for how long. */
 function reasonLines({ reason, forMs, health, rejoinsInMs }: BoardStatus): string[] {
   if (health === 'sound' || (reason === '' && forMs === null)) return [];
-  const duration = forMs === null ? '' : `for ${durationText(forMs)}`;
-  if (reason === '') return wrapped(`unreachable ${duration}`, INDENT);
-  if (duration === '') return wrapped(reason, INDENT);
+  const duration = forMs === null ? '' : `for ${formatAge(forMs)}`;
+  if (reason === '') return wrapText(`unreachable ${duration}`, INDENT);
+  if (duration === '') return wrapText(reason, INDENT);
   // For a failed server that did not respond, the only source is its dying gasp.
   if (health === 'failed' && rejoinsInMs === undefined && forMs !== null) {
-    return wrapped(`stopped ${durationText(forMs)} ago: ${reason}`, INDENT);
+    return wrapText(`stopped ${formatAge(forMs)} ago: ${reason}`, INDENT);
   }
-  const reasonText = wrapped(`${reason} (${duration})`, INDENT);
+  const reasonText = wrapText(`${reason} (${duration})`, INDENT);
   if (typeof rejoinsInMs !== 'number') return reasonText;
-  return [...reasonText, `${INDENT}rejoins in ${durationText(rejoinsInMs)}`];
+  return [...reasonText, `${INDENT}rejoins in ${formatAge(rejoinsInMs)}`];
 }
 
 function factLines({ facts, role }: BoardStatus): string[] {
-  const lines = Object.values(facts).flatMap((fact) => wrapped(fact, INDENT));
+  const lines = Object.values(facts).flatMap((fact) => wrapText(fact, INDENT));
   const hasHostAgent = Object.keys(facts).some((name) => name !== 'supply');
   if (hasHostAgent || role === 'offline') return lines;
   return [
     ...lines,
-    ...wrapped('no hardware details: no host agent is running on this board', INDENT),
+    ...wrapText('no hardware details: no host agent is running on this board', INDENT),
   ];
 }
 
-function* notesOn(status: EnsembleStatus, askedSid: number): Generator<string> {
+function* generateNotes(status: EnsembleStatus, askedSid: number): Generator<string> {
   const { toldBySid, boards, domains, waitsFor, otherKeySids } = status;
   if (toldBySid !== askedSid) {
     yield `The queried server ${askedSid} has no leader; this view is from server ${toldBySid}.`;
   }
   if (waitsFor !== undefined) yield `Server ${askedSid} is not serving: ${waitsFor}.`;
   const unreported = boards.filter(({ role, health }) => health === null && role !== 'offline');
-  for (const isWorking of [true, false]) {
+  for (const isServing of [true, false]) {
     const sids = unreported
-      .filter(({ role }) => SERVING_ROLES.has(role) === isWorking)
+      .filter(({ role }) => SERVING_ROLES.has(role) === isServing)
       .map(({ sid }) => sid);
-    const why = isWorking
+    const reason = isServing
       ? 'Apache ZooKeeper and earlier versions of Picket do not report it'
       : `no leader has reported it to server ${toldBySid}; use --server to query it directly`;
-    if (sids.length > 0) yield `The health of ${serversText(sids)} is unknown: ${why}.`;
+    if (sids.length > 0) yield `The health of ${formatServers(sids)} is unknown: ${reason}.`;
   }
   if (otherKeySids !== undefined) {
-    const between = `between server ${askedSid} and ${serversText(otherKeySids)}`;
-    yield `Warning: the cluster key differs ${between}: see picket.cluster.keyFile.`;
+    const serverPair = `between server ${askedSid} and ${formatServers(otherKeySids)}`;
+    yield `Warning: the cluster key differs ${serverPair}: see picket.cluster.keyFile.`;
   }
   for (const { sid, ensembleId } of status.foreignServers ?? []) {
     // The queried server's own reason is already printed above.
@@ -159,36 +159,36 @@ function* notesOn(status: EnsembleStatus, askedSid: number): Generator<string> {
     const remedy = 'To keep that data and let the server join empty, stop it and run on its board';
     yield `Warning: ${problem}. ${remedy}: picket set-aside ZOO.CFG`;
   }
-  for (const conflict of status.idConflicts ?? []) yield `Warning: ${idConflictText(conflict)}.`;
-  yield* notesOnVoters(status, askedSid);
+  for (const conflict of status.idConflicts ?? []) yield `Warning: ${formatIdConflict(conflict)}.`;
+  yield* generateVoterNotes(status, askedSid);
   yield* bridgeNotes(status.mqtt, status.leaderSid);
-  for (const domain of domains.lethal) yield `Warning: ${criticalDomainText(domain)}.`;
-  for (const domain of domains.shared) yield `Note: ${sharedText(domain)}.`;
+  for (const domain of domains.lethal) yield `Warning: ${formatCriticalDomain(domain)}.`;
+  for (const domain of domains.shared) yield `Note: ${formatSharedDomain(domain)}.`;
 }
 
-function* notesOnVoters({ voters, boards }: EnsembleStatus, askedSid: number): Generator<string> {
+function* generateVoterNotes({ voters, boards }: EnsembleStatus, askedSid: number): Generator<string> {
   const { own, others, remembered } = voters;
   for (const { sid, voters: list } of others) {
-    const here = `${formatVoters(own)} at server ${askedSid}`;
-    const lists = `${formatVoters(list)}, not ${here}`;
+    const localVoters = `${formatVoters(own)} at server ${askedSid}`;
+    const lists = `${formatVoters(list)}, not ${localVoters}`;
     yield `Warning: server ${sid} has different voters in its zoo.cfg: ${lists}.`;
   }
-  const former = remembered.filter((list) => list !== own);
+  const formerLists = remembered.filter((list) => list !== own);
   const isLooking = boards.some(({ sid, role }) => sid === askedSid && role === 'looking');
-  if (former.length === 0 || !isLooking) return;
-  const last = former.map(formatVoters).join(' and ');
-  const listed = formatVoters(own);
-  const both = `it needs a majority of both those and the voters in its zoo.cfg (${listed})`;
-  yield `Server ${askedSid} last served with the voters ${last}, and ${both}: see picket members.`;
+  if (formerLists.length === 0 || !isLooking) return;
+  const formerVoters = formerLists.map(formatVoters).join(' and ');
+  const configuredVoters = formatVoters(own);
+  const requirement = `it needs a majority of both those and the voters in its zoo.cfg (${configuredVoters})`;
+  yield `Server ${askedSid} last served with the voters ${formerVoters}, and ${requirement}: see picket members.`;
 }
 
 /** Pads or truncates the text to exactly `width`. Truncated text ends in an ellipsis. */
-function cut(text: string, width: number): string {
+function fitToWidth(text: string, width: number): string {
   return text.length <= width ? text.padEnd(width) : `${text.slice(0, width - 1)}…`;
 }
 
 /** Word-wraps and indents the text. A word that is longer than a line is split. */
-function wrapped(text: string, indent: string): string[] {
+function wrapText(text: string, indent: string): string[] {
   const width = COLUMNS_MAX - indent.length;
   const lines = text.match(new RegExp(`\\S.{0,${width - 1}}(?=\\s|$)|\\S{${width}}`, 'gu')) ?? [];
   return lines.map((line) => `${indent}${line.trimEnd()}`);

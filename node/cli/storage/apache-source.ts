@@ -14,7 +14,7 @@ import {
 } from '../../apache/files.ts';
 import { ConfigError } from '../../config/config-error.ts';
 import type { Zxid } from '../../core/zxid.ts';
-import { directoriesIn, isFile, type NamedDirectories } from './config-directories.ts';
+import { readConfiguredDirectories, isFile, type ConfiguredDirectories } from './config-directories.ts';
 
 export interface ApacheSource {
   readonly dataDir: string;
@@ -23,37 +23,37 @@ export interface ApacheSource {
 }
 
 /** `source` is a zoo.cfg or a dataDir. Throws ConfigError. */
-export function apacheSourceOf(source: string, logDir: string | undefined): ApacheSource {
+export function resolveApacheSource(source: string, logDir: string | undefined): ApacheSource {
   if (!isFile(source)) return { dataDir: stripVersionDirectory(source), dataLogDir: logDir };
   const file = path.resolve(source);
-  const named = directoriesIn(file);
-  const [found, ...others] = resolvedFrom(file, named);
+  const configured = readConfiguredDirectories(file);
+  const [found, ...others] = resolveDirectories(file, configured);
   if (found !== undefined && others.length === 0) {
     return { dataDir: found.dataDir, dataLogDir: logDir ?? found.dataLogDir };
   }
-  const places = [found, ...others].map((it) => it?.dataDir).join(' and ');
+  const candidates = [found, ...others].map((it) => it?.dataDir).join(' and ');
   const message =
     found === undefined
       ? `is relative to the server's working directory, and no ${VERSION_DIRECTORY} was found ` +
-        `from ${basesOf(file).join(', ')}; specify the directory instead of this file`
-      : `is relative to the server's working directory, and ${places} contain data; specify ` +
+        `from ${listBaseDirectories(file).join(', ')}; specify the directory instead of this file`
+      : `is relative to the server's working directory, and ${candidates} contain data; specify ` +
         'one of them';
-  const value = named.dataDir;
+  const value = configured.dataDir;
   throw new ConfigError([{ file, line: undefined, key: 'dataDir', value, message }]);
 }
 
 /** The server's possible working directories. `conf` is usually next to `bin` and `data`. */
-function basesOf(file: string): string[] {
-  const beside = path.dirname(file);
-  return [...new Set([process.cwd(), beside, path.dirname(beside), path.parse(file).root])];
+function listBaseDirectories(file: string): string[] {
+  const configDirectory = path.dirname(file);
+  return [...new Set([process.cwd(), configDirectory, path.dirname(configDirectory), path.parse(file).root])];
 }
 
 /** Resolves the directories to absolute paths, once for each base under which they have data. */
-function resolvedFrom(
+function resolveDirectories(
   file: string,
-  { dataDir, dataLogDir = dataDir }: NamedDirectories,
+  { dataDir, dataLogDir = dataDir }: ConfiguredDirectories,
 ): { readonly dataDir: string; readonly dataLogDir: string }[] {
-  const all = basesOf(file).map((base) => ({
+  const all = listBaseDirectories(file).map((base) => ({
     dataDir: path.resolve(base, dataDir),
     dataLogDir: path.resolve(base, dataLogDir),
   }));
@@ -81,12 +81,12 @@ export function withLocationHints(
   error: ApacheDataMissingError,
   { dataDir }: ApacheSource,
 ): ApacheDataMissingError {
-  const configs = configsOf(dataDir);
+  const configs = findConfigs(dataDir);
   const hints = configs.map((it) => `${it.file} sets dataLogDir to ${it.dataLogDir}`);
-  const isWanted = error.missing === 'log' ? isApacheLog : isApacheSnapshot;
-  for (const directory of nearbyDirectories(dataDir)) {
+  const matchesMissing = error.missing === 'log' ? isApacheLog : isApacheSnapshot;
+  for (const directory of listNearbyDirectories(dataDir)) {
     const isHinted = configs.some((it) => it.dataLogDir === directory);
-    if (isHinted || !filesOf(directory).some(isWanted)) continue;
+    if (isHinted || !listApacheFiles(directory).some(matchesMissing)) continue;
     hints.push(`${directory} contains a ${error.missing}`);
   }
   if (hints.length === 0) return error;
@@ -101,14 +101,14 @@ export function withLocationHints(
  * because its files do not reveal such a log.
  */
 export function expectNoLogElsewhere(dataDir: string, lastZxid: Zxid): void {
-  for (const { file, dataLogDir } of configsOf(dataDir)) {
-    const later = filesOf(dataLogDir).find(
+  for (const { file, dataLogDir } of findConfigs(dataDir)) {
+    const newerLog = listApacheFiles(dataLogDir).find(
       (name) => isApacheLog(name) && Number.parseInt(name.slice('log.'.length), 16) > lastZxid,
     );
-    if (later === undefined) continue;
+    if (newerLog === undefined) continue;
     throw new ApacheDataMissingError(
       'log',
-      `${file} sets this server's dataLogDir to ${dataLogDir}, where ${later} is newer than ` +
+      `${file} sets this server's dataLogDir to ${dataLogDir}, where ${newerLog} is newer than ` +
         'all data here',
       'Import that zoo.cfg, or specify the directory with --log-dir',
     );
@@ -121,18 +121,18 @@ interface Config {
 }
 
 /** Finds each zoo.cfg near `dataDir` or at a default path that pairs it with a separate log. */
-function configsOf(dataDir: string): Config[] {
-  const home = realPath(dataDir);
-  const near = [home, path.dirname(home)].flatMap((directory) =>
+function findConfigs(dataDir: string): Config[] {
+  const realDataDir = realPath(dataDir);
+  const nearbyFiles = [realDataDir, path.dirname(realDataDir)].flatMap((directory) =>
     ['zoo.cfg', 'conf/zoo.cfg'].map((name) => path.join(directory, name)),
   );
   const found: Config[] = [];
-  for (const file of new Set([...near, ...DEFAULT_CONFIGS])) {
+  for (const file of new Set([...nearbyFiles, ...DEFAULT_CONFIGS])) {
     try {
       if (!isFile(file)) continue;
-      for (const named of resolvedFrom(file, directoriesIn(file))) {
-        const isOther = realPath(named.dataLogDir) !== home;
-        if (realPath(named.dataDir) === home && isOther) found.push({ file, ...named });
+      for (const configured of resolveDirectories(file, readConfiguredDirectories(file))) {
+        const hasSeparateLog = realPath(configured.dataLogDir) !== realDataDir;
+        if (realPath(configured.dataDir) === realDataDir && hasSeparateLog) found.push({ file, ...configured });
       }
     } catch {
       // Skip files that are unreadable or are not configurations.
@@ -150,13 +150,13 @@ function realPath(name: string): string {
 }
 
 /** The subdirectories and siblings of `dataDir`. */
-function nearbyDirectories(dataDir: string): string[] {
-  const home = realPath(dataDir);
-  return [home, path.dirname(home)]
+function listNearbyDirectories(dataDir: string): string[] {
+  const realDataDir = realPath(dataDir);
+  return [realDataDir, path.dirname(realDataDir)]
     .flatMap((parent) => listOrEmpty(parent).map((name) => path.join(parent, name)))
-    .filter((directory) => directory !== home && path.basename(directory) !== VERSION_DIRECTORY);
+    .filter((directory) => directory !== realDataDir && path.basename(directory) !== VERSION_DIRECTORY);
 }
 
-function filesOf(directory: string): string[] {
+function listApacheFiles(directory: string): string[] {
   return listOrEmpty(path.join(directory, VERSION_DIRECTORY));
 }

@@ -14,7 +14,7 @@ import type { PicketDirectories } from './picket-data.ts';
 const CONFIG_BYTES_MAX = 1024 * 1024;
 
 /** The directories as written in the file. */
-export interface NamedDirectories {
+export interface ConfiguredDirectories {
   readonly dataDir: string;
   readonly dataLogDir: string | undefined;
 }
@@ -28,8 +28,8 @@ export function isFile(name: string): boolean {
 }
 
 /** Throws ConfigError when the file sets no dataDir. */
-export function directoriesIn(file: string): NamedDirectories {
-  const values = valuesIn(file);
+export function readConfiguredDirectories(file: string): ConfiguredDirectories {
+  const values = readProperties(file);
   const dataDir = values.get('dataDir') ?? '';
   if (dataDir !== '') return { dataDir, dataLogDir: values.get('dataLogDir') || undefined };
   const message = "is not set; specify the server's zoo.cfg or its data directory";
@@ -38,12 +38,12 @@ export function directoriesIn(file: string): NamedDirectories {
 
 /** Whether `location` is an ensemble's zoo.cfg, as opposed to a standalone one or a directory. */
 export function listsServers(location: string): boolean {
-  const keys = isFile(location) ? [...valuesIn(location).keys()] : [];
+  const keys = isFile(location) ? [...readProperties(location).keys()] : [];
   const servers = keys.filter((key) => key.startsWith('server.'));
   return servers.length > 1 || keys.includes('dynamicConfigFile');
 }
 
-function valuesIn(file: string): Map<string, string> {
+function readProperties(file: string): Map<string, string> {
   if (fs.statSync(file).size > CONFIG_BYTES_MAX) return new Map();
   const { entries } = parseProperties(decodeText(fs.readFileSync(file)).text);
   return new Map(entries.map(({ key, value }) => [key, value]));
@@ -53,7 +53,7 @@ function valuesIn(file: string): Map<string, string> {
 const WHOLE_FILE = { line: undefined, key: 'file', value: undefined };
 
 /** Resolves the directories of a server or an export target from a zoo.cfg or a dataDir. */
-export function picketDirectoriesOf(
+export function resolvePicketDirectories(
   location: string,
   logDir: string | undefined,
 ): PicketDirectories {
@@ -63,7 +63,7 @@ export function picketDirectoriesOf(
     const message = 'does not exist; specify an existing zoo.cfg or a directory';
     throw new ConfigError([{ ...WHOLE_FILE, file: location, message }]);
   }
-  const named = isConfig ? directoriesIn(location) : { dataDir: location, dataLogDir: undefined };
-  const dataDir = path.resolve(named.dataDir);
-  return { dataDir, dataLogDir: path.resolve(logDir ?? named.dataLogDir ?? dataDir) };
+  const configured = isConfig ? readConfiguredDirectories(location) : { dataDir: location, dataLogDir: undefined };
+  const dataDir = path.resolve(configured.dataDir);
+  return { dataDir, dataLogDir: path.resolve(logDir ?? configured.dataLogDir ?? dataDir) };
 }

@@ -12,7 +12,7 @@ import type { DataTree } from '../../core/tree/data-tree.ts';
 import { ownerKind } from '../../core/tree/owner.ts';
 import { epochOf, formatZxid } from '../../core/zxid.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
-import { picketDirectoriesOf } from './config-directories.ts';
+import { resolvePicketDirectories } from './config-directories.ts';
 import { readPicketData } from './picket-data.ts';
 import { Progress } from './progress.ts';
 import { stageAndPublish, stagingDirectoryOf, TargetExistsError } from './staging.ts';
@@ -29,9 +29,9 @@ export interface ExportOptions {
 export function runExport(source: string, options: ExportOptions): Promise<number> {
   const progress = new Progress();
   return runTool(progress, async () => {
-    const { tree, history } = readPicketData(picketDirectoriesOf(source, options.logDir));
+    const { tree, history } = readPicketData(resolvePicketDirectories(source, options.logDir));
     for (const damage of history.damagedSnapshots) process.stderr.write(`warning: ${damage}\n`);
-    const { dataDir: target, dataLogDir } = picketDirectoriesOf(options.to, undefined);
+    const { dataDir: target, dataLogDir } = resolvePicketDirectories(options.to, undefined);
     refuseOldLog(dataLogDir);
     const currentEpoch = Math.max(history.currentEpoch, epochOf(tree.lastZxid));
     const epochs = {
@@ -43,10 +43,10 @@ export function runExport(source: string, options: ExportOptions): Promise<numbe
     if (!fs.existsSync(idFile)) paths.unshift(idFile);
     await stageAndPublish(paths, async () => {
       const directory = stagingDirectoryOf(target);
-      await write(path.join(directory, VERSION_DIRECTORY), tree, epochs, progress);
+      await writeDataDirectory(path.join(directory, VERSION_DIRECTORY), tree, epochs, progress);
       fs.writeFileSync(path.join(directory, 'myid'), `${history.sid}\n`, { flush: true });
     });
-    process.stdout.write(`${report(tree, currentEpoch, target)}\n`);
+    process.stdout.write(`${formatReport(tree, currentEpoch, target)}\n`);
     return ExitCode.ok;
   });
 }
@@ -59,7 +59,7 @@ function refuseOldLog(dataLogDir: string): void {
   if (log !== undefined) throw new TargetExistsError(path.join(directory, log));
 }
 
-async function write(
+async function writeDataDirectory(
   directory: string,
   tree: DataTree,
   epochs: Epochs,
@@ -67,17 +67,17 @@ async function write(
 ): Promise<void> {
   fs.mkdirSync(directory);
   const snapshot = path.join(directory, `snapshot.${tree.lastZxid.toString(16)}`);
-  let written = 0;
+  let writtenBytes = 0;
   const onBytes = (count: number): void => {
-    written += count;
-    progress.show('writing', written / Math.max(written, estimatedBytes(tree)));
+    writtenBytes += count;
+    progress.show('writing', writtenBytes / Math.max(writtenBytes, estimatedBytes(tree)));
   };
   writeApacheSnapshot(snapshot, tree, onBytes, epochs.currentEpoch);
   const check = new TreeCheck(tree, snapshot);
-  let read = 0;
+  let readBytes = 0;
   await readApacheSnapshot(snapshot, check, (count) => {
-    read += count;
-    progress.show('reading it back', read / written);
+    readBytes += count;
+    progress.show('reading it back', readBytes / writtenBytes);
   });
   check.finish();
   for (const [name, epoch] of Object.entries(epochs)) {
@@ -90,7 +90,7 @@ function estimatedBytes(tree: DataTree): number {
   return tree.approximateDataSize + 76 * tree.nodeCount;
 }
 
-function report(tree: DataTree, epoch: number, target: string): string {
+function formatReport(tree: DataTree, epoch: number, target: string): string {
   const lines = [
     `tree      ${tree.nodeCount} znodes, ${tree.ephemeralsCount} of them ephemeral, ` +
       `${tree.sessions.size} sessions`,
@@ -102,12 +102,12 @@ function report(tree: DataTree, epoch: number, target: string): string {
     'with its own myid, before starting any. Export from the server with the highest epoch and,',
     'among those, the highest zxid: only that server is sure to have all acknowledged writes.',
   ];
-  const withTtl = [...tree.transientNodes()].filter(
+  const ttlCount = [...tree.transientNodes()].filter(
     ({ ephemeralOwner }) => ownerKind(ephemeralOwner) === 'ttl',
   ).length;
-  if (withTtl > 0) {
+  if (ttlCount > 0) {
     lines.push(
-      `There are ${withTtl} TTL znodes: without -Dzookeeper.extendedTypesEnabled=true ZooKeeper`,
+      `There are ${ttlCount} TTL znodes: without -Dzookeeper.extendedTypesEnabled=true ZooKeeper`,
       'treats them as ephemerals without a session and deletes them at startup.',
     );
   }

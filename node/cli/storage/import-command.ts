@@ -6,7 +6,7 @@
 import path from 'node:path';
 import process from 'node:process';
 import { isBackupFile, restoreBackup } from '../../apache/backup-file.ts';
-import { ApacheDataMissingError, ServerRunsError } from '../../apache/errors.ts';
+import { ApacheDataMissingError, ApacheDataInUseError } from '../../apache/errors.ts';
 import { type RestoredTree, type RestoreOptions, restoreApacheTree } from '../../apache/restore.ts';
 import { readMyId } from '../../config/my-id.ts';
 import { SID_RANGE } from '../../config/sid.ts';
@@ -17,14 +17,14 @@ import { formatZxid } from '../../core/zxid.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import {
   type ApacheSource,
-  apacheSourceOf,
+  resolveApacheSource,
   expectNoLogElsewhere,
   withLocationHints,
 } from './apache-source.ts';
-import { isFile, listsServers, picketDirectoriesOf } from './config-directories.ts';
+import { isFile, listsServers, resolvePicketDirectories } from './config-directories.ts';
 import type { PicketDirectories } from './picket-data.ts';
 import { Progress } from './progress.ts';
-import { serverOn } from './running-server.ts';
+import { findServerPid } from './running-server.ts';
 import { runTool } from './tool-errors.ts';
 import { writePicketData } from './write-picket-data.ts';
 
@@ -48,15 +48,15 @@ export function runImport(location: string, options: ImportOptions): Promise<num
     }
     const readOptions: ReadOptions = {
       mustMatchDigests: options.ignoreDigests !== true,
-      onProgress: (file, part) => progress.show(`reading ${path.basename(file)}`, part),
+      onProgress: (file, fraction) => progress.show(`reading ${path.basename(file)}`, fraction),
     };
     const restored = isBackup
       ? await restoreBackup(location, readOptions)
-      : await restore(apacheSourceOf(location, options.logDir), options, readOptions);
-    const directories = targetOf(location, options);
+      : await restore(resolveApacheSource(location, options.logDir), options, readOptions);
+    const directories = resolveTarget(location, options);
     // A backup has no server id, and a default would make every board of an ensemble server 1.
     const defaultSid = isBackup && listsServers(options.to ?? '') ? null : (restored.sid ?? 1);
-    const sid = sidOf(directories.dataDir, options.sid, defaultSid);
+    const sid = resolveSid(directories.dataDir, options.sid, defaultSid);
     progress.clear();
     if (typeof sid === 'string') {
       process.stderr.write(`${printable(sid)}\n`);
@@ -64,7 +64,7 @@ export function runImport(location: string, options: ImportOptions): Promise<num
     }
     for (const warning of restored.warnings) process.stderr.write(`warning: ${warning}\n`);
     await writePicketData(directories, sid, restored.tree, restored);
-    process.stdout.write(`${report(restored, directories, sid, isBackup)}\n`);
+    process.stdout.write(`${formatReport(restored, directories, sid, isBackup)}\n`);
     return ExitCode.ok;
   });
 }
@@ -77,8 +77,8 @@ async function restore(
   readOptions: ReadOptions,
 ): Promise<RestoredTree> {
   const isLogComplete = options.logIsComplete === true;
-  const server = serverOn(source.dataDir);
-  if (server !== null) throw new ServerRunsError(source.dataDir, server);
+  const serverPid = findServerPid(source.dataDir);
+  if (serverPid !== null) throw new ApacheDataInUseError(source.dataDir, serverPid);
   try {
     const restored = await restoreApacheTree({ ...source, ...readOptions, isLogComplete });
     if (source.dataLogDir === undefined && !isLogComplete) {
@@ -91,68 +91,68 @@ async function restore(
 }
 
 /** Without --to, Picket will start with ZooKeeper's zoo.cfg, so use that file's directories. */
-function targetOf(location: string, { to, toLogDir, logDir }: ImportOptions): PicketDirectories {
-  if (to !== undefined) return picketDirectoriesOf(to, toLogDir);
-  const source = apacheSourceOf(location, logDir);
-  return picketDirectoriesOf(source.dataDir, toLogDir ?? source.dataLogDir);
+function resolveTarget(location: string, { to, toLogDir, logDir }: ImportOptions): PicketDirectories {
+  if (to !== undefined) return resolvePicketDirectories(to, toLogDir);
+  const source = resolveApacheSource(location, logDir);
+  return resolvePicketDirectories(source.dataDir, toLogDir ?? source.dataLogDir);
 }
 
 /** Returns the sid, or an error message. The target's `myid` takes precedence. */
-function sidOf(
+function resolveSid(
   dataDir: string,
-  requested: number | undefined,
+  requestedSid: number | undefined,
   defaultSid: number | null,
 ): number | string {
   const file = path.join(dataDir, 'myid');
-  const sid = readMyId(file, readTextIfExists) ?? requested ?? defaultSid;
+  const sid = readMyId(file, readTextIfExists) ?? requestedSid ?? defaultSid;
   if (sid === null)
     return `${file} is missing: pass --sid N, where server.N is this board's line in zoo.cfg`;
   if (typeof sid === 'string') return sid;
   if (sid > SID_MAX) return `the ZooKeeper server has id ${sid}: pass a --sid ${SID_RANGE}`;
-  if (requested === undefined || requested === sid) return sid;
+  if (requestedSid === undefined || requestedSid === sid) return sid;
   return `${file} contains ${sid}: correct it, or omit --sid`;
 }
 
-const AFTER_DIRECTORY = [
+const DIRECTORY_NEXT_STEPS = [
   'A standalone server can start now. For an ensemble, import the same directory on every board,',
   'each with its own --sid, before starting any. Use the server with the highest epoch and,',
   'among those, the highest zxid: only that server is sure to have all acknowledged writes.',
 ];
-const AFTER_BACKUP = [
+const BACKUP_NEXT_STEPS = [
   'A standalone server can start now. For an ensemble, import the same file on every board, each',
   'with its own --sid, before starting any.',
 ];
 
-function report(
+function formatReport(
   restored: RestoredTree,
   { dataDir, dataLogDir }: PicketDirectories,
   sid: number,
   isBackup: boolean,
 ): string {
   const { tree, currentEpoch, transactions, snapshot } = restored;
-  const places = [...new Set([dataDir, dataLogDir])].join(' and ');
-  const read =
+  const targets = [...new Set([dataDir, dataLogDir])].join(' and ');
+  const sourceSummary =
     snapshot === null
       ? `a complete log of ${transactions} transactions, without a snapshot`
       : `${snapshot} and ${transactions} transactions after it`;
   return [
-    `read      ${isBackup ? snapshot : read}`,
+    `read      ${isBackup ? snapshot : sourceSummary}`,
     `tree      ${tree.nodeCount} znodes, ${tree.ephemeralsCount} of them ephemeral, ` +
       `${tree.sessions.size} sessions`,
     `state     epoch ${currentEpoch}, zxid ${formatZxid(tree.lastZxid)}`,
-    `digest    ${tree.digest.text}, ${comparison(restored, isBackup)}`,
-    `wrote     ${places}, for server ${sid}; read back and compared`,
+    `digest    ${tree.digest.text}, ${describeDigestCheck(restored, isBackup)}`,
+    `wrote     ${targets}, for server ${sid}; read back and compared`,
     '',
-    ...(isBackup ? AFTER_BACKUP : AFTER_DIRECTORY),
+    ...(isBackup ? BACKUP_NEXT_STEPS : DIRECTORY_NEXT_STEPS),
   ].join('\n');
 }
 
-function comparison(restored: RestoredTree, isBackup: boolean): string {
-  const { tree, hasDifference, comparedUntil } = restored;
-  const theirs = isBackup ? "the backup's" : "ZooKeeper's";
+function describeDigestCheck(restored: RestoredTree, isBackup: boolean): string {
+  const { tree, hasDigestMismatch: hasDifference, lastComparedZxid: comparedUntil } = restored;
+  const reference = isBackup ? "the backup's" : "ZooKeeper's";
   if (comparedUntil === 0 && isBackup) return 'not compared: the backup has no digest';
   if (comparedUntil === 0) return 'not compared: ZooKeeper wrote no digest (requires 3.6 or later)';
-  if (hasDifference) return `not equal to ${theirs}, ignored as requested`;
-  if (comparedUntil === tree.lastZxid) return `equal to ${theirs}`;
-  return `equal to ${theirs} until ${formatZxid(comparedUntil)}, its last digest`;
+  if (hasDifference) return `not equal to ${reference}, ignored as requested`;
+  if (comparedUntil === tree.lastZxid) return `equal to ${reference}`;
+  return `equal to ${reference} until ${formatZxid(comparedUntil)}, its last digest`;
 }

@@ -6,14 +6,14 @@
 import fs from 'node:fs';
 import path from 'node:path';
 import process from 'node:process';
-import { quorumVerifierOf } from '../../config/config-text.ts';
+import { buildQuorumVerifier } from '../../config/config-text.ts';
 import { loadConfigFile } from '../../config/load-config.ts';
 import type { PeerConfig } from '../../config/peer-config.ts';
 import { formatVoters, type VoterList, voterListOf } from '../../core/zab/voter-list.ts';
 import { VotersFileError } from '../../log/errors.ts';
 import { lockDirectory } from '../../log/lock/lock-file.ts';
 import { OsDisk } from '../../log/os-disk.ts';
-import { readVoters, VOTERS_NAME } from '../../replica/voters-file.ts';
+import { readVoters, VOTERS_FILE_NAME } from '../../replica/voters-file.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { Progress } from './progress.ts';
 import { runTool } from './tool-errors.ts';
@@ -30,23 +30,23 @@ const DATA_LOSS_WARNING = [
 export function runMembers(file: string, { forget }: MembersOptions): Promise<number> {
   return runTool(new Progress(), async () => {
     const { config } = loadConfigFile(file);
-    const lines = forget ? forgetVoters(config) : describe(config, storedVoters(config));
+    const lines = forget ? forgetVoters(config) : describeVoters(config, readStoredVoters(config));
     process.stdout.write(`${lines.join('\n')}\n`);
     return ExitCode.ok;
   });
 }
 
-function storedVoters({ dataDir }: PeerConfig): readonly VoterList[] {
+function readStoredVoters({ dataDir }: PeerConfig): readonly VoterList[] {
   return fs.existsSync(dataDir) ? readVoters(new OsDisk(), dataDir) : [];
 }
 
-function describe(config: PeerConfig, lists: readonly VoterList[]): string[] {
-  const own = voterListOf(quorumVerifierOf(config));
-  const servers = config.servers.length === 0 ? 'no server lines: standalone' : formatVoters(own);
-  const last =
+function describeVoters(config: PeerConfig, lists: readonly VoterList[]): string[] {
+  const configuredVoters = voterListOf(buildQuorumVerifier(config));
+  const servers = config.servers.length === 0 ? 'no server lines: standalone' : formatVoters(configuredVoters);
+  const lastKnown =
     lists.length === 0 ? 'no voters yet' : lists.map(formatVoters).join(', and before that with ');
-  const head = [`zoo.cfg has    ${servers}`, `last served    with ${last}`];
-  if (lists.every((list) => list === own))
+  const head = [`zoo.cfg has    ${servers}`, `last served    with ${lastKnown}`];
+  if (lists.every((list) => list === configuredVoters))
     return [...head, '', 'The server needs a majority of these voters.'];
   if (config.servers.length === 0)
     return [...head, '', 'Without server lines, the server needs no other voters.'];
@@ -64,10 +64,10 @@ function forgetVoters(config: PeerConfig): string[] {
   if (!fs.existsSync(dataDir)) return ['Nothing to forget: this server has no stored voters.'];
   const lock = lockDirectory(dataDir);
   try {
-    const lists = storedVotersOrNull(config);
+    const lists = tryReadStoredVoters(config);
     if (lists?.length === 0) return ['Nothing to forget: this server has no stored voters.'];
     const disk = new OsDisk();
-    disk.removeSync(path.join(dataDir, VOTERS_NAME));
+    disk.removeSync(path.join(dataDir, VOTERS_FILE_NAME));
     disk.syncDirectorySync(dataDir);
     const details = lists === null ? '' : `: ${lists.map(formatVoters).join(', and before that ')}`;
     return [
@@ -81,9 +81,9 @@ function forgetVoters(config: PeerConfig): string[] {
 }
 
 /** Returns null if the file is invalid. It is deleted anyway. */
-function storedVotersOrNull(config: PeerConfig): readonly VoterList[] | null {
+function tryReadStoredVoters(config: PeerConfig): readonly VoterList[] | null {
   try {
-    return storedVoters(config);
+    return readStoredVoters(config);
   } catch (error) {
     if (error instanceof VotersFileError) return null;
     throw error;

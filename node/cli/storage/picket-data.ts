@@ -40,18 +40,18 @@ export function readHistory(
 ): JournalHistory | null {
   const directory = journalDirectoryOf(directories);
   const snapshotDirectory = snapshotDirectoryOf(directories);
-  const place = { disk: new OsDisk(), directory, snapshotDirectory, sid: null };
-  return readJournal(place, sink)?.history ?? null;
+  const location = { disk: new OsDisk(), directory, snapshotDirectory, sid: null };
+  return readJournal(location, sink)?.history ?? null;
 }
 
 /** Takes no lock and writes nothing. Throws StorageError. */
 export function readPicketData(directories: PicketDirectories): PicketData {
   const disk = new OsDisk();
-  refuseUnusable(directories, disk);
+  expectUsableData(directories, disk);
   // Build the tree while reading the journal, because the transactions may need as much memory as
   // the tree.
-  const rebuilt = new RecoveredTree(disk, snapshotDirectoryOf(directories));
-  const history = readHistory(directories, rebuilt);
+  const recoveredTree = new RecoveredTree(disk, snapshotDirectoryOf(directories));
+  const history = readHistory(directories, recoveredTree);
   if (history === null) {
     throw new NotPicketDataError(
       `${journalDirectoryOf(directories)} contains no Picket journal`,
@@ -60,11 +60,11 @@ export function readPicketData(directories: PicketDirectories): PicketData {
   }
   const { committed, confirmed, txns } = history;
   if (confirmed < committed) {
-    throw new UnfitPeerError(
+    throw new UnconfirmedDataError(
       `this server was stopped while synchronizing with a leader up to ${formatZxid(committed)}`,
     );
   }
-  const { tree } = rebuilt;
+  const { tree } = recoveredTree;
   for (const { txn: bytes } of txns) {
     const { header, txn } = decodeTxn(bytes);
     tree.apply(header, txn);
@@ -79,7 +79,7 @@ export class NotPicketDataError extends StorageError {
 }
 
 /** The data is intact but may differ from what the ensemble committed. */
-class UnfitPeerError extends StorageError {
+class UnconfirmedDataError extends StorageError {
   constructor(problem: string) {
     super(
       'UnconfirmedDataError',
@@ -89,11 +89,11 @@ class UnfitPeerError extends StorageError {
   }
 }
 
-function refuseUnusable(directories: PicketDirectories, disk: OsDisk): void {
+function expectUsableData(directories: PicketDirectories, disk: OsDisk): void {
   for (const directory of new Set([directories.dataDir, directories.dataLogDir])) {
     const pid = lockOwner(directory);
     if (pid !== undefined) throw new DataDirLockedError(path.join(directory, LOCK_NAME), pid);
   }
   if (!new Quarantine({ disk, ...directories }).isMarked) return;
-  throw new UnfitPeerError("this server's tree diverged from that of its quorum");
+  throw new UnconfirmedDataError("this server's tree diverged from that of its quorum");
 }

@@ -11,12 +11,12 @@ export class Progress {
   }
 
   /** `fraction` ranges from 0 to 1. */
-  show(what: string, fraction: number): void {
+  show(label: string, fraction: number): void {
     if (!this.stream.isTTY || performance.now() - this.shownAtMs < INTERVAL_MS) return;
     this.shownAtMs = performance.now();
     this.isShown = true;
     const percent = Math.floor(Math.min(1, fraction) * 100);
-    this.stream.write(`\r\x1b[K${what} ${percent} %`);
+    this.stream.write(`\r\x1b[K${label} ${percent} %`);
   }
 
   clear(): void {

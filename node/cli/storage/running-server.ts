@@ -5,32 +5,32 @@
 import fs from 'node:fs';
 import path from 'node:path';
 import { listOrEmpty } from '../../apache/files.ts';
-import { directoriesIn } from './config-directories.ts';
+import { readConfiguredDirectories } from './config-directories.ts';
 
 const MAIN_CLASS =
   /^org\.apache\.zookeeper\.server\.(?:quorum\.QuorumPeerMain|ZooKeeperServerMain)$/;
 
 /** The server's pid, or null if this user can see no such server. */
-export function serverOn(dataDir: string): number | null {
-  const wanted = identityOf(dataDir);
-  for (const name of wanted === null ? [] : listOrEmpty('/proc')) {
+export function findServerPid(dataDir: string): number | null {
+  const directoryId = readDirectoryId(dataDir);
+  for (const name of directoryId === null ? [] : listOrEmpty('/proc')) {
     if (!/^\d+$/.test(name)) continue;
-    if (identityOf(dataDirOf(path.join('/proc', name))) === wanted) return Number(name);
+    if (readDirectoryId(readServerDataDir(path.join('/proc', name))) === directoryId) return Number(name);
   }
   return null;
 }
 
 /** The server's dataDir as seen from this process. Empty if the process is not a server. */
-function dataDirOf(proc: string): string {
+function readServerDataDir(proc: string): string {
   try {
     const args = fs.readFileSync(path.join(proc, 'cmdline'), 'utf8').split('\0');
     const main = args.findIndex((arg) => MAIN_CLASS.test(arg));
     if (main === -1) return '';
     const cwd = fs.readlinkSync(path.join(proc, 'cwd'));
-    const inside = (name: string): string => path.join(proc, 'root', path.resolve(cwd, name));
+    const resolveInProcess = (name: string): string => path.join(proc, 'root', path.resolve(cwd, name));
     // The arguments are either a configuration file, or a port followed by a directory.
     const [first = '', second = ''] = args.slice(main + 1);
-    return inside(/^\d+$/.test(first) ? second : directoriesIn(inside(first)).dataDir);
+    return resolveInProcess(/^\d+$/.test(first) ? second : readConfiguredDirectories(resolveInProcess(first)).dataDir);
   } catch {
     // The process has exited or belongs to another user.
     return '';
@@ -38,7 +38,7 @@ function dataDirOf(proc: string): string {
 }
 
 /** Device and inode, which are the same for all paths to a directory. */
-function identityOf(directory: string): string | null {
+function readDirectoryId(directory: string): string | null {
   try {
     const { dev, ino } = fs.statSync(directory);
     return `${dev} ${ino}`;

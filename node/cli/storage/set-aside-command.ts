@@ -10,12 +10,12 @@ import type { PeerConfig } from '../../config/peer-config.ts';
 import { printableLines } from '../../core/printable.ts';
 import { errorMessage } from '../../core/system-error.ts';
 import { shellQuote } from '../../formats/shell-quote.ts';
-import { JournalElsewhereError, StorageError } from '../../log/errors.ts';
+import { JournalMissingError, StorageError } from '../../log/errors.ts';
 import { lockDirectories } from '../../log/lock/lock-file.ts';
 import { OsDisk } from '../../log/os-disk.ts';
 import { BOOTSTRAP_MARKER } from '../../replica/bootstrap-marker.ts';
-import { ENSEMBLE_NAME } from '../../replica/ensemble-file.ts';
-import { VOTERS_NAME } from '../../replica/voters-file.ts';
+import { ENSEMBLE_FILE_NAME } from '../../replica/ensemble-file.ts';
+import { VOTERS_FILE_NAME } from '../../replica/voters-file.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { withOwnCommand } from '../invocation.ts';
 import { Progress } from './progress.ts';
@@ -39,28 +39,28 @@ export function runSetAside(file: string): Promise<number> {
 }
 
 function setAside({ dataDir, dataLogDir, mode }: PeerConfig): string[] {
-  const inData = (name: string): string => path.resolve(dataDir, name);
+  const dataPath = (name: string): string => path.resolve(dataDir, name);
   const journal = path.resolve(dataLogDir, 'journal');
-  const snapshots = inData('snapshots');
+  const snapshots = dataPath('snapshots');
   // A journal on an unmounted disk would later reappear without its ensemble id and be mistaken for
   // a member's.
   if (holdsData(snapshots) && !holdsData(journal) && !wasSetAside(journal)) {
-    throw new JournalElsewhereError(journal, snapshots);
+    throw new JournalMissingError(journal, snapshots);
   }
   // The order ensures that an interrupted run cannot let the server vote with partial data. The
   // server refuses to start with snapshots but no journal, and the marker would give an empty
   // server a vote.
   const sources = [
-    inData(BOOTSTRAP_MARKER),
+    dataPath(BOOTSTRAP_MARKER),
     journal,
-    ...[ENSEMBLE_NAME, VOTERS_NAME, 'diverged', 'snapshots'].map(inData),
+    ...[ENSEMBLE_FILE_NAME, VOTERS_FILE_NAME, 'diverged', 'snapshots'].map(dataPath),
   ].filter(holdsData);
   if (sources.length === 0) return [`There is no data to set aside in ${dataDir}.`];
-  const moves = sources.map((source) => ({ source, isInPlace: mustStay(source) }));
+  const moves = sources.map((source) => ({ source, isInPlace: isLinkOrMount(source) }));
   const parents = moves.map(({ source, isInPlace }) => (isInPlace ? source : path.dirname(source)));
-  const name = unusedName(parents);
+  const name = findUnusedName(parents);
   for (const { source, isInPlace } of moves) {
-    const entries = isInPlace ? dataFilesIn(source) : [source];
+    const entries = isInPlace ? listDataFiles(source) : [source];
     for (const entry of entries) moveInto(path.join(path.dirname(entry), name), entry);
   }
   const targets = [...new Set(parents)].map((parent) => path.join(parent, name));
@@ -78,29 +78,29 @@ function setAside({ dataDir, dataLogDir, mode }: PeerConfig): string[] {
 
 function holdsData(source: string): boolean {
   const stat = fs.statSync(source, { throwIfNoEntry: false });
-  return stat !== undefined && (!stat.isDirectory() || dataFilesIn(source).length > 0);
+  return stat !== undefined && (!stat.isDirectory() || listDataFiles(source).length > 0);
 }
 
 /** Whether an interrupted run may have moved the journal already. */
 function wasSetAside(journal: string): boolean {
-  const place = fs.lstatSync(journal, { throwIfNoEntry: false }) ? journal : path.dirname(journal);
-  return fs.existsSync(place) && fs.readdirSync(place).some((name) => name.startsWith(PREFIX));
+  const directory = fs.lstatSync(journal, { throwIfNoEntry: false }) ? journal : path.dirname(journal);
+  return fs.existsSync(directory) && fs.readdirSync(directory).some((name) => name.startsWith(PREFIX));
 }
 
 /** A symlink or mount point must stay, so that new data is written to the same disk. */
-function mustStay(source: string): boolean {
+function isLinkOrMount(source: string): boolean {
   const stat = fs.statSync(source);
-  const isElsewhere = stat.dev !== fs.statSync(path.dirname(source)).dev;
-  return stat.isDirectory() && (isElsewhere || fs.lstatSync(source).isSymbolicLink());
+  const isMountPoint = stat.dev !== fs.statSync(path.dirname(source)).dev;
+  return stat.isDirectory() && (isMountPoint || fs.lstatSync(source).isSymbolicLink());
 }
 
 /** Oldest first, because the server rejects a journal whose first segments are missing. */
-function dataFilesIn(directory: string): string[] {
+function listDataFiles(directory: string): string[] {
   const names = new OsDisk().listSync(directory).filter((name) => !name.startsWith('picket.'));
   return names.map((name) => path.join(directory, name));
 }
 
-function unusedName(parents: readonly string[]): string {
+function findUnusedName(parents: readonly string[]): string {
   for (let number = 1; ; number += 1) {
     const name = `${PREFIX}${number}`;
     if (!parents.some((parent) => fs.existsSync(path.join(parent, name)))) return name;

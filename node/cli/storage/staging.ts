@@ -17,7 +17,7 @@ const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
  * Written to the staging directory before the first path is published; contains the last path.
  * While that path is missing, the paths published so far are leftovers of an interrupted command.
  */
-const MARK_NAME = 'publishing';
+const MARKER_NAME = 'publishing';
 
 export function stagingDirectoryOf(directory: string): string {
   return path.join(directory, STAGING_NAME);
@@ -37,7 +37,7 @@ export async function stageAndPublish(
   for (const directory of directories) makeDirectory(new OsDisk(), directory);
   const lock = lockDirectories(directories);
   const removeStaged = (): void => {
-    for (const to of paths.filter(isLeftover)) fs.rmSync(to, { recursive: true, force: true });
+    for (const target of paths.filter(isLeftover)) fs.rmSync(target, { recursive: true, force: true });
     for (const directory of directories) {
       // Retry in case a write in progress has just created a file.
       fs.rmSync(stagingDirectoryOf(directory), { recursive: true, force: true, maxRetries: 3 });
@@ -57,8 +57,8 @@ export async function stageAndPublish(
     await write();
     await handlePendingSignals();
     refuseExisting(paths);
-    for (const directory of directories) mark(directory, paths.at(-1) ?? '');
-    for (const to of paths) publish(to);
+    for (const directory of directories) writeMarker(directory, paths.at(-1) ?? '');
+    for (const target of paths) publish(target);
   } finally {
     for (const signal of SIGNALS) process.off(signal, onSignal);
     removeStaged();
@@ -77,21 +77,21 @@ export class TargetExistsError extends StorageError {
 }
 
 function refuseExisting(paths: readonly string[]): void {
-  const found = paths.find((it) => fs.existsSync(it));
-  if (found !== undefined) throw new TargetExistsError(found);
+  const existing = paths.find((it) => fs.existsSync(it));
+  if (existing !== undefined) throw new TargetExistsError(existing);
 }
 
 /** Whether an interrupted command left this file. A starting server removes the marker. */
 function isLeftover(file: string): boolean {
-  const markFile = path.join(stagingDirectoryOf(path.dirname(file)), MARK_NAME);
-  if (!fs.existsSync(markFile)) return false;
-  const last = fs.readFileSync(markFile, 'utf8');
+  const markerFile = path.join(stagingDirectoryOf(path.dirname(file)), MARKER_NAME);
+  if (!fs.existsSync(markerFile)) return false;
+  const lastPath = fs.readFileSync(markerFile, 'utf8');
   // If power loss tore the marker, nothing had been published yet.
-  return path.isAbsolute(last) && !fs.existsSync(last);
+  return path.isAbsolute(lastPath) && !fs.existsSync(lastPath);
 }
 
-function mark(directory: string, last: string): void {
-  fs.writeFileSync(path.join(stagingDirectoryOf(directory), MARK_NAME), last, { flush: true });
+function writeMarker(directory: string, lastPath: string): void {
+  fs.writeFileSync(path.join(stagingDirectoryOf(directory), MARKER_NAME), lastPath, { flush: true });
 }
 
 /** Node handles a signal that arrived during a blocking step two event-loop iterations later. */
@@ -99,11 +99,11 @@ async function handlePendingSignals(): Promise<void> {
   for (let tick = 0; tick < 2; tick += 1) await new Promise((resolve) => setImmediate(resolve));
 }
 
-function publish(to: string): void {
+function publish(target: string): void {
   const disk = new OsDisk();
-  const directory = path.dirname(to);
-  const from = stagingDirectoryOf(directory);
-  disk.syncDirectorySync(from);
-  fs.renameSync(path.join(from, path.basename(to)), to);
+  const directory = path.dirname(target);
+  const stagingDirectory = stagingDirectoryOf(directory);
+  disk.syncDirectorySync(stagingDirectory);
+  fs.renameSync(path.join(stagingDirectory, path.basename(target)), target);
   disk.syncDirectorySync(directory);
 }

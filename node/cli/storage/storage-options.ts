@@ -6,7 +6,7 @@ import { wholeNumber } from '../whole-number.ts';
 import type { ExportOptions } from './export-command.ts';
 import type { ImportOptions } from './import-command.ts';
 
-const TARGET = 'a Picket dataDir, or a single Picket or ZooKeeper data file';
+const TARGET_HELP = 'a Picket dataDir, or a single Picket or ZooKeeper data file';
 
 export function addStorageCommands(
   program: Command,
@@ -52,9 +52,9 @@ export function addStorageCommands(
   log
     .command('dump')
     .description('print every record')
-    .argument('<path>', TARGET)
+    .argument('<path>', TARGET_HELP)
     .option('--log-dir <directory>', 'the dataLogDir, if separate from dataDir')
-    .option('--after <zxid>', 'print only transactions after this zxid, such as 0x200000003', zxid)
+    .option('--after <zxid>', 'print only transactions after this zxid, such as 0x200000003', parseZxid)
     .option('--json', 'print one JSON object per line')
     .addHelpText('after', example('log dump /var/lib/picket --after 0x200000003'))
     .action(async (target: string, options: LogOptions) => {
@@ -64,7 +64,7 @@ export function addStorageCommands(
   log
     .command('verify')
     .description('check each file and report it as whole, torn or damaged')
-    .argument('<path>', TARGET)
+    .argument('<path>', TARGET_HELP)
     .option('--log-dir <directory>', 'the dataLogDir, if separate from dataDir')
     .option('--json', 'print the report as JSON')
     .addHelpText('after', example('log verify /var/lib/picket --json'))
@@ -85,7 +85,7 @@ export function addStorageCommands(
     });
 }
 
-function zxid(text: string): number {
+function parseZxid(text: string): number {
   if (/^0x[0-9a-f]+$/i.test(text) && Number.isSafeInteger(Number(text))) return Number(text);
   throw new InvalidArgumentError('Write a zxid in hexadecimal, such as 0x200000003.');
 }

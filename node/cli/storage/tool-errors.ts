@@ -3,7 +3,7 @@
 import {
   ApacheDataDamagedError,
   NotApacheDataError,
-  ServerRunsError,
+  ApacheDataInUseError,
 } from '../../apache/errors.ts';
 import { ConfigError } from '../../config/config-error.ts';
 import { printableLines } from '../../core/printable.ts';
@@ -34,7 +34,7 @@ export async function runTool(progress: Progress, body: () => Promise<ExitCode>)
 
 function toolExitCode(error: Error): ExitCode {
   if (error instanceof ApacheDataDamagedError) return ExitCode.journalDamaged;
-  if (error instanceof ServerRunsError) return ExitCode.dataDirInUse;
+  if (error instanceof ApacheDataInUseError) return ExitCode.dataDirInUse;
   const isWrongPath =
     error instanceof NotApacheDataError ||
     error instanceof NotPicketDataError ||

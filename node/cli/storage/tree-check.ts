@@ -21,41 +21,41 @@ export class TreeCheck {
 
   addSession(id: SessionId, timeoutMs: number): void {
     this.sessions += 1;
-    if (this.tree.sessions.get(id) !== timeoutMs) this.differs(`session ${id}`);
+    if (this.tree.sessions.get(id) !== timeoutMs) this.throwMismatch(`session ${id}`);
   }
 
   addNode(record: ZnodeRecord): void {
     this.nodes += 1;
     const node = this.tree.get(record.path);
-    if (node === undefined || !isSame(recordOf(node), record)) this.differs(record.path);
+    if (node === undefined || !isSame(recordOf(node), record)) this.throwMismatch(record.path);
   }
 
   /** Call this when everything has been read. */
   finish(): void {
-    if (this.sessions !== this.tree.sessions.size) this.differs('the number of sessions');
+    if (this.sessions !== this.tree.sessions.size) this.throwMismatch('the number of sessions');
     // The tree counts its root twice.
-    if (this.nodes !== this.tree.nodeCount - 1) this.differs('the number of znodes');
+    if (this.nodes !== this.tree.nodeCount - 1) this.throwMismatch('the number of znodes');
   }
 
-  private differs(what: string): never {
+  private throwMismatch(subject: string): never {
     throw new StorageError(
       'SnapshotMismatchError',
-      `${this.file} failed verification after writing: ${what} differs`,
+      `${this.file} failed verification after writing: ${subject} differs`,
       "Check this board's disk and memory",
     );
   }
 }
 
-const NUMBERS = [
+const NUMERIC_FIELDS = [
   ...(['czxid', 'mzxid', 'pzxid', 'ctime', 'mtime'] as const),
   ...(['version', 'cversion', 'aversion'] as const),
 ];
 
-function isSame(expected: ZnodeRecord, found: ZnodeRecord): boolean {
-  if (NUMBERS.some((name) => expected[name] !== found[name])) return false;
+function isSame(expected: ZnodeRecord, actual: ZnodeRecord): boolean {
+  if (NUMERIC_FIELDS.some((name) => expected[name] !== actual[name])) return false;
   const { data, acl, ephemeralOwner } = expected;
-  if (!ephemeralOwner.equals(found.ephemeralOwner)) return false;
-  if (acl !== found.acl && !isDeepStrictEqual(acl, found.acl)) return false;
-  if (data === null || found.data === null) return data === found.data;
-  return Buffer.compare(data, found.data) === 0;
+  if (!ephemeralOwner.equals(actual.ephemeralOwner)) return false;
+  if (acl !== actual.acl && !isDeepStrictEqual(acl, actual.acl)) return false;
+  if (data === null || actual.data === null) return data === actual.data;
+  return Buffer.compare(data, actual.data) === 0;
 }

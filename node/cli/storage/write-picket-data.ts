@@ -44,13 +44,13 @@ export async function writePicketData(
       dataDir: stagingDirectoryOf(dataDir),
       dataLogDir: stagingDirectoryOf(dataLogDir),
     };
-    await write(staged, sid, tree, epochs);
-    check(staged, tree);
+    await writeStore(staged, sid, tree, epochs);
+    verifyWrittenData(staged, tree);
     fs.writeFileSync(path.join(staged.dataDir, 'myid'), `${sid}\n`, { flush: true });
   });
 }
 
-function write(
+function writeStore(
   directories: PicketDirectories,
   sid: number,
   tree: DataTree,
@@ -71,7 +71,7 @@ function write(
       ...directories,
       sid,
       journal: { segmentBytes: SEGMENT_BYTES_DEFAULT, isPacked: false, flushIntervalMs: 0 },
-      log: SILENT,
+      log: SILENT_LOG,
       onFailed: reject,
       onFull: reject,
       onDurable: () => store.close(resolve),
@@ -90,7 +90,7 @@ function write(
 }
 
 /** Reads everything back as a starting server would. */
-function check(directories: PicketDirectories, tree: DataTree): void {
+function verifyWrittenData(directories: PicketDirectories, tree: DataTree): void {
   const disk = new OsDisk();
   const snapshots = snapshotDirectoryOf(directories);
   const history = readHistory(directories);
@@ -99,4 +99,4 @@ function check(directories: PicketDirectories, tree: DataTree): void {
   comparison.finish();
 }
 
-const SILENT = { debug() {}, info() {}, warn() {}, error() {} };
+const SILENT_LOG = { debug() {}, info() {}, warn() {}, error() {} };

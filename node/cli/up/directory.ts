@@ -11,9 +11,9 @@ import { errorCode, errorMessage } from '../../core/system-error.ts';
 import { lockOwner } from '../../log/lock/lock-file.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { displayPath } from '../invocation.ts';
-import { type Login, loginOf } from './login.ts';
-import { count, killCommand, upCommand } from './messages.ts';
-import { majorityOf, type PeerPlan, type UpPlan, zooCfg } from './plan.ts';
+import { type Login, loadOrCreateLogin } from './login.ts';
+import { pluralize, killCommand, upCommand } from './messages.ts';
+import { majorityOf, type ServerPlan, type UpPlan, generateZooCfg } from './plan.ts';
 import { alternativeCommand, savePorts } from './ports.ts';
 import { UpError } from './up-error.ts';
 
@@ -30,9 +30,9 @@ interface RecordedProcess {
 }
 
 /** Counts the servers that have data in the directory. */
-export function peersIn(dir: string): number {
+export function countServers(dir: string): number {
   if (!fs.existsSync(dir)) return 0;
-  return fs.readdirSync(dir).filter((name) => isPeerDir(dir, name)).length;
+  return fs.readdirSync(dir).filter((name) => isServerDir(dir, name)).length;
 }
 
 /**
@@ -45,17 +45,17 @@ export function peersIn(dir: string): number {
  */
 export async function checkDirectory(plan: UpPlan): Promise<number> {
   await refuseRunning(plan);
-  const wanted = plan.peers.length;
-  const found = peersIn(plan.dir);
-  if (found === 0 || found === wanted) return found;
-  if (found < wanted && found >= majorityOf(wanted)) return found;
+  const requestedCount = plan.peers.length;
+  const existingCount = countServers(plan.dir);
+  if (existingCount === 0 || existingCount === requestedCount) return existingCount;
+  if (existingCount < requestedCount && existingCount >= majorityOf(requestedCount)) return existingCount;
   const { basePort } = plan.options;
   throw UpError.usage(
-    `${displayPath(plan.dir)} holds the data of ${count(found, 'server')}; resizing to ${wanted} ` +
+    `${displayPath(plan.dir)} holds the data of ${pluralize(existingCount, 'server')}; resizing to ${requestedCount} ` +
       'could lose acknowledged writes\n' +
-      `Continue with ${found}:     ${upCommand({ dir: plan.dir, basePort })}\n` +
-      `Start fresh with ${wanted}:  ` +
-      upCommand({ peers: wanted, dir: unusedSibling(plan), basePort }),
+      `Continue with ${existingCount}:     ${upCommand({ dir: plan.dir, basePort })}\n` +
+      `Start fresh with ${requestedCount}:  ` +
+      upCommand({ peers: requestedCount, dir: findUnusedSibling(plan), basePort }),
   );
 }
 
@@ -78,11 +78,11 @@ async function refuseRunning(plan: UpPlan): Promise<void> {
     if (pid !== undefined) running.set(pid, `server ${sid}`);
   }
   if (running.size === 0) return;
-  const named = [...running].map(([pid, what]) => `${what} (pid ${pid})`).join(', ');
-  const [verb, them] = running.size === 1 ? ['is', 'it'] : ['are', 'them'];
+  const processList = [...running].map(([pid, what]) => `${what} (pid ${pid})`).join(', ');
+  const [verb, pronoun] = running.size === 1 ? ['is', 'it'] : ['are', 'them'];
   throw UpError.usage(
-    `${named} from an earlier run ${verb} still running on ${plan.dir}\nTo start another ` +
-      `ensemble: ${await alternativeCommand(plan, unusedSibling(plan))}\nTo stop ${them}: ` +
+    `${processList} from an earlier run ${verb} still running on ${plan.dir}\nTo start another ` +
+      `ensemble: ${await alternativeCommand(plan, findUnusedSibling(plan))}\nTo stop ${pronoun}: ` +
       `${killCommand([...running.keys()])}`,
   );
 }
@@ -91,9 +91,9 @@ async function refuseRunning(plan: UpPlan): Promise<void> {
 export function writeFiles(plan: UpPlan): Login {
   try {
     fs.mkdirSync(plan.dir, { recursive: true });
-    const login = loginOf(plan.dir);
+    const login = loadOrCreateLogin(plan.dir);
     savePorts(plan);
-    for (const peer of plan.peers) writePeer(plan, peer, login);
+    for (const server of plan.peers) writeServerFiles(plan, server, login);
     return login;
   } catch (error) {
     if (error instanceof SecretFileError) throw UpError.usage(error.message);
@@ -105,10 +105,10 @@ export function writeFiles(plan: UpPlan): Login {
 }
 
 /** Records the running processes, starting with `picket up` itself. */
-export function writeRecord(plan: UpPlan, pids: ReadonlyMap<PeerPlan, number>): void {
+export function writeRecord(plan: UpPlan, pids: ReadonlyMap<ServerPlan, number>): void {
   const record: RecordedProcess[] = [{ pid: process.pid, mark: 'up', what: 'picket up' }];
-  for (const [peer, pid] of pids) {
-    record.push({ pid, mark: peer.configFile, what: `server ${peer.sid}` });
+  for (const [server, pid] of pids) {
+    record.push({ pid, mark: server.configFile, what: `server ${server.sid}` });
   }
   fs.writeFileSync(recordFile(plan.dir), `${JSON.stringify(record, null, 2)}\n`);
 }
@@ -117,9 +117,9 @@ export function removeRecord(plan: UpPlan): void {
   fs.rmSync(recordFile(plan.dir), { force: true });
 }
 
-export function logTail(peer: PeerPlan, lines: number): string {
-  if (!fs.existsSync(peer.logFile)) return '';
-  const file = fs.openSync(peer.logFile, 'r');
+export function readLogTail(server: ServerPlan, lines: number): string {
+  if (!fs.existsSync(server.logFile)) return '';
+  const file = fs.openSync(server.logFile, 'r');
   try {
     const { size } = fs.fstatSync(file);
     const bytes = Buffer.alloc(Math.min(size, LOG_TAIL_BYTES));
@@ -130,26 +130,26 @@ export function logTail(peer: PeerPlan, lines: number): string {
   }
 }
 
-function writePeer(plan: UpPlan, peer: PeerPlan, login: Login): void {
-  fs.mkdirSync(peer.dataDir, { recursive: true });
-  fs.writeFileSync(peer.configFile, zooCfg(plan, peer, login.digest));
-  const myid = path.join(peer.dataDir, 'myid');
-  if (!fs.existsSync(myid)) fs.writeFileSync(myid, `${peer.sid}\n`);
-  const log = fs.statSync(peer.logFile, { throwIfNoEntry: false });
+function writeServerFiles(plan: UpPlan, server: ServerPlan, login: Login): void {
+  fs.mkdirSync(server.dataDir, { recursive: true });
+  fs.writeFileSync(server.configFile, generateZooCfg(plan, server, login.digest));
+  const myid = path.join(server.dataDir, 'myid');
+  if (!fs.existsSync(myid)) fs.writeFileSync(myid, `${server.sid}\n`);
+  const log = fs.statSync(server.logFile, { throwIfNoEntry: false });
   if (log !== undefined && log.size > LOG_BYTES_MAX) {
-    fs.renameSync(peer.logFile, `${peer.logFile}.1`);
+    fs.renameSync(server.logFile, `${server.logFile}.1`);
   }
 }
 
 /** An unused directory name for another ensemble, based on its size. */
-function unusedSibling({ dir, peers }: UpPlan): string {
+function findUnusedSibling({ dir, peers }: UpPlan): string {
   const name = `${dir}-${peers.length}`;
-  for (let n = 2, other = name; ; n += 1, other = `${name}-${n}`) {
-    if (!fs.existsSync(other)) return other;
+  for (let n = 2, candidate = name; ; n += 1, candidate = `${name}-${n}`) {
+    if (!fs.existsSync(candidate)) return candidate;
   }
 }
 
-function isPeerDir(dir: string, name: string): boolean {
+function isServerDir(dir: string, name: string): boolean {
   return /^[1-9]\d*$/.test(name) && fs.existsSync(path.join(dir, name, 'data', 'myid'));
 }
 

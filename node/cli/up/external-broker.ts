@@ -1,6 +1,6 @@
 /** Checks the broker of `--mqtt` up front, so that problems do not show only in server logs. */
 import { ZooKeeperError } from '../../client/client-error.ts';
-import { BASE_RULE, isUsableBase } from '../../config/keys/mqtt-base.ts';
+import { BASE_RULE, isValidBaseTopic } from '../../config/keys/mqtt-base.ts';
 import { SecretFileError } from '../../config/secret-file.ts';
 import { isBrokerUrl } from '../../mqtt/broker-link.ts';
 import { BrokerError } from '../../mqtt/cursor-client.ts';
@@ -17,7 +17,7 @@ export function checkMqttOptions(options: UpOptions): void {
         'credentials with --mqtt-username and --mqtt-password-file',
     );
   }
-  if (mqttTopic !== undefined && !isUsableBase(mqttTopic)) {
+  if (mqttTopic !== undefined && !isValidBaseTopic(mqttTopic)) {
     throw UpError.usage(`--mqtt-topic ${BASE_RULE}`);
   }
   if (mqttPasswordFile !== undefined && mqttUsername === undefined) {
@@ -47,13 +47,13 @@ export async function queryTopicOwner(
 
 /** Call once the servers are serving. */
 export async function warnAboutForeignTopic(
-  { peers: [peer], mqtt }: UpPlan,
+  { peers: [server], mqtt }: UpPlan,
   owner: string | undefined,
   print: (text: string) => void,
 ): Promise<void> {
-  if (owner === undefined || peer === undefined) return;
+  if (owner === undefined || server === undefined) return;
   try {
-    if (owner === (await fetchEnsembleId({ host: '127.0.0.1', port: peer.clientPort }))) return;
+    if (owner === (await fetchEnsembleId({ host: '127.0.0.1', port: server.clientPort }))) return;
   } catch (error) {
     // An ACL protects the ensemble id. The server logs still report any conflict.
     if (error instanceof ZooKeeperError) return;
@@ -62,6 +62,6 @@ export async function warnAboutForeignTopic(
   print(`Note: the topic ${mqtt.topic} belongs to another ensemble, so nothing is published.`);
   print('      To keep both, start again with another --mqtt-topic.');
   print(
-    `      To replace the other ensemble's retained znodes: ${takeOverCommand(peer.configFile)}`,
+    `      To replace the other ensemble's retained znodes: ${takeOverCommand(server.configFile)}`,
   );
 }

@@ -3,7 +3,7 @@ import { randomBytes } from 'node:crypto';
 import fs from 'node:fs';
 import path from 'node:path';
 import { readSecret } from '../../config/secret-file.ts';
-import { digestOf } from '../../sessions/authentication.ts';
+import { computeAuthDigest } from '../../sessions/authentication.ts';
 
 const USER = 'super';
 
@@ -15,12 +15,12 @@ export interface Login {
 }
 
 /** Generates the password on the first start. The directory must exist. */
-export function loginOf(dir: string): Login {
+export function loadOrCreateLogin(dir: string): Login {
   const file = path.join(dir, 'password');
   if ((fs.statSync(file, { throwIfNoEntry: false })?.size ?? 0) === 0) {
     fs.rmSync(file, { force: true });
     fs.writeFileSync(file, `${randomBytes(10).toString('hex')}\n`, { mode: 0o600, flag: 'wx' });
   }
-  const { text: password } = readSecret(file, { key: 'login', what: 'password', bytesMin: 1 });
-  return { user: USER, password, digest: digestOf(`${USER}:${password}`, 'sha1') };
+  const { text: password } = readSecret(file, { key: 'login', description: 'password', bytesMin: 1 });
+  return { user: USER, password, digest: computeAuthDigest(`${USER}:${password}`, 'sha1') };
 }

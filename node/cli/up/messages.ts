@@ -4,25 +4,25 @@ import { shellQuote } from '../../formats/shell-quote.ts';
 import { exitCodeTable } from '../../runtime/exit-codes.ts';
 import { displayPath, ownCommand, withOwnCommand } from '../invocation.ts';
 import type { Login } from './login.ts';
-import type { ExitStatus, PeerProcess } from './peer-process.ts';
-import { DIR_DEFAULT, majorityOf, type PeerPlan, type UpOptions, type UpPlan } from './plan.ts';
+import type { ExitStatus, ServerChild } from './peer-process.ts';
+import { DIR_DEFAULT, majorityOf, type ServerPlan, type UpOptions, type UpPlan } from './plan.ts';
 
-export function banner(
+export function formatBanner(
   plan: UpPlan,
-  processes: readonly PeerProcess[],
+  processes: readonly ServerChild[],
   leader: number,
   login: Login,
 ): string {
-  const peers = processes.map(({ peer, pid }) => {
-    const role = peer.sid === leader ? 'leader' : '      ';
-    return `  server ${peer.sid}  ${role}  127.0.0.1:${peer.clientPort}  pid ${pid}`;
+  const peers = processes.map(({ server, pid }) => {
+    const role = server.sid === leader ? 'leader' : '      ';
+    return `  server ${server.sid}  ${role}  127.0.0.1:${server.clientPort}  pid ${pid}`;
   });
-  const pages = plan.peers.map(({ pagePort }) => `http://127.0.0.1:${pagePort}/`);
+  const pages = plan.peers.map(({ webUiPort: pagePort }) => `http://127.0.0.1:${pagePort}/`);
   const registries = plan.peers.map(({ registryPort }) => `http://127.0.0.1:${registryPort}/ISoS`);
   const [first] = plan.peers;
   return [
     '',
-    `Picket is up: ${count(plan.peers.length, 'server')}.`,
+    `Picket is up: ${pluralize(plan.peers.length, 'server')}.`,
     ...peers,
     '',
     `Clients connect to  ${plan.connectString}`,
@@ -32,7 +32,7 @@ export function banner(
     `Service registry    ${registries.join('  ')}`,
     `Watch all changes   ${watchHint(plan)}`,
     `Data and logs       ${displayPath(plan.dir)}`,
-    ...failHint(plan, processes, leader),
+    ...killLeaderHint(plan, processes, leader),
     'Stop all            Ctrl-C',
     '',
   ].join('\n');
@@ -40,16 +40,16 @@ export function banner(
 
 export function exitMessage(
   plan: UpPlan,
-  died: PeerProcess,
-  end: ExitStatus,
-  rest: number[],
+  child: ServerChild,
+  status: ExitStatus,
+  survivors: number[],
 ): string {
-  const { peer, pid } = died;
+  const { server, pid } = child;
   const lines = [
-    `server ${peer.sid} (pid ${pid}) ${describeExit(end)}; ${survivorsText(plan, rest)}`,
+    `server ${server.sid} (pid ${pid}) ${describeExit(status)}; ${survivorsText(plan, survivors)}`,
   ];
-  if (end.signal === null) lines.push(`  its log:  ${displayPath(peer.logFile)}`);
-  lines.push(`  restart it in another terminal:  ${restartCommand(peer)}`);
+  if (status.signal === null) lines.push(`  its log:  ${displayPath(server.logFile)}`);
+  lines.push(`  restart it in another terminal:  ${restartCommand(server)}`);
   return lines.join('\n');
 }
 
@@ -63,8 +63,8 @@ export function describeExit({ code, signal }: ExitStatus): string {
     : `exited with code ${code} (${entry.meaning}; ${withOwnCommand(entry.remedy)})`;
 }
 
-export function restartCommand(peer: PeerPlan): string {
-  return `${ownCommand()} server ${shellQuote(displayPath(peer.configFile))}`;
+export function restartCommand(server: ServerPlan): string {
+  return `${ownCommand()} server ${shellQuote(displayPath(server.configFile))}`;
 }
 
 /** The `picket up` command for these options. Without `peers`, it uses the size found in `dir`. */
@@ -95,26 +95,26 @@ function watchHint({ mqtt, mqttPort }: UpPlan): string {
   return `mosquitto_sub -v -h ${host} -p ${port || 1883} -t ${filter}${login}`;
 }
 
-function survivorsText(plan: UpPlan, rest: readonly number[]): string {
-  if (rest.length === 0) return 'no server is left';
-  const named = rest.length === 1 ? `server ${rest[0]}` : `servers ${rest.join(', ')}`;
-  if (rest.length >= majorityOf(plan.peers.length))
-    return `${named} ${rest.length === 1 ? 'keeps' : 'keep'} running`;
-  return `${named} cannot serve without a majority of ${plan.peers.length}`;
+function survivorsText(plan: UpPlan, survivors: readonly number[]): string {
+  if (survivors.length === 0) return 'no server is left';
+  const serverList = survivors.length === 1 ? `server ${survivors[0]}` : `servers ${survivors.join(', ')}`;
+  if (survivors.length >= majorityOf(plan.peers.length))
+    return `${serverList} ${survivors.length === 1 ? 'keeps' : 'keep'} running`;
+  return `${serverList} cannot serve without a majority of ${plan.peers.length}`;
 }
 
-function failHint(
+function killLeaderHint(
   plan: UpPlan,
-  processes: readonly PeerProcess[],
+  processes: readonly ServerChild[],
   leader: number,
 ): readonly string[] {
   if (plan.peers.length < 3) return [];
-  const leaderProcess = processes.find(({ peer }) => peer.sid === leader);
+  const leaderProcess = processes.find(({ server }) => server.sid === leader);
   return leaderProcess === undefined
     ? []
     : [`Kill the leader     ${killCommand([leaderProcess.pid], '-9')}`];
 }
 
-export function count(n: number, noun: string): string {
+export function pluralize(n: number, noun: string): string {
   return `${n} ${noun}${n === 1 ? '' : 's'}`;
 }

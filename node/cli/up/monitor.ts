@@ -4,7 +4,7 @@
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import { exitMessage } from './messages.ts';
-import type { PeerProcess } from './peer-process.ts';
+import type { ServerChild } from './peer-process.ts';
 import type { UpPlan } from './plan.ts';
 import { queryState } from './srvr.ts';
 
@@ -17,7 +17,7 @@ export interface PollResult {
   /** Each server's mode by sid; undefined if it is not serving. */
   readonly modes: ReadonlyMap<number, string | undefined>;
   /** The sids of the servers that respond, with or without a quorum. */
-  readonly answering: readonly number[];
+  readonly responding: readonly number[];
   readonly leader: number | undefined;
 }
 
@@ -30,23 +30,23 @@ export async function pollServers(plan: UpPlan): Promise<PollResult> {
   const leaderEntry = entries.find(({ mode }) => mode === 'leader' || mode === 'standalone');
   return {
     modes: new Map(entries.map(({ sid, mode }) => [sid, mode])),
-    answering: entries.filter((it) => it.isResponding).map(({ sid }) => sid),
+    responding: entries.filter((it) => it.isResponding).map(({ sid }) => sid),
     leader: leaderEntry?.sid,
   };
 }
 
 export class EnsembleMonitor {
   private readonly plan: UpPlan;
-  private readonly processes: readonly PeerProcess[];
+  private readonly processes: readonly ServerChild[];
   private readonly report: (line: string) => void;
   private leader: number | undefined;
   private leaderlessRounds = 0;
   private isLeaderlessReported = false;
-  private readonly down = new Set<number>();
+  private readonly downSids = new Set<number>();
 
   constructor(
     plan: UpPlan,
-    processes: readonly PeerProcess[],
+    processes: readonly ServerChild[],
     leader: number,
     report: (line: string) => void,
   ) {
@@ -59,48 +59,48 @@ export class EnsembleMonitor {
   /** Resolves when `stop` is aborted. */
   async run(stop: AbortSignal): Promise<void> {
     for (const child of this.processes) {
-      child.ended.then((end) => {
+      child.ended.then((status) => {
         if (stop.aborted) return;
-        this.down.add(child.peer.sid);
-        const rest = this.plan.peers.map(({ sid }) => sid).filter((sid) => !this.down.has(sid));
-        this.report(exitMessage(this.plan, child, end, rest));
+        this.downSids.add(child.server.sid);
+        const survivors = this.plan.peers.map(({ sid }) => sid).filter((sid) => !this.downSids.has(sid));
+        this.report(exitMessage(this.plan, child, status, survivors));
       });
     }
     while (!stop.aborted) {
-      const answers = await pollServers(this.plan);
+      const result = await pollServers(this.plan);
       if (stop.aborted) return;
-      this.compare(answers);
+      this.compare(result);
       await pause(POLL_INTERVAL_MS, undefined, { signal: stop }).catch(() => undefined);
     }
   }
 
   /** The sids of the servers that exited and were restarted manually. */
-  restartedManually(): number[] {
-    const died = this.processes.filter((child) => !child.isRunning);
-    return died.map(({ peer }) => peer.sid).filter((sid) => !this.down.has(sid));
+  listManuallyRestarted(): number[] {
+    const exited = this.processes.filter((child) => !child.isRunning);
+    return exited.map(({ server: peer }) => peer.sid).filter((sid) => !this.downSids.has(sid));
   }
 
-  private compare({ modes, answering, leader }: PollResult): void {
-    for (const sid of [...this.down]) {
+  private compare({ modes, responding, leader }: PollResult): void {
+    for (const sid of [...this.downSids]) {
       if (modes.get(sid) === undefined) continue;
-      this.down.delete(sid);
+      this.downSids.delete(sid);
       this.report(`server ${sid} is back`);
     }
     // A manually started server is not a child process, so only polling detects its exit.
-    for (const sid of this.restartedManually()) {
-      if (answering.includes(sid)) continue;
-      this.down.add(sid);
+    for (const sid of this.listManuallyRestarted()) {
+      if (responding.includes(sid)) continue;
+      this.downSids.add(sid);
       this.report(`server ${sid} (started manually) no longer responds`);
     }
-    this.compareLeader(leader, answering.length);
+    this.compareLeader(leader, responding.length);
   }
 
-  private compareLeader(leader: number | undefined, answering: number): void {
+  private compareLeader(leader: number | undefined, responding: number): void {
     if (leader === undefined) {
       this.leaderlessRounds += 1;
       if (this.leaderlessRounds < LEADERLESS_ROUNDS || this.isLeaderlessReported) return;
       this.isLeaderlessReported = true;
-      this.report(`no leader; ${answering} of ${this.plan.peers.length} servers respond`);
+      this.report(`no leader; ${responding} of ${this.plan.peers.length} servers respond`);
       return;
     }
     this.leaderlessRounds = 0;

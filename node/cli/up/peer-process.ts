@@ -5,7 +5,7 @@
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import fs from 'node:fs';
-import type { PeerPlan } from './plan.ts';
+import type { ServerPlan } from './plan.ts';
 
 /** On Windows, how long a server may take to react to Ctrl-C before it is killed. */
 const CONSOLE_STOP_MS = 3000;
@@ -15,30 +15,30 @@ export interface ExitStatus {
   readonly signal: NodeJS.Signals | null;
 }
 
-export class PeerProcess {
-  readonly peer: PeerPlan;
+export class ServerChild {
+  readonly server: ServerPlan;
   /** Resolves when the process has exited or failed to start. */
   readonly ended: Promise<ExitStatus>;
   private readonly child: ChildProcess;
   private hasExited = false;
 
   /** Starts `command` and appends its output to the server's log. */
-  constructor(peer: PeerPlan, command: readonly string[]) {
-    this.peer = peer;
+  constructor(server: ServerPlan, command: readonly string[]) {
+    this.server = server;
     const [program = '', ...args] = command;
-    const log = fs.openSync(peer.logFile, 'a');
+    const log = fs.openSync(server.logFile, 'a');
     this.child = spawn(program, args, {
       stdio: ['ignore', log, log],
       detached: process.platform !== 'win32',
     });
     fs.closeSync(log);
     this.ended = new Promise((resolve) => {
-      const end = (code: number | null, signal: NodeJS.Signals | null): void => {
+      const onExit = (code: number | null, signal: NodeJS.Signals | null): void => {
         this.hasExited = true;
         resolve({ code, signal });
       };
-      this.child.once('exit', end);
-      this.child.once('error', () => end(null, null));
+      this.child.once('exit', onExit);
+      this.child.once('error', () => onExit(null, null));
     });
   }
 

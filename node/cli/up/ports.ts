@@ -36,41 +36,41 @@ export async function choosePorts(
   print: (text: string) => void,
 ): Promise<UpPlan> {
   await checkPorts(defaults);
-  const saved = defaults.options.basePort === undefined ? readSavedPorts(defaults) : {};
-  const { ports } = makePlan(defaults.options, saved);
+  const savedPorts = defaults.options.basePort === undefined ? readSavedPorts(defaults) : {};
+  const { ports } = makePlan(defaults.options, savedPorts);
   const reserved = new Set([...EXAMPLE_PORTS, ...ports.map(({ port }) => port)]);
-  const chosen: Record<string, number> = {};
-  for (const { name, port, defaultPort: usualPort, purpose, isFixed } of ports) {
-    const isDuplicate = Object.values(chosen).includes(port);
-    const why = isFixed ? undefined : isDuplicate ? IN_USE : await whyTaken(port);
-    const free = why === undefined ? port : await freePortAfter(port, reserved);
-    chosen[name] = free;
-    reserved.add(free);
-    if (why !== undefined) print(`Note: port ${port} ${why}, so the ${purpose} is on ${free}.`);
-    else if (port !== usualPort) print(`Note: the ${purpose} is on ${port}, as last time.`);
-    if (free === usualPort) continue;
-    if (usualPort === BASE_PORT_DEFAULT) print(await defaultClientPortNote());
-    if (name === 'mqtt' && why !== undefined) {
+  const chosenPorts: Record<string, number> = {};
+  for (const { name, port, defaultPort, purpose, isFixed } of ports) {
+    const isDuplicate = Object.values(chosenPorts).includes(port);
+    const reason = isFixed ? undefined : isDuplicate ? IN_USE : await probePort(port);
+    const freePort = reason === undefined ? port : await findNextFreePort(port, reserved);
+    chosenPorts[name] = freePort;
+    reserved.add(freePort);
+    if (reason !== undefined) print(`Note: port ${port} ${reason}, so the ${purpose} is on ${freePort}.`);
+    else if (port !== defaultPort) print(`Note: the ${purpose} is on ${port}, as last time.`);
+    if (freePort === defaultPort) continue;
+    if (defaultPort === BASE_PORT_DEFAULT) print(await defaultClientPortNote());
+    if (name === 'mqtt' && reason !== undefined) {
       print(`      To publish to a broker on ${port} instead, add --mqtt mqtt://127.0.0.1:${port}`);
     }
   }
-  return makePlan(defaults.options, chosen);
+  return makePlan(defaults.options, chosenPorts);
 }
 
 /** The directory must exist. */
 export function savePorts(plan: UpPlan): void {
   if (plan.options.basePort !== undefined) return;
-  const chosen = Object.fromEntries(plan.ports.map(({ name, port }) => [name, port]));
-  const text = JSON.stringify({ ...readSavedPorts(plan), ...chosen }, null, 2);
+  const chosenPorts = Object.fromEntries(plan.ports.map(({ name, port }) => [name, port]));
+  const text = JSON.stringify({ ...readSavedPorts(plan), ...chosenPorts }, null, 2);
   fs.writeFileSync(savedPortsFile(plan), `${text}\n`);
 }
 
 /** Throws an UpError that lists every requested port that cannot be opened, with a remedy. */
 export async function checkPorts(plan: UpPlan): Promise<void> {
-  const taken = await takenPorts(plan);
-  const [first] = taken;
+  const unavailable = await findUnavailablePorts(plan);
+  const [first] = unavailable;
   if (first === undefined) return;
-  const lines = taken.map(({ port, purpose, why }) => `port ${port} (${purpose}) ${why}`);
+  const lines = unavailable.map(({ port, purpose, reason }) => `port ${port} (${purpose}) ${reason}`);
   throw UpError.usage(
     `${lines.join('\n')}\nFind the process: ${listenerCommand(first.port)}\nStop it, or use ` +
       `other ports: ${await alternativeCommand(plan, plan.dir)}`,
@@ -81,8 +81,8 @@ export async function checkPorts(plan: UpPlan): Promise<void> {
 export async function alternativeCommand({ peers }: UpPlan, dir: string): Promise<string> {
   const options = { peers: peers.length, dir };
   for (const basePort of BASE_PORTS) {
-    const taken = await takenPorts(makePlan({ ...options, basePort }));
-    if (taken.length === 0) return upCommand({ ...options, basePort });
+    const unavailable = await findUnavailablePorts(makePlan({ ...options, basePort }));
+    if (unavailable.length === 0) return upCommand({ ...options, basePort });
   }
   return upCommand(options);
 }
@@ -90,11 +90,11 @@ export async function alternativeCommand({ peers }: UpPlan, dir: string): Promis
 /** Clients connect to 2181 by default, so the user needs to know what is listening there. */
 async function defaultClientPortNote(): Promise<string> {
   const port = BASE_PORT_DEFAULT;
-  const what =
-    (await whyTaken(port)) === undefined
+  const listener =
+    (await probePort(port)) === undefined
       ? 'nothing'
       : ((await identifyProduct(port, TIMEOUT_MS)) ?? `another program (${listenerCommand(port)})`);
-  return `      Clients connect to ${port} by default, and will find ${what} there.`;
+  return `      Clients connect to ${port} by default, and will find ${listener} there.`;
 }
 
 function listenerCommand(port: number): string {
@@ -120,36 +120,36 @@ function readSavedPorts(plan: UpPlan): ChosenPorts {
   }
 }
 
-async function freePortAfter(taken: number, reserved: ReadonlySet<number>): Promise<number> {
+async function findNextFreePort(unavailable: number, reserved: ReadonlySet<number>): Promise<number> {
   for (let step = 1; step <= STEPS_MAX; step += 1) {
-    const port = wrapPort(taken + step * STEP);
-    if (!reserved.has(port) && (await whyTaken(port)) === undefined) return port;
+    const port = wrapPort(unavailable + step * STEP);
+    if (!reserved.has(port) && (await probePort(port)) === undefined) return port;
   }
   throw UpError.usage(
-    `neither port ${taken} nor ${STEPS_MAX} others can be opened on 127.0.0.1; check that the ` +
+    `neither port ${unavailable} nor ${STEPS_MAX} others can be opened on 127.0.0.1; check that the ` +
       'loopback interface is up, or choose a --base-port',
   );
 }
 
-async function takenPorts(plan: UpPlan): Promise<readonly (PlannedPort & { why: string })[]> {
-  const taken = [];
+async function findUnavailablePorts(plan: UpPlan): Promise<readonly (PlannedPort & { reason: string })[]> {
+  const unavailable = [];
   for (const planned of plan.ports.filter(({ isFixed }) => isFixed)) {
-    const why = await whyNotOpened(planned.port, '127.0.0.1');
-    if (why !== undefined) taken.push({ ...planned, why });
+    const reason = await tryListen(planned.port, '127.0.0.1');
+    if (reason !== undefined) unavailable.push({ ...planned, reason });
   }
-  return taken;
+  return unavailable;
 }
 
 /** A port also counts as in use if `localhost` would reach another program on it. */
-async function whyTaken(port: number): Promise<string | undefined> {
-  const why = await whyNotOpened(port, '127.0.0.1');
-  if (why !== undefined) return why;
-  if ((await whyNotOpened(port, '::1')) === IN_USE) return IN_USE;
+async function probePort(port: number): Promise<string | undefined> {
+  const reason = await tryListen(port, '127.0.0.1');
+  if (reason !== undefined) return reason;
+  if ((await tryListen(port, '::1')) === IN_USE) return IN_USE;
   // Windows and macOS allow binding 127.0.0.1 even if a program listens on all addresses.
   return process.platform !== 'linux' && (await acceptsConnections(port)) ? IN_USE : undefined;
 }
 
-function whyNotOpened(port: number, host: string): Promise<string | undefined> {
+function tryListen(port: number, host: string): Promise<string | undefined> {
   return new Promise((resolve) => {
     const server = net.createServer((socket) => socket.destroy());
     server.once('error', ({ code, message }: NodeJS.ErrnoException) => {

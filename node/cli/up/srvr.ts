@@ -9,8 +9,8 @@ export interface ServerState {
 }
 
 export async function queryState(port: number, timeoutMs: number): Promise<ServerState> {
-  const answer = await sendFourLetterWord('srvr', { host: '127.0.0.1', port, timeoutMs });
-  return { isResponding: answer !== '', mode: parseMode(answer) };
+  const response = await sendFourLetterWord('srvr', { host: '127.0.0.1', port, timeoutMs });
+  return { isResponding: response !== '', mode: parseMode(response) };
 }
 
 /** Describes the Picket or ZooKeeper server on the port; undefined for any other program. */
@@ -18,11 +18,11 @@ export async function identifyProduct(
   port: number,
   timeoutMs: number,
 ): Promise<string | undefined> {
-  const answer = await sendFourLetterWord('srvr', { host: '127.0.0.1', port, timeoutMs });
-  if (/^Zookeeper version: \S+-picket-/.test(answer)) return 'another Picket server';
-  const version = /^Zookeeper version: ([\d.]{1,16})/.exec(answer)?.[1];
+  const response = await sendFourLetterWord('srvr', { host: '127.0.0.1', port, timeoutMs });
+  if (/^Zookeeper version: \S+-picket-/.test(response)) return 'another Picket server';
+  const version = /^Zookeeper version: ([\d.]{1,16})/.exec(response)?.[1];
   if (version !== undefined) return `ZooKeeper ${version}`;
-  return answer.startsWith('This ZooKeeper')
+  return response.startsWith('This ZooKeeper')
     ? 'a ZooKeeper or Picket server without a quorum'
     : undefined;
 }

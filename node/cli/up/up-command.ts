@@ -11,17 +11,17 @@ import { MAIN_FILE } from '../package-files.ts';
 import { EmbeddedBroker } from './broker.ts';
 import {
   checkDirectory,
-  logTail,
-  peersIn,
+  readLogTail,
+  countServers,
   removeRecord,
   writeFiles,
   writeRecord,
 } from './directory.ts';
 import { checkMqttOptions, queryTopicOwner, warnAboutForeignTopic } from './external-broker.ts';
-import { banner, count, describeExit, killCommand } from './messages.ts';
+import { formatBanner, pluralize, describeExit, killCommand } from './messages.ts';
 import { EnsembleMonitor, pollServers } from './monitor.ts';
-import { PeerProcess } from './peer-process.ts';
-import { makePlan, PEERS_DEFAULT, type PeerPlan, type UpOptions, type UpPlan } from './plan.ts';
+import { ServerChild } from './peer-process.ts';
+import { makePlan, SERVERS_DEFAULT, type ServerPlan, type UpOptions, type UpPlan } from './plan.ts';
 import { choosePorts } from './ports.ts';
 import { UpError } from './up-error.ts';
 
@@ -39,7 +39,7 @@ export interface UpArguments extends Omit<UpOptions, 'peers'> {
 /** Overrides for tests. */
 export interface UpOverrides {
   /** The command that starts one server. Defaults to `picket server`. */
-  readonly command?: (peer: PeerPlan) => readonly string[];
+  readonly command?: (server: ServerPlan) => readonly string[];
   readonly print?: (text: string) => void;
   /** Alternatives to signals: aborting `stop` stops gracefully, and aborting `kill` immediately. */
   readonly stop?: AbortSignal;
@@ -49,26 +49,26 @@ export interface UpOverrides {
 /** Runs until stopped. Resolves to the exit code. */
 export async function runUp(options: UpArguments, overrides: UpOverrides = {}): Promise<number> {
   const print = overrides.print ?? ((text) => process.stdout.write(`${text}\n`));
-  const stopping = new StopSignals(overrides);
+  const stopSignals = new StopSignals(overrides);
   surviveClosedTerminal();
   try {
-    const peers = options.peers ?? (peersIn(options.dir) || PEERS_DEFAULT);
+    const peers = options.peers ?? (countServers(options.dir) || SERVERS_DEFAULT);
     const defaults = makePlan({ ...options, peers });
     checkMqttOptions(defaults.options);
-    const found = await checkDirectory(defaults);
+    const existingCount = await checkDirectory(defaults);
     const plan = await choosePorts(defaults, print);
     const { mqttPort } = plan;
     const owner = mqttPort === undefined ? await queryTopicOwner(plan, print) : undefined;
     warnAboutEvenSize(plan, print);
-    if (found > 0 && found < peers) print(`The ensemble grows from ${found} to ${peers} servers.`);
+    if (existingCount > 0 && existingCount < peers) print(`The ensemble grows from ${existingCount} to ${peers} servers.`);
     const login = writeFiles(plan);
     const onServing: OnServing = async (processes, leader) => {
       await warnAboutForeignTopic(plan, owner, print);
-      print(banner(plan, processes, leader, login));
+      print(formatBanner(plan, processes, leader, login));
     };
     const broker = mqttPort === undefined ? undefined : await EmbeddedBroker.start(mqttPort);
     try {
-      await runPeers(plan, overrides.command ?? serverCommand, onServing, stopping, print);
+      await runServers(plan, overrides.command ?? serverCommand, onServing, stopSignals, print);
     } finally {
       await broker?.stop();
     }
@@ -78,53 +78,53 @@ export async function runUp(options: UpArguments, overrides: UpOverrides = {}): 
     print(`picket up: ${error.message}`);
     return error.exitCode;
   } finally {
-    stopping.release();
+    stopSignals.release();
   }
 }
 
 /** Prints the banner once all servers are serving. */
-type OnServing = (processes: readonly PeerProcess[], leader: number) => Promise<void>;
+type OnServing = (processes: readonly ServerChild[], leader: number) => Promise<void>;
 
-async function runPeers(
+async function runServers(
   plan: UpPlan,
-  command: (peer: PeerPlan) => readonly string[],
+  command: (server: ServerPlan) => readonly string[],
   onServing: OnServing,
-  stopping: StopSignals,
+  stopSignals: StopSignals,
   print: (text: string) => void,
 ): Promise<void> {
-  print(`Starting ${count(plan.peers.length, 'server')} ...`);
-  const processes = plan.peers.map((peer) => new PeerProcess(peer, command(peer)));
+  print(`Starting ${pluralize(plan.peers.length, 'server')} ...`);
+  const processes = plan.peers.map((server) => new ServerChild(server, command(server)));
   // If this process crashes, its servers must exit too.
   const terminateAll = (): void => {
     for (const child of processes) child.signal('SIGTERM');
   };
   process.on('exit', terminateAll);
   try {
-    writeRecord(plan, new Map(processes.map((child) => [child.peer, child.pid])));
-    const leader = await untilServing(plan, processes, stopping.stop);
+    writeRecord(plan, new Map(processes.map((child) => [child.server, child.pid])));
+    const leader = await waitUntilServing(plan, processes, stopSignals.stop);
     if (leader !== undefined) {
       await onServing(processes, leader);
       const report = (line: string) => print(`${new Date().toTimeString().slice(0, 8)}  ${line}`);
-      const watch = new EnsembleMonitor(plan, processes, leader, report);
-      await watch.run(stopping.stop);
-      for (const sid of watch.restartedManually()) {
-        const { dataDir = '' } = plan.peers.find((peer) => peer.sid === sid) ?? {};
+      const monitor = new EnsembleMonitor(plan, processes, leader, report);
+      await monitor.run(stopSignals.stop);
+      for (const sid of monitor.listManuallyRestarted()) {
+        const { dataDir = '' } = plan.peers.find((server) => server.sid === sid) ?? {};
         const pid = lockOwner(dataDir);
-        const howToStop = typeof pid === 'number' ? `: ${killCommand([pid])}` : '';
-        print(`server ${sid} was started manually and is left running${howToStop}`);
+        const stopHint = typeof pid === 'number' ? `: ${killCommand([pid])}` : '';
+        print(`server ${sid} was started manually and is left running${stopHint}`);
       }
     }
   } finally {
-    await stopAll(processes, stopping, print);
+    await stopAll(processes, stopSignals, print);
     removeRecord(plan);
     process.removeListener('exit', terminateAll);
   }
 }
 
 /** Resolves to the leader once all servers are serving, or undefined if stopped. Throws UpError. */
-async function untilServing(
+async function waitUntilServing(
   plan: UpPlan,
-  processes: readonly PeerProcess[],
+  processes: readonly ServerChild[],
   stop: AbortSignal,
 ): Promise<number | undefined> {
   const deadlineMs = performance.now() + START_TIMEOUT_MS;
@@ -141,37 +141,37 @@ async function untilServing(
   return undefined;
 }
 
-async function exitReport({ peer, ended }: PeerProcess): Promise<string> {
-  const how = describeExit(await ended);
-  return `server ${peer.sid} ${how}; last lines of ${peer.logFile}:\n${logTail(peer, LOG_LINES)}`;
+async function exitReport({ server, ended }: ServerChild): Promise<string> {
+  const exitDescription = describeExit(await ended);
+  return `server ${server.sid} ${exitDescription}; last lines of ${server.logFile}:\n${readLogTail(server, LOG_LINES)}`;
 }
 
-function startTimeoutReport(notServing: readonly PeerPlan[]): string {
-  const named = notServing.map(({ sid }) => sid).join(', ') || 'none, but there is no leader';
+function startTimeoutReport(notServing: readonly ServerPlan[]): string {
+  const sidList = notServing.map(({ sid }) => sid).join(', ') || 'none, but there is no leader';
   const [first] = notServing;
   const tail =
-    first === undefined ? '' : `; last lines of ${first.logFile}:\n${logTail(first, LOG_LINES)}`;
-  return `servers not serving after ${START_TIMEOUT_MS / 1000} s: ${named}${tail}`;
+    first === undefined ? '' : `; last lines of ${first.logFile}:\n${readLogTail(first, LOG_LINES)}`;
+  return `servers not serving after ${START_TIMEOUT_MS / 1000} s: ${sidList}${tail}`;
 }
 
 async function stopAll(
-  processes: readonly PeerProcess[],
-  stopping: StopSignals,
+  processes: readonly ServerChild[],
+  stopSignals: StopSignals,
   print: (text: string) => void,
 ): Promise<void> {
   const running = processes.filter((child) => child.isRunning);
   if (running.length === 0) return;
-  print(`Stopping ${running.map(({ peer }) => `server ${peer.sid}`).join(', ')} ...`);
+  print(`Stopping ${running.map(({ server }) => `server ${server.sid}`).join(', ')} ...`);
   for (const child of running) child.requestStop();
   const allExited = Promise.all(running.map((child) => child.ended));
   const cancelTimeout = new AbortController();
-  const timeUp = pause(STOP_TIMEOUT_MS, undefined, { signal: cancelTimeout.signal }).catch(
+  const timeout = pause(STOP_TIMEOUT_MS, undefined, { signal: cancelTimeout.signal }).catch(
     () => {},
   );
-  await Promise.race([allExited, timeUp, stopping.killed]);
+  await Promise.race([allExited, timeout, stopSignals.killed]);
   cancelTimeout.abort();
   for (const child of running) {
-    if (child.isRunning) print(`server ${child.peer.sid} did not stop: sending SIGKILL`);
+    if (child.isRunning) print(`server ${child.server.sid} did not stop: sending SIGKILL`);
     child.signal('SIGKILL');
   }
   await allExited;
@@ -183,8 +183,8 @@ function warnAboutEvenSize(plan: UpPlan, print: (text: string) => void): void {
   print(`Note: ${n} servers tolerate no more failures than ${n - 1}; use an odd number.`);
 }
 
-function serverCommand(peer: PeerPlan): readonly string[] {
-  return [process.execPath, MAIN_FILE, 'server', peer.configFile];
+function serverCommand(server: ServerPlan): readonly string[] {
+  return [process.execPath, MAIN_FILE, 'server', server.configFile];
 }
 
 /** The first signal requests a graceful stop; the second kills the servers. */

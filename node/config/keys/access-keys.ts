@@ -10,7 +10,7 @@ import type { Settings } from '../settings.ts';
 type Access = Pick<PeerConfig, 'skipAcl' | 'digestAlgorithm' | 'superDigest'>;
 
 export function readAccess(settings: Settings, isReplicated: boolean): Access {
-  expectNoMissingProtection(settings, isReplicated);
+  rejectUnsupportedSecurity(settings, isReplicated);
   warnAboutProviders(settings);
   const algorithm = readAlgorithm(settings);
   return {
@@ -77,8 +77,8 @@ function readAlgorithm(settings: Settings): Algorithm {
 function isDigestEnabled(settings: Settings): boolean {
   const key = 'DigestAuthenticationProvider.enabled';
   if ((settings.text(key) ?? 'true').toLowerCase() === 'true') return true;
-  const named = providersIn(settings).map(([, name]) => name);
-  if (named.includes('DigestAuthenticationProvider')) return true;
+  const providerNames = listProviders(settings).map(([, name]) => name);
+  if (providerNames.includes('DigestAuthenticationProvider')) return true;
   settings.warn(key, 'is not true, so digest authentication is off: digest ACLs match no client');
   return false;
 }
@@ -110,34 +110,34 @@ const NO_SASL = 'Picket does not support SASL yet';
 const NO_TLS = 'Picket does not support TLS yet';
 
 /** Prevents startup if ZooKeeper would require authentication that Picket does not support. */
-function expectNoMissingProtection(settings: Settings, isReplicated: boolean): void {
-  const refuse = (key: string, why: string): void => {
+function rejectUnsupportedSecurity(settings: Settings, isReplicated: boolean): void {
+  const refuse = (key: string, reason: string): void => {
     const remedy = 'set it to false to run without it';
-    settings.problem(key, `${why}, so this protection would be missing; ${remedy}`);
+    settings.problem(key, `${reason}, so this protection would be missing; ${remedy}`);
   };
-  const sessions = 'sessionRequireClientSASLAuth';
-  if (settings.flag(sessions, false)) refuse(sessions, NO_SASL);
-  const enforced = 'enforce.auth.enabled';
-  if (!settings.flag(enforced, false)) {
+  const saslKey = 'sessionRequireClientSASLAuth';
+  if (settings.flag(saslKey, false)) refuse(saslKey, NO_SASL);
+  const enforceKey = 'enforce.auth.enabled';
+  if (!settings.flag(enforceKey, false)) {
     if (settings.get('enforce.auth.schemes') !== undefined) {
-      settings.warn('enforce.auth.schemes', `has no effect without ${enforced}=true`);
+      settings.warn('enforce.auth.schemes', `has no effect without ${enforceKey}=true`);
     }
   } else {
     const schemes = (settings.text('enforce.auth.schemes') ?? '').split(',').map((it) => it.trim());
     // Every connection is authenticated under the ip scheme by its address.
     if (schemes.includes('ip'))
-      settings.warn(enforced, 'rejects no client, because the schemes include ip');
-    else refuse(enforced, 'Picket cannot require client authentication yet');
+      settings.warn(enforceKey, 'rejects no client, because the schemes include ip');
+    else refuse(enforceKey, 'Picket cannot require client authentication yet');
   }
   // A standalone server has no server-to-server traffic to protect.
-  const between: ReadonlyArray<readonly [key: string, why: string]> = [
+  const quorumKeys: ReadonlyArray<readonly [key: string, why: string]> = [
     ['sslQuorum', NO_TLS],
     ['quorum.auth.learnerRequireSasl', NO_SASL],
     ['quorum.auth.serverRequireSasl', NO_SASL],
   ];
-  for (const [key, why] of between) {
+  for (const [key, reason] of quorumKeys) {
     if (!settings.boolean(key, false)) continue;
-    if (isReplicated) refuse(key, why);
+    if (isReplicated) refuse(key, reason);
     else settings.warn(key, 'has no effect on a standalone server');
   }
 }
@@ -152,7 +152,7 @@ const PROVIDERS: Readonly<Record<string, string | null>> = {
 };
 
 function warnAboutProviders(settings: Settings): void {
-  for (const [key, name] of providersIn(settings)) {
+  for (const [key, name] of listProviders(settings)) {
     const effect = PROVIDERS[name];
     if (effect === null) continue;
     const unknown =
@@ -161,14 +161,14 @@ function warnAboutProviders(settings: Settings): void {
   }
 }
 
-const OWN_PACKAGE = 'org.apache.zookeeper.server.auth.';
+const ZOOKEEPER_AUTH_PACKAGE = 'org.apache.zookeeper.server.auth.';
 
 /** Each provider key with its class name. The package is stripped from ZooKeeper's own classes. */
-function providersIn(settings: Settings): Array<[key: string, name: string]> {
+function listProviders(settings: Settings): Array<[key: string, name: string]> {
   return [...settings.entries()]
     .filter(([key]) => key.startsWith('authProvider.'))
     .map(([key, { value }]) => [
       key,
-      value.startsWith(OWN_PACKAGE) ? value.slice(OWN_PACKAGE.length) : value,
+      value.startsWith(ZOOKEEPER_AUTH_PACKAGE) ? value.slice(ZOOKEEPER_AUTH_PACKAGE.length) : value,
     ]);
 }

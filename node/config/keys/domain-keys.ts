@@ -4,26 +4,26 @@
  * share a domain.
  */
 import type { Domains } from '../../core/boards/domains.ts';
-import { type ReadMembership, serverOfKey } from '../membership.ts';
+import { type ParsedMembership, parseSidOfKey } from '../membership.ts';
 import type { ServerSpec } from '../peer-config.ts';
 import type { Settings } from '../settings.ts';
 
 const PREFIX = 'picket.domain.';
-const FORM = 'must be like site=lisbon,rack=a,power=ups1';
+const SYNTAX_HINT = 'must be like site=lisbon,rack=a,power=ups1';
 /** Limited because names and values are included in every status response. */
 const TEXT_MAX = 64;
 
-export function readDomains(settings: Settings, membership: ReadMembership): Domains {
+export function readDomains(settings: Settings, membership: ParsedMembership): Domains {
   const domains = new Map<number, ReadonlyMap<string, string>>();
   for (const [key, { value }] of settings.entries()) {
     if (!key.startsWith(PREFIX)) continue;
-    const sid = serverOfKey(settings, key, PREFIX, membership);
+    const sid = parseSidOfKey(settings, key, PREFIX, membership);
     if (sid === undefined) continue;
     const parsed = parseDomains(value);
     if (typeof parsed === 'string') settings.problem(key, parsed);
     else domains.set(sid, parsed);
   }
-  warnAboutGaps(settings, membership.servers, domains);
+  warnAboutMissingDomains(settings, membership.servers, domains);
   return domains;
 }
 
@@ -32,9 +32,9 @@ function parseDomains(text: string): ReadonlyMap<string, string> | string {
   const domains = new Map<string, string>();
   for (const part of text.split(',')) {
     const [name = '', value = '', ...rest] = part.split('=').map((each) => each.trim());
-    if (part.trim() === '') return `a part between commas is empty; ${FORM}`;
-    if (value === '' || rest.length > 0) return `${part.trim()} is not name=value; ${FORM}`;
-    if (name === '') return `${part.trim()} has no name; ${FORM}`;
+    if (part.trim() === '') return `a part between commas is empty; ${SYNTAX_HINT}`;
+    if (value === '' || rest.length > 0) return `${part.trim()} is not name=value; ${SYNTAX_HINT}`;
+    if (name === '') return `${part.trim()} has no name; ${SYNTAX_HINT}`;
     if (name.length > TEXT_MAX || value.length > TEXT_MAX) {
       return `names and values are limited to ${TEXT_MAX} characters`;
     }
@@ -46,16 +46,16 @@ function parseDomains(text: string): ReadonlyMap<string, string> | string {
 }
 
 /** Warns about names that a voter's line omits, which could hide a shared domain. */
-function warnAboutGaps(settings: Settings, servers: readonly ServerSpec[], domains: Domains): void {
+function warnAboutMissingDomains(settings: Settings, servers: readonly ServerSpec[], domains: Domains): void {
   const voters = servers.filter(({ role }) => role === 'participant');
   const names = new Set(voters.flatMap(({ sid }) => [...(domains.get(sid)?.keys() ?? [])]));
   for (const { sid } of voters) {
     const missing = [...names].filter((name) => domains.get(sid)?.has(name) !== true);
     if (missing.length === 0) continue;
-    const what = `does not set ${missing.join(', ')}, unlike other servers`;
+    const message = `does not set ${missing.join(', ')}, unlike other servers`;
     settings.warn(
       `${PREFIX}${sid}`,
-      `${what}; server ${sid} is assumed not to share those domains`,
+      `${message}; server ${sid} is assumed not to share those domains`,
     );
   }
 }

@@ -13,17 +13,17 @@ import {
 import type { Settings } from '../settings.ts';
 
 export function readFaults(settings: Settings): FaultRules {
-  const most = new Map<SignalName, FaultAction | 'off'>();
+  const maxActions = new Map<SignalName, FaultAction | 'off'>();
   const limits = new Map<SignalName, number>();
   for (const signal of SIGNALS) {
     const action = readMaxAction(settings, signal);
-    if (action !== undefined) most.set(signal, action);
+    if (action !== undefined) maxActions.set(signal, action);
     const limit = readLimit(settings, signal);
     if (limit !== undefined) limits.set(signal, limit);
   }
   // An invalid value is reported by `readDirectories`.
   const isTrial = /^(?:true|yes)$/i.test(settings.text('picket.trial') ?? '');
-  return { isTrial, most, limits };
+  return { isTrial, maxActions, limits };
 }
 
 function readMaxAction(settings: Settings, signal: SignalName): FaultAction | 'off' | undefined {
@@ -34,11 +34,11 @@ function readMaxAction(settings: Settings, signal: SignalName): FaultAction | 'o
   const action = text === 'off' ? text : allowed.find((it) => it === text);
   if (action !== undefined) return action;
   const isTooStrong = ACTIONS.some((it) => it === text);
-  const words = ['off', ...allowed];
-  const choice = `must be ${words.slice(0, -1).join(', ')} or ${words.at(-1)}`;
+  const choices = ['off', ...allowed];
+  const message = `must be ${choices.slice(0, -1).join(', ')} or ${choices.at(-1)}`;
   settings.problem(
     key,
-    isTooStrong ? `${choice}: this signal cannot trigger a stronger action` : choice,
+    isTooStrong ? `${message}: this signal cannot trigger a stronger action` : message,
   );
   return undefined;
 }

@@ -31,10 +31,10 @@ export function checkHostPort(
   const ports = [clientPort, self?.quorumPort, self?.electionPort];
   if (clusterKeyFile === undefined || !ports.includes(host.port)) return;
   const key = 'picket.host.port';
-  const what =
+  const conflict =
     'also the client, quorum or election port of this server; give the host agent a different port';
   // A conflict with the default is only a warning: the user may not know that this key exists.
   if (settings.get(key) === undefined)
-    settings.warn(key, `defaults to ${host.port}, which is ${what}`);
-  else settings.problem(key, `is ${what}`);
+    settings.warn(key, `defaults to ${host.port}, which is ${conflict}`);
+  else settings.problem(key, `is ${conflict}`);
 }

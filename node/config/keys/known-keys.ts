@@ -18,7 +18,7 @@ export interface KnownKey {
   /** Why it has no effect; empty for a supported key. */
   readonly note: string;
   /** Values that match Picket's behavior anyway. They cause no warning. */
-  readonly sameAs: readonly string[];
+  readonly equivalentValues: readonly string[];
 }
 
 const SUPPORTED = `
@@ -75,9 +75,9 @@ const SASL = 'Picket does not support SASL yet';
 const RECONFIG = 'Picket does not support dynamic reconfiguration yet';
 const ADMIN = "Picket's AdminServer has no such setting";
 const METRICS = 'Picket serves metrics over plain HTTP and needs no threads for them';
-const LATER = 'not supported in this version';
+const NOT_SUPPORTED = 'not supported in this version';
 const ENSEMBLE = 'clients that specify an ensemble name are rejected';
-const UNREAD =
+const IGNORED_BY_ZOOKEEPER =
   'ZooKeeper does not read it either; the key that requires SASL is sessionRequireClientSASLAuth';
 const LEARNERS = 'Picket does not limit learner synchronization yet';
 const KEEPALIVE = 'Picket always enables TCP keepalive';
@@ -105,14 +105,14 @@ const NOT_YET: ReadonlyArray<readonly [note: string, keys: string]> = [
      superUser.`,
   ],
   [
-    LATER,
+    NOT_SUPPORTED,
     `observerMasterPort=0 observerMaster.sizeLimit oraclePath audit.enable=false
      audit.impl.class IPAuthenticationProvider.usexforwardedfor=false
      enableEagerACLCheck=false multiAddress.enabled=false multiAddress.
      pathStats. digest.enabled observer. emulate353TTLNodes=false`,
   ],
   [ENSEMBLE, 'ensembleAuthName'],
-  [UNREAD, 'requireClientAuthScheme'],
+  [IGNORED_BY_ZOOKEEPER, 'requireClientAuthScheme'],
   [LEARNERS, 'leader.maxConcurrentSnapSyncs leader.maxConcurrentDiffSyncs'],
   [
     LEARNERS,
@@ -150,14 +150,14 @@ const NOT_APPLICABLE: ReadonlyArray<readonly [note: string, keys: string]> = [
 ];
 
 export const KNOWN_KEYS: readonly KnownKey[] = [
-  ...words(`${SUPPORTED} ${FAULTS} ${ACCESS}`).map((name) => ({
+  ...splitWords(`${SUPPORTED} ${FAULTS} ${ACCESS}`).map((name) => ({
     name,
     status: 'supported' as const,
     note: '',
-    sameAs: [],
+    equivalentValues: [],
   })),
-  ...group('notYet', NOT_YET),
-  ...group('notApplicable', NOT_APPLICABLE),
+  ...expandKeyGroups('notYet', NOT_YET),
+  ...expandKeyGroups('notApplicable', NOT_APPLICABLE),
 ];
 
 const KEY_LENGTH_MAX = 100;
@@ -173,9 +173,9 @@ export function findKnownKey(key: string): KnownKey | undefined {
 
 /** Converts the system property name `zookeeper.X` to X, if X is a known key. */
 export function canonicalKey(key: string): string {
-  const short = key.startsWith('zookeeper.') ? key.slice('zookeeper.'.length) : key;
-  if (short === 'superDigest') return 'DigestAuthenticationProvider.superDigest';
-  return findKnownKey(short) === undefined ? key : short;
+  const unprefixed = key.startsWith('zookeeper.') ? key.slice('zookeeper.'.length) : key;
+  if (unprefixed === 'superDigest') return 'DigestAuthenticationProvider.superDigest';
+  return findKnownKey(unprefixed) === undefined ? key : unprefixed;
 }
 
 /** The known key that `key` is probably a misspelling of, or undefined if none is close. */
@@ -193,15 +193,15 @@ function isFamily(name: string): boolean {
   return name.endsWith('.') || name.endsWith('_');
 }
 
-function words(text: string): string[] {
+function splitWords(text: string): string[] {
   return text.trim().split(/\s+/);
 }
 
-function group(status: KeyStatus, rows: ReadonlyArray<readonly [string, string]>): KnownKey[] {
+function expandKeyGroups(status: KeyStatus, rows: ReadonlyArray<readonly [string, string]>): KnownKey[] {
   return rows.flatMap(([note, keys]) =>
-    words(keys).map((word) => {
-      const [name = '', same] = word.split('=');
-      return { name, status, note, sameAs: same === undefined ? [] : [same] };
+    splitWords(keys).map((word) => {
+      const [name = '', equivalent] = word.split('=');
+      return { name, status, note, equivalentValues: equivalent === undefined ? [] : [equivalent] };
     }),
   );
 }

@@ -6,7 +6,7 @@ import { readListenHost } from './zookeeper-keys.ts';
 
 const PROMETHEUS = 'org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider';
 /** Providers that open no port. The metrics are still available through `mntr`. */
-const SILENT = [
+const PORTLESS_PROVIDERS = [
   'org.apache.zookeeper.metrics.impl.DefaultMetricsProvider',
   'org.apache.zookeeper.metrics.impl.NullMetricsProvider',
 ];
@@ -18,7 +18,7 @@ export function readMetrics(settings: Settings): MetricsConfig | undefined {
   const key = 'metricsProvider.className';
   const provider = settings.text(key);
   if (provider !== PROMETHEUS) {
-    if (provider !== undefined && !SILENT.includes(provider)) {
+    if (provider !== undefined && !PORTLESS_PROVIDERS.includes(provider)) {
       settings.problem(key, `must be ${PROMETHEUS}, or not set`);
     }
     for (const name of KEYS) {

@@ -5,19 +5,19 @@ export const BASE_BYTES_MAX = 256;
 /** Half of the levels that every broker accepts. The other half is for the znode path. */
 const BASE_LEVELS_MAX = 50;
 /** Wildcards and characters that brokers reject, as the body of a regex character class. */
-export const UNUSABLE = '+#\\u0000-\\u001f\\u007f-\\u009f\\ufdd0-\\ufdef\\ufffe\\uffff';
-const UNUSABLE_IN_BASE = new RegExp(`^\\$|[${UNUSABLE}\\p{Surrogate}]`, 'u');
+export const INVALID_TOPIC_CHARS = '+#\\u0000-\\u001f\\u007f-\\u009f\\ufdd0-\\ufdef\\ufffe\\uffff';
+const INVALID_BASE_PATTERN = new RegExp(`^\\$|[${INVALID_TOPIC_CHARS}\\p{Surrogate}]`, 'u');
 
 export const BASE_RULE =
   'must be a topic without + and #, control characters, empty levels or a leading $, of at most ' +
   `${BASE_BYTES_MAX} bytes and ${BASE_LEVELS_MAX} levels, like site1/${DEFAULT_BASE}`;
 
-export function isUsableBase(base: string): boolean {
+export function isValidBaseTopic(base: string): boolean {
   const levels = base.split('/');
   return (
     Buffer.byteLength(base) <= BASE_BYTES_MAX &&
     levels.length <= BASE_LEVELS_MAX &&
     !levels.includes('') &&
-    !UNUSABLE_IN_BASE.test(base)
+    !INVALID_BASE_PATTERN.test(base)
   );
 }

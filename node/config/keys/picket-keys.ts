@@ -5,7 +5,7 @@ import { LIMITS } from '../../core/limits.ts';
 import { bufferBytes, defaultTreeBytes, usableBytes } from '../../core/memory-budget.ts';
 import type { HeartbeatConfig, JournalConfig, MqttConfig, PeerConfig } from '../peer-config.ts';
 import type { Settings } from '../settings.ts';
-import { BASE_RULE, DEFAULT_BASE, isUsableBase } from './mqtt-base.ts';
+import { BASE_RULE, DEFAULT_BASE, isValidBaseTopic } from './mqtt-base.ts';
 
 export const SEGMENT_BYTES_MIN = 65_536;
 /** Recovery holds entire segments in memory, and must fit on a 1 GB board. */
@@ -132,7 +132,7 @@ function checkUrl(settings: Settings, text: string): void {
 function readTopic(settings: Settings): string {
   const key = 'picket.mqtt.topic';
   const topic = settings.text(key) ?? DEFAULT_BASE;
-  if (!isUsableBase(topic)) settings.problem(key, BASE_RULE);
+  if (!isValidBaseTopic(topic)) settings.problem(key, BASE_RULE);
   return topic;
 }
 

@@ -3,7 +3,7 @@
  * `picket.power.N=DRIVER,name=value,…` is the device that switches server N. An error here cuts the
  * power of the wrong board, so options that depend on the wiring are never guessed.
  */
-import { type ReadMembership, serverOfKey } from '../membership.ts';
+import { type ParsedMembership, parseSidOfKey } from '../membership.ts';
 import type { MqttConfig } from '../peer-config.ts';
 import type { Settings } from '../settings.ts';
 import type { Contact, NetworkAccess, PowerLine } from './power-line.ts';
@@ -11,21 +11,21 @@ import { PowerLineOptions } from './power-options.ts';
 
 const PREFIX = 'picket.power.';
 const PORT_KEY = 'picket.supervisor.port';
-const WIRED = ['port', 'relay', 'contact'];
-const NETWORKED = ['url', 'topic', 'broker', 'username', 'passwordFile', 'relay', 'contact'];
+const USB_OPTIONS = ['port', 'relay', 'contact'];
+const NETWORK_OPTIONS = ['url', 'topic', 'broker', 'username', 'passwordFile', 'relay', 'contact'];
 
 const DRIVERS = ['supervisor', 'lcus', 'numato', 'devantech', 'tasmota', 'shelly'] as const;
 const OPTIONS: Readonly<Record<PowerLine['driver'], readonly string[]>> = {
   supervisor: ['board'],
-  lcus: WIRED,
-  numato: WIRED,
-  devantech: WIRED,
-  tasmota: NETWORKED,
-  shelly: [...NETWORKED, 'generation'],
+  lcus: USB_OPTIONS,
+  numato: USB_OPTIONS,
+  devantech: USB_OPTIONS,
+  tasmota: NETWORK_OPTIONS,
+  shelly: [...NETWORK_OPTIONS, 'generation'],
 };
 
 export interface PowerContext {
-  readonly membership: ReadMembership;
+  readonly membership: ParsedMembership;
   /** The default broker for devices that specify none. */
   readonly mqtt: MqttConfig | undefined;
 }
@@ -50,14 +50,14 @@ export function readPower(
       settings.problemWithoutValue(key, `must not contain a password; ${remedy}`);
       continue;
     }
-    const sid = serverOfKey(settings, key, PREFIX, context.membership);
+    const sid = parseSidOfKey(settings, key, PREFIX, context.membership);
     if (sid === undefined) continue;
     const line = readLine(settings, value, context);
     if (typeof line === 'string') {
       settings.problem(key, line);
       continue;
     }
-    const [other] = [...power].find(([, each]) => switchOf(each) === switchOf(line)) ?? [];
+    const [other] = [...power].find(([, each]) => switchId(each) === switchId(line)) ?? [];
     if (other !== undefined) {
       settings.problem(key, `is the same switch as ${PREFIX}${other}; each board needs its own`);
     } else {
@@ -183,8 +183,8 @@ function readUrl(
   protocols: readonly string[],
 ): string {
   const url = URL.canParse(text) ? new URL(text) : undefined;
-  const isUsable = url !== undefined && url.hostname !== '' && protocols.includes(url.protocol);
-  if (!isUsable) options.fail(`${name} must be like ${protocols[0]}//10.0.0.15`);
+  const isValid = url !== undefined && url.hostname !== '' && protocols.includes(url.protocol);
+  if (!isValid) options.fail(`${name} must be like ${protocols[0]}//10.0.0.15`);
   return text.replace(/\/+$/, '');
 }
 
@@ -197,7 +197,7 @@ function checkTopic(options: PowerLineOptions, topic: string): void {
   }
 }
 
-function switchOf(line: PowerLine): string {
+function switchId(line: PowerLine): string {
   if (line.driver === 'supervisor') return `supervisor ${line.board}`;
   if ('port' in line) return `${line.port} ${line.relay}`;
   return `${line.access.url} ${line.access.topic ?? ''} ${line.relay}`;

@@ -23,9 +23,9 @@ function readUps(settings: Settings): UpsConfig | undefined {
   const key = 'picket.ups';
   const text = settings.text(key);
   if (text === undefined) return undefined;
-  const [whole, name = '', host = 'localhost', portText] = UPS.exec(text) ?? [];
+  const [match, name = '', host = 'localhost', portText] = UPS.exec(text) ?? [];
   const port = Number(portText ?? UPS_PORT);
-  if (whole !== undefined && port > 0 && port <= PORT_MAX) {
+  if (match !== undefined && port > 0 && port <= PORT_MAX) {
     return { name, host: host.replace(/^\[|\]$/g, ''), port };
   }
   settings.problem(key, 'must be like ups, ups@host or ups@host:3493, as for upsc');
@@ -36,8 +36,8 @@ function readLine(settings: Settings): LineConfig | undefined {
   const key = 'picket.mainsLost';
   const text = settings.text(key);
   if (text === undefined) return undefined;
-  const [whole, offset, level = 'high'] = LINE.exec(text) ?? [];
-  if (whole !== undefined && Number(offset) <= LINE_MAX) {
+  const [match, offset, level = 'high'] = LINE.exec(text) ?? [];
+  if (match !== undefined && Number(offset) <= LINE_MAX) {
     return { offset: Number(offset), isLostWhenHigh: level.toLowerCase() === 'high' };
   }
   const example = 'gpio6, or gpio6,low if a low level means that mains power is lost';

@@ -28,9 +28,9 @@ export function readThrottles(settings: Settings): Throttles {
 
 function readConnectionThrottle(settings: Settings): PeerConfig['connectionThrottle'] {
   const name = (key: string): string => `connection_throttle_${key}`;
-  const integer = (key: string, fallback: number, min: number, what?: string): number =>
-    settings.lenientInteger(name(key), { fallback, min, max: INT_MAX }, what);
-  const share = (key: string, fallback: number): number =>
+  const integer = (key: string, fallback: number, min: number, unit?: string): number =>
+    settings.lenientInteger(name(key), { fallback, min, max: INT_MAX }, unit);
+  const readFraction = (key: string, fallback: number): number =>
     settings.decimal(name(key), { fallback, min: 0, max: 1 });
   const tokens = integer('tokens', 0, 0, 'a number of tokens (0 for no throttle)');
   const weights = {
@@ -48,16 +48,16 @@ function readConnectionThrottle(settings: Settings): PeerConfig['connectionThrot
     fillTimeMs: integer('fill_time', 1, 1, 'milliseconds'),
     fillCount: integer('fill_count', 1, 1),
     freezeTimeMs: integer('freeze_time', -1, -1, 'milliseconds (-1 to disable random drops)'),
-    dropIncrease: share('drop_increase', 0.02),
-    dropDecrease: share('drop_decrease', 0.002),
-    decreaseRatio: share('decrease_ratio', 0),
+    dropIncrease: readFraction('drop_increase', 0.02),
+    dropDecrease: readFraction('drop_decrease', 0.002),
+    decreaseRatio: readFraction('decrease_ratio', 0),
     weights: isWeighted ? weights : null,
   };
 }
 
 function readRequestThrottle(settings: Settings): PeerConfig['throttle'] {
-  const integer = (key: string, fallback: number, min: number, what: string): number =>
-    settings.lenientInteger(key, { fallback, min, max: INT_MAX }, what);
+  const integer = (key: string, fallback: number, min: number, unit: string): number =>
+    settings.lenientInteger(key, { fallback, min, max: INT_MAX }, unit);
   return {
     maxRequests: integer('request_throttle_max_requests', 0, 0, 'requests (0 for no limit)'),
     stallTimeMs: integer('request_throttle_stall_time', 100, 1, 'milliseconds'),
@@ -72,8 +72,8 @@ function readLargeRequests(settings: Settings): PeerConfig['largeRequests'] {
   const max = { fallback: 100 * 1024 * 1024, min: 1, max: INT_MAX };
   const threshold = { fallback: -1, min: -1, max: INT_MAX };
   const bytesMax = settings.lenientInteger('largeRequestMaxBytes', max, 'bytes');
-  const what = 'bytes, or -1 for no limit,';
-  const thresholdBytes = settings.lenientInteger('largeRequestThreshold', threshold, what);
+  const unit = 'bytes, or -1 for no limit,';
+  const thresholdBytes = settings.lenientInteger('largeRequestThreshold', threshold, unit);
   if (thresholdBytes === 0) {
     settings.problem('largeRequestThreshold', 'must be positive, or -1 for no limit');
   }

@@ -1,6 +1,6 @@
 /** Reports the keys that Picket does not recognize or does not act on. */
 
-import { templateIn } from '../near-misses.ts';
+import { detectTemplate } from '../near-misses.ts';
 import type { Settings } from '../settings.ts';
 import { findKnownKey, nearestKnownKey } from './known-keys.ts';
 
@@ -10,20 +10,20 @@ const UNKNOWN_KEYS_MAX = 50;
 /** Warns about keys that may need attention. Returns one line that lists any harmless ones. */
 export function reportUnusedKeys(settings: Settings): string | undefined {
   const unneeded: string[] = [];
-  let unknown = 0;
+  let unknownCount = 0;
   for (const [key, { value }] of settings.entries()) {
     // The second byte of a UTF-16 newline. The preceding line gets the warning.
     if (key === '\0' && value === '') continue;
     const known = findKnownKey(key);
     if (known === undefined) {
-      unknown += 1;
-      if (unknown <= UNKNOWN_KEYS_MAX) settings.warn(key, unknownKeyWarning(key, value));
+      unknownCount += 1;
+      if (unknownCount <= UNKNOWN_KEYS_MAX) settings.warn(key, unknownKeyWarning(key, value));
     } else if (known.status === 'supported') settings.warnAboutNearMiss(key);
-    else if (known.status === 'notApplicable' && known.sameAs.length === 0) unneeded.push(key);
-    else if (!known.sameAs.includes(value)) settings.warn(key, `has no effect: ${known.note}`);
+    else if (known.status === 'notApplicable' && known.equivalentValues.length === 0) unneeded.push(key);
+    else if (!known.equivalentValues.includes(value)) settings.warn(key, `has no effect: ${known.note}`);
   }
-  if (unknown > UNKNOWN_KEYS_MAX) {
-    settings.warn('file', `has ${unknown} unknown keys in total; is it a zoo.cfg?`);
+  if (unknownCount > UNKNOWN_KEYS_MAX) {
+    settings.warn('file', `has ${unknownCount} unknown keys in total; is it a zoo.cfg?`);
   }
   if (unneeded.length === 0) return undefined;
   return `Picket does not need these keys, but they are harmless: ${unneeded.join(', ')}`;
@@ -35,12 +35,12 @@ function unknownKeyWarning(key: string, value: string): string {
     return `has no effect: ${key.replaceAll('\0', '')} ${cause}; retype the line in an editor`;
   }
   // The value of a misspelled key may be a secret, so use it only if the key starts a template.
-  const template = /^[{<$]/.test(key) ? templateIn(`${key} ${value}`) : undefined;
+  const template = /^[{<$]/.test(key) ? detectTemplate(`${key} ${value}`) : undefined;
   if (template !== undefined) return template;
   if (/^(\/\/|;)/.test(key)) return 'has no effect; comments start with #';
-  const near = nearestKnownKey(key);
-  const hint = near === undefined ? '' : `; did you mean ${near}?`;
-  const isCase = near?.toLowerCase() === key.toLowerCase();
-  const remark = isCase ? ' Keys are case-sensitive' : '';
-  return `is not a Picket or ZooKeeper key; it has no effect${hint}${remark}`;
+  const suggestion = nearestKnownKey(key);
+  const hint = suggestion === undefined ? '' : `; did you mean ${suggestion}?`;
+  const differsOnlyInCase = suggestion?.toLowerCase() === key.toLowerCase();
+  const caseHint = differsOnlyInCase ? ' Keys are case-sensitive' : '';
+  return `is not a Picket or ZooKeeper key; it has no effect${hint}${caseHint}`;
 }

@@ -3,7 +3,7 @@ import { isIP } from 'node:net';
 import type { PeerConfig, ServerSpec } from '../peer-config.ts';
 import { isHost } from '../server-line.ts';
 import type { Settings } from '../settings.ts';
-import { plainPunctuation } from '../text-file.ts';
+import { normalizePunctuation } from '../text-file.ts';
 
 const INT_MAX = 2 ** 31 - 1;
 /** ZooKeeper treats any negative number as "no limit". */
@@ -13,7 +13,7 @@ const TICKS = { min: 1, max: 1_000_000 };
 const DEFAULT_INIT_LIMIT = 10;
 const DEFAULT_SYNC_LIMIT = 5;
 
-type Times = Pick<
+type Timeouts = Pick<
   PeerConfig,
   | 'tickTimeMs'
   | 'minSessionTimeoutMs'
@@ -23,7 +23,7 @@ type Times = Pick<
   | 'connectToLearnerMasterLimitTicks'
 >;
 
-export function readTimes(settings: Settings, isReplicated: boolean): Times {
+export function readTimeouts(settings: Settings, isReplicated: boolean): Timeouts {
   const tickTimeMs = settings.integer(
     'tickTime',
     { fallback: 3000, min: 1, max: Math.floor(INT_MAX / 20) },
@@ -36,8 +36,8 @@ export function readTimes(settings: Settings, isReplicated: boolean): Times {
   const maxSessionTimeoutMs = max === -1 ? tickTimeMs * 20 : max;
   if (minSessionTimeoutMs > maxSessionTimeoutMs) {
     const key = min === -1 ? 'maxSessionTimeout' : 'minSessionTimeout';
-    const both = `${minSessionTimeoutMs} > ${maxSessionTimeoutMs} ms`;
-    settings.problem(key, `minSessionTimeout must not be larger than maxSessionTimeout (${both})`);
+    const comparison = `${minSessionTimeoutMs} > ${maxSessionTimeoutMs} ms`;
+    settings.problem(key, `minSessionTimeout must not be larger than maxSessionTimeout (${comparison})`);
   }
   const limit = (key: string, fallback: number): number => {
     // A standalone ZooKeeper server ignores these limits.
@@ -106,30 +106,30 @@ export function readClientListener(
   const backlog = { fallback: -1, min: -1, max: INT_MAX };
   const clientPortListenBacklog = settings.lenientInteger('clientPortListenBacklog', backlog);
   const isPortUnknown = isOwnLineUnknown || settings.isInvalid('clientPort');
-  const inLine = self?.clientPort;
-  if (inLine !== undefined) {
-    const line = `server.${self?.sid} specifies ${self?.clientHost}:${inLine}`;
-    if (port !== 0 && port !== inLine) settings.problem('clientPort', `${line}; they must match`);
+  const linePort = self?.clientPort;
+  if (linePort !== undefined) {
+    const line = `server.${self?.sid} specifies ${self?.clientHost}:${linePort}`;
+    if (port !== 0 && port !== linePort) settings.problem('clientPort', `${line}; they must match`);
     if (address !== undefined && !isAnyAddress(address) && address !== self?.clientHost) {
       // ZooKeeper compares resolved addresses, and a name may resolve to the same one.
-      const inHost = self?.clientHost ?? '';
-      const mayAgree = !isAnyAddress(inHost) && (isIP(address) === 0 || isIP(inHost) === 0);
-      if (mayAgree) settings.warn('clientPortAddress', `${line}, which takes precedence`);
+      const lineHost = self?.clientHost ?? '';
+      const mayResolveEqual = !isAnyAddress(lineHost) && (isIP(address) === 0 || isIP(lineHost) === 0);
+      if (mayResolveEqual) settings.warn('clientPortAddress', `${line}, which takes precedence`);
       else settings.problem('clientPortAddress', `${line}; they must match`);
     }
   } else if (port === 0 && address !== undefined && !isPortUnknown) {
     settings.problem('clientPortAddress', 'is set but clientPort is not');
   }
-  const clientPort = inLine ?? port;
+  const clientPort = linePort ?? port;
   if (clientPort === 0 && settings.get('clientPort')?.value !== '0' && !isPortUnknown) {
     const isSecureOnly = settings.get('secureClientPort') !== undefined;
-    const why = isSecureOnly ? ': secureClientPort needs TLS, which Picket does not support' : '';
-    settings.warn('clientPort', `is not set; no client can connect to this server${why}`);
+    const detail = isSecureOnly ? ': secureClientPort needs TLS, which Picket does not support' : '';
+    settings.warn('clientPort', `is not set; no client can connect to this server${detail}`);
   }
   if (self !== undefined && (clientPort === self.quorumPort || clientPort === self.electionPort)) {
     settings.problem('clientPort', `is also the quorum or election port of server.${self.sid}`);
   }
-  const host = inLine === undefined ? address : self?.clientHost;
+  const host = linePort === undefined ? address : self?.clientHost;
   const isAny = host === undefined || isAnyAddress(host);
   return { clientPort, clientPortAddress: isAny ? undefined : host, clientPortListenBacklog };
 }
@@ -138,7 +138,7 @@ export function readClientListener(
 export function readListenHost(settings: Settings, key: string): string | undefined {
   const text = settings.text(key);
   if (text === undefined) return undefined;
-  const host = plainPunctuation(text).replace(/^\[(.*)\]$/, '$1');
+  const host = normalizePunctuation(text).replace(/^\[(.*)\]$/, '$1');
   if (host === '') {
     settings.warn(
       key,
@@ -174,7 +174,7 @@ export function readClientLimits(settings: Settings): ClientLimits {
   const maxCnxns = Math.max(0, settings.lenientInteger('maxCnxns', { ...ANY_INT, fallback: 0 }));
   const words = (settings.text('4lw.commands.whitelist') ?? '').split(',').map((it) => it.trim());
   const fourLetterWhitelist = [...new Set(['srvr', ...words.filter((word) => word !== '')])];
-  const isLeaderBusy = settings.isExactly(
+  const isLeaderDedicated = settings.isExactly(
     'leaderServes',
     'no',
     ['yes', 'true'],
@@ -188,7 +188,7 @@ export function readClientLimits(settings: Settings): ClientLimits {
     maxClientCnxns,
     maxCnxns,
     fourLetterWhitelist,
-    leaderServes: !isLeaderBusy,
+    leaderServes: !isLeaderDedicated,
     globalOutstandingLimit,
     juteMaxBufferBytes,
   };
@@ -238,8 +238,8 @@ export function readDataRules(settings: Settings): DataRules {
   }
   const extendedTypesEnabled = settings.flag('extendedTypesEnabled', true);
   const enforceQuota = settings.flag('enforceQuota', true);
-  const slow = { fallback: 1000, min: 0, max: INT_MAX };
-  const fsyncWarningMs = settings.lenientInteger('fsync.warningthresholdms', slow, 'milliseconds');
+  const warningRange = { fallback: 1000, min: 0, max: INT_MAX };
+  const fsyncWarningMs = settings.lenientInteger('fsync.warningthresholdms', warningRange, 'milliseconds');
   return { extendedTypesEnabled, enforceQuota, fsyncWarningMs };
 }
 

@@ -13,12 +13,12 @@ export type BoardFacts = Readonly<Partial<Record<FactName, string>>>;
 const TEXT_CHARS_MAX = 120;
 
 /** Extracts the recognized facts. `fields` is untrusted and may come from a later version. */
-export function boardFactsOf(fields: unknown): BoardFacts {
+export function parseBoardFacts(fields: unknown): BoardFacts {
   const facts: Partial<Record<FactName, string>> = {};
   if (typeof fields !== 'object' || fields === null) return facts;
-  const given = new Map<string, unknown>(Object.entries(fields));
+  const values = new Map<string, unknown>(Object.entries(fields));
   for (const name of FACTS) {
-    const text = given.get(name);
+    const text = values.get(name);
     if (typeof text === 'string' && text !== '') facts[name] = text.slice(0, TEXT_CHARS_MAX);
   }
   return facts;

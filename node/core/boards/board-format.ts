@@ -1,7 +1,7 @@
 /** Formatters shared by `picket status` and the web UI. */
 
 /** Formats a duration, for example `40 s`, `12 min`, `3 h` or `2 days`. */
-export function durationText(ms: number): string {
+export function formatAge(ms: number): string {
   const seconds = Math.floor(ms / 1000);
   if (seconds < 60) return `${seconds} s`;
   if (seconds < 3600) return `${Math.floor(seconds / 60)} min`;

@@ -1,30 +1,30 @@
 /** Resolves a board name: the host in a server line, that host's first label, or a server id. */
-import { serversText } from './domains.ts';
+import { formatServers } from './domains.ts';
 
-interface Named {
+interface BoardIdentity {
   readonly sid: number;
   readonly host: string;
 }
 
 /** Returns a user-facing error, without a final period, if the name matches no board or several. */
-export function boardNamed<T extends Named>(name: string, boards: readonly T[]): T | string {
-  const wanted = name.trim().toLowerCase();
-  const numbered = boards.find(({ sid }) => String(sid) === wanted);
-  if (numbered !== undefined) return numbered;
-  const whole = boards.filter(({ host }) => host.toLowerCase() === wanted);
-  const found = whole.length > 0 ? whole : boards.filter(({ host }) => firstPart(host) === wanted);
-  const [board, ...more] = found;
+export function resolveBoardName<T extends BoardIdentity>(name: string, boards: readonly T[]): T | string {
+  const normalized = name.trim().toLowerCase();
+  const sidMatch = boards.find(({ sid }) => String(sid) === normalized);
+  if (sidMatch !== undefined) return sidMatch;
+  const exactMatches = boards.filter(({ host }) => host.toLowerCase() === normalized);
+  const matches = exactMatches.length > 0 ? exactMatches : boards.filter(({ host }) => firstLabel(host) === normalized);
+  const [board, ...otherMatches] = matches;
   if (board === undefined) {
     const list = boards.map(({ sid, host }) => `${sid} (${host})`).join(', ');
-    const known = boards.length === 0 ? 'zoo.cfg has no server lines' : `the boards are ${list}`;
-    return `unknown board ${name}: ${known}`;
+    const hint = boards.length === 0 ? 'zoo.cfg has no server lines' : `the boards are ${list}`;
+    return `unknown board ${name}: ${hint}`;
   }
-  if (more.length === 0) return board;
-  const servers = serversText(found.map(({ sid }) => sid));
+  if (otherMatches.length === 0) return board;
+  const servers = formatServers(matches.map(({ sid }) => sid));
   return `${name} is the host of ${servers}; specify the server id`;
 }
 
 /** An IP address has no first label: `10` does not name a board. */
-function firstPart(host: string): string | undefined {
+function firstLabel(host: string): string | undefined {
   return /^[\d.]+$|:/.test(host) ? undefined : host.toLowerCase().split('.')[0];
 }

@@ -44,7 +44,7 @@ export const BOARD_ROLES = [
   'following',
   'observing',
   'looking',
-  /** Waiting for its board to recover: see docs/failures.md. */
+  /** Waiting for its board to recover: see docs/sensors.md. */
   'waiting',
   /** Unreachable. */
   'offline',

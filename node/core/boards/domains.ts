@@ -27,42 +27,42 @@ export interface DomainFindings {
 export function analyzeDomains(verifier: QuorumVerifier, domains: Domains): DomainFindings {
   const lethal: CriticalDomain[] = [];
   const shared: string[] = [];
-  for (const [kind, domainOf] of byKind(verifier, domains)) {
-    const found: Omit<CriticalDomain, 'remedy'>[] = [];
+  for (const [kind, domainOf] of groupByKind(verifier, domains)) {
+    const critical: Omit<CriticalDomain, 'remedy'>[] = [];
     for (const name of new Set(domainOf.values())) {
       const sids = [...domainOf]
         .filter(([, domainName]) => domainName === name)
         .map(([sid]) => sid);
       const domain = `${kind}=${name}`;
       if (sids.length === verifier.participants.size) shared.push(domain);
-      else if (!survivesLossOf(verifier, new Set(sids))) found.push({ domain, sids });
+      else if (!survivesLossOf(verifier, new Set(sids))) critical.push({ domain, sids });
     }
-    if (found.length === 0) continue;
-    const remedy = remedyFor(verifier, kind, domainOf);
-    lethal.push(...found.map((each) => ({ ...each, remedy })));
+    if (critical.length === 0) continue;
+    const remedy = suggestRemedy(verifier, kind, domainOf);
+    lethal.push(...critical.map((each) => ({ ...each, remedy })));
   }
   return { lethal, shared };
 }
 
 /** Formats server ids, for example `server 2` or `servers 1, 2 and 3`. */
-export function serversText(sids: readonly number[]): string {
+export function formatServers(sids: readonly number[]): string {
   const last = sids.at(-1);
   const others = sids.slice(0, -1);
   return others.length === 0 ? `server ${last}` : `servers ${others.join(', ')} and ${last}`;
 }
 
 /** Returns a sentence without a final period. */
-export function criticalDomainText({ domain, sids, remedy }: CriticalDomain): string {
-  return `if ${domain} fails, the quorum is lost (${serversText(sids)}): ${remedy}`;
+export function formatCriticalDomain({ domain, sids, remedy }: CriticalDomain): string {
+  return `if ${domain} fails, the quorum is lost (${formatServers(sids)}): ${remedy}`;
 }
 
 /** Returns a sentence without a final period. */
-export function sharedText(domain: string): string {
+export function formatSharedDomain(domain: string): string {
   return `all voters are in ${domain}: if it fails, so does the ensemble`;
 }
 
 /** For each kind of domain, maps each voter's sid to its domain. */
-function byKind(verifier: QuorumVerifier, domains: Domains): Map<string, Map<number, string>> {
+function groupByKind(verifier: QuorumVerifier, domains: Domains): Map<string, Map<number, string>> {
   const kinds = new Map<string, Map<number, string>>();
   for (const sid of [...verifier.participants].sort((a, b) => a - b)) {
     for (const [kind, name] of domains.get(sid) ?? []) {
@@ -73,26 +73,26 @@ function byKind(verifier: QuorumVerifier, domains: Domains): Map<string, Map<num
   return kinds;
 }
 
-function remedyFor(
+function suggestRemedy(
   verifier: QuorumVerifier,
   kind: string,
   domainOf: ReadonlyMap<number, string>,
 ): string {
-  const vital = [...verifier.participants].filter((sid) => {
+  const essential = [...verifier.participants].filter((sid) => {
     return !survivesLossOf(verifier, new Set([sid]));
   });
-  if (vital.length > 0) {
-    return `there is no quorum without ${serversText(vital)}, so add more voters`;
+  if (essential.length > 0) {
+    return `there is no quorum without ${formatServers(essential)}, so add more voters`;
   }
   const moves = findMoves(verifier, domainOf);
-  return moves === null ? `spread them over more ${kind}=… domains` : movesText(kind, moves);
+  return moves === null ? `spread them over more ${kind}=… domains` : formatMoves(kind, moves);
 }
 
-function movesText(kind: string, moves: readonly Move[]): string {
+function formatMoves(kind: string, moves: readonly Move[]): string {
   const targets = new Set(moves.map(({ to }) => to));
   const clauses = Array.from(targets, (target) => {
     const sids = moves.filter(({ to }) => to === target).map(({ sid }) => sid);
-    const servers = serversText(sids.sort((a, b) => a - b));
+    const servers = formatServers(sids.sort((a, b) => a - b));
     const exists = typeof target === 'string';
     return exists ? `move ${servers} to ${kind}=${target}` : `add another ${kind}=… for ${servers}`;
   });

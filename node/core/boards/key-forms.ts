@@ -9,6 +9,6 @@ export interface ClusterKey extends Uint8Array {
   readonly verbatim?: Uint8Array;
 }
 
-export function formsOf(key: ClusterKey): Uint8Array[] {
+export function keyVariants(key: ClusterKey): Uint8Array[] {
   return key.verbatim === undefined ? [key] : [key, key.verbatim];
 }

@@ -32,26 +32,26 @@ export function findMoves(
   domainOf: ReadonlyMap<number, string>,
 ): readonly Move[] | null {
   const names = [...new Set(domainOf.values())];
-  const everywhere = domainOf.size === verifier.participants.size;
-  const missing = everywhere ? Math.max(0, DOMAINS_MIN - names.length) : 0;
+  const isEveryVoterPlaced = domainOf.size === verifier.participants.size;
+  const missing = isEveryVoterPlaced ? Math.max(0, DOMAINS_MIN - names.length) : 0;
   const budget = { steps: STEPS_MAX };
   for (let added = missing; budget.steps > 0; added++) {
     const domains = [...names, ...Array.from({ length: added }, (_, index) => index + 1)];
-    const moves = new Search(verifier, domainOf, domains, budget).run();
+    const moves = new MoveSearch(verifier, domainOf, domains, budget).run();
     if (moves !== null) return moves;
   }
   return null;
 }
 
 /** Iterative deepening over the number of moves, each out of a domain whose loss is fatal. */
-class Search {
+class MoveSearch {
   private readonly verifier: QuorumVerifier;
   private readonly domains: readonly Move['to'][];
   private readonly budget: { steps: number };
   /** The voters in each domain, in the order of `domains`. */
   private readonly members: readonly Set<number>[];
   /** No voter moves twice, because it could have moved directly to its final domain. */
-  private readonly moved = new Set<number>();
+  private readonly movedSids = new Set<number>();
 
   constructor(
     verifier: QuorumVerifier,
@@ -69,13 +69,13 @@ class Search {
 
   run(): readonly Move[] | null {
     for (let count = 0; count <= this.verifier.participants.size; count++) {
-      const moves = this.movesWithin(count);
+      const moves = this.searchToDepth(count);
       if (moves !== null) return moves;
     }
     return null;
   }
 
-  private movesWithin(count: number): readonly Move[] | null {
+  private searchToDepth(count: number): readonly Move[] | null {
     this.budget.steps -= 1;
     const from = this.members.find((voters) => !survivesLossOf(this.verifier, voters));
     if (from === undefined) return [];
@@ -84,9 +84,9 @@ class Search {
       for (const [index, target] of this.members.entries()) {
         if (target === from || this.budget.steps <= 0) continue;
         this.move(sid, from, target);
-        const further = this.movesWithin(count - 1);
+        const remainingMoves = this.searchToDepth(count - 1);
         this.move(sid, target, from);
-        if (further !== null) return [{ sid, to: this.domains[index] ?? '' }, ...further];
+        if (remainingMoves !== null) return [{ sid, to: this.domains[index] ?? '' }, ...remainingMoves];
       }
     }
     return null;
@@ -97,7 +97,7 @@ class Search {
     const kinds = new Map<string, number>();
     for (const sid of from) {
       const weight = this.verifier.weightOf(sid);
-      if (weight === 0 || this.moved.has(sid)) continue;
+      if (weight === 0 || this.movedSids.has(sid)) continue;
       const group = this.verifier.groups.findIndex(({ members }) => members.includes(sid));
       const kind = `${group} ${weight}`;
       kinds.set(kind, Math.max(sid, kinds.get(kind) ?? 0));
@@ -109,6 +109,6 @@ class Search {
   private move(sid: number, from: Set<number>, to: Set<number>): void {
     from.delete(sid);
     to.add(sid);
-    if (!this.moved.delete(sid)) this.moved.add(sid);
+    if (!this.movedSids.delete(sid)) this.movedSids.add(sid);
   }
 }

@@ -5,40 +5,40 @@
 import type { QuorumGroup, QuorumVerifier } from '../zab/quorum-verifier.ts';
 
 /**
- * Returns the largest k such that losing any k voters in `present` still leaves a quorum, or -1 if
- * `present` is not a quorum. `present` must contain only connected, synchronized voters.
+ * Returns the largest k such that losing any k voters in `online` still leaves a quorum, or -1 if
+ * `online` is not a quorum. `online` must contain only connected, synchronized voters.
  */
-export function mayFail(verifier: QuorumVerifier, present: ReadonlySet<number>): number {
-  if (!verifier.containsQuorum(present)) return -1;
+export function toleratedFailures(verifier: QuorumVerifier, online: ReadonlySet<number>): number {
+  if (!verifier.containsQuorum(online)) return -1;
   // Worst case: the heaviest boards fail first, in the groups closest to losing their majority. A
   // single group of five loses it with the third failure, so it tolerates two.
   const losses = verifier.groups
-    .map((group) => lossesUntilMinority(verifier, group, present))
+    .map((group) => lossesUntilMinority(verifier, group, online))
     .filter((count) => count > 0)
     .sort((a, b) => a - b);
-  const groupsToFall = losses.length - Math.floor(verifier.groups.length / 2);
-  return losses.slice(0, groupsToFall).reduce((sum, count) => sum + count, 0) - 1;
+  const groupsToLose = losses.length - Math.floor(verifier.groups.length / 2);
+  return losses.slice(0, groupsToLose).reduce((sum, count) => sum + count, 0) - 1;
 }
 
 /** Whether the others tolerate one more failure without `sid`. Always true for a non-voter. */
 export function canHaltSafely(
   verifier: QuorumVerifier,
-  present: ReadonlySet<number>,
+  online: ReadonlySet<number>,
   sid: number,
 ): boolean {
   if (!verifier.isParticipant(sid)) return true;
-  const others = new Set(present);
+  const others = new Set(online);
   others.delete(sid);
-  return mayFail(verifier, others) >= 1;
+  return toleratedFailures(verifier, others) >= 1;
 }
 
 /** Whether the others form a quorum without `sid`, so that it is safe to take down. */
 export function isQuorumWithout(
   verifier: QuorumVerifier,
-  present: ReadonlySet<number>,
+  online: ReadonlySet<number>,
   sid: number,
 ): boolean {
-  const others = new Set(present);
+  const others = new Set(online);
   others.delete(sid);
   return verifier.containsQuorum(others);
 }
@@ -47,17 +47,17 @@ export function isQuorumWithout(
 function lossesUntilMinority(
   verifier: QuorumVerifier,
   { members, weight }: QuorumGroup,
-  present: ReadonlySet<number>,
+  online: ReadonlySet<number>,
 ): number {
   const weights = members
-    .filter((sid) => present.has(sid))
+    .filter((sid) => online.has(sid))
     .map((sid) => verifier.weightOf(sid))
     .sort((a, b) => b - a);
-  let left = weights.reduce((sum, each) => sum + each, 0);
+  let remainingWeight = weights.reduce((sum, each) => sum + each, 0);
   let count = 0;
   for (const each of weights) {
-    if (left * 2 <= weight) break;
-    left -= each;
+    if (remainingWeight * 2 <= weight) break;
+    remainingWeight -= each;
     count++;
   }
   return count;

@@ -21,15 +21,15 @@ export function prepareMulti(
   const mark = overlay.mark();
   const txns: SingleTxn[] = [];
   for (const op of request.ops) {
-    const plain = withTypeOfMode(op);
-    if (plain === null) {
+    const normalized = normalizeCreateType(op);
+    if (normalized === null) {
       overlay.rollback(mark);
       return errorTxn(ErrorCode.marshallingError);
     }
-    const txn = prepareOp(plain);
+    const txn = prepareOp(normalized);
     if (txn.type === OpCode.error) {
       overlay.rollback(mark);
-      return failedMulti(request.ops.length, txns.length, txn.err);
+      return buildFailedMulti(request.ops.length, txns.length, txn.err);
     }
     txns.push(txn);
   }
@@ -42,7 +42,7 @@ export function prepareMulti(
  * skip a create2 in a multi transaction. Returns null for a TTL mode without a TTL, which ZooKeeper
  * cannot prepare either.
  */
-function withTypeOfMode(op: MultiOp): MultiOp | null {
+function normalizeCreateType(op: MultiOp): MultiOp | null {
   switch (op.type) {
     case OpCode.create:
     case OpCode.create2:
@@ -58,11 +58,11 @@ function withTypeOfMode(op: MultiOp): MultiOp | null {
   }
 }
 
-function failedMulti(count: number, failedAt: number, err: number): MultiTxn {
+function buildFailedMulti(count: number, failedIndex: number, err: number): MultiTxn {
   const txns = Array.from({ length: count }, (_, index): SingleTxn => {
-    if (index === failedAt) return { type: OpCode.error, err };
-    const other = index < failedAt ? ErrorCode.ok : ErrorCode.runtimeInconsistency;
-    return { type: OpCode.error, err: other };
+    if (index === failedIndex) return { type: OpCode.error, err };
+    const otherError = index < failedIndex ? ErrorCode.ok : ErrorCode.runtimeInconsistency;
+    return { type: OpCode.error, err: otherError };
   });
   return { type: OpCode.multi, txns };
 }

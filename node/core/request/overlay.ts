@@ -4,7 +4,7 @@
  * each other's effects. An entry is removed when its transaction is applied, unless a later one has
  * replaced it.
  */
-import { broken, invariant } from '../invariant.ts';
+import { failInvariant, invariant } from '../invariant.ts';
 import { type SessionId, SessionMap } from '../session-id.ts';
 import type { AclList } from '../tree/acl/acl.ts';
 import type { DataTree } from '../tree/data-tree.ts';
@@ -119,7 +119,7 @@ export class Overlay {
     });
     while (this.changes.length > mark) {
       const change = this.changes.pop();
-      if (change?.paths !== undefined) this.forget(change, change.paths);
+      if (change?.paths !== undefined) this.removeBulkChange(change, change.paths);
       else if (change !== undefined) this.replace(change.path, change, change.replaced);
     }
   }
@@ -132,7 +132,7 @@ export class Overlay {
       this.head += 1;
       // Otherwise a constantly changing znode would keep all its earlier changes in memory.
       change.replaced = undefined;
-      if (change.paths !== undefined) this.forget(change, change.paths);
+      if (change.paths !== undefined) this.removeBulkChange(change, change.paths);
       else if (this.byPath.get(change.path) === change) {
         this.replace(change.path, change, undefined);
       }
@@ -154,21 +154,21 @@ export class Overlay {
   }
 
   private advance(zxid: Zxid, path: string | null): void {
-    if (zxid < this.lastZxid) broken('changes are proposed in zxid order', { zxid, path });
+    if (zxid < this.lastZxid) failInvariant('changes are proposed in zxid order', { zxid, path });
     this.lastZxid = zxid;
   }
 
   /** Removes `change` from `paths`, but not a later change that has replaced it. */
-  private forget(change: Change, paths: readonly string[]): void {
+  private removeBulkChange(change: Change, paths: readonly string[]): void {
     for (const path of paths) if (this.byPath.get(path) === change) this.byPath.delete(path);
   }
 
-  private replace(path: string, now: Change | undefined, next: Change | undefined): void {
-    const before = ownerOf(now);
-    if (before !== null) {
-      const owned = this.ephemerals.get(before);
+  private replace(path: string, current: Change | undefined, next: Change | undefined): void {
+    const previousOwner = ownerOf(current);
+    if (previousOwner !== null) {
+      const owned = this.ephemerals.get(previousOwner);
       owned?.delete(path);
-      if (owned?.size === 0) this.ephemerals.delete(before);
+      if (owned?.size === 0) this.ephemerals.delete(previousOwner);
     }
     if (next === undefined) this.byPath.delete(path);
     else this.byPath.set(path, next);

@@ -12,7 +12,7 @@ import { CreateMode, type CreateRequest, isEphemeralMode, isTtlMode } from './re
 
 export function prepareCreate(scope: PrepareScope, request: CreateRequest): SingleTxn {
   const { overlay, context } = scope;
-  if (!isModeLegal(request)) return errorTxn(ErrorCode.badArguments);
+  if (!isValidMode(request)) return errorTxn(ErrorCode.badArguments);
   if (context.sessionError !== ErrorCode.ok) return errorTxn(context.sessionError);
   const { ephemeralError = ErrorCode.ok } = context;
   if (isEphemeral(request) && ephemeralError !== ErrorCode.ok) return errorTxn(ephemeralError);
@@ -25,7 +25,7 @@ export function prepareCreate(scope: PrepareScope, request: CreateRequest): Sing
   const parent = overlay.get(parentPath);
   if (parent === null) return errorTxn(ErrorCode.noNode);
   if (!scope.isAllowed(parent.acl, Perms.create)) return errorTxn(ErrorCode.noAuth);
-  const path = isSequential(request) ? request.path + sequence(parent.cversion) : request.path;
+  const path = isSequential(request) ? request.path + formatSequence(parent.cversion) : request.path;
   if (validatePath(path, false) !== null || path.length > PATH_LENGTH_MAX) {
     return errorTxn(ErrorCode.badArguments);
   }
@@ -51,14 +51,14 @@ export function prepareCreate(scope: PrepareScope, request: CreateRequest): Sing
     numChildren: 0,
     dataLength: request.data?.length ?? 0,
   });
-  return txnFor(request, path, acl, parentCversion);
+  return buildCreateTxn(request, path, acl, parentCversion);
 }
 
 /**
  * The suffix of a sequential znode. Matches Java's `%010d`: ten characters, including the sign if
  * the counter has wrapped.
  */
-export function sequence(cversion: number): string {
+export function formatSequence(cversion: number): string {
   return cversion < 0
     ? `-${String(-cversion).padStart(9, '0')}`
     : String(cversion).padStart(10, '0');
@@ -68,7 +68,7 @@ export function sequence(cversion: number): string {
  * A TTL mode requires createTTL and a valid TTL. ZooKeeper accepts createTTL with any other mode if
  * the TTL is negative, and then fails to apply it.
  */
-function isModeLegal({ type, flags, ttlMs }: CreateRequest): boolean {
+function isValidMode({ type, flags, ttlMs }: CreateRequest): boolean {
   if (type === OpCode.createTtl) return isTtlMode(flags) && isTtl(ttlMs);
   return Number.isInteger(flags) && flags >= 0 && flags <= CreateMode.container;
 }
@@ -93,7 +93,7 @@ function ownerFor(request: CreateRequest, session: SessionId): SessionId {
   return isEphemeral(request) ? session : NO_SESSION;
 }
 
-function txnFor(
+function buildCreateTxn(
   request: CreateRequest,
   path: string,
   acl: AclList,

@@ -57,13 +57,13 @@ export class Preparer {
     return prepareMulti(request, this.overlay, (op) => prepareOne(scope, op));
   }
 
-  /** A point for `withdraw`; valid until the next `applied`. */
+  /** A point for `rollback`; valid until the next `applied`. */
   mark(): number {
     return this.overlay.mark();
   }
 
   /** Discards everything prepared since `mark`. */
-  withdraw(mark: number): void {
+  rollback(mark: number): void {
     this.overlay.rollback(mark);
   }
 
@@ -124,7 +124,7 @@ function prepareDelete(scope: PrepareScope, request: DeleteRequest): SingleTxn {
   if (!scope.isAllowed(parent.acl, Perms.delete)) return errorTxn(ErrorCode.noAuth);
   const node = overlay.get(path);
   if (node === null) return errorTxn(ErrorCode.noNode);
-  if (!isExpected(node.version, request.version)) return errorTxn(ErrorCode.badVersion);
+  if (!matchesVersion(node.version, request.version)) return errorTxn(ErrorCode.badVersion);
   if (node.numChildren > 0) return errorTxn(ErrorCode.notEmpty);
   overlay.set(context.zxid, parentPath, { ...viewOf(parent), numChildren: parent.numChildren - 1 });
   overlay.set(context.zxid, path, null);
@@ -156,11 +156,11 @@ function prepareSetData(scope: PrepareScope, request: SetDataRequest): SingleTxn
   const { path, data } = request;
   if (context.sessionError !== ErrorCode.ok) return errorTxn(context.sessionError);
   const node = overlay.get(path);
-  if (node === null) return missing(path);
+  if (node === null) return missingNodeError(path);
   if (!scope.isAllowed(node.acl, Perms.write)) return errorTxn(ErrorCode.noAuth);
   const growthError = scope.growthError(path, (data?.length ?? 0) - node.dataLength, 0);
   if (growthError !== ErrorCode.ok) return errorTxn(growthError);
-  if (!isExpected(node.version, request.version)) return errorTxn(ErrorCode.badVersion);
+  if (!matchesVersion(node.version, request.version)) return errorTxn(ErrorCode.badVersion);
   const version = nextVersion(node.version);
   overlay.set(context.zxid, path, viewOf(node, version, data?.length ?? 0));
   return { type: OpCode.setData, path, data, version };
@@ -176,7 +176,7 @@ function prepareSetAcl(scope: PrepareScope, request: SetAclRequest): SingleTxn {
   const node = overlay.get(path);
   if (node === null) return errorTxn(ErrorCode.noNode);
   if (!scope.isAllowed(node.acl, Perms.admin)) return errorTxn(ErrorCode.noAuth);
-  if (!isExpected(node.aversion, request.version)) return errorTxn(ErrorCode.badVersion);
+  if (!matchesVersion(node.aversion, request.version)) return errorTxn(ErrorCode.badVersion);
   const aversion = nextVersion(node.aversion);
   // The new ACL applies to requests prepared from now on, even before the commit.
   overlay.set(context.zxid, path, { ...viewOf(node), acl, aversion });
@@ -188,9 +188,9 @@ function prepareCheck(scope: PrepareScope, request: CheckRequest): SingleTxn {
   const { path } = request;
   if (context.sessionError !== ErrorCode.ok) return errorTxn(context.sessionError);
   const node = overlay.get(path);
-  if (node === null) return missing(path);
+  if (node === null) return missingNodeError(path);
   if (!scope.isAllowed(node.acl, Perms.read)) return errorTxn(ErrorCode.noAuth);
-  if (!isExpected(node.version, request.version)) return errorTxn(ErrorCode.badVersion);
+  if (!matchesVersion(node.version, request.version)) return errorTxn(ErrorCode.badVersion);
   return { type: OpCode.check, path, version: nextVersion(node.version) };
 }
 
@@ -205,12 +205,12 @@ function prepareCloseSession(scope: PrepareScope): CloseSessionTxn {
   const { overlay, context } = scope;
   const paths = overlay.deleteEphemerals(context.zxid, context.session);
   // Most ephemerals of a session have the same parent.
-  const countBelow = new Map<string, number>();
+  const countByParent = new Map<string, number>();
   for (const path of paths) {
     const parentPath = parentOf(path);
-    countBelow.set(parentPath, (countBelow.get(parentPath) ?? 0) + 1);
+    countByParent.set(parentPath, (countByParent.get(parentPath) ?? 0) + 1);
   }
-  for (const [path, count] of countBelow) {
+  for (const [path, count] of countByParent) {
     const parent = overlay.get(path);
     invariant(parent !== null, 'an ephemeral has a parent', { path });
     overlay.set(context.zxid, path, { ...viewOf(parent), numChildren: parent.numChildren - count });
@@ -223,12 +223,12 @@ function prepareCloseSession(scope: PrepareScope): CloseSessionTxn {
 }
 
 /** The error for a missing znode. The path is only validated in this case. */
-function missing(path: string): ErrorTxn {
-  const isPath = validatePath(path, false) === null;
-  return errorTxn(isPath ? ErrorCode.noNode : ErrorCode.badArguments);
+function missingNodeError(path: string): ErrorTxn {
+  const isValidPath = validatePath(path, false) === null;
+  return errorTxn(isValidPath ? ErrorCode.noNode : ErrorCode.badArguments);
 }
 
-function isExpected(version: number, expected: number): boolean {
+function matchesVersion(version: number, expected: number): boolean {
   return expected === -1 || expected === version;
 }
 

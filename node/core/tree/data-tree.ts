@@ -18,14 +18,14 @@ import { OwnedZnodes } from './owned-znodes.ts';
 import { CONTAINER_OWNER, ttlOwner } from './owner.ts';
 import { childPath, parentOf } from './path.ts';
 import { Quotas } from './quota.ts';
-import { CONFIG_PATH, freshRecord, SPECIAL_PATHS } from './special-znodes.ts';
+import { CONFIG_PATH, initialRecord, SPECIAL_PATHS } from './special-znodes.ts';
 import { type HashKey, PUBLIC_KEY } from './table/path-hash.ts';
 import { newRecord, statOf, Znode, type ZnodeRecord } from './table/znode.ts';
 import { Field, NO_ROW } from './table/znode-rows.ts';
 import { ZnodeTable } from './table/znode-table.ts';
 import { TreeWalk } from './tree-walk.ts';
 import type { Data, MultiTxn, SingleTxn, Txn, TxnHeader } from './txn.ts';
-import { done, failed, type TxnResult } from './txn-result.ts';
+import { successResult, errorResult, type TxnResult } from './txn-result.ts';
 import { encodeUtf8 } from './utf8.ts';
 
 /**
@@ -63,7 +63,7 @@ export class DataTree {
     this.table = new ZnodeTable(key);
     if (isEmpty) return;
     for (const path of SPECIAL_PATHS) {
-      this.insert(freshRecord(path), this.get(parentOf(path)) ?? null);
+      this.insert(initialRecord(path), this.get(parentOf(path)) ?? null);
     }
   }
 
@@ -102,7 +102,7 @@ export class DataTree {
 
   /** Containers and TTL znodes, in order of creation. */
   *transientNodes(): IterableIterator<Znode> {
-    for (const row of this.owned.transients) yield this.at(row);
+    for (const row of this.owned.transients) yield this.nodeAt(row);
   }
 
   /**
@@ -111,7 +111,7 @@ export class DataTree {
    */
   *all(): IterableIterator<Znode> {
     const { rows } = this.table;
-    for (let row = 0; row < rows.end; row += 1) if (rows.isUsed(row)) yield this.at(row);
+    for (let row = 0; row < rows.end; row += 1) if (rows.isUsed(row)) yield this.nodeAt(row);
   }
 
   /** Oldest first. */
@@ -125,13 +125,13 @@ export class DataTree {
 
   /** A point-in-time walk over the child names of `node`. Close it if you stop early. */
   listChildren(node: Znode): NameWalk {
-    return this.startNames(new ChildRows(this.table, node.row), node.numChildren);
+    return this.startNameWalk(new ChildRows(this.table, node.row), node.numChildren);
   }
 
   /** A point-in-time walk over the ephemeral paths of `session`. Close it likewise. */
   listEphemerals(session: SessionId): NameWalk {
     const owned = this.owned.ephemeralsOf(session);
-    return this.startNames(new OwnedRows(this.table, owned), owned.size);
+    return this.startNameWalk(new OwnedRows(this.table, owned), owned.size);
   }
 
   apply(header: TxnHeader, txn: Txn): TxnResult {
@@ -199,8 +199,8 @@ export class DataTree {
   }
 
   /** Counts the znodes whose ACL contains this `user:hash`. Scans every ACL in use. */
-  usesOfDigest(id: string): number {
-    return this.table.acls.usesOfDigest(id);
+  countDigestUses(id: string): number {
+    return this.table.acls.countDigestUses(id);
   }
 
   /** For `FuzzyReplay`: applies one operation regardless of the tree's zxid. */
@@ -218,7 +218,7 @@ export class DataTree {
   }
 
   /** For `FuzzyReplay`: records in the parent that `zxid` deleted an already missing child. */
-  noteDeletion(path: string, zxid: Zxid): void {
+  recordDeletion(path: string, zxid: Zxid): void {
     const parent = this.get(parentOf(path));
     if (parent !== undefined) this.childrenChanged(parent, zxid);
   }
@@ -247,33 +247,33 @@ export class DataTree {
       case OpCode.create2: {
         const owner = txn.ephemeral ? header.session : NO_SESSION;
         const node = this.createNode(header, txn, owner);
-        return done(txn.type, txn.path, txn.type === OpCode.create ? null : statOf(node));
+        return successResult(txn.type, txn.path, txn.type === OpCode.create ? null : statOf(node));
       }
       case OpCode.createContainer:
-        return done(txn.type, txn.path, statOf(this.createNode(header, txn, CONTAINER_OWNER)));
+        return successResult(txn.type, txn.path, statOf(this.createNode(header, txn, CONTAINER_OWNER)));
       case OpCode.createTtl: {
         const node = this.createNode(header, txn, ttlOwner(txn.ttlMs));
-        return done(txn.type, txn.path, statOf(node));
+        return successResult(txn.type, txn.path, statOf(node));
       }
       case OpCode.delete:
       case OpCode.deleteContainer:
         this.deleteNode(header, this.mustGet(txn.path));
-        return done(txn.type, null, null);
+        return successResult(txn.type, null, null);
       case OpCode.setData:
       case OpCode.reconfig:
-        return done(txn.type, null, statOf(this.setData(header, txn)));
+        return successResult(txn.type, null, statOf(this.setData(header, txn)));
       case OpCode.setAcl:
-        return done(txn.type, null, statOf(this.setAcl(header, txn)));
+        return successResult(txn.type, null, statOf(this.setAcl(header, txn)));
       case OpCode.check:
-        return done(txn.type, null, null);
+        return successResult(txn.type, null, null);
       case OpCode.createSession:
         this.sessions.set(header.session, txn.timeoutMs);
-        return done(txn.type, null, null);
+        return successResult(txn.type, null, null);
       case OpCode.closeSession:
         this.closeSession(header, txn.paths);
-        return done(txn.type, null, null);
+        return successResult(txn.type, null, null);
       case OpCode.error:
-        return failed(txn.err);
+        return errorResult(txn.err);
       default:
         return assertNever(txn, 'transaction');
     }
@@ -381,7 +381,7 @@ export class DataTree {
     let parent: Znode | null = null;
     for (const row of owned) {
       const parentRow = this.table.rows.get(row, Field.parent);
-      if (parent?.row !== parentRow) parent = this.at(parentRow);
+      if (parent?.row !== parentRow) parent = this.nodeAt(parentRow);
       const node = new Znode(this.table, row, childPath(parent.path, this.table.nameOf(row)));
       this.deleteNode(header, node, parent, false);
     }
@@ -393,7 +393,7 @@ export class DataTree {
     node.data = data;
   }
 
-  private startNames(source: RowSource, count: number): NameWalk {
+  private startNameWalk(source: RowSource, count: number): NameWalk {
     const walk = new NameWalk(source, count, this.table.rows.end, (closed) => {
       this.nameWalks.delete(closed);
     });
@@ -410,7 +410,7 @@ export class DataTree {
     return node;
   }
 
-  private at(row: number): Znode {
+  private nodeAt(row: number): Znode {
     return new Znode(this.table, row, null);
   }
 
@@ -431,9 +431,9 @@ function applyFailedMulti(multi: MultiTxn): TxnResult | null {
   const results = multi.txns.map((txn) => {
     const isError = txn.type === OpCode.error;
     hasFailed ||= isError;
-    const own = isError ? txn.err : hasFailed ? ErrorCode.runtimeInconsistency : ErrorCode.ok;
-    if (err === ErrorCode.ok) err = own;
-    return failed(own);
+    const opError = isError ? txn.err : hasFailed ? ErrorCode.runtimeInconsistency : ErrorCode.ok;
+    if (err === ErrorCode.ok) err = opError;
+    return errorResult(opError);
   });
   return { type: multi.type, err, path: null, stat: null, results };
 }

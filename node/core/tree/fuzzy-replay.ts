@@ -44,7 +44,7 @@ export class FuzzyReplay {
       case OpCode.deleteContainer: {
         const node = this.tree.get(txn.path);
         if (node === undefined) {
-          this.tree.noteDeletion(txn.path, header.zxid);
+          this.tree.recordDeletion(txn.path, header.zxid);
           return;
         }
         this.dropChildren(txn.path);

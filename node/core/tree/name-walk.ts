@@ -23,7 +23,7 @@ export class NameWalk {
   private readonly source: RowSource;
   private readonly covered: CoveredRows;
   private readonly onClose: (walk: NameWalk) => void;
-  private left: number;
+  private remainingCount: number;
   /** Names of znodes that were removed before the walk reached them. */
   private savedNames: string[] = [];
   private isOpen = true;
@@ -31,19 +31,19 @@ export class NameWalk {
   /** `count` is the number of rows in `source`; `endRow` is the current end of the table. */
   constructor(source: RowSource, count: number, endRow: number, onClose: (walk: NameWalk) => void) {
     this.source = source;
-    this.left = count;
+    this.remainingCount = count;
     this.covered = new CoveredRows(endRow);
     this.onClose = onClose;
   }
 
   get remaining(): number {
-    return this.left;
+    return this.remainingCount;
   }
 
   write(limit: number, sink: NameSink): void {
     const { source, savedNames } = this;
-    for (let i = 0; i < limit && this.left > 0; i += 1) {
-      this.left -= 1;
+    for (let i = 0; i < limit && this.remainingCount > 0; i += 1) {
+      this.remainingCount -= 1;
       const name = savedNames.pop();
       if (name !== undefined) {
         sink.string(name);
@@ -55,13 +55,13 @@ export class NameWalk {
       this.covered.add(row);
       source.write(row, sink);
     }
-    if (this.left === 0) this.close();
+    if (this.remainingCount === 0) this.close();
   }
 
   close(): void {
     if (!this.isOpen) return;
     this.isOpen = false;
-    this.left = 0;
+    this.remainingCount = 0;
     this.savedNames = [];
     this.onClose(this);
   }

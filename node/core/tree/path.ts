@@ -3,16 +3,16 @@ import { HASHED_LENGTH_MAX } from '../text-map.ts';
 
 /** Why `path` is invalid, or null. With `isSequential` it gets a suffix, so `/queue/` is valid. */
 export function validatePath(path: string, isSequential: boolean): string | null {
-  const whole = isSequential ? `${path}1` : path;
-  if (whole.length === 0) return 'path is empty';
-  if (whole.charCodeAt(0) !== SLASH) return 'path must start with /';
-  if (whole.length === 1) return null;
-  if (whole.charCodeAt(whole.length - 1) === SLASH) return 'path must not end with /';
+  const fullPath = isSequential ? `${path}1` : path;
+  if (fullPath.length === 0) return 'path is empty';
+  if (fullPath.charCodeAt(0) !== SLASH) return 'path must start with /';
+  if (fullPath.length === 1) return null;
+  if (fullPath.charCodeAt(fullPath.length - 1) === SLASH) return 'path must not end with /';
   let segmentStart = 1;
-  for (let i = 1; i <= whole.length; i += 1) {
-    const c = i === whole.length ? SLASH : whole.charCodeAt(i);
+  for (let i = 1; i <= fullPath.length; i += 1) {
+    const c = i === fullPath.length ? SLASH : fullPath.charCodeAt(i);
     if (c === SLASH) {
-      const problem = segmentProblem(whole, segmentStart, i);
+      const problem = segmentProblem(fullPath, segmentStart, i);
       if (problem !== null) return problem;
       segmentStart = i + 1;
     } else if (isForbidden(c)) {
@@ -41,7 +41,7 @@ export function childPath(parent: string, name: string): string {
 }
 
 /** Normalizes the path of a read: ZooKeeper treats the empty path as the root. */
-export function pathToRead(path: string): string {
+export function normalizeReadPath(path: string): string {
   return path === '' ? '/' : path;
 }
 

@@ -44,7 +44,7 @@ export interface QuotaExcess {
 export class Quotas {
   private readonly tree: QuotaTree;
   /** Paths that have a limits znode. */
-  private readonly limited = new PathTrie();
+  private readonly quotaPaths = new PathTrie();
 
   constructor(tree: QuotaTree) {
     this.tree = tree;
@@ -54,36 +54,36 @@ export class Quotas {
     const { path } = node;
     if (path.startsWith(QUOTA_ROOT)) {
       const limited = limitedPath(path, LIMITS);
-      if (limited !== null) this.limited.add(limited);
+      if (limited !== null) this.quotaPaths.add(limited);
       const statsPath = limitedPath(path, STATS);
       if (statsPath !== null) this.recount(statsPath);
     }
-    if (this.limited.size > 0) this.count(path, node.dataLength, 1);
+    if (this.quotaPaths.size > 0) this.updateUsage(path, node.dataLength, 1);
   }
 
   deleted(node: Znode): void {
     const { path } = node;
     if (path.startsWith(QUOTA_ROOT)) {
       const limited = limitedPath(path, LIMITS);
-      if (limited !== null) this.limited.delete(limited);
+      if (limited !== null) this.quotaPaths.delete(limited);
     }
-    if (this.limited.size > 0) this.count(path, -node.dataLength, -1);
+    if (this.quotaPaths.size > 0) this.updateUsage(path, -node.dataLength, -1);
   }
 
   changed(path: string, bytesDiff: number): void {
-    if (this.limited.size > 0 && bytesDiff !== 0) this.count(path, bytesDiff, 0);
+    if (this.quotaPaths.size > 0 && bytesDiff !== 0) this.updateUsage(path, bytesDiff, 0);
   }
 
   /** Finds all quotas and recounts their usage. Call after loading a tree. */
   rebuild(): void {
-    this.limited.clear();
-    const open = [this.tree.get(QUOTA_ROOT)];
-    for (let node = open.pop(); node !== undefined; node = open.pop()) {
+    this.quotaPaths.clear();
+    const stack = [this.tree.get(QUOTA_ROOT)];
+    for (let node = stack.pop(); node !== undefined; node = stack.pop()) {
       const limited = limitedPath(node.path, LIMITS);
-      if (limited !== null) this.limited.add(limited);
-      for (const child of node.children()) open.push(child);
+      if (limited !== null) this.quotaPaths.add(limited);
+      for (const child of node.children()) stack.push(child);
     }
-    for (const path of this.limited) this.recount(path);
+    for (const path of this.quotaPaths) this.recount(path);
   }
 
   /** Checks this growth against the nearest quota at or above `path`. */
@@ -93,7 +93,7 @@ export class Quotas {
     countDiff: number,
     onExcess?: (excess: QuotaExcess) => void,
   ): QuotaVerdict {
-    const prefix = this.limited.size === 0 ? null : this.limited.longestAbove(path);
+    const prefix = this.quotaPaths.size === 0 ? null : this.quotaPaths.longestAncestor(path);
     if (prefix === null) return 'within';
     const limits = parseQuota(this.tree.get(QUOTA_ROOT + prefix + LIMITS)?.data ?? null);
     const statsNode = this.tree.get(QUOTA_ROOT + prefix + STATS);
@@ -109,14 +109,14 @@ export class Quotas {
       onExcess?.({ path: prefix, unit, value, limit, isHard });
       return isHard ? 'hardExceeded' : 'softExceeded';
     };
-    return worst(
+    return worseVerdict(
       verdict('count', countDiff, limits.countHardLimit),
       verdict('bytes', bytesDiff, limits.byteHardLimit),
     );
   }
 
-  private count(path: string, bytesDiff: number, countDiff: number): void {
-    const prefix = this.limited.longestAbove(path);
+  private updateUsage(path: string, bytesDiff: number, countDiff: number): void {
+    const prefix = this.quotaPaths.longestAncestor(path);
     if (prefix === null) return;
     const node = this.tree.get(QUOTA_ROOT + prefix + STATS);
     if (node === undefined) return;
@@ -126,10 +126,10 @@ export class Quotas {
 
   private recount(path: string): void {
     const stats = this.tree.get(QUOTA_ROOT + path + STATS);
-    const top = this.tree.get(path);
+    const subtreeRoot = this.tree.get(path);
     if (stats === undefined) return;
-    const count = top === undefined ? 0 : top.descendants + 1;
-    const bytes = top === undefined ? 0 : top.descendantBytes + top.dataLength;
+    const count = subtreeRoot === undefined ? 0 : subtreeRoot.descendants + 1;
+    const bytes = subtreeRoot === undefined ? 0 : subtreeRoot.descendantBytes + subtreeRoot.dataLength;
     this.write(stats, count, bytes);
   }
 
@@ -150,13 +150,13 @@ const EMPTY_BYTES = new Uint8Array(0);
  * Cache of parsed quotas. Every change below a quota needs its limits, and a client may have
  * written a megabyte there. Keying by array is safe: znode data is replaced, never mutated.
  */
-const parsed = new WeakMap<Uint8Array, QuotaNumbers>();
+const parseCache = new WeakMap<Uint8Array, QuotaNumbers>();
 
 /** An unparsable number means no limit, as in ZooKeeper's StatsTrack. */
 export function parseQuota(data: Uint8Array | null): QuotaNumbers {
   const key = data ?? EMPTY_BYTES;
-  const known = parsed.get(key);
-  if (known !== undefined) return known;
+  const cached = parseCache.get(key);
+  if (cached !== undefined) return cached;
   const numbers = new Map<string, number>();
   for (const part of decodeAscii(key).split(/[,;]/)) {
     const [key = '', value = ''] = part.split('=');
@@ -168,11 +168,11 @@ export function parseQuota(data: Uint8Array | null): QuotaNumbers {
     countHardLimit: numbers.get('countHardLimit') ?? -1,
     byteHardLimit: numbers.get('byteHardLimit') ?? -1,
   };
-  parsed.set(key, quota);
+  parseCache.set(key, quota);
   return quota;
 }
 
-function worst(a: QuotaVerdict, b: QuotaVerdict): QuotaVerdict {
+function worseVerdict(a: QuotaVerdict, b: QuotaVerdict): QuotaVerdict {
   if (a === 'hardExceeded' || b === 'hardExceeded') return 'hardExceeded';
   return a === 'softExceeded' ? a : b;
 }

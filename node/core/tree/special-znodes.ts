@@ -14,7 +14,7 @@ export const SPECIAL_PATHS: readonly string[] = [
 ];
 
 /** The initial state of a special znode: all zxids and times are 0. */
-export function freshRecord(path: string): ZnodeRecord {
+export function initialRecord(path: string): ZnodeRecord {
   const isConfig = path === CONFIG_PATH;
   return {
     path,

@@ -20,7 +20,7 @@ export type AgeOf = (zxid: Zxid) => number;
 export class TransientScan {
   private readonly tree: DataTree;
   private readonly rules: TransientRules;
-  private rest: Iterator<Znode> | null = null;
+  private iterator: Iterator<Znode> | null = null;
 
   constructor(tree: DataTree, rules: TransientRules) {
     this.tree = tree;
@@ -30,11 +30,11 @@ export class TransientScan {
   /** Examines up to `scanMax` znodes and returns the paths of up to `expiredMax` expired ones. */
   next(ageOf: AgeOf, expiredMax: number, scanMax: number): readonly string[] {
     const expired: string[] = [];
-    this.rest ??= this.tree.transientNodes();
+    this.iterator ??= this.tree.transientNodes();
     for (let scanned = 0; scanned < scanMax && expired.length < expiredMax; scanned += 1) {
-      const { value: node, done } = this.rest.next();
+      const { value: node, done } = this.iterator.next();
       if (done === true) {
-        this.rest = null;
+        this.iterator = null;
         break;
       }
       if (node.numChildren === 0 && isExpired(node, ageOf, this.rules)) expired.push(node.path);

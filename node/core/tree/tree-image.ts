@@ -7,7 +7,7 @@ import type { SessionId } from '../session-id.ts';
 import type { Zxid } from '../zxid.ts';
 import { DataTree } from './data-tree.ts';
 import { parentOf, validatePath } from './path.ts';
-import { freshRecord, SPECIAL_PATHS } from './special-znodes.ts';
+import { initialRecord, SPECIAL_PATHS } from './special-znodes.ts';
 import { type HashKey, PUBLIC_KEY } from './table/path-hash.ts';
 import type { Znode, ZnodeRecord } from './table/znode.ts';
 
@@ -31,7 +31,7 @@ export class TreeImage {
   }
 
   addSession(id: SessionId, timeoutMs: number): void {
-    this.mustBeOpen();
+    this.assertOpen();
     if (id.isNone) throw new BadTreeImageError('a session has id 0');
     if (!Number.isInteger(timeoutMs) || timeoutMs < 0) {
       throw new BadTreeImageError(`session ${id} has an invalid timeout of ${timeoutMs} ms`);
@@ -42,11 +42,11 @@ export class TreeImage {
 
   /** Adds a znode. Its parent must already exist, and the path must not. */
   addNode(record: ZnodeRecord): void {
-    this.mustBeOpen();
+    this.assertOpen();
     const { path } = record;
     const problem = validatePath(path, false);
     if (problem !== null) throw new BadTreeImageError(`${problem}: ${JSON.stringify(path)}`);
-    const parent = path === '/' ? null : this.parentFor(path);
+    const parent = path === '/' ? null : this.findParent(path);
     if (this.tree.insert(record, parent) === null) {
       throw new BadTreeImageError(`${path} appears twice`);
     }
@@ -57,13 +57,13 @@ export class TreeImage {
    * image lacks (older ZooKeeper versions had no config znode).
    */
   finish(zxid: Zxid): DataTree {
-    this.mustBeOpen();
+    this.assertOpen();
     if (!Number.isSafeInteger(zxid) || zxid < 0) {
       throw new BadTreeImageError(`invalid zxid ${zxid}`);
     }
     if (this.tree.get('/') === undefined) throw new BadTreeImageError('the root znode is missing');
     for (const path of SPECIAL_PATHS) {
-      if (this.tree.get(path) === undefined) this.addNode(freshRecord(path));
+      if (this.tree.get(path) === undefined) this.addNode(initialRecord(path));
     }
     this.tree.quotas.rebuild();
     this.tree.startAt(zxid);
@@ -71,7 +71,7 @@ export class TreeImage {
     return this.tree;
   }
 
-  private parentFor(path: string): Znode {
+  private findParent(path: string): Znode {
     // Siblings are usually adjacent.
     if (this.lastParent !== null && isChildOf(path, this.lastParent.path)) return this.lastParent;
     const parent = this.tree.get(parentOf(path));
@@ -81,7 +81,7 @@ export class TreeImage {
     return parent;
   }
 
-  private mustBeOpen(): void {
+  private assertOpen(): void {
     if (this.isFinished) throw new BadTreeImageError('the image is already finished');
   }
 }

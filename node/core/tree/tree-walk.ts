@@ -99,16 +99,16 @@ export class TreeWalk {
   beforeChange(row: number): void {
     if (this.covered.has(row)) return;
     const { rows } = this.table;
-    const images = [row];
+    const pendingRows = [row];
     // If an ancestor is covered, so are all of its ancestors.
     for (let at = row; at !== 0; ) {
       at = rows.get(at, Field.parent);
       if (this.covered.has(at)) break;
-      images.push(at);
+      pendingRows.push(at);
     }
-    for (const image of images.reverse()) {
-      this.covered.add(image);
-      const record = recordOf(new Znode(this.table, image, null));
+    for (const pendingRow of pendingRows.reverse()) {
+      this.covered.add(pendingRow);
+      const record = recordOf(new Znode(this.table, pendingRow, null));
       this.queue.push(record);
       this.queueBytes += bytesOf(record);
     }

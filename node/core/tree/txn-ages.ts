@@ -24,7 +24,7 @@ export class TxnAges {
   private zxids: number[] = [];
   private timesMs: number[] = [];
   /** Start of the last point's interval. */
-  private spanFromMs = Number.NEGATIVE_INFINITY;
+  private spanStartMs = Number.NEGATIVE_INFINITY;
 
   /** `points` are those of an earlier incarnation, in ascending order. */
   constructor(points: Iterable<AgePoint> = []) {
@@ -44,35 +44,35 @@ export class TxnAges {
     if (zxid <= (this.zxids[last] ?? 0)) return;
     const lastMs = this.timesMs[last] ?? Number.NEGATIVE_INFINITY;
     invariant(nowMs >= lastMs, 'the age clock never decreases', { nowMs, lastMs });
-    if (nowMs - this.spanFromMs < SPAN_MS) {
+    if (nowMs - this.spanStartMs < SPAN_MS) {
       this.zxids[last] = zxid;
       this.timesMs[last] = nowMs;
       return;
     }
-    this.spanFromMs = nowMs;
+    this.spanStartMs = nowMs;
     this.zxids.push(zxid);
     this.timesMs.push(nowMs);
-    if (this.zxids.length > POINTS_MAX) this.thinOut(nowMs);
+    if (this.zxids.length > POINTS_MAX) this.downsample(nowMs);
   }
 
   /** Returns 0 for an unknown transaction. */
   ageOf(zxid: Zxid, nowMs: number): number {
-    return nowMs - (this.timesMs[this.firstFrom(zxid)] ?? nowMs);
+    return nowMs - (this.timesMs[this.lowerBound(zxid)] ?? nowMs);
   }
 
   /** Discards all transactions after `zxid`; 0 discards everything. */
-  cut(zxid: Zxid): void {
-    const at = this.firstFrom(zxid);
+  truncate(zxid: Zxid): void {
+    const at = this.lowerBound(zxid);
     if (at === this.zxids.length) return;
-    const kept = zxid === 0 ? 0 : at + 1;
-    this.zxids.length = kept;
-    this.timesMs.length = kept;
-    if (kept > 0) this.zxids[at] = zxid;
-    this.spanFromMs = Number.NEGATIVE_INFINITY;
+    const keptCount = zxid === 0 ? 0 : at + 1;
+    this.zxids.length = keptCount;
+    this.timesMs.length = keptCount;
+    if (keptCount > 0) this.zxids[at] = zxid;
+    this.spanStartMs = Number.NEGATIVE_INFINITY;
   }
 
   /** The index of the first point that covers `zxid`, or the number of points if none does. */
-  private firstFrom(zxid: Zxid): number {
+  private lowerBound(zxid: Zxid): number {
     let low = 0;
     let high = this.zxids.length;
     while (low < high) {
@@ -87,18 +87,18 @@ export class TxnAges {
    * Merges each point into the next one if the error allows. Its transactions were applied after
    * the previous point, so their age shrinks by at most the interval between its two neighbors.
    */
-  private thinOut(nowMs: number): void {
+  private downsample(nowMs: number): void {
     const { zxids, timesMs } = this;
     this.zxids = [];
     this.timesMs = [];
-    let beforeMs = Number.NEGATIVE_INFINITY;
+    let previousMs = Number.NEGATIVE_INFINITY;
     zxids.forEach((zxid, at) => {
       const atMs = timesMs[at] ?? 0;
       const nextMs = timesMs[at + 1];
-      if (nextMs !== undefined && nextMs - beforeMs <= ERROR_MAX * (nowMs - nextMs)) return;
+      if (nextMs !== undefined && nextMs - previousMs <= ERROR_MAX * (nowMs - nextMs)) return;
       this.zxids.push(zxid);
       this.timesMs.push(atMs);
-      beforeMs = atMs;
+      previousMs = atMs;
     });
   }
 }

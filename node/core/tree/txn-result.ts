@@ -20,10 +20,10 @@ export interface TxnResult {
 }
 
 /** `path` is set for a create, and `stat` if the response includes one. */
-export function done(type: number, path: string | null, stat: Stat | null): TxnResult {
+export function successResult(type: number, path: string | null, stat: Stat | null): TxnResult {
   return { type, err: ErrorCode.ok, path, stat, results: null };
 }
 
-export function failed(err: number): TxnResult {
+export function errorResult(err: number): TxnResult {
   return { type: OpCode.error, err, path: null, stat: null, results: null };
 }

@@ -10,9 +10,9 @@ export function encodeUtf8(text: string): Uint8Array {
     }
     let point = unit;
     if (unit >= 0xd800 && unit <= 0xdfff) {
-      const whole = text.codePointAt(i) ?? 0;
-      point = whole > 0xffff ? whole : 0xfffd;
-      if (whole > 0xffff) i += 1;
+      const codePoint = text.codePointAt(i) ?? 0;
+      point = codePoint > 0xffff ? codePoint : 0xfffd;
+      if (codePoint > 0xffff) i += 1;
     }
     if (point >= 0x10000) {
       out[length++] = 0xf0 | (point >> 18);

@@ -43,7 +43,7 @@ export const AWAITING_ALL_SERVERS = 'a new ensemble waits for all its servers';
 export class EpochQuorum {
   private readonly ctx: ZabContext;
   private readonly present = new Set<number>();
-  private readonly remembering = new Set<number>();
+  private readonly voters = new Set<number>();
   private readonly lists = new Map<number, readonly VoterList[]>();
 
   constructor(ctx: ZabContext) {
@@ -55,12 +55,12 @@ export class EpochQuorum {
   add(sid: number, hasVote: boolean, lists: readonly VoterList[] = []): void {
     this.present.add(sid);
     this.lists.set(sid, lists);
-    if (hasVote) this.remembering.add(sid);
+    if (hasVote) this.voters.add(sid);
   }
 
   get isReached(): boolean {
     const { history, members } = this.ctx;
-    if (members.isQuorum(this.remembering, this.lists)) return true;
+    if (members.isQuorum(this.voters, this.lists)) return true;
     // First start: a peer with any transaction would not follow this one.
     return history.last === 0 && this.missing.length === 0;
   }
@@ -76,23 +76,23 @@ export function reportsTransactions(notification: Notification): boolean {
 }
 
 /** On a first start, returns the record that gives an empty peer its vote as it joins an epoch. */
-export function recordsOfFirstStart(ctx: ZabContext): readonly JournalRecord[] {
+export function takeFirstStartRecords(ctx: ZabContext): readonly JournalRecord[] {
   const { history } = ctx;
-  const isFirst = ctx.assumesFirstStart && history.last === 0;
+  const isFirstStart = ctx.assumesFirstStart && history.last === 0;
   ctx.assumesFirstStart = false;
-  if (!isFirst) return [];
+  if (!isFirstStart) return [];
   history.hasVote = true;
   return [{ type: 'vote', hasVote: true }];
 }
 
 /** Records what a departing learner of `epoch` acknowledged. It must still have that later. */
-export function noteAcknowledged(
+export function recordAcknowledged(
   { acknowledged, history }: ZabContext,
   { sid, ackedZxid }: { readonly sid: number; readonly ackedZxid: Zxid },
   epoch: number,
 ): void {
-  const known = Math.max(acknowledged.get(sid) ?? 0, makeZxid(epoch, 0));
-  acknowledged.set(sid, Math.max(known, Math.min(ackedZxid, history.committed)));
+  const previous = Math.max(acknowledged.get(sid) ?? 0, makeZxid(epoch, 0));
+  acknowledged.set(sid, Math.max(previous, Math.min(ackedZxid, history.committed)));
 }
 
 /**

@@ -63,7 +63,7 @@ export const PROTOCOL_VERSION = 0x10000;
 export const DIGESTS_VERSION = 1;
 
 /** The fields that a Picket peer adds to FOLLOWERINFO and LEADERINFO. */
-export function trailerOf({ heartbeatMs, boot }: ZabConfig): Trailer {
+export function buildTrailer({ heartbeatMs, boot }: ZabConfig): Trailer {
   const heartbeat = heartbeatMs === 0 ? {} : { heartbeatMs, earlyHeartbeats: true };
   const incarnation = boot === '' ? {} : { boot };
   return {
@@ -77,14 +77,14 @@ export function trailerOf({ heartbeatMs, boot }: ZabConfig): Trailer {
 }
 
 /** Builds LEADERINFO. `acknowledged` is the last zxid that the learner must still have. */
-export function leaderInfoOf(
+export function buildLeaderInfo(
   config: ZabConfig,
   epoch: number,
   acknowledged: Zxid | undefined,
 ): LeaderInfoMessage {
   const protocolVersion = PROTOCOL_VERSION;
-  const memory = acknowledged === undefined ? {} : { acknowledged };
-  return { type: 'leaderInfo', epoch, protocolVersion, ...trailerOf(config), ...memory };
+  const acknowledgedField = acknowledged === undefined ? {} : { acknowledged };
+  return { type: 'leaderInfo', epoch, protocolVersion, ...buildTrailer(config), ...acknowledgedField };
 }
 
 /** Whether this peer is the only participant, so no other peer can lead. */
@@ -126,7 +126,7 @@ export class ZabContext {
   /** Appends that are not durable yet, oldest first. */
   private readonly appends: { token: number; readonly sinceMs: number }[] = [];
   /** The current role's callbacks for appends that are not durable yet, oldest first. */
-  private readonly awaited: { readonly token: number; readonly onDurable: () => void }[] = [];
+  private readonly durableCallbacks: { readonly token: number; readonly onDurable: () => void }[] = [];
 
   constructor(config: ZabConfig, history: History, stored: StoredState) {
     const { mustResync = false, remembered = [], ensemble = null } = stored;
@@ -135,10 +135,10 @@ export class ZabContext {
     this.isBootstrapping = stored.isBootstrapping ?? false;
     this.config = config;
     this.heartbeats = new Heartbeats(config);
-    const keep = config.isStandalone
+    const store = config.isStandalone
       ? null
       : (lists: readonly VoterList[]) => this.storeLists(lists);
-    this.members = new MembershipMemory(config.sid, config.verifier, remembered, keep);
+    this.members = new MembershipMemory(config.sid, config.verifier, remembered, store);
     this.history = history;
     this.assumesFirstStart = config.mayStartEmpty && !history.hasVote && history.last === 0;
   }
@@ -168,7 +168,7 @@ export class ZabContext {
       sid: config.sid,
       protocolVersion: PROTOCOL_VERSION,
       configVersion: members.versionFor(leader),
-      ...trailerOf(config),
+      ...buildTrailer(config),
       ...(config.newEnsembleId === undefined ? {} : data),
       voters: members.own,
       remembers: members.remembered,
@@ -200,7 +200,7 @@ export class ZabContext {
     if (newest !== undefined && this.nowMs - newest.sinceMs < COALESCE_MS) newest.token = token;
     else this.appends.push({ token, sinceMs: this.nowMs });
     this.outputs.push({ type: 'append', records, committed: this.history.confirmed, token });
-    if (onDurable !== undefined) this.awaited.push({ token, onDurable });
+    if (onDurable !== undefined) this.durableCallbacks.push({ token, onDurable });
     return token;
   }
 
@@ -209,10 +209,10 @@ export class ZabContext {
     let count = 0;
     while ((this.appends[count]?.token ?? Number.POSITIVE_INFINITY) <= token) count += 1;
     this.appends.splice(0, count);
-    for (let next = this.awaited[0]; next !== undefined && next.token <= token; ) {
-      this.awaited.shift();
+    for (let next = this.durableCallbacks[0]; next !== undefined && next.token <= token; ) {
+      this.durableCallbacks.shift();
       next.onDurable();
-      next = this.awaited[0];
+      next = this.durableCallbacks[0];
     }
   }
 
@@ -225,7 +225,7 @@ export class ZabContext {
 
   /** Cancels the current role's pending callbacks. */
   leaveRole(): void {
-    this.awaited.length = 0;
+    this.durableCallbacks.length = 0;
     this.members.leaveRole();
     this.identity.leaveRole();
   }
@@ -299,8 +299,8 @@ export class ZabContext {
   }
 
   takeOutputs(): Output[] {
-    const taken = this.outputs;
+    const outputs = this.outputs;
     this.outputs = [];
-    return taken;
+    return outputs;
   }
 }

@@ -47,14 +47,14 @@ export class DigestQuorum {
     if (dropped !== null) verdicts.push(dropped);
     open.digests.set(sid, digest);
     if (open.quorumDigest !== null) {
-      if (digest !== open.quorumDigest) verdicts.push(divergedOf(zxid, open.quorumDigest, [sid]));
+      if (digest !== open.quorumDigest) verdicts.push(divergedVerdict(zxid, open.quorumDigest, [sid]));
       return verdicts;
     }
     const counted = this.supportersOf(open, digest);
     if (this.verifier.containsQuorum(counted)) {
       open.quorumDigest = digest;
       const others = [...open.digests].filter(([, other]) => other !== digest).map(([one]) => one);
-      if (others.length > 0) verdicts.push(divergedOf(zxid, digest, others));
+      if (others.length > 0) verdicts.push(divergedVerdict(zxid, digest, others));
     } else if (isDisputed(open) && !open.isReportedUndecided && !this.canBeDecided(open)) {
       open.isReportedUndecided = true;
       verdicts.push({ type: 'undecided', zxid, digests: open.digests });
@@ -66,15 +66,15 @@ export class DigestQuorum {
     readonly open: Comparison;
     readonly dropped: DigestVerdict | null;
   } {
-    const known = this.comparisons.get(zxid);
-    if (known !== undefined) return { open: known, dropped: null };
+    const existing = this.comparisons.get(zxid);
+    if (existing !== undefined) return { open: existing, dropped: null };
     const open: Comparison = { digests: new Map(), quorumDigest: null, isReportedUndecided: false };
     this.comparisons.set(zxid, open);
     if (this.comparisons.size <= COMPARISONS_MAX) return { open, dropped: null };
-    return { open, dropped: this.dropOldest() };
+    return { open, dropped: this.evictOldest() };
   }
 
-  private dropOldest(): DigestVerdict | null {
+  private evictOldest(): DigestVerdict | null {
     for (const [zxid, { quorumDigest, isReportedUndecided, digests }] of this.comparisons) {
       this.comparisons.delete(zxid);
       const isUnreported = quorumDigest === null && !isReportedUndecided && isDisputed({ digests });
@@ -97,7 +97,7 @@ export class DigestQuorum {
   }
 }
 
-function divergedOf(zxid: Zxid, digest: string, sids: readonly number[]): DigestVerdict {
+function divergedVerdict(zxid: Zxid, digest: string, sids: readonly number[]): DigestVerdict {
   return { type: 'diverged', zxid, digest, sids };
 }
 

@@ -19,20 +19,20 @@ export class EarlyLinks {
   }
 
   down(link: number): void {
-    this.links = this.links.filter((early) => early.link !== link);
+    this.links = this.links.filter((entry) => entry.link !== link);
   }
 
   /** Buffers a message from a waiting link. Returns false if `link` is not one. */
   message(link: number, message: ZabMessage): boolean {
-    const early = this.links.find((candidate) => candidate.link === link);
+    const entry = this.links.find((candidate) => candidate.link === link);
     // A learner sends only one packet before the leader responds.
-    if (early?.messages.length === 0) early.messages.push(message);
-    return early !== undefined;
+    if (entry?.messages.length === 0) entry.messages.push(message);
+    return entry !== undefined;
   }
 
   take(): readonly EarlyLink[] {
-    const taken = this.links;
+    const links = this.links;
     this.links = [];
-    return taken;
+    return links;
   }
 }

@@ -22,7 +22,7 @@ type Limits = Pick<HeartbeatConfig, 'heartbeatLimitMs' | 'syncLimitTicks' | 'tic
 const MISSED_HEARTBEATS_MAX = 4;
 
 /** The timeout for a peer that sends a heartbeat every `intervalMs`. */
-export function silenceLimitMs(config: Limits, intervalMs: number): number {
+export function heartbeatTimeoutMs(config: Limits, intervalMs: number): number {
   return Math.min(
     config.syncLimitTicks * config.tickTimeMs,
     Math.max(config.heartbeatLimitMs, MISSED_HEARTBEATS_MAX * intervalMs),
@@ -39,7 +39,7 @@ export class Heartbeats {
     this.config = config;
   }
 
-  noteVote(from: number, { heartbeatMs = 0 }: Notification): void {
+  recordVote(from: number, { heartbeatMs = 0 }: Notification): void {
     if (this.config.verifier.isParticipant(from)) this.intervals.set(from, heartbeatMs);
   }
 
@@ -56,18 +56,18 @@ export class Heartbeats {
    * The timeout for `leader` while this peer joins it. It doubles after each timeout, so a join
    * eventually succeeds even if the leader stalls at the same step of every synchronization.
    */
-  joinLimitMs(leader: number, intervalMs: number): number {
+  joinTimeoutMs(leader: number, intervalMs: number): number {
     const initLimitMs = this.config.initLimitTicks * this.config.tickTimeMs;
     if (intervalMs === 0 || this.config.heartbeatMs === 0) return initLimitMs;
     const factor = 2 ** (this.timeouts.get(leader) ?? 0);
-    return Math.min(initLimitMs, factor * silenceLimitMs(this.config, intervalMs));
+    return Math.min(initLimitMs, factor * heartbeatTimeoutMs(this.config, intervalMs));
   }
 
-  timedOut(leader: number): void {
+  recordTimeout(leader: number): void {
     this.timeouts.set(leader, (this.timeouts.get(leader) ?? 0) + 1);
   }
 
-  served(): void {
+  resetTimeouts(): void {
     this.timeouts.clear();
   }
 }

@@ -6,7 +6,7 @@
  * The newest transactions are kept in memory, so that a slightly lagging learner gets a DIFF.
  * Anything before this window is only in the snapshot. Entries above `committed` are never evicted.
  */
-import { broken, invariant } from '../invariant.ts';
+import { failInvariant, invariant } from '../invariant.ts';
 import { counterOf, epochOf, formatZxid, type Zxid } from '../zxid.ts';
 import { TxnWindow } from './txn-window.ts';
 
@@ -43,7 +43,7 @@ export interface WindowLimits {
 }
 
 /** ZooKeeper keeps 500 committed transactions. A board can afford more, up to 4 MiB. */
-export const WINDOW: WindowLimits = { entriesMax: 20_000, bytesMax: 4 * 1024 * 1024 };
+export const DEFAULT_WINDOW_LIMITS: WindowLimits = { entriesMax: 20_000, bytesMax: 4 * 1024 * 1024 };
 
 /** Above this, the oldest epochs are dropped. */
 const ANCESTORS_MAX = 1000;
@@ -63,7 +63,7 @@ export class History {
   private pendingBytes = 0;
   private readonly limits: WindowLimits;
 
-  constructor(state: HistoryState, limits: WindowLimits = WINDOW) {
+  constructor(state: HistoryState, limits: WindowLimits = DEFAULT_WINDOW_LIMITS) {
     this.acceptedEpoch = state.acceptedEpoch;
     this.currentEpoch = state.currentEpoch;
     this.hasVote = state.hasVote;
@@ -73,7 +73,7 @@ export class History {
     this.base = state.base;
     this.limits = limits;
     for (const entry of state.entries) this.append(entry);
-    this.settle(this.indexAfter(state.committed));
+    this.moveToWindow(this.indexAfter(state.committed));
   }
 
   get committed(): Zxid {
@@ -115,7 +115,7 @@ export class History {
   append(entry: HistoryEntry): void {
     if (!isNext(this.last, entry.zxid)) {
       const [last, next] = [formatZxid(this.last), formatZxid(entry.zxid)];
-      broken('history is contiguous', { last, next });
+      failInvariant('history is contiguous', { last, next });
     }
     this.pending.push(entry);
     this.pendingBytes += entry.txn.length;
@@ -155,10 +155,10 @@ export class History {
   commitTo(zxid: Zxid): readonly HistoryEntry[] {
     const count = this.indexAfter(zxid);
     if (count === 0) return [];
-    const newly = this.settle(count);
-    this.committedZxid = newly[newly.length - 1]?.zxid ?? this.committedZxid;
+    const entries = this.moveToWindow(count);
+    this.committedZxid = entries[entries.length - 1]?.zxid ?? this.committedZxid;
     this.confirm();
-    return newly;
+    return entries;
   }
 
   /** Drops everything above `zxid`, none of which may have been committed. */
@@ -219,17 +219,17 @@ export class History {
   }
 
   /** Moves the first `count` pending entries into the window of committed ones. */
-  private settle(count: number): readonly HistoryEntry[] {
+  private moveToWindow(count: number): readonly HistoryEntry[] {
     const { window } = this;
-    const settled = this.pending.splice(0, count);
-    for (const { zxid, txn } of settled) {
+    const entries = this.pending.splice(0, count);
+    for (const { zxid, txn } of entries) {
       window.push(zxid, txn);
       this.pendingBytes -= txn.length;
     }
     const entriesMax = this.limits.entriesMax - this.outstanding;
     const bytesMax = this.limits.bytesMax - this.pendingBytes;
     this.base = window.trim({ entriesMax, bytesMax }) ?? this.base;
-    return settled;
+    return entries;
   }
 }
 

@@ -35,7 +35,7 @@ export class EnsembleIdentity {
   private value: EnsembleId | null;
   /** The last write that is not durable yet. */
   private pendingToken: number | null = null;
-  private waiting: (() => void)[] = [];
+  private callbacks: (() => void)[] = [];
 
   /** `store` starts writing the id to disk and returns the completion token. */
   constructor(stored: EnsembleId | null, store: (ensemble: EnsembleId) => number) {
@@ -60,19 +60,19 @@ export class EnsembleIdentity {
     this.pendingToken = this.store(ensemble);
   }
 
-  /** Calls `then` when `current` is durable, unless this server has left its role by then. */
-  whenStored(then: () => void): void {
-    if (this.pendingToken === null) then();
-    else this.waiting.push(then);
+  /** Calls `callback` when `current` is durable, unless this server has left its role by then. */
+  whenStored(callback: () => void): void {
+    if (this.pendingToken === null) callback();
+    else this.callbacks.push(callback);
   }
 
   stored(token: number): void {
     if (token !== this.pendingToken) return;
     this.pendingToken = null;
-    for (const then of this.waiting.splice(0)) then();
+    for (const callback of this.callbacks.splice(0)) callback();
   }
 
   leaveRole(): void {
-    this.waiting = [];
+    this.callbacks = [];
   }
 }

@@ -14,7 +14,7 @@ export class PeerIncarnations {
   }
 
   /** Records the incarnation in a peer's first packet. `leader` is the sender of a LEADERINFO. */
-  note(message: ZabMessage, leader: number | undefined): void {
+  record(message: ZabMessage, leader: number | undefined): void {
     if (message.type === 'leaderInfo' && leader !== undefined) {
       if (message.boot !== undefined) this.bySid.set(leader, message.boot);
     } else if (message.type === 'learnerInfo') {

@@ -11,7 +11,7 @@ export interface TxnRecord {
   readonly txn: Uint8Array;
 }
 /** The record for the transaction in a PROPOSAL or INFORM. */
-export function txnOf({ zxid, txn }: Omit<TxnRecord, 'type'>): TxnRecord {
+export function toTxnRecord({ zxid, txn }: Omit<TxnRecord, 'type'>): TxnRecord {
   return { type: 'txn', zxid, txn };
 }
 

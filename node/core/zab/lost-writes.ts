@@ -29,23 +29,23 @@ export function lastBeforeLoss(history: History, committed: Zxid): Zxid | null {
   // An epoch that failed before its first transaction proves nothing: a later leader may have
   // committed transactions that were missing from that epoch's initial history.
   const { ancestors } = history;
-  const skipping = ancestors.find(({ epoch, base }, index) => {
+  const skippingEpoch = ancestors.find(({ epoch, base }, index) => {
     const next = ancestors[index + 1];
     const isInHistory = next === undefined || epochOf(next.base) === epoch;
     return isInHistory && epoch > epochOf(committed) && base < committed;
   });
-  return skipping?.base ?? null;
+  return skippingEpoch?.base ?? null;
 }
 
 /** The message that other servers report about a server with lost writes after `after`. */
-export function lostWritesText(after: Zxid, last: Zxid): string {
+export function formatLostWrites(after: Zxid, last: Zxid): string {
   const list = `picket log dump DATADIR --after ${formatZxid(after)} (its log has the paths)`;
   const held = `it holds acknowledged writes that the ensemble has lost, up to ${formatZxid(last)}`;
   return `${held}; list them on that board with: ${list}`;
 }
 
 /** Learner: halts and returns true if the leader would truncate confirmed transactions. */
-export function haltsOnTruncation(ctx: HaltContext, zxid: Zxid): boolean {
+export function haltIfTruncatingConfirmed(ctx: HaltContext, zxid: Zxid): boolean {
   const { confirmed } = ctx.history;
   if (zxid >= confirmed) return false;
   halt(ctx, zxid);
@@ -62,7 +62,7 @@ export class AheadOfLeader {
   }
 
   /** Halts once the leader has lasted longer than it would take to notice a lost quorum. */
-  refused(epoch: number, after: Zxid): void {
+  recordRejection(epoch: number, after: Zxid): void {
     const { nowMs, syncLimitMs } = this.ctx;
     if (this.refusals?.epoch !== epoch) this.refusals = { epoch, sinceMs: nowMs, times: 0 };
     this.refusals.times += 1;

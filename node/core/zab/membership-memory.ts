@@ -19,7 +19,7 @@
  * vote (amnesia.ts).
  */
 import type { QuorumVerifier } from './quorum-verifier.ts';
-import { type VoterList, verifierOf, versionIn, voterListIn, voterListOf } from './voter-list.ts';
+import { type VoterList, parseVoterList, parseConfigVersion, voterListFromConfig, voterListOf } from './voter-list.ts';
 
 export type ListsBySid = ReadonlyMap<number, readonly VoterList[]>;
 
@@ -34,7 +34,7 @@ export class MembershipMemory {
   private readonly keep: ((lists: readonly VoterList[]) => number) | null;
   /** The token of the write for a list that `joins` added; null once that write is durable. */
   private addingToken: number | null = null;
-  private onKept: (() => void) | null = null;
+  private onStored: (() => void) | null = null;
   private blockingList: VoterList | null = null;
   private readonly verifiers = new Map<VoterList, QuorumVerifier | null>();
   /** The list that each other peer last reported. */
@@ -88,7 +88,7 @@ export class MembershipMemory {
   private get former(): ReadonlyMap<number, number> {
     const former = new Map<number, number>();
     for (const list of this.lists) {
-      for (const [sid, weight] of this.weightsIn(list)) {
+      for (const [sid, weight] of this.weightsOf(list)) {
         if (sid !== this.sid && this.configured.observers.has(sid)) former.set(sid, weight);
       }
     }
@@ -102,17 +102,17 @@ export class MembershipMemory {
 
   /** This peer is a voter in its zoo.cfg, but not in the list with which it last served. */
   get isNewVoter(): boolean {
-    const [served = this.own] = this.lists;
-    return this.configured.isParticipant(this.sid) && this.excludesSelf(served);
+    const [lastServedList = this.own] = this.lists;
+    return this.configured.isParticipant(this.sid) && this.excludesSelf(lastServedList);
   }
 
   /** Whether a quorum, excluding the `lost` servers, is known to list this peer as a voter. */
   isElectable(lost: ReadonlySet<number>): boolean {
-    const willing = new Set([this.sid]);
+    const supporters = new Set([this.sid]);
     for (const [sid, list] of this.reported) {
-      if (!lost.has(sid) && !this.excludesSelf(list)) willing.add(sid);
+      if (!lost.has(sid) && !this.excludesSelf(list)) supporters.add(sid);
     }
-    return this.areSatisfied(willing);
+    return this.areSatisfied(supporters);
   }
 
   get remembered(): readonly VoterList[] {
@@ -124,8 +124,8 @@ export class MembershipMemory {
     if (!this.configured.containsQuorum(sids)) return false;
     const counted = new Set(sids);
     // A peer without a majority of its lists is not counted, which may cost others their majority.
-    for (let before = 0; before !== counted.size; ) {
-      before = counted.size;
+    for (let previousSize = 0; previousSize !== counted.size; ) {
+      previousSize = counted.size;
       for (const sid of [...counted]) {
         const lists = sid === this.sid ? this.lists : (others.get(sid) ?? []);
         if (!lists.every((list) => this.hasMajority(list, counted))) counted.delete(sid);
@@ -136,9 +136,9 @@ export class MembershipMemory {
 
   private areSatisfied(counted: ReadonlySet<number>): boolean {
     if (!this.configured.containsQuorum(counted)) return false;
-    const missed = this.lists.find((list) => !this.hasMajority(list, counted));
-    if (missed !== undefined) this.blockingList = missed;
-    return missed === undefined;
+    const unsatisfiedList = this.lists.find((list) => !this.hasMajority(list, counted));
+    if (unsatisfiedList !== undefined) this.blockingList = unsatisfiedList;
+    return unsatisfiedList === undefined;
   }
 
   /**
@@ -151,15 +151,15 @@ export class MembershipMemory {
     return blockingList;
   }
 
-  /** Stores the list of a leader that is establishing an epoch, then calls `onKept`. */
-  joins(list: VoterList, onKept: () => void): void {
+  /** Stores the list of a leader that is establishing an epoch, then calls `onStored`. */
+  joins(list: VoterList, onStored: () => void): void {
     if (this.keep !== null && !this.lists.includes(list)) {
       this.lists = [...this.lists, list];
       this.addingToken = this.keep(this.lists);
     }
     // The list may also still be in flight from an earlier leader that has since failed.
-    if (this.addingToken === null) onKept();
-    else this.onKept = onKept;
+    if (this.addingToken === null) onStored();
+    else this.onStored = onStored;
   }
 
   /** Forgets all other lists: a leader with this list is serving, and a quorum remembers it. */
@@ -170,23 +170,23 @@ export class MembershipMemory {
   }
 
   kept(token: number): void {
-    const { addingToken, onKept } = this;
+    const { addingToken, onStored } = this;
     if (addingToken === null || token < addingToken) return;
     this.addingToken = null;
-    this.onKept = null;
-    onKept?.();
+    this.onStored = null;
+    onStored?.();
   }
 
   /** Cancels the current role's pending callback. */
   leaveRole(): void {
-    this.onKept = null;
+    this.onStored = null;
   }
 
   /** Records the list that `from` sent. Returns it if it is new and differs from this peer's. */
-  noteConfig(from: number, configText: string): VoterList | null {
-    const list = voterListIn(configText);
+  recordConfig(from: number, configText: string): VoterList | null {
+    const list = voterListFromConfig(configText);
     if (list === null) return null;
-    this.versions.set(from, versionIn(configText));
+    this.versions.set(from, parseConfigVersion(configText));
     if (this.reported.get(from) === list) return null;
     this.reported.set(from, list);
     return list === this.own ? null : list;
@@ -212,22 +212,22 @@ export class MembershipMemory {
   }
 
   private excludesSelf(list: VoterList): boolean {
-    return this.ruleOf(list)?.isParticipant(this.sid) === false;
+    return this.verifierFor(list)?.isParticipant(this.sid) === false;
   }
 
-  private weightsIn(list: VoterList): [number, number][] {
-    const verifier = this.ruleOf(list);
+  private weightsOf(list: VoterList): [number, number][] {
+    const verifier = this.verifierFor(list);
     return [...(verifier?.participants ?? [])].map((sid) => [sid, verifier?.weightOf(sid) ?? 0]);
   }
 
   private hasMajority(list: VoterList, sids: ReadonlySet<number>): boolean {
-    return this.ruleOf(list)?.containsQuorum(sids) ?? true;
+    return this.verifierFor(list)?.containsQuorum(sids) ?? true;
   }
 
-  private ruleOf(list: VoterList): QuorumVerifier | null {
+  private verifierFor(list: VoterList): QuorumVerifier | null {
     let verifier = this.verifiers.get(list);
     if (verifier === undefined) {
-      verifier = verifierOf(list);
+      verifier = parseVoterList(list);
       this.verifiers.set(list, verifier);
     }
     return verifier;

@@ -36,7 +36,7 @@ import type { Input } from './inputs.ts';
 import { Leader } from './leader/leader.ts';
 import { DialBackoff } from './learner/leader-dial.ts';
 import { Learner } from './learner/learner.ts';
-import { foundSuccessor } from './learner/succession.ts';
+import { detectSuccessor } from './learner/succession.ts';
 import type { MembershipMemory } from './membership-memory.ts';
 import type { Successor, ZabMessage } from './messages.ts';
 import type { Output } from './outputs.ts';
@@ -197,9 +197,9 @@ export class ZabPeer {
     this.ctx.nowMs = nowMs;
     this.route(input);
     const role = this.leader ?? this.learner;
-    if (role !== null && role.abandoned !== null) {
-      if (role.successor === null) this.startElection(role.abandoned);
-      else this.succeed(role.successor, role.abandoned);
+    if (role !== null && role.abandonReason !== null) {
+      if (role.successor === null) this.startElection(role.abandonReason);
+      else this.succeed(role.successor, role.abandonReason);
     }
     const outputs = this.ctx.takeOutputs();
     if (!this.ctx.hasHalted) return outputs;
@@ -248,7 +248,7 @@ export class ZabPeer {
         this.ctx.durable(input.token);
         this.leader?.durable(input.token);
         this.learner?.durable(input.token);
-        this.mayLeadAgain();
+        this.restartElectionIfEligible();
         return;
       case 'kept':
         return this.ctx.members.kept(input.token);
@@ -271,7 +271,7 @@ export class ZabPeer {
         return this.leader.transferLeadership(input.reason, input.ranks ?? new Map());
       case 'boardDegraded':
         this.candidacy.boardDegraded = input.isDegraded;
-        return this.mayLeadAgain();
+        return this.restartElectionIfEligible();
       case 'failStop':
         return this.failStop(input.sid, input.boot, input.reason);
       case 'stop':
@@ -285,17 +285,17 @@ export class ZabPeer {
     this.probe?.tick(this.ctx.nowMs);
     this.leader?.tick();
     this.learner?.tick();
-    this.mayLeadAgain();
+    this.restartElectionIfEligible();
     this.reviewCandidates();
     if (this.election === null) return;
-    this.warnOfBlockingList();
+    this.warnAboutBlockingList();
     this.settle(this.election.tick(this.ctx.nowMs));
   }
 
   private electionLink(sid: number, isUp: boolean): void {
     if (isUp) this.lost.delete(sid);
     else this.lose(sid);
-    if (isUp) this.election?.repeatSoon(this.ctx.nowMs);
+    if (isUp) this.election?.resendSoon(this.ctx.nowMs);
     this.reviewCandidates();
   }
 
@@ -331,23 +331,23 @@ export class ZabPeer {
   }
 
   private notification(from: number, notification: Notification): void {
-    if (this.ctx.affiliations.receive(from, notification)) return this.foreign(from, notification);
+    if (this.ctx.affiliations.receive(from, notification)) return this.handleForeignNotification(from, notification);
     if (this.probe !== null) return this.probe.receive(from, notification, this.ctx.nowMs);
     this.lost.delete(from);
-    this.ctx.heartbeats.noteVote(from, notification);
+    this.ctx.heartbeats.recordVote(from, notification);
     this.reviewCandidates();
-    this.noteAmnesia(from, notification);
-    this.noteList(from, notification);
+    this.recordAmnesia(from, notification);
+    this.recordVoterList(from, notification);
     // Ignore a stale vote for this peer if it has since lost its vote or its tree may be corrupt:
     // it must not lead.
     const mayLead = this.ctx.mayVote && !this.ctx.mustResync;
     if (!mayLead && notification.leader === this.ctx.config.sid) return;
     if (this.election !== null) {
-      const successor = foundSuccessor(this.ctx, from, notification);
+      const successor = detectSuccessor(this.ctx, from, notification);
       this.settle(successor ?? this.election.receive(from, notification, this.ctx.nowMs));
       if (!this.candidacy.isDeclinedByQuorum(from, notification)) return;
-      if (this.election?.hasNoVote === true) this.candidacy.needed();
-      return this.mayLeadAgain();
+      if (this.election?.hasNoVote === true) this.candidacy.markNeeded();
+      return this.restartElectionIfEligible();
     }
     // A leader or follower responds to a LOOKING peer with the current leader. An observer does
     // not: its response is never counted, and the exchange would never stop (see election.ts).
@@ -363,13 +363,13 @@ export class ZabPeer {
     if (!mayServe && this.supporters?.mayBeQuorum(from, notification, leader.learners) === false) {
       return this.startElection(`server ${from} is looking for another leader`);
     }
-    if (!mayServe) leader.heartbeat.noteLooking(from, notification);
+    if (!mayServe) leader.heartbeat.recordLooking(from, notification);
     if (!config.verifier.isParticipant(config.sid)) return;
     this.notify(from, this.settledNotification());
   }
 
   /** Responds only to report the ensemble id. The response is not LOOKING, so it gets no reply. */
-  private foreign(from: number, { state }: Notification): void {
+  private handleForeignNotification(from: number, { state }: Notification): void {
     this.lost.add(from);
     this.reviewCandidates();
     if (state !== PeerState.looking) return;
@@ -383,7 +383,7 @@ export class ZabPeer {
     this.ctx.put({ type: 'notify', to, notification });
   };
 
-  private noteAmnesia(from: number, notification: Notification): void {
+  private recordAmnesia(from: number, notification: Notification): void {
     const { ctx, amnesiacs } = this;
     if (!ctx.config.verifier.isParticipant(from)) return;
     if (ctx.assumesFirstStart && reportsTransactions(notification)) {
@@ -397,27 +397,27 @@ export class ZabPeer {
     ctx.log('warn', `server ${from} has no vote: it may have lost data that it acknowledged`);
   }
 
-  private noteList(from: number, { config }: Notification): void {
+  private recordVoterList(from: number, { config }: Notification): void {
     const { ctx } = this;
-    const list = ctx.members.noteConfig(from, config);
+    const list = ctx.members.recordConfig(from, config);
     if (list === null) return;
     const text = `server ${from} has different voters in its zoo.cfg: ${formatVoters(list)}`;
     ctx.log('warn', `${text}; this server has ${formatVoters(ctx.members.own)}`);
   }
 
   /** Warns once for each remembered list that blocks an election that would otherwise finish. */
-  private warnOfBlockingList(): void {
+  private warnAboutBlockingList(): void {
     const { members } = this.ctx;
     const list = members.takeBlockingList();
     const isEarly = this.ctx.nowMs - this.lastServedMs < BLOCKED_WARNING_MS;
     if (list === null || isEarly || this.blockingLists.has(list)) return;
     this.blockingLists.add(list);
     const last = `this server last served in an ensemble with voters ${formatVoters(list)}`;
-    const now = `its zoo.cfg lists ${formatVoters(members.own)}`;
+    const configured = `its zoo.cfg lists ${formatVoters(members.own)}`;
     const remedy = 'update zoo.cfg if it is outdated, or start more of the other servers';
-    const page = 'docs/failures.md, "Permanent loss of quorum"';
-    this.ctx.log('warn', `${last}, but ${now}: waiting for a majority of both`);
-    this.ctx.log('warn', `${remedy}; if they are lost, see ${page}`);
+    const reference = 'docs/failures.md, "Permanent loss of quorum"';
+    this.ctx.log('warn', `${last}, but ${configured}: waiting for a majority of both`);
+    this.ctx.log('warn', `${remedy}; if they are lost, see ${reference}`);
   }
 
   private settledNotification(): Notification {
@@ -435,15 +435,15 @@ export class ZabPeer {
   private linkAccepted(link: number): void {
     if (this.leader !== null) return this.leader.accept(link);
     const isCandidate = this.learner === null && this.probe === null;
-    const mayLead = isCandidate || this.learner?.succession.isOwn === true;
+    const mayLead = isCandidate || this.learner?.succession.isSuccessor === true;
     if (mayLead && this.earlyLinks.add(link)) return;
     this.ctx.close(link, 'not the leader');
   }
 
   private message(link: number, message: ZabMessage): void {
-    const { successorLink: ahead } = this.ctx;
-    this.incarnations.note(message, ahead?.link === link ? ahead.leader : this.learner?.leader);
-    if (this.earlyLinks.message(link, message) || ahead?.message(link, message) === true) return;
+    const { successorLink } = this.ctx;
+    this.incarnations.record(message, successorLink?.link === link ? successorLink.leader : this.learner?.leader);
+    if (this.earlyLinks.message(link, message) || successorLink?.message(link, message) === true) return;
     this.leader?.message(link, message);
     this.learner?.message(link, message);
   }
@@ -492,10 +492,10 @@ export class ZabPeer {
     for (const { link } of this.earlyLinks.take()) this.ctx.close(link, 'not the leader');
     const wantsSnapshot = this.wantsSnapshot || this.ctx.mustResync;
     this.learner = new Learner(this.ctx, leader, wantsSnapshot, isNeeded);
-    const { successorLink: ahead } = this.ctx;
+    const { successorLink } = this.ctx;
     this.ctx.successorLink = null;
-    if (ahead !== null && ahead.link !== -1) this.learner.resumeOn(ahead);
-    else this.learner.begin(this.dialBackoff.beforeMs(leader));
+    if (successorLink !== null && successorLink.link !== -1) this.learner.resumeOn(successorLink);
+    else this.learner.begin(this.dialBackoff.backoffMs(leader));
   }
 
   private startProbe(): void {
@@ -525,8 +525,8 @@ export class ZabPeer {
 
   private leaveRole(reason: string): void {
     if (this.isServing) {
-      this.candidacy.settled();
-      this.ctx.heartbeats.served();
+      this.candidacy.onLeaderFound();
+      this.ctx.heartbeats.resetTimeouts();
       this.lastServedMs = this.ctx.nowMs;
       this.ctx.markServed();
     }
@@ -539,7 +539,7 @@ export class ZabPeer {
       const { leader, isServing, hasTried } = this.learner;
       // The elected peer failed to lead, perhaps because it lacks transactions that this peer has.
       // This peer therefore becomes a candidate again, even right after a leadership transfer.
-      if (!isServing) this.candidacy.needed();
+      if (!isServing) this.candidacy.markNeeded();
       // If the leader gave up during the backoff, a longer backoff would make it give up every
       // time.
       this.dialBackoff.left(leader, !isServing && hasTried);
@@ -550,7 +550,7 @@ export class ZabPeer {
     this.election = null;
   }
 
-  private mayLeadAgain(): void {
+  private restartElectionIfEligible(): void {
     if (this.election !== null && this.candidacy.hasBecomeEligible)
       this.startElection('eligible to lead again');
   }

@@ -99,11 +99,11 @@ export class HierarchicalVerifier implements QuorumVerifier {
   }
 
   containsQuorum(sids: ReadonlySet<number>): boolean {
-    let won = 0;
+    let majorityGroups = 0;
     for (const group of this.groups) {
-      if (this.#weightIn(group.members, sids) * 2 > group.weight) won++;
+      if (this.#weightIn(group.members, sids) * 2 > group.weight) majorityGroups++;
     }
-    return won * 2 > this.groups.length;
+    return majorityGroups * 2 > this.groups.length;
   }
 
   weightOf(sid: number): number {

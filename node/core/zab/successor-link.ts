@@ -25,11 +25,11 @@ export class SuccessorLink {
   readonly messages: ZabMessage[] = [];
   private bytes = 0;
 
-  private readonly onTried: () => void;
+  private readonly onDialFinished: () => void;
 
-  /** `onTried` is called when the dial succeeds or fails. */
-  constructor(ctx: LinkContext, leader: number, onTried: () => void) {
-    this.onTried = onTried;
+  /** `onDialFinished` is called when the dial succeeds or fails. */
+  constructor(ctx: LinkContext, leader: number, onDialFinished: () => void) {
+    this.onDialFinished = onDialFinished;
     this.ctx = ctx;
     this.leader = leader;
     this.attempt = ctx.nextAttempt();
@@ -41,12 +41,12 @@ export class SuccessorLink {
     if (attempt !== this.attempt) return false;
     this.link = link;
     this.ctx.send(link, this.ctx.learnerInfo(this.leader));
-    this.onTried();
+    this.onDialFinished();
     return true;
   }
 
   dialFailed(attempt: number): void {
-    if (attempt === this.attempt) this.onTried();
+    if (attempt === this.attempt) this.onDialFinished();
   }
 
   linkDown(link: number): void {

@@ -32,23 +32,23 @@ export function voterListOf(verifier: QuorumVerifier): VoterList {
 }
 
 /** The quorum rule of a list, or null if the text is invalid. */
-export function verifierOf(list: VoterList): QuorumVerifier | null {
+export function parseVoterList(list: VoterList): QuorumVerifier | null {
   if (!LIST.test(list)) return null;
   const groups = new Map<number, number[]>();
   const weights = new Map<number, number>();
   for (const [index, text] of list.split('|').entries()) {
-    const members = text.split(':').map((word) => {
-      const [sid = '', weight = '1'] = word.split('*');
+    const members = text.split(':').map((member) => {
+      const [sid = '', weight = '1'] = member.split('*');
       weights.set(Number(sid), Number(weight));
       return Number(sid);
     });
     groups.set(index, members);
   }
-  return verifierFrom({ groups, weights, participants: weights.keys() });
+  return tryCreateVerifier({ groups, weights, participants: weights.keys() });
 }
 
 /** The voters in a configuration that a peer sent, or null if it has none. */
-export function voterListIn(configText: string): VoterList | null {
+export function voterListFromConfig(configText: string): VoterList | null {
   const participants = new Set<number>();
   const groups = new Map<number, number[]>();
   const weights = new Map<number, number>();
@@ -60,11 +60,11 @@ export function voterListIn(configText: string): VoterList | null {
     const [, sid, weight] = WEIGHT_LINE.exec(line) ?? [];
     if (sid !== undefined) weights.set(Number(sid), Number(weight));
   }
-  const verifier = verifierFrom({ participants, groups, weights });
+  const verifier = tryCreateVerifier({ participants, groups, weights });
   return verifier === null ? null : voterListOf(verifier);
 }
 
-export function versionIn(configText: string): number {
+export function parseConfigVersion(configText: string): number {
   return Number.parseInt(VERSION_LINE.exec(configText)?.[1] ?? '0', 16);
 }
 
@@ -73,7 +73,7 @@ export function withVersion(configText: string, version: number): string {
 }
 
 /** Returns null for an invalid layout, because the input is untrusted. */
-function verifierFrom(
+function tryCreateVerifier(
   layout: Pick<QuorumLayout, 'participants' | 'groups' | 'weights'>,
 ): QuorumVerifier | null {
   try {

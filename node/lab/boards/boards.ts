@@ -17,7 +17,7 @@ export interface Boards {
   start(): Promise<void>;
   support(fault: Fault): FaultSupport;
   /** Faults may overlap, even on the same board. Rejects if the fault is unsupported. */
-  inject(fault: Fault): Promise<Injected>;
+  inject(fault: Fault): Promise<InjectionHandle>;
   /** The last lines of a server's log, across restarts. */
   log(sid: number, lines: number): ValueOrReason<readonly string[]>;
   /** A server's data directory as seen from this process. Modify it only while it is stopped. */
@@ -73,13 +73,13 @@ export type FaultSupport =
   | { readonly can: 'fully' }
   | { readonly can: 'partly' | 'not'; readonly why: string };
 
-export interface Injected extends Effect {
+export interface InjectionHandle extends FaultTiming {
   /** Waits until a real board responds, but not until its server serves. Idempotent. */
-  undo(): Promise<Effect>;
+  undo(): Promise<FaultTiming>;
 }
 
 /** `atMs - requestedMs` is the delay of the relay or the operator. */
-export interface Effect {
+export interface FaultTiming {
   readonly requestedMs: number;
   /** When the fault took effect on the first board, or the repair on the last board. */
   readonly atMs: number;
@@ -148,7 +148,7 @@ export class LayoutError extends BoardsError {}
 export const DISK_REMEDY = 'free some space, or set TMPDIR to another directory';
 
 /** Adds a remedy to local disk errors. Returns other errors unchanged. */
-export function withDiskRemedy(error: unknown): unknown {
+export function addDiskRemedy(error: unknown): unknown {
   const isDiskError = ['ENOSPC', 'EDQUOT', 'EROFS', 'EACCES'].includes(errorCode(error));
   if (!isDiskError || !(error instanceof Error)) return error;
   return new BoardsError(`the lab cannot write its files (${error.message}): ${DISK_REMEDY}`);

@@ -17,7 +17,7 @@ export function programFile(name: 'guardian' | 'gateway' | 'preload'): string {
 }
 
 /** A shell script that stops at the first failure. Pass paths in `args` and read them as `"$1"`. */
-export function script(lines: readonly string[], ...args: readonly string[]): Command {
+export function shellCommand(lines: readonly string[], ...args: readonly string[]): Command {
   return ['sh', '-ec', lines.join('\n'), 'sh', ...args];
 }
 

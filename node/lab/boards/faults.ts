@@ -17,7 +17,7 @@ export type Fault =
    * Graceful stop. Undo starts the server, so the pair is a restart. With `change`, it restarts as
    * another program (an upgrade) or with another server list.
    */
-  | { readonly kind: 'stop'; readonly sids: readonly number[]; readonly change?: Change }
+  | { readonly kind: 'stop'; readonly sids: readonly number[]; readonly change?: ServerChange }
   | { readonly kind: 'heat'; readonly sids: readonly number[]; readonly celsius: number }
   /** The wall clock jumps, backward if negative. Undo: jump back. */
   | { readonly kind: 'clock'; readonly sids: readonly number[]; readonly byMs: number }
@@ -36,7 +36,7 @@ export type FaultKind = Fault['kind'];
 /** This version of Picket, the version given with `--other`, or Apache ZooKeeper. */
 export type Program = 'this' | 'other' | 'apache';
 
-export interface Change {
+export interface ServerChange {
   readonly program?: Program;
   /** The sids in the board's `server.N` lines. */
   readonly servers?: readonly number[];

@@ -5,13 +5,13 @@ import type { ChildProcess } from 'node:child_process';
 const RUN_MS_MAX = 300_000;
 const OUTPUT_CHARS_MAX = 65_536;
 
-export interface Finished {
+export interface ProcessResult {
   readonly isOk: boolean;
   readonly stdout: string;
   readonly stderr: string;
 }
 
-export function finished(child: ChildProcess): Promise<Finished> {
+export function waitForExit(child: ChildProcess): Promise<ProcessResult> {
   const output = { stdout: '', stderr: '' };
   for (const name of ['stdout', 'stderr'] as const) {
     child[name]?.setEncoding('utf8').on('data', (text: string) => {
@@ -22,7 +22,7 @@ export function finished(child: ChildProcess): Promise<Finished> {
     output.stderr += `${child.spawnfile} did not exit within ${RUN_MS_MAX / 1000} s`;
     child.kill('SIGKILL');
   }, RUN_MS_MAX);
-  return new Promise<Finished>((resolve) => {
+  return new Promise<ProcessResult>((resolve) => {
     child.once('error', ({ message }) => resolve({ isOk: false, stdout: '', stderr: message }));
     child.once('close', (code) => resolve({ isOk: code === 0, ...output }));
   }).finally(() => clearTimeout(timer));

@@ -1,5 +1,5 @@
 /** Sets up lab boards of any kind. */
-import { type Boards, type BoardsOptions, withDiskRemedy } from './boards.ts';
+import { type Boards, type BoardsOptions, addDiskRemedy } from './boards.ts';
 import { openLocal } from './local/open-local.ts';
 import { openReal } from './real/open-real.ts';
 
@@ -8,6 +8,6 @@ export async function openBoards(options: BoardsOptions): Promise<Boards> {
   try {
     return await (options.kind === 'real' ? openReal(options) : openLocal(options));
   } catch (error) {
-    throw withDiskRemedy(error);
+    throw addDiskRemedy(error);
   }
 }

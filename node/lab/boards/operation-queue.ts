@@ -1,5 +1,5 @@
 /** A queue that runs operations on the boards one at a time. */
-import { BoardsError, withDiskRemedy } from './boards.ts';
+import { BoardsError, addDiskRemedy } from './boards.ts';
 
 export class OperationQueue {
   isClosed = false;
@@ -7,7 +7,7 @@ export class OperationQueue {
 
   run<T>(step: () => Promise<T>): Promise<T> {
     if (this.isClosed) return Promise.reject(new BoardsError('the run is over'));
-    const result = this.last.then(step).catch((error) => Promise.reject(withDiskRemedy(error)));
+    const result = this.last.then(step).catch((error) => Promise.reject(addDiskRemedy(error)));
     this.last = result.catch(() => undefined);
     return result;
   }

@@ -27,7 +27,7 @@ export function storedAclFor(acl: AclList | null, { user }: ClientIdentity): Acl
   return stored.length === 0 ? null : stored;
 }
 
-export function textOfAcl(acl: AclList | null): string {
+export function formatAcl(acl: AclList | null): string {
   return (acl ?? []).map(({ perms, id }) => `${perms} ${id.scheme} ${id.id}`).join();
 }
 

@@ -12,9 +12,9 @@ import type { Zxid } from '../../core/zxid.ts';
 import { type DecodedTxn, decodeTxn } from '../../jute/txns.ts';
 import type { Operation } from '../clients/history.ts';
 import { ANONYMOUS } from '../clients/identity.ts';
-import { storedAclFor, textOfAcl } from './access-model.ts';
+import { storedAclFor, formatAcl } from './access-model.ts';
 
-interface Uses {
+interface CxidGroup {
   readonly writes: Operation[];
   readonly entries: HistoryEntry[];
 }
@@ -23,44 +23,44 @@ export class Attribution {
   readonly zxids = new Map<Operation, Zxid>();
   readonly writes = new Map<Zxid, Operation>();
   /** Transactions whose write already matches another transaction. */
-  readonly repeated: { readonly zxid: Zxid; readonly write: Operation }[] = [];
+  readonly duplicates: { readonly zxid: Zxid; readonly write: Operation }[] = [];
   /** Failed transactions that could match several writes. They changed nothing. */
-  readonly unclear = new Set<Zxid>();
+  readonly ambiguous = new Set<Zxid>();
 
   constructor(operations: readonly Operation[], committed: readonly HistoryEntry[]) {
-    const uses = new Map<string, Uses>();
+    const groups = new Map<string, CxidGroup>();
     for (const write of operations) {
       if (!isWrite(write)) continue;
       const key = keyOf(write.session.id, write.xid);
-      const known = uses.get(key);
-      if (known === undefined) uses.set(key, { writes: [write], entries: [] });
+      const known = groups.get(key);
+      if (known === undefined) groups.set(key, { writes: [write], entries: [] });
       else known.writes.push(write);
     }
     for (const entry of committed) {
-      const { session, cxid } = decodedOf(entry).header;
-      if (cxid !== 0) uses.get(keyOf(session, cxid))?.entries.push(entry);
+      const { session, cxid } = decodeCached(entry).header;
+      if (cxid !== 0) groups.get(keyOf(session, cxid))?.entries.push(entry);
     }
-    for (const use of uses.values()) this.match(use);
+    for (const group of groups.values()) this.match(group);
   }
 
-  private match({ writes, entries }: Uses): void {
-    const open = new Set(writes);
-    const left: HistoryEntry[] = [];
+  private match({ writes, entries }: CxidGroup): void {
+    const unmatchedWrites = new Set(writes);
+    const unmatchedEntries: HistoryEntry[] = [];
     for (const entry of entries) {
-      const answered = writes.find(({ outcome }) => zxidIn(outcome) === entry.zxid);
-      if (answered === undefined || !open.delete(answered)) left.push(entry);
-      else this.note(answered, entry.zxid);
+      const answeredWrite = writes.find(({ outcome }) => outcomeZxid(outcome) === entry.zxid);
+      if (answeredWrite === undefined || !unmatchedWrites.delete(answeredWrite)) unmatchedEntries.push(entry);
+      else this.recordMatch(answeredWrite, entry.zxid);
     }
-    for (const entry of left) {
-      const { txn } = decodedOf(entry);
-      const candidates = [...open].filter(
-        (write) => writes.length === 1 || (!('zxid' in write.outcome) && fits(write, txn)),
+    for (const entry of unmatchedEntries) {
+      const { txn } = decodeCached(entry);
+      const candidates = [...unmatchedWrites].filter(
+        (write) => writes.length === 1 || (!('zxid' in write.outcome) && couldProduce(write, txn)),
       );
       const [write] = candidates;
-      if (candidates.length > 1 && hasFailed(txn)) this.unclear.add(entry.zxid);
-      else if (write === undefined) this.repeat(entry.zxid, writes[0]);
+      if (candidates.length > 1 && hasFailed(txn)) this.ambiguous.add(entry.zxid);
+      else if (write === undefined) this.recordDuplicate(entry.zxid, writes[0]);
       else {
-        open.delete(write);
+        unmatchedWrites.delete(write);
         this.writes.set(entry.zxid, write);
         // With several identical candidates, it is unknown which one got this zxid.
         if (candidates.length === 1) this.zxids.set(write, entry.zxid);
@@ -68,26 +68,26 @@ export class Attribution {
     }
   }
 
-  private note(write: Operation, zxid: Zxid): void {
+  private recordMatch(write: Operation, zxid: Zxid): void {
     this.zxids.set(write, zxid);
     this.writes.set(zxid, write);
   }
 
-  private repeat(zxid: Zxid, write: Operation | undefined): void {
-    if (write !== undefined) this.repeated.push({ zxid, write });
+  private recordDuplicate(zxid: Zxid, write: Operation | undefined): void {
+    if (write !== undefined) this.duplicates.push({ zxid, write });
   }
 }
 
 const known = new WeakMap<readonly Operation[], { count: number; attribution: Attribution }>();
 
 /** Cached, because several checkers call it at the end of a run. */
-export function attributionOf(
+export function attributeTransactions(
   operations: readonly Operation[],
   committed: readonly HistoryEntry[],
 ): Attribution {
-  const before = known.get(operations);
+  const cached = known.get(operations);
   const count = operations.length + committed.length;
-  if (before?.count === count) return before.attribution;
+  if (cached?.count === count) return cached.attribution;
   const attribution = new Attribution(operations, committed);
   known.set(operations, { count, attribution });
   return attribution;
@@ -96,7 +96,7 @@ export function attributionOf(
 const decodedTxns = new WeakMap<HistoryEntry, DecodedTxn>();
 
 /** Caches the result, because several checkers read each transaction at the end of a run. */
-export function decodedOf(entry: HistoryEntry): DecodedTxn {
+export function decodeCached(entry: HistoryEntry): DecodedTxn {
   const decoded = decodedTxns.get(entry) ?? decodeTxn(entry.txn);
   decodedTxns.set(entry, decoded);
   return decoded;
@@ -114,7 +114,7 @@ function keyOf({ hi, lo }: SessionId, cxid: number): string {
   return `${hi},${lo},${cxid}`;
 }
 
-function zxidIn(outcome: Operation['outcome']): Zxid {
+function outcomeZxid(outcome: Operation['outcome']): Zxid {
   return 'zxid' in outcome ? outcome.zxid : -1;
 }
 
@@ -124,21 +124,21 @@ export function hasFailed(txn: Txn): boolean {
 }
 
 /** Whether the transaction could be the result of this write. */
-function fits({ request, session }: Operation, txn: Txn): boolean {
+function couldProduce({ request, session }: Operation, txn: Txn): boolean {
   if (txn.type === OpCode.error) return request.type !== OpCode.multi;
   if (txn.type === OpCode.multi) {
     if (request.type !== OpCode.multi || request.ops.length !== txn.txns.length) return false;
-    return hasFailed(txn) || request.ops.every((op, index) => isOf(op, txn.txns[index]));
+    return hasFailed(txn) || request.ops.every((op, index) => matchesPathAndData(op, txn.txns[index]));
   }
   if (request.type === OpCode.setAcl && txn.type === OpCode.setAcl) {
     const acl = storedAclFor(request.acl, session.identity ?? ANONYMOUS);
-    return txn.path === request.path && textOfAcl(txn.acl) === textOfAcl(acl);
+    return txn.path === request.path && formatAcl(txn.acl) === formatAcl(acl);
   }
-  return txn.type === request.type && isOf(request, txn);
+  return txn.type === request.type && matchesPathAndData(request, txn);
 }
 
 /** Whether path and data match. The data is unique per request. */
-function isOf(request: Request | MultiOp, txn: Txn | undefined): boolean {
+function matchesPathAndData(request: Request | MultiOp, txn: Txn | undefined): boolean {
   if (txn === undefined) return false;
   if ('path' in txn && 'path' in request && !txn.path.startsWith(request.path)) return false;
   return !('data' in txn && 'data' in request) || isSameData(txn.data, request.data);

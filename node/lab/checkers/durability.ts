@@ -5,8 +5,8 @@
 import type { HistoryEntry } from '../../core/zab/history.ts';
 import { formatZxid } from '../../core/zxid.ts';
 import type { Operation } from '../clients/history.ts';
-import { attributionOf, isWrite } from './attribution.ts';
-import { nameOf } from './operation-text.ts';
+import { attributeTransactions, isWrite } from './attribution.ts';
+import { describeOperation } from './operation-text.ts';
 import { Violation } from './violation.ts';
 
 const RULE = 'durability';
@@ -15,10 +15,10 @@ export function checkAppliedOnce(
   operations: readonly Operation[],
   committed: readonly HistoryEntry[],
 ): void {
-  const { repeated, zxids } = attributionOf(operations, committed);
+  const { duplicates: repeated, zxids } = attributeTransactions(operations, committed);
   for (const { write, zxid } of repeated) {
-    const both = `${formatZxid(zxids.get(write) ?? 0)} and ${formatZxid(zxid)}`;
-    throw new Violation(RULE, `${nameOf(write)} was applied twice: as ${both}`, write.doneMs);
+    const detail = `${formatZxid(zxids.get(write) ?? 0)} and ${formatZxid(zxid)}`;
+    throw new Violation(RULE, `${describeOperation(write)} was applied twice: as ${detail}`, write.doneMs);
   }
 }
 
@@ -26,15 +26,15 @@ export function checkNothingLost(
   operations: readonly Operation[],
   committed: readonly HistoryEntry[],
 ): void {
-  const { zxids } = attributionOf(operations, committed);
+  const { zxids } = attributeTransactions(operations, committed);
   for (const write of operations) {
     if (!isWrite(write) || !('zxid' in write.outcome)) continue;
-    const found = zxids.get(write);
-    if (found === write.outcome.zxid) continue;
-    const where =
-      found === undefined
+    const committedZxid = zxids.get(write);
+    if (committedZxid === write.outcome.zxid) continue;
+    const detail =
+      committedZxid === undefined
         ? 'is not among the committed transactions'
-        : `was committed as ${formatZxid(found)}`;
-    throw new Violation(RULE, `${nameOf(write)} ${where}`, write.doneMs);
+        : `was committed as ${formatZxid(committedZxid)}`;
+    throw new Violation(RULE, `${describeOperation(write)} ${detail}`, write.doneMs);
   }
 }

@@ -5,11 +5,11 @@ import type { Operation } from '../clients/history.ts';
 
 const NAMES = new Map<number, string>(Object.entries(OpCode).map(([name, code]) => [code, name]));
 
-export function nameOf({ client, session, xid, request, outcome }: Operation): string {
+export function describeOperation({ client, session, xid, request, outcome }: Operation): string {
   const path = 'path' in request ? ` ${request.path}` : '';
-  const answer = 'zxid' in outcome ? `, answered at zxid ${formatZxid(outcome.zxid)}` : '';
+  const responseText = 'zxid' in outcome ? `, answered at zxid ${formatZxid(outcome.zxid)}` : '';
   return (
     `${client}'s ${NAMES.get(request.type)}${path} ` +
-    `(session ${session.id}, cxid ${xid}${answer})`
+    `(session ${session.id}, cxid ${xid}${responseText})`
   );
 }

@@ -14,12 +14,12 @@ import { formatZxid, type Zxid } from '../../core/zxid.ts';
 import type { ReplyBody } from '../clients/decode-reply.ts';
 import type { ClientHistory, Operation } from '../clients/history.ts';
 import { ANONYMOUS } from '../clients/identity.ts';
-import { AclBit, isAllowed, textOfAcl, visibleAclFor } from './access-model.ts';
-import { attributionOf, decodedOf, isSameData, isWrite } from './attribution.ts';
-import { nameOf } from './operation-text.ts';
-import { type Restored, restoredBy } from './restored.ts';
+import { AclBit, isAllowed, formatAcl, visibleAclFor } from './access-model.ts';
+import { attributeTransactions, decodeCached, isSameData, isWrite } from './attribution.ts';
+import { describeOperation } from './operation-text.ts';
+import { type RestoredWatches, restoreWatches } from './restored.ts';
 import { Violation } from './violation.ts';
-import { type Change, type ModelResult, ZnodeModel } from './znode-model.ts';
+import { type TreeChange, type ModelResult, ZnodeModel } from './znode-model.ts';
 
 export const RULE = 'results';
 
@@ -30,19 +30,19 @@ export interface ResponseCheckerOptions {
   readonly model?: ZnodeModel;
   /** Checks creates under a quota, if the clients set any. */
   readonly quotas?: {
-    stepped(zxid: Zxid): void;
-    problemOf(created: string, err: number, zxid: Zxid): string | null;
+    afterTransaction(zxid: Zxid): void;
+    findProblem(created: string, err: number, zxid: Zxid): string | null;
   };
   /** Identifies transactions of other clients, which do not touch the recorded clients' znodes. */
   readonly isForeign?: (header: TxnHeader) => boolean;
 }
 
 export class ResponseChecker {
-  /** The changes made by the committed transactions, in order. Complete after `finished`. */
-  changes: readonly Change[] = [];
-  /** The expected result of each setWatches request. Complete after `finished`. */
-  readonly restored = new Map<Operation, Restored>();
-  /** The zxid of each committed write. Complete after `finished`. */
+  /** The changes made by the committed transactions, in order. Complete after `finish`. */
+  changes: readonly TreeChange[] = [];
+  /** The expected result of each setWatches request. Complete after `finish`. */
+  readonly restored = new Map<Operation, RestoredWatches>();
+  /** The zxid of each committed write. Complete after `finish`. */
   readonly zxids = new Map<Operation, Zxid>();
   protected readonly model: ZnodeModel;
   private readonly options: ResponseCheckerOptions;
@@ -53,16 +53,16 @@ export class ResponseChecker {
     this.model = options.model ?? new ZnodeModel();
   }
 
-  finished(): void {
+  finish(): void {
     const { operations } = this.options.history;
-    for (const operation of operations) this.sort(operation);
-    const { writes, unclear, zxids: known } = attributionOf(operations, this.options.committed);
+    for (const operation of operations) this.indexRead(operation);
+    const { writes, ambiguous: unclear, zxids: attributedZxids } = attributeTransactions(operations, this.options.committed);
     for (const entry of this.options.committed) {
       const { zxid } = entry;
-      const { header, txn } = decodedOf(entry);
+      const { header, txn } = decodeCached(entry);
       const operation = unclear.has(zxid) ? null : this.replay(header, txn, writes.get(zxid));
-      this.options.quotas?.stepped(zxid);
-      if (operation !== null && known.has(operation)) this.zxids.set(operation, zxid);
+      this.options.quotas?.afterTransaction(zxid);
+      if (operation !== null && attributedZxids.has(operation)) this.zxids.set(operation, zxid);
       for (const read of this.reads.get(zxid) ?? []) this.checkRead(read);
       this.reads.delete(zxid);
     }
@@ -76,7 +76,7 @@ export class ResponseChecker {
     }
   }
 
-  private sort(operation: Operation): void {
+  private indexRead(operation: Operation): void {
     const { outcome } = operation;
     if (isWrite(operation)) return;
     if (outcome.type === 'ok' || outcome.type === 'error') {
@@ -89,25 +89,25 @@ export class ResponseChecker {
   /** Returns the operation that this transaction executed; null if none or its session moved. */
   private replay(header: TxnHeader, txn: Txn, operation: Operation | undefined): Operation | null {
     const { session, cxid } = header;
-    const at = (): string => formatZxid(header.zxid);
+    const zxidText = (): string => formatZxid(header.zxid);
     if (this.options.isForeign?.(header)) return null;
     // A non-voting server has requested a no-op transaction.
     if (session.isNone && txn.type === OpCode.error) return null;
     if (txn.type === OpCode.deleteContainer) {
       const problem = this.model.expire(txn.path, header);
       if (problem === null) return null;
-      throw new Violation(RULE, `the leader deleted ${txn.path} at ${at()}, but it ${problem}`);
+      throw new Violation(RULE, `the leader deleted ${txn.path} at ${zxidText()}, but it ${problem}`);
     }
     if (txn.type === OpCode.createSession) {
       if (this.model.sessions.has(`${session}`))
-        throw new Violation(RULE, `session ${session} was created a second time at ${at()}`);
+        throw new Violation(RULE, `session ${session} was created a second time at ${zxidText()}`);
       this.model.sessions.add(`${session}`);
       return null;
     }
     if (operation === undefined) {
       // The leader closes expired sessions without a client request.
       if (txn.type === OpCode.closeSession && cxid === 0) this.model.closeSession(header);
-      else throw new Violation(RULE, `no client requested ${at()}: ${session} ${cxid}`);
+      else throw new Violation(RULE, `no client requested ${zxidText()}: ${session} ${cxid}`);
       return null;
     }
     const err = errOf(txn);
@@ -117,12 +117,12 @@ export class ResponseChecker {
     }
     if (!this.model.sessions.has(`${session}`) && operation.request.type !== OpCode.closeSession) {
       if (err === ErrorCode.sessionExpired) return null;
-      this.fail(operation, `took effect at ${at()}, after its session ended`);
+      this.fail(operation, `took effect at ${zxidText()}, after its session ended`);
     }
     const { request } = operation;
     if ('flags' in request) {
-      const problem = this.options.quotas?.problemOf(request.path, err, header.zxid) ?? null;
-      if (problem !== null) this.fail(operation, `${problem} at ${at()}`);
+      const problem = this.options.quotas?.findProblem(request.path, err, header.zxid) ?? null;
+      if (problem !== null) this.fail(operation, `${problem} at ${zxidText()}`);
     }
     const identity = operation.session.identity ?? ANONYMOUS;
     const expected =
@@ -130,12 +130,12 @@ export class ResponseChecker {
         ? { err }
         : this.model.write(request, { ...header, identity });
     if (err !== expected.err)
-      this.fail(operation, `is ${errorName(err)} at ${at()}, not ${errorName(expected.err)}`);
+      this.fail(operation, `is ${errorName(err)} at ${zxidText()}, not ${errorName(expected.err)}`);
     const { outcome } = operation;
     if (outcome.type === 'error') {
       if (outcome.err !== expected.err) this.fail(operation, `returned ${errorName(outcome.err)}`);
     } else if (outcome.type === 'ok') {
-      const problem = problemOf(operation, outcome.result, expected);
+      const problem = findProblem(operation, outcome.result, expected);
       if (problem !== null) this.fail(operation, problem);
     }
     return operation;
@@ -151,15 +151,15 @@ export class ResponseChecker {
       case OpCode.getAcl:
         break;
       case OpCode.setWatches:
-        this.restored.set(read, restoredBy(request, this.model));
+        this.restored.set(read, restoreWatches(request, this.model));
         return;
       default:
         return;
     }
     const node = this.model.nodes.get(request.path);
     const identity = read.session.identity ?? ANONYMOUS;
-    const needed = request.type === OpCode.getAcl ? AclBit.read | AclBit.admin : AclBit.read;
-    if (node !== undefined && !isAllowed(node.acl, needed, identity)) {
+    const requiredPerms = request.type === OpCode.getAcl ? AclBit.read | AclBit.admin : AclBit.read;
+    if (node !== undefined && !isAllowed(node.acl, requiredPerms, identity)) {
       if (outcome.type === 'error' && outcome.err === ErrorCode.noAuth) return;
       this.fail(read, 'succeeded without read permission');
     }
@@ -169,14 +169,14 @@ export class ResponseChecker {
     }
     if (node === undefined) this.fail(read, 'found a znode that does not exist');
     const { stat, data = null, children = [], acl = [] } = outcome.result;
-    const difference = stat && differenceOf(stat, this.model.statOf(request.path));
+    const difference = stat && describeStatDifference(stat, this.model.statOf(request.path));
     if (difference) this.fail(read, difference);
     if (request.type === OpCode.getData && !isSameData(data, node.data)) {
-      this.fail(read, `has data ${textOf(data)}, not ${textOf(node.data)}`);
+      this.fail(read, `has data ${formatData(data)}, not ${formatData(node.data)}`);
     }
     if (
       request.type === OpCode.getAcl &&
-      textOfAcl(acl) !== textOfAcl(visibleAclFor(node.acl, identity))
+      formatAcl(acl) !== formatAcl(visibleAclFor(node.acl, identity))
     ) {
       this.fail(read, `has ACL ${JSON.stringify(acl)}, not ${JSON.stringify(node.acl)}`);
     }
@@ -187,7 +187,7 @@ export class ResponseChecker {
   }
 
   private fail(operation: Operation, text: string): never {
-    throw new Violation(RULE, `${nameOf(operation)} ${text}`, operation.doneMs);
+    throw new Violation(RULE, `${describeOperation(operation)} ${text}`, operation.doneMs);
   }
 }
 
@@ -199,27 +199,27 @@ function errOf(txn: Txn): number {
 }
 
 /** Describes how the response to a write differs from the model; null if it matches. */
-function problemOf(
+function findProblem(
   { request }: Operation,
-  answer: ReplyBody,
+  response: ReplyBody,
   expected: ModelResult,
 ): string | null {
   if (request.type === OpCode.multi) {
-    const { results = [] } = answer;
+    const { results = [] } = response;
     if (results.length !== request.ops.length) return `has ${results.length} results`;
     for (const [index, result] of results.entries()) {
-      const due = expected.results?.[index];
-      if (result.err !== due?.err) return `has ${result.err} as result ${index}, not ${due?.err}`;
-      if (result.path !== null && result.path !== due.path) return `created ${result.path}`;
-      const difference = result.stat && differenceOf(result.stat, due.stat);
+      const expectedResult = expected.results?.[index];
+      if (result.err !== expectedResult?.err) return `has ${result.err} as result ${index}, not ${expectedResult?.err}`;
+      if (result.path !== null && result.path !== expectedResult.path) return `created ${result.path}`;
+      const difference = result.stat && describeStatDifference(result.stat, expectedResult.stat);
       if (difference) return difference;
     }
     return null;
   }
   if (expected.err !== ErrorCode.ok)
     return `succeeded instead of failing with ${errorName(expected.err)}`;
-  if (answer.path !== expected.path) return `created ${answer.path}, not ${expected.path}`;
-  return answer.stat ? differenceOf(answer.stat, expected.stat) : null;
+  if (response.path !== expected.path) return `created ${response.path}, not ${expected.path}`;
+  return response.stat ? describeStatDifference(response.stat, expected.stat) : null;
 }
 
 const FIELDS = [
@@ -235,7 +235,7 @@ const FIELDS = [
   'numChildren',
 ] as const;
 
-export function differenceOf(stat: Stat, expected: Stat | undefined): string | null {
+export function describeStatDifference(stat: Stat, expected: Stat | undefined): string | null {
   if (expected === undefined) return 'has an unexpected stat';
   for (const field of FIELDS) {
     if (stat[field] !== expected[field])
@@ -245,6 +245,6 @@ export function differenceOf(stat: Stat, expected: Stat | undefined): string | n
   return `belongs to ${stat.ephemeralOwner}, not ${expected.ephemeralOwner}`;
 }
 
-function textOf(data: Data): string {
+function formatData(data: Data): string {
   return data === null ? 'null' : Buffer.from(data).toString();
 }

@@ -7,27 +7,27 @@
 import { OpCode } from '../../core/request/op-code.ts';
 import type { AclList } from '../../core/tree/acl/acl.ts';
 import { formatZxid, type Zxid } from '../../core/zxid.ts';
-import type { ClientHistory, Operation, SeenEvent } from '../clients/history.ts';
+import type { ClientHistory, Operation, ReceivedEvent } from '../clients/history.ts';
 import { ANONYMOUS, type ClientIdentity } from '../clients/identity.ts';
 import { AclBit, isAllowed } from './access-model.ts';
 import type { ResponseChecker } from './responses.ts';
-import { type Due, EventType, type Restored } from './restored.ts';
+import { type ExpectedEvent, EventType, type RestoredWatches } from './restored.ts';
 import { Violation } from './violation.ts';
-import { type Change, parentOf } from './znode-model.ts';
+import { type TreeChange, parentOf } from './znode-model.ts';
 
 const RULE = 'watches';
 
-type Outcomes = Pick<ResponseChecker, 'changes' | 'restored'>;
+type ReplayResults = Pick<ResponseChecker, 'changes' | 'restored'>;
 
 interface ConnectionLog {
   readonly client: string;
   readonly replies: Operation[];
-  readonly events: SeenEvent[];
+  readonly events: ReceivedEvent[];
 }
 
-export function checkWatches(history: ClientHistory, results: Outcomes): void {
+export function checkWatches(history: ClientHistory, results: ReplayResults): void {
   const logs = new Map<string, ConnectionLog>();
-  const logOf = (client: string, connection: number): ConnectionLog => {
+  const getLog = (client: string, connection: number): ConnectionLog => {
     const key = `${client} ${connection}`;
     const log = logs.get(key) ?? { client, replies: [], events: [] };
     logs.set(key, log);
@@ -35,78 +35,78 @@ export function checkWatches(history: ClientHistory, results: Outcomes): void {
   };
   for (const operation of history.operations) {
     if (operation.order === undefined) continue;
-    logOf(operation.client, operation.connection).replies.push(operation);
+    getLog(operation.client, operation.connection).replies.push(operation);
   }
   for (const event of history.events) {
-    logOf(event.session.client, event.connection).events.push(event);
+    getLog(event.session.client, event.connection).events.push(event);
   }
   for (const log of logs.values()) checkConnection(log, results);
 }
 
-function checkConnection({ client, replies, events: all }: ConnectionLog, results: Outcomes): void {
-  const due = dueOf(replies, results);
+function checkConnection({ client, replies, events: allEvents }: ConnectionLog, results: ReplayResults): void {
+  const expected = computeExpectedEvents(replies, results);
   // setWatches is sent first. Without its response, the zxid at which it applied is unknown.
-  const isAnswered = replies.some(({ request }) => request.type === OpCode.setWatches);
-  const events = isAnswered ? all : all.filter(({ zxid }) => zxid !== -1);
+  const hasSetWatchesReply = replies.some(({ request }) => request.type === OpCode.setWatches);
+  const events = hasSetWatchesReply ? allEvents : allEvents.filter(({ zxid }) => zxid !== -1);
   for (const [index, event] of events.entries()) {
     const { type, path, zxid } = event;
     // Events of the same transaction may arrive in any order.
-    let found = index;
-    while (found < due.length && !isSame(due[found], event)) found += 1;
-    if (found === due.length) fail(client, event, 'was not expected');
-    const skipped = due[index];
+    let matchIndex = index;
+    while (matchIndex < expected.length && !isSameEvent(expected[matchIndex], event)) matchIndex += 1;
+    if (matchIndex === expected.length) fail(client, event, 'was not expected');
+    const skipped = expected[index];
     if (skipped === undefined) continue;
     if (skipped.zxid !== zxid) fail(client, skipped, `was skipped before ${formatZxid(zxid)}`);
-    due.splice(found, 1);
-    due.splice(index, 0, { type, path, zxid });
+    expected.splice(matchIndex, 1);
+    expected.splice(index, 0, { type, path, zxid });
   }
   // Each event must arrive before any response that reflects its change.
   let delivered = 0;
   for (const { outcome, order = 0 } of replies) {
     if (!('zxid' in outcome)) continue;
     while ((events[delivered]?.order ?? Infinity) < order) delivered += 1;
-    const next = due[delivered];
+    const next = expected[delivered];
     if (next !== undefined && next.zxid <= outcome.zxid) {
       fail(client, next, `was not delivered before a response at ${formatZxid(outcome.zxid)}`);
     }
   }
 }
 
-function isSame(due: Due | undefined, { type, path, zxid }: SeenEvent): boolean {
-  return due?.zxid === zxid && due.type === type && due.path === path;
+function isSameEvent(expected: ExpectedEvent | undefined, { type, path, zxid }: ReceivedEvent): boolean {
+  return expected?.zxid === zxid && expected.type === type && expected.path === path;
 }
 
 /** The events expected on a connection, in order. */
-function dueOf(replies: readonly Operation[], { changes, restored }: Outcomes): Due[] {
+function computeExpectedEvents(replies: readonly Operation[], { changes, restored }: ReplayResults): ExpectedEvent[] {
   const identity = replies[0]?.session.identity ?? ANONYMOUS;
   const data = new Set<string>();
   const child = new Set<string>();
-  const due: Due[] = [];
+  const expected: ExpectedEvent[] = [];
   let next = -1;
-  const runTo = (zxid: Zxid): void => {
+  const advanceTo = (zxid: Zxid): void => {
     for (; (changes[next]?.zxid ?? Infinity) <= zxid; next += 1) {
       const change = changes[next];
       if (change !== undefined && data.size + child.size > 0)
-        fire(change, data, child, identity, due);
+        fireWatches(change, data, child, identity, expected);
     }
   };
   for (const reply of replies) {
-    const again = restored.get(reply);
-    if (again !== undefined && 'zxid' in reply.outcome) {
-      next = firstAfter(changes, reply.outcome.zxid);
-      setAgain(again, data, child, due);
+    const restoredWatches = restored.get(reply);
+    if (restoredWatches !== undefined && 'zxid' in reply.outcome) {
+      next = findFirstAfter(changes, reply.outcome.zxid);
+      applyRestoredWatches(restoredWatches, data, child, expected);
     }
-    const set = setOf(reply, data, child);
-    if (set === null || !('zxid' in reply.outcome) || !('path' in reply.request)) continue;
-    if (next === -1) next = firstAfter(changes, reply.outcome.zxid);
-    runTo(reply.outcome.zxid);
-    set.add(reply.request.path);
+    const watchSet = selectWatchSet(reply, data, child);
+    if (watchSet === null || !('zxid' in reply.outcome) || !('path' in reply.request)) continue;
+    if (next === -1) next = findFirstAfter(changes, reply.outcome.zxid);
+    advanceTo(reply.outcome.zxid);
+    watchSet.add(reply.request.path);
   }
-  if (next !== -1) runTo(Number.MAX_SAFE_INTEGER);
-  return due;
+  if (next !== -1) advanceTo(Number.MAX_SAFE_INTEGER);
+  return expected;
 }
 
-function firstAfter(changes: readonly Change[], zxid: Zxid): number {
+function findFirstAfter(changes: readonly TreeChange[], zxid: Zxid): number {
   let low = 0;
   let high = changes.length;
   while (low < high) {
@@ -117,23 +117,23 @@ function firstAfter(changes: readonly Change[], zxid: Zxid): number {
   return low;
 }
 
-function setAgain(again: Restored, data: Set<string>, child: Set<string>, due: Due[]): void {
-  due.push(...again.events);
-  for (const path of again.data) data.add(path);
-  for (const path of again.child) child.add(path);
+function applyRestoredWatches(restoredWatches: RestoredWatches, data: Set<string>, child: Set<string>, expected: ExpectedEvent[]): void {
+  expected.push(...restoredWatches.events);
+  for (const path of restoredWatches.data) data.add(path);
+  for (const path of restoredWatches.child) child.add(path);
 }
 
-function fire(
-  change: Change,
+function fireWatches(
+  change: TreeChange,
   data: Set<string>,
   child: Set<string>,
   identity: ClientIdentity,
-  due: Due[],
+  expected: ExpectedEvent[],
 ): void {
   const { type, path, zxid, acl, parentAcl } = change;
-  const expectEvent = (event: number, about: string, guard: AclList | undefined): void => {
-    if (guard === undefined || isAllowed(guard, AclBit.read, identity)) {
-      due.push({ type: event, path: about, zxid });
+  const expectEvent = (event: number, eventPath: string, guardAcl: AclList | undefined): void => {
+    if (guardAcl === undefined || isAllowed(guardAcl, AclBit.read, identity)) {
+      expected.push({ type: event, path: eventPath, zxid });
     }
   };
   if (type === 'changed') {
@@ -147,12 +147,12 @@ function fire(
     // A client with both a data watch and a child watch gets one deletion event.
     if (child.delete(path) || hadData) expectEvent(EventType.deleted, path, acl);
   }
-  const above = parentOf(path);
-  if (child.delete(above)) expectEvent(EventType.children, above, parentAcl);
+  const parentPath = parentOf(path);
+  if (child.delete(parentPath)) expectEvent(EventType.children, parentPath, parentAcl);
 }
 
 /** The set in which this read registered a watch; null if it registered none. */
-function setOf(
+function selectWatchSet(
   { request, outcome }: Operation,
   data: Set<string>,
   child: Set<string>,
@@ -170,7 +170,7 @@ function setOf(
   }
 }
 
-function fail(client: string, { type, path, zxid }: Due, text: string): never {
+function fail(client: string, { type, path, zxid }: ExpectedEvent, text: string): never {
   const [name = type] = Object.entries(EventType).find(([, code]) => code === type) ?? [];
   throw new Violation(RULE, `${client}: event "${name}" on ${path} at ${formatZxid(zxid)} ${text}`);
 }

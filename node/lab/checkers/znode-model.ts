@@ -19,7 +19,7 @@ export interface ModelZnode extends Omit<Stat, 'dataLength' | 'numChildren'> {
   readonly data: Data;
   readonly acl: AclList;
   /** The number of children ever created, which is the next sequence number. */
-  readonly creates: number;
+  readonly createCount: number;
 }
 
 export interface ModelResult {
@@ -30,7 +30,7 @@ export interface ModelResult {
 }
 
 /** A change that can trigger watches. */
-export interface Change {
+export interface TreeChange {
   readonly type: 'created' | 'deleted' | 'changed';
   readonly path: string;
   readonly zxid: Zxid;
@@ -40,7 +40,7 @@ export interface Change {
 }
 
 /** The session, zxid and time with which a request executes. */
-export interface Moment {
+export interface TxnContext {
   readonly session: SessionId;
   readonly zxid: Zxid;
   readonly timeMs: number;
@@ -57,13 +57,13 @@ export class ZnodeModel {
   readonly nodes = new Map<string, ModelZnode>();
   readonly children = new Map<string, Set<string>>();
   readonly sessions = new Set<string>();
-  changes: Change[] = [];
+  changes: TreeChange[] = [];
   private undo: (() => void)[] = [];
 
   constructor() {
     for (const path of ['/', '/zookeeper', '/zookeeper/quota', '/zookeeper/config']) {
-      const moment = { session: NO_SESSION, zxid: 0, timeMs: 0 };
-      this.nodes.set(path, fresh(moment, Buffer.alloc(0), OPEN));
+      const context = { session: NO_SESSION, zxid: 0, timeMs: 0 };
+      this.nodes.set(path, createZnode(context, Buffer.alloc(0), OPEN));
       this.children.set(path, new Set());
       if (path !== '/') this.children.get(parentOf(path))?.add(nameOf(path));
     }
@@ -78,57 +78,57 @@ export class ZnodeModel {
   statOf(path: string): Stat | undefined {
     const node = this.nodes.get(path);
     if (node === undefined) return undefined;
-    const { data, creates: _, acl: __, ...stat } = node;
+    const { data, createCount: _, acl: __, ...stat } = node;
     const numChildren = this.children.get(path)?.size ?? 0;
     // The stat hides the owner values that mark containers and TTL znodes.
     const ephemeralOwner = isSession(node.ephemeralOwner) ? node.ephemeralOwner : NO_SESSION;
     return { ...stat, ephemeralOwner, dataLength: data?.length ?? 0, numChildren };
   }
 
-  write(request: Request, moment: Moment): ModelResult {
+  write(request: Request, context: TxnContext): ModelResult {
     this.undo = [];
     switch (request.type) {
       case OpCode.closeSession:
-        this.closeSession(moment);
+        this.closeSession(context);
         return { err: ErrorCode.ok };
       case OpCode.multi:
-        return this.multi(request.ops, moment);
+        return this.multi(request.ops, context);
       case OpCode.create:
       case OpCode.create2:
       case OpCode.createContainer:
       case OpCode.createTtl:
       case OpCode.delete:
       case OpCode.setData:
-        return this.one(request, moment);
+        return this.applyOp(request, context);
       case OpCode.setAcl:
-        return this.setAcl(request, moment);
+        return this.setAcl(request, context);
       default:
         throw new Error(`the model does not support writes of type ${request.type}`);
     }
   }
 
-  closeSession(moment: Moment): void {
+  closeSession(context: TxnContext): void {
     for (const [path, { ephemeralOwner }] of [...this.nodes]) {
-      if (!ephemeralOwner.isNone && ephemeralOwner.equals(moment.session)) this.drop(path, moment);
+      if (!ephemeralOwner.isNone && ephemeralOwner.equals(context.session)) this.removeNode(path, context);
     }
-    this.sessions.delete(`${moment.session}`);
+    this.sessions.delete(`${context.session}`);
   }
 
   /** Deletes a container or TTL znode. Returns the reason if it must not be deleted, else null. */
-  expire(path: string, moment: Moment): string | null {
+  expire(path: string, context: TxnContext): string | null {
     const node = this.nodes.get(path);
     if (node === undefined) return 'does not exist';
     if (this.childrenOf(path).size > 0) return 'has children';
     if (node.ephemeralOwner.isNone || isSession(node.ephemeralOwner)) return 'must not expire';
-    if (node.ephemeralOwner.equals(CONTAINER) && node.creates === 0) return 'never had children';
+    if (node.ephemeralOwner.equals(CONTAINER) && node.createCount === 0) return 'never had children';
     this.undo = [];
-    this.drop(path, moment);
+    this.removeNode(path, context);
     return null;
   }
 
   private setAcl(
     { path, acl, version }: Extract<Request, { type: typeof OpCode.setAcl }>,
-    { identity = ANONYMOUS }: Moment,
+    { identity = ANONYMOUS }: TxnContext,
   ): ModelResult {
     const stored = storedAclFor(acl, identity);
     if (stored === null) return { err: ErrorCode.invalidAcl };
@@ -137,14 +137,14 @@ export class ZnodeModel {
     if (!isAllowed(node.acl, AclBit.admin, identity)) return { err: ErrorCode.noAuth };
     if (version !== -1 && version !== node.aversion) return { err: ErrorCode.badVersion };
     this.put(path, { ...node, acl: stored, aversion: node.aversion + 1 });
-    return this.done(path);
+    return this.successResult(path);
   }
 
-  private multi(ops: readonly MultiOp[], moment: Moment): ModelResult {
+  private multi(ops: readonly MultiOp[], context: TxnContext): ModelResult {
     const results: ModelResult[] = [];
     const changes = this.changes.length;
     for (const op of ops) {
-      const result = this.one(op, moment);
+      const result = this.applyOp(op, context);
       if (result.err !== ErrorCode.ok) {
         for (const undo of this.undo.reverse()) undo();
         this.changes.length = changes;
@@ -159,84 +159,84 @@ export class ZnodeModel {
     return { err: ErrorCode.ok, results };
   }
 
-  private one(op: MultiOp, moment: Moment): ModelResult {
-    const { identity = ANONYMOUS } = moment;
+  private applyOp(op: MultiOp, context: TxnContext): ModelResult {
+    const { identity = ANONYMOUS } = context;
     switch (op.type) {
       case OpCode.delete:
       case OpCode.setData:
       case OpCode.check: {
         const node = this.nodes.get(op.path);
-        const guard = op.type === OpCode.delete ? this.nodes.get(parentOf(op.path)) : node;
-        if (guard === undefined) return { err: ErrorCode.noNode };
-        if (!isAllowed(guard.acl, PERMISSIONS[op.type], identity)) return { err: ErrorCode.noAuth };
+        const guardNode = op.type === OpCode.delete ? this.nodes.get(parentOf(op.path)) : node;
+        if (guardNode === undefined) return { err: ErrorCode.noNode };
+        if (!isAllowed(guardNode.acl, PERMISSIONS[op.type], identity)) return { err: ErrorCode.noAuth };
         if (node === undefined) return { err: ErrorCode.noNode };
         if (op.version !== -1 && op.version !== node.version) return { err: ErrorCode.badVersion };
         if (op.type === OpCode.check) return { err: ErrorCode.ok };
-        if (op.type === OpCode.delete) return this.delete(op.path, moment);
-        const { zxid, timeMs } = moment;
+        if (op.type === OpCode.delete) return this.delete(op.path, context);
+        const { zxid, timeMs } = context;
         const { data } = op;
         const version = node.version + 1;
         this.put(op.path, { ...node, data, version, mzxid: zxid, mtime: timeMs });
         this.changes.push({ type: 'changed', path: op.path, zxid, acl: node.acl });
-        return this.done(op.path);
+        return this.successResult(op.path);
       }
       default:
-        return this.create(op, moment);
+        return this.create(op, context);
     }
   }
 
-  private create(op: CreateRequest, moment: Moment): ModelResult {
-    const { identity = ANONYMOUS } = moment;
+  private create(op: CreateRequest, context: TxnContext): ModelResult {
+    const { identity = ANONYMOUS } = context;
     const acl = storedAclFor(op.acl, identity);
     if (acl === null) return { err: ErrorCode.invalidAcl };
-    const above = parentOf(op.path);
-    const parent = this.nodes.get(above);
+    const parentPath = parentOf(op.path);
+    const parent = this.nodes.get(parentPath);
     if (parent === undefined) return { err: ErrorCode.noNode };
     if (!isAllowed(parent.acl, AclBit.create, identity)) return { err: ErrorCode.noAuth };
     const { flags } = op;
     const isSequential =
       flags === CreateMode.persistentSequential || flags === CreateMode.ephemeralSequential;
-    const path = isSequential ? op.path + String(parent.creates).padStart(10, '0') : op.path;
+    const path = isSequential ? op.path + String(parent.createCount).padStart(10, '0') : op.path;
     if (this.nodes.has(path)) return { err: ErrorCode.nodeExists };
     if (isSession(parent.ephemeralOwner)) return { err: ErrorCode.noChildrenForEphemerals };
-    const { zxid } = moment;
-    const { cversion, creates } = parent;
-    this.put(above, { ...parent, cversion: cversion + 1, creates: creates + 1, pzxid: zxid });
-    this.put(path, { ...fresh(moment, op.data, acl), ephemeralOwner: ownerOf(op, moment) });
-    const siblings = this.childrenOf(above);
+    const { zxid } = context;
+    const { cversion, createCount } = parent;
+    this.put(parentPath, { ...parent, cversion: cversion + 1, createCount: createCount + 1, pzxid: zxid });
+    this.put(path, { ...createZnode(context, op.data, acl), ephemeralOwner: ownerOf(op, context) });
+    const siblings = this.childrenOf(parentPath);
     siblings.add(nameOf(path));
     this.undo.push(() => siblings.delete(nameOf(path)));
     this.changes.push({ type: 'created', path, zxid, acl, parentAcl: parent.acl });
-    return { ...this.done(path), path };
+    return { ...this.successResult(path), path };
   }
 
-  private delete(path: string, moment: Moment): ModelResult {
+  private delete(path: string, context: TxnContext): ModelResult {
     if (this.childrenOf(path).size > 0) return { err: ErrorCode.notEmpty };
-    this.drop(path, moment);
+    this.removeNode(path, context);
     return { err: ErrorCode.ok };
   }
 
-  private drop(path: string, { zxid }: Moment): void {
-    const above = parentOf(path);
-    const parent = this.nodes.get(above);
+  private removeNode(path: string, { zxid }: TxnContext): void {
+    const parentPath = parentOf(path);
+    const parent = this.nodes.get(parentPath);
     const acl = this.nodes.get(path)?.acl ?? OPEN;
     if (parent === undefined) throw new Error(`the model has lost the parent of ${path}`);
-    this.put(above, { ...parent, cversion: parent.cversion + 1, pzxid: zxid });
-    const siblings = this.childrenOf(above);
+    this.put(parentPath, { ...parent, cversion: parent.cversion + 1, pzxid: zxid });
+    const siblings = this.childrenOf(parentPath);
     siblings.delete(nameOf(path));
     this.undo.push(() => siblings.add(nameOf(path)));
     this.put(path, undefined);
     this.changes.push({ type: 'deleted', path, zxid, acl, parentAcl: parent.acl });
   }
 
-  private done(path: string): ModelResult {
+  private successResult(path: string): ModelResult {
     const stat = this.statOf(path);
     return stat === undefined ? { err: ErrorCode.ok } : { err: ErrorCode.ok, stat };
   }
 
   private put(path: string, node: ModelZnode | undefined): void {
-    const before = this.nodes.get(path);
-    this.undo.push(() => this.set(path, before));
+    const previous = this.nodes.get(path);
+    this.undo.push(() => this.set(path, previous));
     this.set(path, node);
   }
 
@@ -265,14 +265,14 @@ function isSession(owner: SessionId): boolean {
   return !owner.isNone && !owner.equals(CONTAINER) && owner.hi >>> 24 !== 0xff;
 }
 
-function ownerOf({ type, flags, ttlMs }: CreateRequest, { session }: Moment): SessionId {
+function ownerOf({ type, flags, ttlMs }: CreateRequest, { session }: TxnContext): SessionId {
   if (type === OpCode.createContainer) return CONTAINER;
   if (type === OpCode.createTtl) return SessionId.fromBigInt(TTL | BigInt(ttlMs));
   const isEphemeral = flags === CreateMode.ephemeral || flags === CreateMode.ephemeralSequential;
   return isEphemeral ? session : NO_SESSION;
 }
 
-function fresh({ zxid, timeMs }: Moment, data: Data, acl: AclList): ModelZnode {
+function createZnode({ zxid, timeMs }: TxnContext, data: Data, acl: AclList): ModelZnode {
   return {
     data,
     acl,
@@ -285,7 +285,7 @@ function fresh({ zxid, timeMs }: Moment, data: Data, acl: AclList): ModelZnode {
     cversion: 0,
     aversion: 0,
     ephemeralOwner: NO_SESSION,
-    creates: 0,
+    createCount: 0,
   };
 }
 

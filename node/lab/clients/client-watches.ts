@@ -4,14 +4,14 @@ import type { SetWatchesRequest } from '../../core/request/requests.ts';
 import type { Zxid } from '../../core/zxid.ts';
 import type { Operation } from './history.ts';
 
-const CHILDREN = 4;
+const CHILDREN_CHANGED = 4;
 
 export class ClientWatches {
   private readonly data = new Set<string>();
   private readonly exist = new Set<string>();
   private readonly child = new Set<string>();
 
-  answered({ request, outcome }: Operation): void {
+  onReply({ request, outcome }: Operation): void {
     if (!('watch' in request) || !request.watch) return;
     const exists = outcome.type === 'ok';
     if (request.type === OpCode.getChildren || request.type === OpCode.getChildren2) {
@@ -24,7 +24,7 @@ export class ClientWatches {
   }
 
   onEvent(type: number, path: string): void {
-    if (type === CHILDREN) this.child.delete(path);
+    if (type === CHILDREN_CHANGED) this.child.delete(path);
     else {
       this.data.delete(path);
       this.exist.delete(path);

@@ -27,7 +27,7 @@ export interface ReplyBody {
   readonly results?: readonly TxnResult[];
 }
 
-export function decodeReplyOf(request: Request, reader: JuteReader): ReplyBody {
+export function decodeReplyBody(request: Request, reader: JuteReader): ReplyBody {
   switch (request.type) {
     case OpCode.create:
     case OpCode.sync:

@@ -39,7 +39,7 @@ export interface Operation {
   outcome: Outcome;
 }
 
-export interface SeenEvent {
+export interface ReceivedEvent {
   readonly session: SessionRecord;
   readonly connection: number;
   readonly type: number;
@@ -58,7 +58,7 @@ export interface ConnectionRecord {
 }
 
 /** An established connection that closed without the client requesting it. */
-export interface Loss {
+export interface ConnectionLoss {
   readonly client: string;
   /** The address of the server. */
   readonly server: string;
@@ -69,11 +69,11 @@ export interface Loss {
 export class ClientHistory {
   readonly operations: Operation[] = [];
   readonly sessions: SessionRecord[] = [];
-  readonly events: SeenEvent[] = [];
+  readonly events: ReceivedEvent[] = [];
   /** Protocol violations that clients observed. */
   readonly problems: string[] = [];
   readonly connections: ConnectionRecord[] = [];
-  readonly losses: Loss[] = [];
+  readonly losses: ConnectionLoss[] = [];
   /** Called for every reply as it arrives. */
   onReply: ((operation: Operation) => void) | null = null;
   private lastOrder = 0;
@@ -83,7 +83,7 @@ export class ClientHistory {
     return this.lastOrder;
   }
 
-  replied(operation: Operation): void {
+  recordReply(operation: Operation): void {
     operation.order = this.nextOrder();
     this.onReply?.(operation);
   }

@@ -10,7 +10,7 @@ export interface ClientIdentity {
 export const ANONYMOUS: ClientIdentity = { address: '', user: null };
 
 /** `credentials` are `name:password`. */
-export function userOf(credentials: string): string {
+export function digestUser(credentials: string): string {
   const [name = ''] = credentials.split(':');
   return `${name}:${createHash('sha1').update(credentials).digest('base64')}`;
 }

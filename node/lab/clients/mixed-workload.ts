@@ -20,16 +20,16 @@ import { RecordingClient } from './recording-client.ts';
 const SESSION_TIMEOUT_MS = 10_000;
 const CONNECT_TIMEOUT_MS = 3000;
 /** The interval for all clients combined. */
-const LEDGER_EVERY_MS = 50;
+const LEDGER_INTERVAL_MS = 50;
 const PENDING_MAX = 32;
 
 type LoadOptions = Pick<RandomRequestsOptions, 'thinkMaxMs' | 'window'>;
 
-export const MIXED = workloadOf('mixed', { thinkMaxMs: 100, window: 4 });
+export const MIXED = createWorkload('mixed', { thinkMaxMs: 100, window: 4 });
 /** Keeps a write in flight almost all the time. */
-export const BUSY = workloadOf('busy', { thinkMaxMs: 20, window: 8 });
+export const BUSY = createWorkload('busy', { thinkMaxMs: 20, window: 8 });
 
-function workloadOf(name: string, load: LoadOptions): Workload {
+function createWorkload(name: string, load: LoadOptions): Workload {
   return {
     name,
     guarantees: Object.values(ClientGuarantee),
@@ -63,22 +63,22 @@ class MixedClients implements RunningWorkload {
       if (await this.requestFromAll(createRequest(OpCode.create2, path, '', {}))) continue;
       throw new BoardsError('the clients could not write before the first step');
     }
-    for (const client of this.clients) this.requests.begin(client);
-    void this.keepLedger();
+    for (const client of this.clients) this.requests.startClient(client);
+    void this.appendToLedger();
     return this;
   }
 
   async finish(): Promise<WorkloadResult> {
     const { context, clients, history } = this;
     // Keep writing until every client has reconnected, so that each has something to catch up on.
-    const areBack = await this.requestFromAll({ type: OpCode.sync, path: LAB_ZNODE });
-    this.requests.end();
+    const allReconnected = await this.requestFromAll({ type: OpCode.sync, path: LAB_ZNODE });
+    this.requests.stop();
     this.isWriting = false;
     for (const client of clients) {
       this.requests.readFinalState(client);
       client.request({ type: OpCode.closeSession });
     }
-    if (areBack)
+    if (allReconnected)
       await context.until(context.waitTimeoutMs, () =>
         clients.every(({ pending }) => pending === 0),
       );
@@ -87,32 +87,32 @@ class MixedClients implements RunningWorkload {
   }
 
   private stop(): void {
-    this.requests.end();
+    this.requests.stop();
     this.isWriting = false;
     for (const client of this.clients) client.stop();
   }
 
   /** Each client retries the request until it gets a response. Null on timeout. */
   private requestFromAll(request: Request): Promise<boolean | null> {
-    let sent: (Operation | null)[] = [];
+    let operations: (Operation | null)[] = [];
     return this.context.until(this.context.waitTimeoutMs, () => {
-      sent = this.clients.map((client, index) => {
-        const last = sent[index];
+      operations = this.clients.map((client, index) => {
+        const last = operations[index];
         return last && last.outcome.type !== 'unknown' ? last : client.request(request);
       });
-      return sent.every((operation) => operation !== null && 'zxid' in operation.outcome);
+      return operations.every((operation) => operation !== null && 'zxid' in operation.outcome);
     });
   }
 
-  private async keepLedger(): Promise<void> {
+  private async appendToLedger(): Promise<void> {
     const flags = CreateMode.persistentSequential;
     for (let entry = 0; this.isWriting; entry += 1) {
       const client = this.clients[entry % this.clients.length];
       if (client !== undefined && client.pending < PENDING_MAX)
         client.request(createRequest(OpCode.create2, `${LEDGER}/n`, `${entry}`, { flags }));
       // The client itself checks only when a ping is due, which may be too late for its session.
-      if (client?.isServerSilent) client.move();
-      await this.context.pause(LEDGER_EVERY_MS);
+      if (client?.isServerUnresponsive) client.move();
+      await this.context.sleep(LEDGER_INTERVAL_MS);
     }
   }
 
@@ -132,7 +132,7 @@ class MixedClients implements RunningWorkload {
       restoresWatches: true,
       environment: {
         nowMs: () => context.nowMs(),
-        later: (delayMs, action) => setTimeout(action, delayMs).unref(),
+        schedule: (delayMs, action) => setTimeout(action, delayMs).unref(),
         connect: (server) => {
           const address = addresses.get(server);
           invariant(address !== undefined, 'clients connect only to lab boards');

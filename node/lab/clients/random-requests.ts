@@ -24,7 +24,7 @@ export interface RandomRequestsOptions {
 }
 
 /** Drops the version check, so that the tree shows which of two requests with one xid applied. */
-function unconditional(request: Request): Request {
+function dropVersionCheck(request: Request): Request {
   return 'version' in request ? { ...request, version: -1 } : request;
 }
 
@@ -33,9 +33,9 @@ export class RandomRequests {
   private readonly root: string;
   private readonly keys: readonly string[];
   private readonly queue: string;
-  private isOver = false;
+  private isStopped = false;
   private serial = 0;
-  private sequential = 0;
+  private sequentialCount = 0;
 
   constructor(options: RandomRequestsOptions) {
     const { root = '' } = options;
@@ -45,12 +45,12 @@ export class RandomRequests {
     this.queue = root + SEQUENCE_PARENT;
   }
 
-  end(): void {
-    this.isOver = true;
+  stop(): void {
+    this.isStopped = true;
   }
 
-  begin(client: RecordingClient): void {
-    client.environment.later(client.prng.below(this.options.thinkMaxMs), () => this.act(client));
+  startClient(client: RecordingClient): void {
+    client.environment.schedule(client.prng.below(this.options.thinkMaxMs), () => this.sendBurst(client));
   }
 
   readFinalState(client: RecordingClient): void {
@@ -65,18 +65,18 @@ export class RandomRequests {
     return [...this.keys, this.root, this.queue];
   }
 
-  private act(client: RecordingClient): void {
-    if (this.isOver) return;
+  private sendBurst(client: RecordingClient): void {
+    if (this.isStopped) return;
     const { prng } = client;
     if (client.isConnected) {
       const burst = 1 + prng.below(this.options.window);
       for (let i = 0; i < burst && client.pending < this.options.window; i += 1) {
         for (const request of this.requests(prng)) {
-          client.request(client.restartsXids ? unconditional(request) : request);
+          client.request(client.restartsXids ? dropVersionCheck(request) : request);
         }
       }
     }
-    client.environment.later(1 + prng.below(this.options.thinkMaxMs), () => this.act(client));
+    client.environment.schedule(1 + prng.below(this.options.thinkMaxMs), () => this.sendBurst(client));
   }
 
   /** The returned requests are sent together, even if that exceeds the window. */
@@ -95,8 +95,8 @@ export class RandomRequests {
         return this.create(path, CreateMode.ephemeral);
       case 3:
         // Limit these znodes: they are never deleted, and the history keeps every child list.
-        this.sequential += 1;
-        if (this.sequential > SEQUENTIAL_MAX) return this.setData(path, -1);
+        this.sequentialCount += 1;
+        if (this.sequentialCount > SEQUENTIAL_MAX) return this.setData(path, -1);
         return this.create(`${this.queue}/n-`, CreateMode.persistentSequential);
       case 4:
         return this.create(`${this.queue}/e-`, CreateMode.ephemeralSequential);

@@ -16,13 +16,13 @@ import { encodeRequestFrame } from '../../jute/requests.ts';
 import { JuteWriter } from '../../jute/writer.ts';
 import type { Socket } from '../../net/network.ts';
 import { ClientWatches } from './client-watches.ts';
-import { decodeReplyOf } from './decode-reply.ts';
+import { decodeReplyBody } from './decode-reply.ts';
 import type { ClientHistory, Operation, Outcome, SessionRecord } from './history.ts';
-import { type ClientIdentity, userOf } from './identity.ts';
+import { type ClientIdentity, digestUser } from './identity.ts';
 
 const FRAME_BYTES_MAX = 4 * 1024 * 1024;
 const CONNECT_TIMEOUT_MS = 1000;
-const RECONNECT_PAUSE_MS = 20;
+const RECONNECT_BACKOFF_MS = 20;
 const WATCHER_EVENT_XID = -1;
 const PING_XID = -2;
 const AUTH_XID = -4;
@@ -31,7 +31,7 @@ const SET_WATCHES_XID = -8;
 /** A client's clock and network: real in the lab, simulated in the simulator. */
 export interface ClientEnvironment {
   nowMs(): number;
-  later(delayMs: number, action: () => void): void;
+  schedule(delayMs: number, action: () => void): void;
   connect(server: string): Socket;
 }
 
@@ -91,7 +91,7 @@ export class RecordingClient {
   constructor(options: RecordingClientOptions) {
     this.options = options;
     const { address, credentials } = options;
-    this.identity = { address, user: credentials === undefined ? null : userOf(credentials) };
+    this.identity = { address, user: credentials === undefined ? null : digestUser(credentials) };
     this.name = options.name;
     this.prng = options.prng;
     this.history = options.history;
@@ -103,12 +103,12 @@ export class RecordingClient {
   }
 
   /** ZooKeeper's clients abandon a server after two thirds of the session timeout. */
-  get isServerSilent(): boolean {
+  get isServerUnresponsive(): boolean {
     if (!this.isEstablished || this.session === null) return false;
     return this.environment.nowMs() - this.lastReceivedMs > (this.session.timeoutMs * 2) / 3;
   }
 
-  get hasLeft(): boolean {
+  get hasStopped(): boolean {
     return this.isStopped;
   }
 
@@ -140,7 +140,7 @@ export class RecordingClient {
   }
 
   move(): void {
-    if (this.socket !== null) this.lost();
+    if (this.socket !== null) this.handleConnectionLoss();
   }
 
   request(request: Request): Operation | null {
@@ -148,10 +148,10 @@ export class RecordingClient {
     if (this.isClosing) return null;
     const xid = this.nextXid;
     this.nextXid += 1;
-    return this.ask(this.session, xid, request);
+    return this.submit(this.session, xid, request);
   }
 
-  private ask(session: SessionRecord, xid: number, request: Request): Operation {
+  private submit(session: SessionRecord, xid: number, request: Request): Operation {
     const operation: Operation = {
       client: this.name,
       session,
@@ -201,14 +201,14 @@ export class RecordingClient {
         const sinceMs = this.establishedMs;
         this.history.losses.push({ client: this.name, server: host, sinceMs, atMs });
       }
-      this.lost();
+      this.handleConnectionLoss();
     });
     socket.once('connect', () => {
       if (this.socket === socket) this.sendConnectRequest();
     });
     const { connection } = this;
-    this.environment.later(this.options.connectTimeoutMs ?? CONNECT_TIMEOUT_MS, () => {
-      if (this.connection === connection && !this.isEstablished) this.lost();
+    this.environment.schedule(this.options.connectTimeoutMs ?? CONNECT_TIMEOUT_MS, () => {
+      if (this.connection === connection && !this.isEstablished) this.handleConnectionLoss();
     });
   }
 
@@ -226,9 +226,9 @@ export class RecordingClient {
     );
   }
 
-  private lost(): void {
+  private handleConnectionLoss(): void {
     this.disconnect();
-    this.reconnectSoon();
+    this.scheduleReconnect();
   }
 
   private disconnect(): void {
@@ -246,9 +246,9 @@ export class RecordingClient {
     if (this.isClosing) this.endSession('closed');
   }
 
-  private reconnectSoon(): void {
+  private scheduleReconnect(): void {
     if (this.isStopped) return;
-    this.environment.later(RECONNECT_PAUSE_MS + this.prng.below(RECONNECT_PAUSE_MS), () => {
+    this.environment.schedule(RECONNECT_BACKOFF_MS + this.prng.below(RECONNECT_BACKOFF_MS), () => {
       if (this.socket === null) this.connect();
     });
   }
@@ -271,7 +271,7 @@ export class RecordingClient {
     this.parser.push(chunk);
     this.lastReceivedMs = this.environment.nowMs();
     for (let frame = this.parser.next(); frame !== null; frame = this.parser.next()) {
-      if (this.isEstablished) this.reply(new JuteReader(Buffer.from(frame)));
+      if (this.isEstablished) this.handleReply(new JuteReader(Buffer.from(frame)));
       else this.onConnectResponse(Buffer.from(frame));
       if (this.socket === null) return;
     }
@@ -284,7 +284,7 @@ export class RecordingClient {
     if (timeoutMs === 0) {
       this.options.onConnection?.('expired', this.server);
       this.endSession('expired');
-      this.lost();
+      this.handleConnectionLoss();
       return;
     }
     if (this.session === null) {
@@ -299,7 +299,7 @@ export class RecordingClient {
     this.history.connections.push({ session: record, connection, server, atMs: nowMs });
     this.options.onConnection?.('connected', server);
     this.sendAuthAndWatches(record);
-    this.pingLater(connection, timeoutMs);
+    this.schedulePing(connection, timeoutMs);
   }
 
   /** Sends the requests that must come first on each connection: auth and setWatches. */
@@ -312,22 +312,22 @@ export class RecordingClient {
     }
     if (restoresWatches !== true) return;
     const request = this.watches.request(this.answeredZxid);
-    if (request !== null) this.ask(session, SET_WATCHES_XID, request);
+    if (request !== null) this.submit(session, SET_WATCHES_XID, request);
   }
 
-  private pingLater(connection: number, timeoutMs: number): void {
-    this.environment.later(timeoutMs / 3, () => {
+  private schedulePing(connection: number, timeoutMs: number): void {
+    this.environment.schedule(timeoutMs / 3, () => {
       if (this.connection !== connection || !this.isEstablished) return;
-      if (this.isServerSilent) {
-        this.lost();
+      if (this.isServerUnresponsive) {
+        this.handleConnectionLoss();
         return;
       }
       this.send(PING_XID, { type: OpCode.ping });
-      this.pingLater(connection, timeoutMs);
+      this.schedulePing(connection, timeoutMs);
     });
   }
 
-  private reply(reader: JuteReader): void {
+  private handleReply(reader: JuteReader): void {
     const { xid, zxid, err } = decodeReplyHeader(reader);
     const nowMs = this.environment.nowMs();
     if (zxid > 0) this.lastZxid = Math.max(this.lastZxid, zxid);
@@ -350,18 +350,18 @@ export class RecordingClient {
       this.history.problems.push(
         `${this.name} at ${nowMs}: got reply ${xid}, expected ${operation?.xid ?? 'none'}`,
       );
-      this.lost();
+      this.handleConnectionLoss();
       return;
     }
     operation.doneMs = nowMs;
     operation.outcome =
       err === 0
-        ? { type: 'ok', zxid, result: decodeReplyOf(operation.request, reader) }
+        ? { type: 'ok', zxid, result: decodeReplyBody(operation.request, reader) }
         : { type: 'error', zxid, err };
     this.answeredZxid = Math.max(this.answeredZxid, zxid);
-    this.watches.answered(operation);
+    this.watches.onReply(operation);
     onEnd?.(operation.outcome);
-    this.history.replied(operation);
-    if (operation.request.type === OpCode.closeSession) this.lost();
+    this.history.recordReply(operation);
+    if (operation.request.type === OpCode.closeSession) this.handleConnectionLoss();
   }
 }

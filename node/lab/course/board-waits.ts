@@ -14,8 +14,8 @@ export function stateOf(
 }
 
 /** The last zxid that the board has applied; 0 if it is not serving. */
-export async function zxidOf(context: WorkloadContext, board: number): Promise<number> {
-  return Number(/^Zxid: (\w+)$/m.exec(await context.askWord(board, 'srvr'))?.[1] ?? 0);
+export async function queryZxid(context: WorkloadContext, board: number): Promise<number> {
+  return Number(/^Zxid: (\w+)$/m.exec(await context.sendFourLetterWord(board, 'srvr'))?.[1] ?? 0);
 }
 
 export async function awaitState(
@@ -28,13 +28,13 @@ export async function awaitState(
   );
 }
 
-/** Aborts the run if `what` does not happen within the timeout. */
+/** Aborts the run if `description` does not happen within the timeout. */
 export async function waitFor<T>(
   context: WorkloadContext,
-  what: string,
+  description: string,
   poll: () => Maybe<T> | Promise<Maybe<T>>,
 ): Promise<T> {
-  const found = await context.until(context.waitTimeoutMs, poll);
-  if (found === null) throw new BoardsError(`timed out waiting for ${what}`);
-  return found;
+  const result = await context.until(context.waitTimeoutMs, poll);
+  if (result === null) throw new BoardsError(`timed out waiting for ${description}`);
+  return result;
 }

@@ -12,7 +12,7 @@ export async function corruptSnapshot(
   data: string,
 ): Promise<void> {
   let settle: (error?: Error) => void = () => undefined;
-  const failed = (error: Error): void => settle(error);
+  const onError = (error: Error): void => settle(error);
   const { store, tree, history } = Store.open({
     disk: new OsDisk(),
     dataDir,
@@ -20,9 +20,9 @@ export async function corruptSnapshot(
     sid,
     journal: { segmentBytes: 1024 * 1024, isPacked: false, flushIntervalMs: 0 },
     log: { debug() {}, info() {}, warn() {}, error() {} },
-    onFailed: failed,
-    onFull: failed,
-    onSnapshotFailed: failed,
+    onFailed: onError,
+    onFull: onError,
+    onSnapshotFailed: onError,
     metrics: new MetricsRegistry(),
     newSeed: undefined,
     defer: setImmediate,

@@ -27,13 +27,13 @@ export class CourseClient {
       if (this.session === undefined || this.session.state === 'CLOSED') {
         this.session = await this.context.connect(this.name, this.boards);
       }
-      return await this.context.timed(this.name, type, call(this.session));
+      return await this.context.recordRequest(this.name, type, call(this.session));
     } catch (error) {
       const { connectionLoss, sessionExpired, sessionMoved } = ErrorCode;
-      const isLost = [connectionLoss, sessionExpired, sessionMoved].some((it) =>
+      const isConnectionError = [connectionLoss, sessionExpired, sessionMoved].some((it) =>
         hasCode(error, it),
       );
-      if (isLost || error instanceof BoardsError || this.context.signal.aborted) return null;
+      if (isConnectionError || error instanceof BoardsError || this.context.signal.aborted) return null;
       throw error;
     }
   }
@@ -41,25 +41,25 @@ export class CourseClient {
   /** Retries until there is a response, so the request must be idempotent. */
   async retry<T>(type: TimedRequest['type'], call: Call<T>): Promise<T> {
     const boxed: Call<{ value: T }> = async (session) => ({ value: await call(session) });
-    const answer = await this.context.until(this.context.waitTimeoutMs, () =>
+    const result = await this.context.until(this.context.waitTimeoutMs, () =>
       this.attempt(type, boxed),
     );
-    if (answer === null) throw new BoardsError(`${this.name} got no response from the boards`);
-    return answer.value;
+    if (result === null) throw new BoardsError(`${this.name} got no response from the boards`);
+    return result.value;
   }
 
   async create(path: string, data = ''): Promise<void> {
     const creation = this.retry('write', (zk) => zk.create(path, data));
-    await unless(ErrorCode.nodeExists, creation);
+    await ignoreError(ErrorCode.nodeExists, creation);
   }
 
   /** Reads the znode after a sync. Undefined if it does not exist. */
-  latest(path: string): Promise<string | undefined> {
+  readLatest(path: string): Promise<string | undefined> {
     const read: Call<string> = async (zk) => {
       await zk.sync('/');
       return String((await zk.getData(path)).data);
     };
-    return unless(ErrorCode.noNode, this.retry('read', read));
+    return ignoreError(ErrorCode.noNode, this.retry('read', read));
   }
 
   async close(): Promise<void> {
@@ -68,9 +68,9 @@ export class CourseClient {
 }
 
 /** Resolves to undefined if the request fails with `code`. */
-export async function unless<T>(code: ErrorCode, answer: Promise<T>): Promise<T | undefined> {
+export async function ignoreError<T>(code: ErrorCode, result: Promise<T>): Promise<T | undefined> {
   try {
-    return await answer;
+    return await result;
   } catch (error) {
     if (hasCode(error, code)) return undefined;
     throw error;

@@ -3,15 +3,15 @@
  * and the other boards five, and then triggers an election.
  */
 import { counterOf } from '../../core/zxid.ts';
-import { findingOf, notTried } from '../guarantees/findings.ts';
+import { createFinding, untestedFinding } from '../guarantees/findings.ts';
 import type { Finding } from '../record.ts';
 import type { Workload, WorkloadContext } from '../workload.ts';
-import { awaitState, stateOf, waitFor, zxidOf } from './board-waits.ts';
+import { awaitState, stateOf, waitFor, queryZxid } from './board-waits.ts';
 import { CourseClient } from './course-client.ts';
-import { type Ballot, checkVoteChanges, checkWinner, diagramOf } from './votes.ts';
+import { type ElectionRecord, checkVoteChanges, checkWinner, createElectionDiagram } from './votes.ts';
 
 const BEST_WINS = 'the newest history among the voters wins';
-const ONLY_BETTER = 'a board changes its vote only for a better one';
+const VOTES_ONLY_IMPROVE = 'a board changes its vote only for a better one';
 const NONE_LOST = 'the last acknowledged write is not lost';
 
 const MAKE_LEADER = 'make board 1 the leader';
@@ -23,46 +23,46 @@ const COMMON_COUNTER = 5;
 export const ELECTION: Workload = {
   name: 'election',
   capturesVotes: true,
-  localOnly: 'captures election messages',
-  guarantees: [BEST_WINS, ONLY_BETTER, NONE_LOST],
+  localOnlyReason: 'captures election messages',
+  guarantees: [BEST_WINS, VOTES_ONLY_IMPROVE, NONE_LOST],
   steps: [MAKE_LEADER, ELECT],
   writesRarely: true,
   // `makeLeader` needs a minority that is exactly one board short of a majority.
-  needs: (boards) =>
+  checkBoards: (boards) =>
     boards.length > 1 && boards.length % 2 === 1 && !boards.some(({ isObserver }) => isObserver)
       ? null
       : '3, 5, 7 or 9 boards, and no observers',
   async start(context) {
-    const script = new Script(context);
-    await script.client.create(ZNODE, '0');
-    let ballot: Ballot | null = null;
+    const driver = new ElectionDriver(context);
+    await driver.client.create(ZNODE, '0');
+    let ballot: ElectionRecord | null = null;
     return {
       async step(sentence) {
-        if (sentence === MAKE_LEADER) await script.makeLeader(1);
-        else ballot = await script.elect();
+        if (sentence === MAKE_LEADER) await driver.makeLeader(1);
+        else ballot = await driver.elect();
       },
       async finish() {
-        const found = Number(await script.client.latest(ZNODE));
-        const notChecked = notTried(`Only the election in the step "${ELECT}" is checked.`);
+        const finalValue = Number(await driver.client.readLatest(ZNODE));
+        const notChecked = untestedFinding(`Only the election in the step "${ELECT}" is checked.`);
         const findings = {
           [BEST_WINS]: ballot === null ? notChecked : checkWinner(ballot),
-          [ONLY_BETTER]: ballot === null ? notChecked : checkVoteChanges(ballot),
-          [NONE_LOST]: checkCounter(script.acknowledged, found),
+          [VOTES_ONLY_IMPROVE]: ballot === null ? notChecked : checkVoteChanges(ballot),
+          [NONE_LOST]: checkCounter(driver.acknowledged, finalValue),
         };
-        return { findings, exhibits: ballot === null ? [] : [diagramOf(ballot)] };
+        return { findings, exhibits: ballot === null ? [] : [createElectionDiagram(ballot)] };
       },
     };
   },
 };
 
 /** The counter may be ahead, because the unacknowledged last write may have been committed. */
-export function checkCounter(acknowledged: number, found: number): Finding {
-  const fact = `${ZNODE} was acknowledged up to ${acknowledged}, and its final value is ${found}.`;
-  const violations = found >= acknowledged ? [] : [fact];
-  return { ...findingOf(acknowledged, violations, fact), isAboutLoss: true };
+export function checkCounter(acknowledged: number, finalValue: number): Finding {
+  const evidence = `${ZNODE} was acknowledged up to ${acknowledged}, and its final value is ${finalValue}.`;
+  const violations = finalValue >= acknowledged ? [] : [evidence];
+  return { ...createFinding(acknowledged, violations, evidence), isAboutLoss: true };
 }
 
-class Script {
+class ElectionDriver {
   client: CourseClient;
   acknowledged = 0;
   private readonly context: WorkloadContext;
@@ -75,66 +75,66 @@ class Script {
   /** Makes a minority miss a write, then leaves it alone with `board`, which has that write. */
   async makeLeader(board: number): Promise<void> {
     const { context } = this;
-    if ((await this.settledLeader()) === board) return;
+    if ((await this.awaitStableLeader()) === board) return;
     context.note(`To prepare the election, two restarts make board ${board} the leader`);
     const others = context.boardIds.filter((sid) => sid !== board);
-    const behind = others.splice(0, Math.floor(others.length / 2));
-    const startBehind = await context.inject({ kind: 'stop', sids: behind });
-    await this.count();
+    const laggingSids = others.splice(0, Math.floor(others.length / 2));
+    const startLagging = await context.inject({ kind: 'stop', sids: laggingSids });
+    await this.incrementCounter();
     const startOthers = await context.inject({ kind: 'kill', sids: others });
-    await startBehind?.();
+    await startLagging?.();
     await awaitState(context, [board], 'leading');
     await startOthers?.();
   }
 
-  async elect(): Promise<Ballot | null> {
+  async elect(): Promise<ElectionRecord | null> {
     const { context } = this;
     const boards = context.boardIds;
-    const ahead = await this.settledLeader();
+    const leaderSid = await this.awaitStableLeader();
     await this.client.close();
-    this.client = new CourseClient(context, 'client', [ahead]);
-    let zxid = await this.count();
-    while (counterOf(zxid) < COMMON_COUNTER) zxid = await this.count();
+    this.client = new CourseClient(context, 'client', [leaderSid]);
+    let zxid = await this.incrementCounter();
+    while (counterOf(zxid) < COMMON_COUNTER) zxid = await this.incrementCounter();
     for (const board of boards) {
       await waitFor(context, `board ${board} to catch up`, async () => {
-        return (await zxidOf(context, board)) >= zxid;
+        return (await queryZxid(context, board)) >= zxid;
       });
     }
     const heal = await context.inject({ kind: 'partition', groups: boards.map((sid) => [sid]) });
     if (heal === null) return null;
-    context.note(`Board ${ahead} logs one more write, which does not reach the other boards`);
+    context.note(`Board ${leaderSid} logs one more write, which does not reach the other boards`);
     const next = String(this.acknowledged + 1);
-    const lone = this.client.attempt('write', (zk) => zk.setData(ZNODE, next));
-    const [ballot] = await Promise.all([this.meet(heal), lone]);
+    const unreplicatedWrite = this.client.attempt('write', (zk) => zk.setData(ZNODE, next));
+    const [ballot] = await Promise.all([this.healAndElect(heal), unreplicatedWrite]);
     return ballot;
   }
 
-  private async meet(heal: () => Promise<void>): Promise<Ballot> {
+  private async healAndElect(heal: () => Promise<void>): Promise<ElectionRecord> {
     const { context } = this;
     const boards = context.boardIds;
     await awaitState(context, boards, 'looking');
-    const beganMs = context.nowMs();
+    const startMs = context.nowMs();
     await heal();
-    const leader = await this.settledLeader();
-    const received = context.votes.filter(({ atMs }) => atMs >= beganMs);
+    const leader = await this.awaitStableLeader();
+    const received = context.votes.filter(({ atMs }) => atMs >= startMs);
     return { boards, leader, received: received.sort((a, b) => a.atMs - b.atMs) };
   }
 
   /** Writes the next number, and resolves to the zxid of that write. */
-  private async count(): Promise<number> {
+  private async incrementCounter(): Promise<number> {
     const next = String(this.acknowledged + 1);
     const { mzxid } = await this.client.retry('write', (zk) => zk.setData(ZNODE, next));
     this.acknowledged += 1;
     return mzxid;
   }
 
-  private settledLeader(): Promise<number> {
+  private awaitStableLeader(): Promise<number> {
     const { context } = this;
     return waitFor(context, 'all boards to follow one leader', () => {
-      const [first, ...more] = context.boardIds.filter((board) => {
+      const [first, ...rest] = context.boardIds.filter((board) => {
         return !['following', 'observing'].includes(stateOf(context, board) ?? '');
       });
-      return more.length === 0 && stateOf(context, first) === 'leading' && first;
+      return rest.length === 0 && stateOf(context, first) === 'leading' && first;
     });
   }
 }

@@ -6,7 +6,7 @@ import { ErrorCode } from '../../core/request/error-code.ts';
 import { OpCode } from '../../core/request/op-code.ts';
 import { CreateMode, type MultiOp } from '../../core/request/requests.ts';
 import { OPEN_ACL_UNSAFE } from '../../core/tree/acl/acl.ts';
-import { type CourseClient, unless } from './course-client.ts';
+import { type CourseClient, ignoreError } from './course-client.ts';
 
 const CLOCKS = '/clocks';
 const EVENTS = '/events';
@@ -39,22 +39,22 @@ export async function append(client: CourseClient, event: ClockEvent): Promise<b
       ttlMs: 0,
     },
   ];
-  const answer = client.attempt('write', (zk) => zk.multi(writes));
-  const results = await unless(ErrorCode.badVersion, answer);
+  const response = client.attempt('write', (zk) => zk.multi(writes));
+  const results = await ignoreError(ErrorCode.badVersion, response);
   if (results !== undefined) return results !== null;
   // BadVersion also occurs if earlier events were lost, which must not count as acknowledged.
   const stat = await client.attempt('read', (zk) => zk.exists(`${CLOCKS}/${clock}`));
   return stat?.version === tick;
 }
 
-/** Appends the events that follow `known` to it. Returns false if a read got no response. */
-export async function readOn(client: CourseClient, known: ClockEvent[]): Promise<boolean> {
+/** Appends the events that follow `events` to it. Returns false if a read got no response. */
+export async function readNewEvents(client: CourseClient, events: ClockEvent[]): Promise<boolean> {
   for (;;) {
-    const path = `${EVENTS}/event-${String(known.length).padStart(10, '0')}`;
+    const path = `${EVENTS}/event-${String(events.length).padStart(10, '0')}`;
     const read = client.attempt('read', (zk) => zk.getData(path));
-    const answer = await unless(ErrorCode.noNode, read);
-    if (!answer) return answer === undefined;
-    const [clock, tick, input = ''] = String(answer.data).split(' ');
-    known.push({ clock: Number(clock), tick: Number(tick), input });
+    const response = await ignoreError(ErrorCode.noNode, read);
+    if (!response) return response === undefined;
+    const [clock, tick, input = ''] = String(response.data).split(' ');
+    events.push({ clock: Number(clock), tick: Number(tick), input });
   }
 }

@@ -1,9 +1,9 @@
 /** The `generals` workload: runs the Byzantine generals model with four army sizes. */
 import type { Finding } from '../record.ts';
-import type { Exhibit, MessageStep } from '../report/exhibit.ts';
-import { counted, formatCount } from '../report/format.ts';
+import type { Figure, MessageStep } from '../report/exhibit.ts';
+import { pluralize, formatCount } from '../report/format.ts';
 import type { Workload } from '../workload.ts';
-import { type Battle, battleOf, type Campaign, COMMANDER, campaignOf } from './oral-messages.ts';
+import { type Battle, simulateBattle, type Campaign, COMMANDER, runCampaign } from './oral-messages.ts';
 
 type Size = Pick<Campaign, 'generals' | 'traitors'>;
 
@@ -23,34 +23,34 @@ export const GENERALS: Workload = {
   ),
   async start(context) {
     context.note('This is a model: the generals are function calls, and no server runs');
-    const campaigns = SIZES.map((size) => campaignOf(size.generals, size.traitors, context.prng));
+    const campaigns = SIZES.map((size) => runCampaign(size.generals, size.traitors, context.prng));
     const findings = Object.fromEntries(
       campaigns.map((it) => [guaranteeOf(it), checkCampaign(it)]),
     );
     const order = 'attack';
-    const drawn = [
-      battleOf({ generals: 3, traitors: [2], order }, () => true),
-      battleOf({ generals: 4, traitors: [3], order }, () => true),
-      battleOf({ generals: 4, traitors: [COMMANDER], order }, (n) => n === 1),
+    const examples = [
+      simulateBattle({ generals: 3, traitors: [2], order }, () => true),
+      simulateBattle({ generals: 4, traitors: [3], order }, () => true),
+      simulateBattle({ generals: 4, traitors: [COMMANDER], order }, (n) => n === 1),
     ];
-    return { finish: async () => ({ findings, exhibits: [...drawn.map(diagramOf), sizing()] }) };
+    return { finish: async () => ({ findings, exhibits: [...examples.map(createDiagram), createSizingTable()] }) };
   },
 };
 
 function guaranteeOf({ generals, traitors }: Size): string {
-  return `${generals} generals with ${counted(traitors, 'traitor')} agree`;
+  return `${generals} generals with ${pluralize(traitors, 'traitor')} agree`;
 }
 
 function checkCampaign({ battles, isExhaustive }: Campaign): Finding {
   const failed = battles.filter(({ isAgreed }) => !isAgreed);
   const lies = isExhaustive ? 'all possible lies' : 'random lies';
-  const tried = `${counted(battles.length, 'case')}: any traitors, both orders, ${lies}.`;
+  const casesText = `${pluralize(battles.length, 'case')}: any traitors, both orders, ${lies}.`;
   const [example] = failed;
   if (example === undefined) {
-    return { verdict: 'held', evidence: [`In the model, loyal generals agreed in all ${tried}`] };
+    return { verdict: 'held', evidence: [`In the model, loyal generals agreed in all ${casesText}`] };
   }
   const count =
-    `In the model, loyal generals disagreed in ${formatCount(failed.length)} ` + `of ${tried}`;
+    `In the model, loyal generals disagreed in ${formatCount(failed.length)} ` + `of ${casesText}`;
   return { verdict: 'broken', evidence: [count, `For example: ${outcomeText(example)}`] };
 }
 
@@ -58,28 +58,28 @@ function outcomeText({ traitors, order, decisions }: Battle): string {
   const start = traitors.includes(COMMANDER)
     ? 'The commander is a traitor'
     : `The loyal commander orders "${order}"`;
-  const outcomes = [...decisions].map(([general, done]) => `${nameOf(general)} ${done}s`);
+  const outcomes = [...decisions].map(([general, decision]) => `${nameOf(general)} ${decision}s`);
   return `${start}; ${outcomes.join(', ')}.`;
 }
 
 /** Only for one traitor, where each lieutenant decides directly from the messages received. */
-function diagramOf(battle: Battle): Exhibit {
+function createDiagram(battle: Battle): Figure {
   const { generals, traitors, messages, decisions, isAgreed } = battle;
-  const sent = messages.map(({ from, to, order, isLie }): MessageStep => {
-    const honest = from === COMMANDER ? 'The commander gives his order.' : 'Forwarded unchanged.';
+  const messageSteps = messages.map(({ from, to, order, isLie }): MessageStep => {
+    const honestRemark = from === COMMANDER ? 'The commander gives his order.' : 'Forwarded unchanged.';
     return {
       from,
       to,
       label: order,
-      remark: isLie ? 'The traitor lies.' : honest,
+      remark: isLie ? 'The traitor lies.' : honestRemark,
       isStressed: isLie,
     };
   });
-  const decided = [...decisions].map(([general, order]): MessageStep => {
+  const decisionSteps = [...decisions].map(([general, order]): MessageStep => {
     const received = messages.filter(({ to }) => to === general).map((message) => message.order);
     const hasMajority = received.filter((it) => it === order).length * 2 > received.length;
-    const why = hasMajority ? 'the majority decides' : 'without a majority, he retreats';
-    const remark = `He received ${received.join(', ')}: ${why}.`;
+    const reason = hasMajority ? 'the majority decides' : 'without a majority, he retreats';
+    const remark = `He received ${received.join(', ')}: ${reason}.`;
     return { from: general, to: general, label: `${order}s`, remark, isStressed: true };
   });
   const liar = traitors.includes(COMMANDER) ? 'the commander' : 'a lieutenant';
@@ -90,11 +90,11 @@ function diagramOf(battle: Battle): Exhibit {
     parties: Array.from({ length: generals }, (_, general) => {
       return `${nameOf(general)}${traitors.includes(general) ? ' (traitor)' : ''}`;
     }),
-    steps: [...sent, ...decided],
+    steps: [...messageSteps, ...decisionSteps],
   };
 }
 
-function sizing(): Exhibit {
+function createSizingTable(): Figure {
   return {
     type: 'table',
     title: 'Why Picket needs 2f+1 boards',

@@ -1,7 +1,7 @@
 /** Runs the client loops of a course workload while the scenario injects faults. */
 import type { WorkloadContext } from '../workload.ts';
 
-export class Loops {
+export class ClientLoops {
   private readonly context: WorkloadContext;
   private readonly running: Promise<void>[] = [];
   private isStopped = false;
@@ -10,11 +10,11 @@ export class Loops {
     this.context = context;
   }
 
-  repeat(pauseMs: number, iteration: () => Promise<unknown>): void {
+  repeat(intervalMs: number, iteration: () => Promise<unknown>): void {
     const loop = (async (): Promise<void> => {
       while (!this.isStopped && !this.context.signal.aborted) {
         await iteration();
-        await this.context.pause(pauseMs);
+        await this.context.sleep(intervalMs);
       }
     })();
     // `stop` rethrows failures. Until then, an unhandled rejection would crash the process.

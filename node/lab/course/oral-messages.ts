@@ -32,28 +32,28 @@ export interface Battle extends Army {
 }
 
 /** `lies(n)` decides whether the traitors' n-th message is inverted. */
-export function battleOf(army: Army, lies: (n: number) => boolean): Battle {
+export function simulateBattle(army: Army, lies: (n: number) => boolean): Battle {
   const { generals, traitors, order } = army;
   const messages: OralMessage[] = [];
-  let treacherous = 0;
+  let traitorMessageCount = 0;
   const send: Send = (from, to, truth) => {
-    const isLie = traitors.includes(from) && lies(treacherous++);
+    const isLie = traitors.includes(from) && lies(traitorMessageCount++);
     const opposite = truth === 'attack' ? 'retreat' : 'attack';
     const sent = isLie ? opposite : truth;
     messages.push({ from, to, order: sent, isLie });
     return sent;
   };
-  const all = oralMessages(traitors.length, COMMANDER, order, range(generals).slice(1), send);
+  const all = runOralMessages(traitors.length, COMMANDER, order, range(generals).slice(1), send);
   const decisions = new Map([...all].filter(([general]) => !traitors.includes(general)));
-  const done = new Set(decisions.values());
-  if (!traitors.includes(COMMANDER)) done.add(order);
-  return { ...army, messages, decisions, isAgreed: done.size <= 1 };
+  const outcomes = new Set(decisions.values());
+  if (!traitors.includes(COMMANDER)) outcomes.add(order);
+  return { ...army, messages, decisions, isAgreed: outcomes.size <= 1 };
 }
 
 type Send = (from: number, to: number, truth: Order) => Order;
 
 /** Each lieutenant's conclusion about the order from `sender`, after `m` rounds of forwarding. */
-function oralMessages(
+function runOralMessages(
   m: number,
   sender: number,
   order: Order,
@@ -62,14 +62,14 @@ function oralMessages(
 ): Map<number, Order> {
   const received = new Map(lieutenants.map((to) => [to, send(sender, to, order)]));
   if (m === 0) return received;
-  const passedOn = [...received].map(([from, sent]) => {
+  const forwarded = [...received].map(([from, sent]) => {
     const others = lieutenants.filter((other) => other !== from);
-    return oralMessages(m - 1, from, sent, others, send).set(from, sent);
+    return runOralMessages(m - 1, from, sent, others, send).set(from, sent);
   });
   return new Map(
     lieutenants.map((general) => {
-      const attacks = passedOn.filter((round) => round.get(general) === 'attack').length;
-      return [general, attacks * 2 > passedOn.length ? 'attack' : 'retreat'];
+      const attacks = forwarded.filter((round) => round.get(general) === 'attack').length;
+      return [general, attacks * 2 > forwarded.length ? 'attack' : 'retreat'];
     }),
   );
 }
@@ -82,30 +82,30 @@ export interface Campaign {
   readonly isExhaustive: boolean;
 }
 
-const WAYS_MAX = 32;
+const LIE_PATTERNS_MAX = 32;
 
 /** Runs the algorithm with every choice of traitors and both orders. */
-export function campaignOf(generals: number, traitorCount: number, prng: Prng): Campaign {
+export function runCampaign(generals: number, traitorCount: number, prng: Prng): Campaign {
   const battles: Battle[] = [];
   let isExhaustive = true;
-  for (const traitors of choices(range(generals), traitorCount)) {
+  for (const traitors of combinations(range(generals), traitorCount)) {
     for (const order of ['attack', 'retreat'] as const) {
       const army = { generals, traitors, order };
-      const ways = 2 ** battleOf(army, () => true).messages.filter(({ isLie }) => isLie).length;
-      if (ways > WAYS_MAX) isExhaustive = false;
-      for (const way of range(Math.min(ways, WAYS_MAX))) {
-        const lies = (n: number): boolean => (ways > WAYS_MAX ? prng.oneIn(2) : (way >> n) % 2 > 0);
-        battles.push(battleOf(army, lies));
+      const patternCount = 2 ** simulateBattle(army, () => true).messages.filter(({ isLie }) => isLie).length;
+      if (patternCount > LIE_PATTERNS_MAX) isExhaustive = false;
+      for (const pattern of range(Math.min(patternCount, LIE_PATTERNS_MAX))) {
+        const lies = (n: number): boolean => (patternCount > LIE_PATTERNS_MAX ? prng.oneIn(2) : (pattern >> n) % 2 > 0);
+        battles.push(simulateBattle(army, lies));
       }
     }
   }
   return { generals, traitors: traitorCount, battles, isExhaustive };
 }
 
-function choices(items: readonly number[], count: number): number[][] {
+function combinations(items: readonly number[], count: number): number[][] {
   if (count === 0) return [[]];
   return items.flatMap((item, index) =>
-    choices(items.slice(index + 1), count - 1).map((rest) => [item, ...rest]),
+    combinations(items.slice(index + 1), count - 1).map((rest) => [item, ...rest]),
   );
 }
 

@@ -5,26 +5,26 @@
 import fs from 'node:fs';
 import path from 'node:path';
 import { ErrorCode } from '../../core/request/error-code.ts';
-import { ENSEMBLE_NAME } from '../../replica/ensemble-file.ts';
-import { VOTERS_NAME } from '../../replica/voters-file.ts';
+import { ENSEMBLE_FILE_NAME } from '../../replica/ensemble-file.ts';
+import { VOTERS_FILE_NAME } from '../../replica/voters-file.ts';
 import { BoardsError } from '../boards/boards.ts';
 import type { Fault } from '../boards/faults.ts';
-import { findingOf, notTried } from '../guarantees/findings.ts';
+import { createFinding, untestedFinding } from '../guarantees/findings.ts';
 import type { Finding } from '../record.ts';
-import type { Exhibit } from '../report/exhibit.ts';
+import type { Figure } from '../report/exhibit.ts';
 import { formatRunTime } from '../report/format.ts';
 import type { Workload, WorkloadContext } from '../workload.ts';
 import { stateOf, waitFor } from './board-waits.ts';
-import { CourseClient, unless } from './course-client.ts';
+import { CourseClient, ignoreError } from './course-client.ts';
 
 const NONE_LOST = 'no stored znode is lost';
 const ONE_SIDE = 'only one side of the cut stores a znode';
 
 const STORE_OSGI = 'store /osgi through board 1';
 const STORE_OTHER = 'store /other through board 2, and go on writing';
-const MEET = 'let all boards meet with right lists';
+const REJOIN = 'let all boards meet with right lists';
 
-const GIVE_UP_MS = 4000;
+const WRITE_TIMEOUT_MS = 4000;
 /** These writes give board 2's side the longer history. */
 const FURTHER_WRITES = 20;
 
@@ -37,26 +37,26 @@ interface Write {
   readonly cuts: readonly Fault[];
 }
 
-interface Traced extends Write {
+interface TracedWrite extends Write {
   /** The boards that lack the znode at the end. */
-  readonly lacking: readonly number[];
+  readonly missingOn: readonly number[];
 }
 
 export const QUORUM: Workload = {
   name: 'quorum',
   guarantees: [NONE_LOST, ONE_SIDE],
-  steps: [STORE_OSGI, STORE_OTHER, MEET],
+  steps: [STORE_OSGI, STORE_OTHER, REJOIN],
   writesRarely: true,
-  needs: (boards) =>
+  checkBoards: (boards) =>
     [1, 2].every((sid) => boards.some((it) => it.sid === sid))
       ? null
       : 'at least 2 boards, numbered 1 and 2',
   async start(context) {
     const first = new CourseClient(context, 'client 1', [1]);
     const second = new CourseClient(context, 'client 2', [2]);
-    await Promise.all([first.latest('/'), second.latest('/')]);
+    await Promise.all([first.readLatest('/'), second.readLatest('/')]);
     const writes: Write[] = [];
-    const noteWrite = (path: string, board: number, isStored: boolean): void => {
+    const recordWrite = (path: string, board: number, isStored: boolean): void => {
       writes.push({
         path,
         board,
@@ -70,25 +70,25 @@ export const QUORUM: Workload = {
     };
     return {
       async step(sentence) {
-        if (sentence === MEET) return await meet(context);
+        if (sentence === REJOIN) return await rejoinBoards(context);
         if (sentence === STORE_OSGI) {
           const create = first.attempt('write', (zk) => zk.create('/osgi', ''));
-          const givenUp = context.pause(GIVE_UP_MS).then(() => null);
-          const answer = await Promise.race([unless(ErrorCode.nodeExists, create), givenUp]);
-          noteWrite('/osgi', 1, answer !== null);
+          const timeout = context.sleep(WRITE_TIMEOUT_MS).then(() => null);
+          const response = await Promise.race([ignoreError(ErrorCode.nodeExists, create), timeout]);
+          recordWrite('/osgi', 1, response !== null);
           return await first.close();
         }
         await second.create('/other');
-        noteWrite('/other', 2, true);
+        recordWrite('/other', 2, true);
         for (let count = 0; count < FURTHER_WRITES; count += 1) {
           await second.retry('write', (zk) => zk.setData('/', String(count)));
         }
         await second.close();
       },
       async finish() {
-        const traced = await trace(context, writes);
+        const traced = await traceWrites(context, writes);
         const findings = { [NONE_LOST]: checkLoss(traced), [ONE_SIDE]: checkSides(writes) };
-        return { findings, exhibits: [tableOf(traced, context.boardIds)] };
+        return { findings, exhibits: [createTable(traced, context.boardIds)] };
       },
     };
   },
@@ -98,12 +98,12 @@ export const QUORUM: Workload = {
  * Two sides that have never served together are separate ensembles and reject each other. The lab
  * therefore moves the data of board 1's side aside, as an operator would have to.
  */
-async function meet(context: WorkloadContext): Promise<void> {
+async function rejoinBoards(context: WorkloadContext): Promise<void> {
   const servers = context.boardIds;
-  const idOf = async (sid: number): Promise<string | undefined> =>
-    /"ensembleId":"(\w+)"/.exec(await context.askWord(sid, 'brds'))?.[1];
-  const [kept, ...ids] = await Promise.all([2, ...servers].map(idOf));
-  const foreign = servers.filter((_, index) => kept !== undefined && (ids[index] ?? kept) !== kept);
+  const queryEnsembleId = async (sid: number): Promise<string | undefined> =>
+    /"ensembleId":"(\w+)"/.exec(await context.sendFourLetterWord(sid, 'brds'))?.[1];
+  const [survivingId, ...ids] = await Promise.all([2, ...servers].map(queryEnsembleId));
+  const foreign = servers.filter((_, index) => survivingId !== undefined && (ids[index] ?? survivingId) !== survivingId);
   const start = await context.inject({ kind: 'stop', sids: servers, change: { servers } });
   if (start === null) return;
   for (const sid of foreign) setAside(context, sid);
@@ -117,7 +117,7 @@ function setAside(context: WorkloadContext, sid: number): void {
   const dataDir = context.dataDir(sid);
   if ('reason' in dataDir) throw new BoardsError(dataDir.reason);
   const target = fs.mkdtempSync(path.join(dataDir.value, 'set-aside.'));
-  for (const name of ['journal', 'snapshots', ENSEMBLE_NAME, VOTERS_NAME]) {
+  for (const name of ['journal', 'snapshots', ENSEMBLE_FILE_NAME, VOTERS_FILE_NAME]) {
     const source = path.join(dataDir.value, name);
     if (fs.existsSync(source)) fs.renameSync(source, path.join(target, name));
   }
@@ -125,33 +125,33 @@ function setAside(context: WorkloadContext, sid: number): void {
 }
 
 /** Waits until the boards agree: a diverged board keeps serving until its digest is compared. */
-async function trace(context: WorkloadContext, writes: readonly Write[]): Promise<Traced[]> {
-  let traced: (Write & { lacking: number[] })[] = [];
+async function traceWrites(context: WorkloadContext, writes: readonly Write[]): Promise<TracedWrite[]> {
+  let traced: (Write & { missingOn: number[] })[] = [];
   await context.until(context.waitTimeoutMs, async () => {
-    traced = writes.map((write) => ({ ...write, lacking: [] }));
+    traced = writes.map((write) => ({ ...write, missingOn: [] }));
     for (const board of context.boardIds) {
       const reader = new CourseClient(context, 'reader', [board]);
-      for (const { path, lacking } of traced) {
-        if ((await reader.latest(path)) === undefined) lacking.push(board);
+      for (const { path, missingOn } of traced) {
+        if ((await reader.readLatest(path)) === undefined) missingOn.push(board);
       }
       await reader.close();
     }
-    return traced.every(({ lacking }) => [0, context.boardIds.length].includes(lacking.length));
+    return traced.every(({ missingOn }) => [0, context.boardIds.length].includes(missingOn.length));
   });
   return traced;
 }
 
-function checkLoss(writes: readonly Traced[]): Finding {
+function checkLoss(writes: readonly TracedWrite[]): Finding {
   const stored = writes.filter(({ storedMs }) => storedMs !== null);
   const violations = stored
-    .filter(({ lacking }) => lacking.length > 0)
+    .filter(({ missingOn }) => missingOn.length > 0)
     .map(
       (it) =>
-        `${acknowledgmentText(it)} At the end it is missing on boards ${it.lacking.join(', ')}.`,
+        `${acknowledgmentText(it)} At the end it is missing on boards ${it.missingOn.join(', ')}.`,
     );
   const acknowledged = writes.map(acknowledgmentText).join(' ');
-  const proof = `${acknowledged} Every board has all acknowledged writes.`;
-  return { ...findingOf(stored.length, violations, proof), isAboutLoss: true };
+  const evidence = `${acknowledged} Every board has all acknowledged writes.`;
+  return { ...createFinding(stored.length, violations, evidence), isAboutLoss: true };
 }
 
 /** Ignores partitions that omit a board, because that board still reaches both sides. */
@@ -167,16 +167,16 @@ function cutsOf(context: WorkloadContext): Fault[] {
 }
 
 function checkSides(writes: readonly Write[]): Finding {
-  const isTwoSided = (some: readonly Write[]): boolean =>
-    new Set(some.map((it) => it.board)).size > 1;
-  const textOf = (some: readonly Write[]): string => some.map(acknowledgmentText).join(' ');
+  const isTwoSided = (subset: readonly Write[]): boolean =>
+    new Set(subset.map((it) => it.board)).size > 1;
+  const textOf = (subset: readonly Write[]): string => subset.map(acknowledgmentText).join(' ');
   const trials = [...new Set(writes.flatMap(({ cuts }) => cuts))]
     .map((cut) => writes.filter(({ cuts }) => cuts.includes(cut)))
     .filter(isTwoSided);
   if (trials.length === 0)
-    return notTried('No partition of the whole ensemble had a write on each side.');
+    return untestedFinding('No partition of the whole ensemble had a write on each side.');
   const failed = trials.filter((trial) => isTwoSided(trial.filter((it) => it.storedMs !== null)));
-  return findingOf(trials.length, failed.map(textOf), textOf(trials.flat()));
+  return createFinding(trials.length, failed.map(textOf), textOf(trials.flat()));
 }
 
 function acknowledgmentText({ path, board, storedMs }: Write): string {
@@ -184,16 +184,16 @@ function acknowledgmentText({ path, board, storedMs }: Write): string {
   return `Board ${board} acknowledged ${path} at ${formatRunTime(storedMs)}.`;
 }
 
-function tableOf(writes: readonly Traced[], boards: readonly number[]): Exhibit {
+function createTable(writes: readonly TracedWrite[], boards: readonly number[]): Figure {
   return {
     type: 'table',
     title: 'Acknowledged and stored writes',
     caption: 'Both znodes were read from each board after the partition was repaired.',
     columns: ['Znode', 'Acknowledged', ...boards.map((board) => `Board ${board}`)],
-    rows: writes.map(({ path, storedMs, lacking }) => [
+    rows: writes.map(({ path, storedMs, missingOn }) => [
       path,
       storedMs === null ? 'no' : 'yes',
-      ...boards.map((board) => (lacking.includes(board) ? 'missing' : 'present')),
+      ...boards.map((board) => (missingOn.includes(board) ? 'missing' : 'present')),
     ]),
   };
 }

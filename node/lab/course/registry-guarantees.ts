@@ -1,8 +1,8 @@
 /** Checks the guarantees of the service registry against the recorded lookups. */
 
-import { findingOf, notTried } from '../guarantees/findings.ts';
+import { createFinding, untestedFinding } from '../guarantees/findings.ts';
 import type { Finding } from '../record.ts';
-import { counted, formatElapsed, formatRunTime } from '../report/format.ts';
+import { pluralize, formatElapsed, formatRunTime } from '../report/format.ts';
 
 export interface Service {
   readonly name: string;
@@ -28,8 +28,8 @@ export function checkLiveServices(
       .filter(({ name, lastRenewalMs }) => answeredMs < lastRenewalMs && !names.includes(name))
       .map(({ name }) => `At ${formatRunTime(answeredMs)}, board ${board} did not list ${name}.`),
   );
-  const proof = `All ${counted(lookups.length, 'successful lookup')} listed every live service.`;
-  return { ...findingOf(lookups.length, violations, proof), isAboutLoss: true };
+  const evidence = `All ${pluralize(lookups.length, 'successful lookup')} listed every live service.`;
+  return { ...createFinding(lookups.length, violations, evidence), isAboutLoss: true };
 }
 
 /** `electionsMs` holds the start time of each leader. A new leader restarts the TTL. */
@@ -40,10 +40,10 @@ export function checkExpiry(
   electionsMs: readonly number[],
 ): Finding {
   if (tickMs === null)
-    return notTried('The boards do not report their tickTime: add conf to 4lw.commands.whitelist.');
-  const later = lookups.filter(({ requestedMs }) => requestedMs > lastRenewalMs);
+    return untestedFinding('The boards do not report their tickTime: add conf to 4lw.commands.whitelist.');
+  const lookupsAfterStop = lookups.filter(({ requestedMs }) => requestedMs > lastRenewalMs);
   const allowedMs = ttlMs + 2 * tickMs;
-  const violations = later.flatMap(({ board, requestedMs, names }) => {
+  const violations = lookupsAfterStop.flatMap(({ board, requestedMs, names }) => {
     const sinceMs = Math.max(lastRenewalMs, ...electionsMs.filter((atMs) => atMs <= requestedMs));
     if (!names.includes(name) || requestedMs <= sinceMs + allowedMs) return [];
     return (
@@ -51,28 +51,28 @@ export function checkExpiry(
       'it stopped.'
     );
   });
-  const gone = later.find(({ names }) => !names.includes(name));
-  if (gone === undefined && violations.length === 0) {
-    return notTried('No service stopped renewing for long enough.');
+  const removal = lookupsAfterStop.find(({ names }) => !names.includes(name));
+  if (removal === undefined && violations.length === 0) {
+    return untestedFinding('No service stopped renewing for long enough.');
   }
-  const proof =
-    `The entry of ${name} was removed ${formatElapsed((gone?.requestedMs ?? 0) - lastRenewalMs)} ` +
+  const evidence =
+    `The entry of ${name} was removed ${formatElapsed((removal?.requestedMs ?? 0) - lastRenewalMs)} ` +
     `after its last renewal; the limit (TTL plus two ticks) is ${formatElapsed(allowedMs)}.`;
-  return findingOf(later.length, violations, proof);
+  return createFinding(lookupsAfterStop.length, violations, evidence);
 }
 
 /** An interval in which every service renewed its entry. */
-export interface Round {
+export interface RenewalRound {
   readonly renewals: number;
   readonly transactions: number;
 }
 
 /** One round without a transaction suffices, because other rounds may include unrelated writes. */
-export function checkRenewals(rounds: readonly Round[]): Finding {
+export function checkRenewals(rounds: readonly RenewalRound[]): Finding {
   const texts = rounds.map(({ renewals, transactions }) => {
-    const made = counted(transactions, 'transaction');
-    return `During ${counted(renewals, 'renewal')}, the boards committed ${made}.`;
+    const transactionsText = pluralize(transactions, 'transaction');
+    return `During ${pluralize(renewals, 'renewal')}, the boards committed ${transactionsText}.`;
   });
-  const quiet = texts[rounds.findIndex(({ transactions }) => transactions === 0)];
-  return findingOf(rounds.length, quiet === undefined ? texts : [], quiet ?? '');
+  const idleRoundText = texts[rounds.findIndex(({ transactions }) => transactions === 0)];
+  return createFinding(rounds.length, idleRoundText === undefined ? texts : [], idleRoundText ?? '');
 }

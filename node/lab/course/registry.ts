@@ -1,18 +1,18 @@
 /** The `registry` workload: services renew their entries while clients query every board. */
 
-import { notTried } from '../guarantees/findings.ts';
-import type { Exhibit } from '../report/exhibit.ts';
+import { untestedFinding } from '../guarantees/findings.ts';
+import type { Figure } from '../report/exhibit.ts';
 import { eventsOf } from '../report/spans.ts';
 import type { RunningWorkload, Workload, WorkloadContext, WorkloadResult } from '../workload.ts';
-import { waitFor, zxidOf } from './board-waits.ts';
-import { Loops } from './loops.ts';
+import { waitFor, queryZxid } from './board-waits.ts';
+import { ClientLoops } from './loops.ts';
 import { REGISTRY_PORT_KEY, RegistryCaller } from './registry-caller.ts';
 import {
   checkExpiry,
   checkLiveServices,
   checkRenewals,
   type Lookup,
-  type Round,
+  type RenewalRound,
   type Service,
 } from './registry-guarantees.ts';
 
@@ -21,7 +21,7 @@ const ENTRY_EXPIRES = 'a silent service goes within its ttl and two ticks';
 const NO_WRITES = 'renewals write nothing';
 
 const COUNT = 'count what renewals write';
-const SILENCE = 'let the last service fall silent';
+const STOP_SERVICE = 'let the last service fall silent';
 const AWAIT_EXPIRY = 'wait until its entry has gone';
 
 const TTL_MS = 6000;
@@ -33,37 +33,37 @@ const ROUNDS_MAX = 5;
 export const REGISTRY: Workload = {
   name: 'registry',
   guarantees: [NONE_MISSING, ENTRY_EXPIRES, NO_WRITES],
-  steps: [COUNT, SILENCE, AWAIT_EXPIRY],
+  steps: [COUNT, STOP_SERVICE, AWAIT_EXPIRY],
   writesRarely: true,
   portKeys: [REGISTRY_PORT_KEY],
   start: (context) => new RegistryRun(context).start(),
 };
 
 interface RunningService extends Service {
-  readonly loops: Loops;
+  readonly loops: ClientLoops;
   renewals: number;
 }
 
 class RegistryRun implements RunningWorkload {
   private readonly context: WorkloadContext;
   private readonly services: RunningService[] = [];
-  private readonly lookupLoops: Loops;
+  private readonly lookupLoops: ClientLoops;
   private readonly lookups: Lookup[] = [];
-  private readonly rounds: Round[] = [];
+  private readonly rounds: RenewalRound[] = [];
   /** Null if the boards reject the four-letter word `conf`, as real boards do by default. */
   private tickMs: number | null = null;
 
   constructor(context: WorkloadContext) {
     this.context = context;
-    this.lookupLoops = new Loops(context);
+    this.lookupLoops = new ClientLoops(context);
   }
 
   async start(): Promise<this> {
     const { context, services } = this;
     const [first = 1] = context.boardIds;
     const conf = await waitFor(context, `board ${first} to report its tickTime`, async () => {
-      const answer = await context.askWord(first, 'conf');
-      return /^tickTime=|not in the whitelist/m.test(answer) && answer;
+      const response = await context.sendFourLetterWord(first, 'conf');
+      return /^tickTime=|not in the whitelist/m.test(response) && response;
     });
     this.tickMs = Number(/^tickTime=(\d+)$/m.exec(conf)?.[1]) || null;
     for (let number = 1; number <= context.clientCount; number += 1) this.addService(`pi${number}`);
@@ -87,14 +87,14 @@ class RegistryRun implements RunningWorkload {
     const last = this.services.at(-1);
     if (last === undefined) return;
     if (sentence === COUNT) return await this.countWrites();
-    if (sentence === SILENCE) {
+    if (sentence === STOP_SERVICE) {
       await last.loops.stop();
       last.lastRenewalMs = Math.min(last.lastRenewalMs, context.nowMs());
       context.recorder.connection(last.name, 'closed');
       return context.note(`The service ${last.name} stops renewing its entry`);
     }
-    const isGone = (): boolean => this.lookups.at(-1)?.names.includes(last.name) === false;
-    if (await context.until(context.waitTimeoutMs, isGone))
+    const isExpired = (): boolean => this.lookups.at(-1)?.names.includes(last.name) === false;
+    if (await context.until(context.waitTimeoutMs, isExpired))
       context.note(`The entry of ${last.name} has expired`);
   }
 
@@ -113,24 +113,24 @@ class RegistryRun implements RunningWorkload {
       [NONE_MISSING]: checkLiveServices(services, lookups),
       [ENTRY_EXPIRES]: last
         ? checkExpiry(last, lookups, this.tickMs, electionsMs)
-        : notTried('No service ran.'),
+        : untestedFinding('No service ran.'),
       [NO_WRITES]: checkRenewals(this.rounds),
     };
-    return { findings, exhibits: [curveOf(lookups)] };
+    return { findings, exhibits: [createChart(lookups)] };
   }
 
   private addService(name: string): void {
     const { context } = this;
     const caller = new RegistryCaller(context, name, context.boards);
     const lastRenewalMs = Number.POSITIVE_INFINITY;
-    const service = { name, ttlMs: TTL_MS, lastRenewalMs, renewals: 0, loops: new Loops(context) };
+    const service = { name, ttlMs: TTL_MS, lastRenewalMs, renewals: 0, loops: new ClientLoops(context) };
     this.services.push(service);
-    let pauseMs = 0;
+    let delayMs = 0;
     // Pause first, so that a stopped loop ends with a renewal and `lastRenewalMs` is exact.
     service.loops.repeat(0, async () => {
-      await context.pause(pauseMs);
+      await context.sleep(delayMs);
       const grantedMs = await caller.register(TTL_MS);
-      pauseMs = grantedMs === null ? RETRY_MS : RENEW_MS;
+      delayMs = grantedMs === null ? RETRY_MS : RENEW_MS;
       if (grantedMs === null) return;
       service.ttlMs = grantedMs;
       service.renewals += 1;
@@ -139,20 +139,20 @@ class RegistryRun implements RunningWorkload {
 
   private async countWrites(): Promise<void> {
     const { context, rounds } = this;
-    const living = this.services.filter(({ lastRenewalMs }) => lastRenewalMs > context.nowMs());
+    const liveServices = this.services.filter(({ lastRenewalMs }) => lastRenewalMs > context.nowMs());
     const lastZxid = async (): Promise<number> =>
-      Math.max(...(await Promise.all(context.boardIds.map((board) => zxidOf(context, board)))));
-    while (living.length > 0 && rounds.length < ROUNDS_MAX && rounds.at(-1)?.transactions !== 0) {
-      const before = await lastZxid();
-      for (const service of living) service.renewals = 0;
-      await waitFor(context, 'the services to renew', () => living.every((it) => it.renewals > 1));
-      const renewals = living.reduce((sum, service) => sum + service.renewals, 0);
-      rounds.push({ renewals, transactions: (await lastZxid()) - before });
+      Math.max(...(await Promise.all(context.boardIds.map((board) => queryZxid(context, board)))));
+    while (liveServices.length > 0 && rounds.length < ROUNDS_MAX && rounds.at(-1)?.transactions !== 0) {
+      const startZxid = await lastZxid();
+      for (const service of liveServices) service.renewals = 0;
+      await waitFor(context, 'the services to renew', () => liveServices.every((it) => it.renewals > 1));
+      const renewals = liveServices.reduce((sum, service) => sum + service.renewals, 0);
+      rounds.push({ renewals, transactions: (await lastZxid()) - startZxid });
     }
   }
 }
 
-function curveOf(lookups: readonly Lookup[]): Exhibit {
+function createChart(lookups: readonly Lookup[]): Figure {
   const points = lookups.map(({ answeredMs, names }) => [answeredMs, names.length] as const);
   return {
     type: 'curves',

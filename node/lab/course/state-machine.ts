@@ -4,18 +4,18 @@
  * order.
  */
 
-import { findingOf, notTried } from '../guarantees/findings.ts';
+import { createFinding, untestedFinding } from '../guarantees/findings.ts';
 import type { Finding } from '../record.ts';
-import type { Exhibit } from '../report/exhibit.ts';
-import { counted, formatCount } from '../report/format.ts';
+import type { Figure } from '../report/exhibit.ts';
+import { pluralize, formatCount } from '../report/format.ts';
 import type { Workload, WorkloadContext } from '../workload.ts';
 import { CourseClient } from './course-client.ts';
-import { addClock, append, type ClockEvent, readOn } from './event-log.ts';
-import { Loops } from './loops.ts';
+import { addClock, append, type ClockEvent, readNewEvents } from './event-log.ts';
+import { ClientLoops } from './loops.ts';
 
 const SAME_ORDER = 'all replicas take the same steps in the same order';
-const NONE_LOST = 'no clock event is lost';
-const NONE_TWICE = 'no clock event is applied twice';
+const NO_LOST_EVENTS = 'no clock event is lost';
+const NO_DUPLICATES = 'no clock event is applied twice';
 
 const TICK_MS = 50;
 const STEPS_SHOWN = 8;
@@ -31,114 +31,114 @@ interface Turnstile {
 }
 
 /** A coin unlocks the turnstile. A push lets one person through if it is open, then locks it. */
-function nextState({ isOpen, passed }: Turnstile, { input }: ClockEvent): Turnstile {
-  if (input === 'coin') return { isOpen: true, passed };
-  return { isOpen: false, passed: isOpen ? passed + 1 : passed };
+function nextState({ isOpen, passed: passCount }: Turnstile, { input }: ClockEvent): Turnstile {
+  if (input === 'coin') return { isOpen: true, passed: passCount };
+  return { isOpen: false, passed: isOpen ? passCount + 1 : passCount };
 }
 
 export const STATE_MACHINE: Workload = {
   name: 'state-machine',
-  guarantees: [SAME_ORDER, NONE_LOST, NONE_TWICE],
+  guarantees: [SAME_ORDER, NO_LOST_EVENTS, NO_DUPLICATES],
   async start(context) {
-    const loops = new Loops(context);
-    const sent: Sent = { acknowledged: [], repetitions: 0 };
+    const loops = new ClientLoops(context);
+    const sendLog: SendLog = { acknowledged: [], resendCount: 0 };
     for (let clock = 1; clock <= context.clientCount; clock += 1) {
-      await startClock(context, loops, clock, sent);
+      await startClock(context, loops, clock, sendLog);
     }
-    const replicaOf = (name: string, boards?: number[]): Replica & { client: CourseClient } => {
+    const createReplica = (name: string, boards?: number[]): Replica & { client: CourseClient } => {
       return { name, steps: [], client: new CourseClient(context, name, boards) };
     };
-    const replicas = context.boardIds.map((board) => replicaOf(`replica ${board}`, [board]));
-    for (const { client, steps } of replicas) loops.repeat(TICK_MS, () => readOn(client, steps));
+    const replicas = context.boardIds.map((board) => createReplica(`replica ${board}`, [board]));
+    for (const { client, steps } of replicas) loops.repeat(TICK_MS, () => readNewEvents(client, steps));
     return {
       async finish() {
         await loops.stop();
         // A fresh replica detects the loss of events that the others have already read.
-        replicas.push(replicaOf('new replica'));
-        const behind: string[] = [];
-        const catchingUp = replicas.map(async ({ name, client, steps }) => {
+        replicas.push(createReplica('new replica'));
+        const laggingReplicas: string[] = [];
+        const catchUps = replicas.map(async ({ name, client, steps }) => {
           const isDone = await context.until(context.waitTimeoutMs, async () => {
-            const synced = await client.attempt('read', (zk) => zk.sync('/'));
-            return synced !== null && readOn(client, steps);
+            const syncResult = await client.attempt('read', (zk) => zk.sync('/'));
+            return syncResult !== null && readNewEvents(client, steps);
           });
-          if (!isDone) behind.push(name);
+          if (!isDone) laggingReplicas.push(name);
         });
-        await Promise.all(catchingUp);
-        const findings = checkReplicas(replicas, sent);
-        if (behind.length > 0) {
-          const why = `${behind.join(', ')} could not read the whole log.`;
-          findings[NONE_LOST] = { ...notTried(why), isAboutLoss: true };
+        await Promise.all(catchUps);
+        const findings = checkReplicas(replicas, sendLog);
+        if (laggingReplicas.length > 0) {
+          const reason = `${laggingReplicas.join(', ')} could not read the whole log.`;
+          findings[NO_LOST_EVENTS] = { ...untestedFinding(reason), isAboutLoss: true };
         }
-        return { findings, exhibits: exhibitsOf(replicas) };
+        return { findings, exhibits: createFigures(replicas) };
       },
     };
   },
 };
 
-interface Sent {
+interface SendLog {
   readonly acknowledged: ClockEvent[];
-  repetitions: number;
+  resendCount: number;
 }
 
 async function startClock(
   context: WorkloadContext,
-  loops: Loops,
+  loops: ClientLoops,
   clock: number,
-  sent: Sent,
+  sendLog: SendLog,
 ): Promise<void> {
   const client = new CourseClient(context, `clock ${clock}`);
   await addClock(client, clock);
-  const eventAt = (tick: number): ClockEvent => {
+  const createEvent = (tick: number): ClockEvent => {
     return { clock, tick, input: context.prng.pick(['coin', 'push']) };
   };
-  let event = eventAt(1);
+  let event = createEvent(1);
   loops.repeat(TICK_MS, async () => {
     if (await append(client, event)) {
-      sent.acknowledged.push(event);
-      event = eventAt(event.tick + 1);
+      sendLog.acknowledged.push(event);
+      event = createEvent(event.tick + 1);
     } else {
-      sent.repetitions += 1;
+      sendLog.resendCount += 1;
     }
   });
 }
 
-export function checkReplicas(replicas: readonly Replica[], sent: Sent): Record<string, Finding> {
+export function checkReplicas(replicas: readonly Replica[], sendLog: SendLog): Record<string, Finding> {
   const [longest] = replicas.toSorted((a, b) => b.steps.length - a.steps.length);
-  const order = longest?.steps.map(eventText) ?? [];
-  const acknowledged = sent.acknowledged.map(eventText);
+  const referenceOrder = longest?.steps.map(eventText) ?? [];
+  const acknowledged = sendLog.acknowledged.map(eventText);
   const differences: string[] = [];
-  const lost: string[] = [];
-  const twice: string[] = [];
+  const losses: string[] = [];
+  const duplicates: string[] = [];
   for (const { name, steps } of replicas) {
-    const own = steps.map(eventText);
-    const at = own.findIndex((event, index) => event !== order[index]);
-    if (at >= 0) {
+    const replicaSteps = steps.map(eventText);
+    const mismatchIndex = replicaSteps.findIndex((event, index) => event !== referenceOrder[index]);
+    if (mismatchIndex >= 0) {
       differences.push(
-        `Step ${at + 1} is ${own[at]} in ${name}, ${order[at]} in ${longest?.name}.`,
+        `Step ${mismatchIndex + 1} is ${replicaSteps[mismatchIndex]} in ${name}, ${referenceOrder[mismatchIndex]} in ${longest?.name}.`,
       );
     }
     const applied = new Set<string>();
-    for (const event of own) {
-      if (applied.has(event)) twice.push(`${name} applied ${event} twice.`);
+    for (const event of replicaSteps) {
+      if (applied.has(event)) duplicates.push(`${name} applied ${event} twice.`);
       applied.add(event);
     }
     for (const event of acknowledged) {
-      if (!applied.has(event)) lost.push(`${name} is missing the acknowledged ${event}.`);
+      if (!applied.has(event)) losses.push(`${name} is missing the acknowledged ${event}.`);
     }
   }
-  const compared = `No two replicas differ in any of ${counted(order.length, 'step')}.`;
-  const complete = `Each replica has all ${counted(acknowledged.length, 'acknowledged event')}.`;
-  const once = `No step was applied twice, with ${counted(sent.repetitions, 'event')} resent.`;
+  const orderEvidence = `No two replicas differ in any of ${pluralize(referenceOrder.length, 'step')}.`;
+  const lossEvidence = `Each replica has all ${pluralize(acknowledged.length, 'acknowledged event')}.`;
+  const duplicateEvidence = `No step was applied twice, with ${pluralize(sendLog.resendCount, 'event')} resent.`;
   return {
-    [SAME_ORDER]: findingOf(order.length, differences, compared),
-    [NONE_LOST]: { ...findingOf(acknowledged.length, lost, complete), isAboutLoss: true },
-    [NONE_TWICE]: findingOf(order.length, twice, once),
+    [SAME_ORDER]: createFinding(referenceOrder.length, differences, orderEvidence),
+    [NO_LOST_EVENTS]: { ...createFinding(acknowledged.length, losses, lossEvidence), isAboutLoss: true },
+    [NO_DUPLICATES]: createFinding(referenceOrder.length, duplicates, duplicateEvidence),
   };
 }
 
-function exhibitsOf(replicas: readonly Replica[]): Exhibit[] {
-  const all = replicas.at(-1)?.steps ?? [];
-  const rows = [...all.entries()].slice(-STEPS_SHOWN).map(([index, event]) => {
+function createFigures(replicas: readonly Replica[]): Figure[] {
+  const allSteps = replicas.at(-1)?.steps ?? [];
+  const rows = [...allSteps.entries()].slice(-STEPS_SHOWN).map(([index, event]) => {
     const states = replicas.map(({ steps }) =>
       index < steps.length ? stateText(steps.slice(0, index + 1)) : '–',
     );
@@ -153,8 +153,8 @@ function exhibitsOf(replicas: readonly Replica[]): Exhibit[] {
 }
 
 function stateText(steps: readonly ClockEvent[]): string {
-  const { isOpen, passed } = steps.reduce(nextState, { isOpen: false, passed: 0 });
-  return `${isOpen ? 'open' : 'locked'}, ${passed} passed`;
+  const { isOpen, passed: passCount } = steps.reduce(nextState, { isOpen: false, passed: 0 });
+  return `${isOpen ? 'open' : 'locked'}, ${passCount} passed`;
 }
 
 function eventText({ clock, tick, input }: ClockEvent): string {

@@ -4,9 +4,9 @@
  */
 import { ErrorCode } from '../../core/request/error-code.ts';
 import { OpCode } from '../../core/request/op-code.ts';
-import { type CourseClient, unless } from './course-client.ts';
+import { type CourseClient, ignoreError } from './course-client.ts';
 
-export const FIRST_VALUES: readonly number[] = [300, 234, 56, 789];
+export const INITIAL_VALUES: readonly number[] = [300, 234, 56, 789];
 
 export interface Cell {
   readonly path: string;
@@ -39,8 +39,8 @@ export const COORDINATED: VectorService = {
     const writes = cells.map(({ path, value, version }) => {
       return { type: OpCode.setData, path, data: Buffer.from(String(value)), version };
     });
-    const answer = client.attempt('write', (zk) => zk.multi(writes));
-    return Boolean(await unless(ErrorCode.badVersion, answer));
+    const response = client.attempt('write', (zk) => zk.multi(writes));
+    return Boolean(await ignoreError(ErrorCode.badVersion, response));
   },
 };
 
@@ -68,10 +68,10 @@ export const NAIVE: VectorService = {
 export async function createVector(service: VectorService, client: CourseClient): Promise<void> {
   await client.create(service.root);
   for (const [index, path] of pathsOf(service).entries()) {
-    await client.create(path, String(FIRST_VALUES[index]));
+    await client.create(path, String(INITIAL_VALUES[index]));
   }
 }
 
 function pathsOf({ root }: VectorService): string[] {
-  return FIRST_VALUES.map((_, index) => `${root}/${index}`);
+  return INITIAL_VALUES.map((_, index) => `${root}/${index}`);
 }

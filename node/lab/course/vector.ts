@@ -1,27 +1,27 @@
 /** The `vector` workload: runs both vector services and checks whether their sums stay constant. */
 import type { Prng } from '../../core/prng.ts';
-import { findingOf, notTried } from '../guarantees/findings.ts';
+import { createFinding, untestedFinding } from '../guarantees/findings.ts';
 import type { Finding } from '../record.ts';
-import type { Exhibit } from '../report/exhibit.ts';
-import { counted, formatCount, formatRunTime } from '../report/format.ts';
+import type { Figure } from '../report/exhibit.ts';
+import { pluralize, formatCount, formatRunTime } from '../report/format.ts';
 import type { Workload, WorkloadContext } from '../workload.ts';
 import { CourseClient } from './course-client.ts';
-import { Loops } from './loops.ts';
+import { ClientLoops } from './loops.ts';
 import {
   type Cell,
   COORDINATED,
   createVector,
-  FIRST_VALUES,
+  INITIAL_VALUES,
   NAIVE,
   type VectorService,
 } from './vector-service.ts';
 
-const SUM = FIRST_VALUES.reduce((a, b) => a + b);
-const SUM_STAYS = `with coordination the sum stays ${SUM}`;
-const NAIVE_SUM_STAYS = `without coordination the sum stays ${SUM}`;
+const SUM = INITIAL_VALUES.reduce((a, b) => a + b);
+const SUM_CONSTANT = `with coordination the sum stays ${SUM}`;
+const NAIVE_SUM_CONSTANT = `without coordination the sum stays ${SUM}`;
 const NONE_LOST = 'with coordination no acknowledged move is lost';
 
-const PAUSE_MS = 40;
+const INTERVAL_MS = 40;
 /** The delay between a writer's read and its write, which lets other writers interleave. */
 const THINK_MS = 10;
 const AMOUNT_MAX = 50;
@@ -31,29 +31,29 @@ interface Trial {
   readonly readings: { readonly atMs: number; readonly cells: readonly Cell[] }[];
   /** The acknowledged moves: two cells each, with their new values and previous versions. */
   readonly moves: (readonly Cell[])[];
-  readLast(): Promise<readonly Cell[] | null>;
+  readFinal(): Promise<readonly Cell[] | null>;
 }
 
 export const VECTOR: Workload = {
   name: 'vector',
-  guarantees: [SUM_STAYS, NONE_LOST, NAIVE_SUM_STAYS],
-  expectedToBreak: [NAIVE_SUM_STAYS],
+  guarantees: [SUM_CONSTANT, NONE_LOST, NAIVE_SUM_CONSTANT],
+  expectedToBreak: [NAIVE_SUM_CONSTANT],
   async start(context) {
-    const loops = new Loops(context);
-    const [careful, naive] = await Promise.all([
+    const loops = new ClientLoops(context);
+    const [coordinated, naive] = await Promise.all([
       startTrial(context, loops, COORDINATED),
       startTrial(context, loops, NAIVE),
     ]);
     return {
       async finish() {
         await loops.stop();
-        const [last] = await Promise.all([careful.readLast(), naive.readLast()]);
+        const [last] = await Promise.all([coordinated.readFinal(), naive.readFinal()]);
         const findings = {
-          [SUM_STAYS]: checkSum(careful),
-          [NONE_LOST]: { ...checkMoves(careful.moves, last), isAboutLoss: true },
-          [NAIVE_SUM_STAYS]: checkSum(naive),
+          [SUM_CONSTANT]: checkSum(coordinated),
+          [NONE_LOST]: { ...checkMoves(coordinated.moves, last), isAboutLoss: true },
+          [NAIVE_SUM_CONSTANT]: checkSum(naive),
         };
-        return { findings, exhibits: exhibitsOf([careful, naive]) };
+        return { findings, exhibits: createFigures([coordinated, naive]) };
       },
     };
   },
@@ -61,7 +61,7 @@ export const VECTOR: Workload = {
 
 async function startTrial(
   context: WorkloadContext,
-  loops: Loops,
+  loops: ClientLoops,
   service: VectorService,
 ): Promise<Trial> {
   const prefix = service === NAIVE ? 'naive ' : '';
@@ -74,24 +74,24 @@ async function startTrial(
     return cells;
   };
   await createVector(service, reader);
-  loops.repeat(PAUSE_MS, () => read(reader));
+  loops.repeat(INTERVAL_MS, () => read(reader));
   for (let number = 1; number <= context.clientCount; number += 1) {
     const writer = new CourseClient(context, `${prefix}writer ${number}`);
-    await writer.latest(service.root);
-    loops.repeat(PAUSE_MS, async () => {
+    await writer.readLatest(service.root);
+    loops.repeat(INTERVAL_MS, async () => {
       const cells = await read(writer);
-      if (cells?.length !== FIRST_VALUES.length) return;
+      if (cells?.length !== INITIAL_VALUES.length) return;
       const move = randomMove(cells, context.prng);
-      await context.pause(THINK_MS);
+      await context.sleep(THINK_MS);
       if (await service.write(writer, move)) moves.push(move);
     });
   }
-  const readLast = (): Promise<Cell[] | null> =>
+  const readFinal = (): Promise<Cell[] | null> =>
     context.until(context.waitTimeoutMs, async () => {
       return (await reader.attempt('read', (zk) => zk.sync('/'))) !== null && read(reader);
     });
   const name = service === NAIVE ? 'without coordination' : 'with coordination';
-  return { name, readings, moves, readLast };
+  return { name, readings, moves, readFinal };
 }
 
 function randomMove(cells: readonly Cell[], prng: Prng): Cell[] {
@@ -105,37 +105,37 @@ function randomMove(cells: readonly Cell[], prng: Prng): Cell[] {
 }
 
 function checkSum({ readings, moves }: Trial): Finding {
-  const wrong = readings.filter(({ cells }) => sumOf(cells) !== SUM);
-  const [first] = wrong;
-  const all = counted(readings.length, 'read');
+  const badReadings = readings.filter(({ cells }) => sumOf(cells) !== SUM);
+  const [first] = badReadings;
+  const readsText = pluralize(readings.length, 'read');
   if (first === undefined) {
-    const proof = `All ${all} added up to ${SUM}, during ${counted(moves.length, 'move')}.`;
-    return findingOf(moves.length, [], proof);
+    const heldEvidence = `All ${readsText} added up to ${SUM}, during ${pluralize(moves.length, 'move')}.`;
+    return createFinding(moves.length, [], heldEvidence);
   }
   const { atMs, cells } = first;
   const evidence = [
-    `At ${formatRunTime(atMs)} a client read ${textOf(cells)}, which adds up to ${sumOf(cells)}.`,
-    `${formatCount(wrong.length)} of ${all} had a wrong sum.`,
+    `At ${formatRunTime(atMs)} a client read ${formatVector(cells)}, which adds up to ${sumOf(cells)}.`,
+    `${formatCount(badReadings.length)} of ${readsText} had a wrong sum.`,
   ];
   return { verdict: 'broken', evidence, atMs };
 }
 
 /** A move creates a new version of two cells. If it is lost, that version is missing or reused. */
 export function checkMoves(moves: Trial['moves'], last: readonly Cell[] | null): Finding {
-  if (last === null) return notTried('The vector could not be read at the end.');
-  const made = new Set<string>();
+  if (last === null) return untestedFinding('The vector could not be read at the end.');
+  const seenVersions = new Set<string>();
   const violations = moves.flat().flatMap(({ path, version }) => {
     const name = `Version ${version + 1} of ${path}`;
-    if (made.has(name)) return `${name} was acknowledged for two moves, so the first was lost.`;
-    made.add(name);
-    const isKept = last.some((cell) => cell.path === path && cell.version > version);
-    return isKept ? [] : `${name} was acknowledged but is missing at the end.`;
+    if (seenVersions.has(name)) return `${name} was acknowledged for two moves, so the first was lost.`;
+    seenVersions.add(name);
+    const isPresent = last.some((cell) => cell.path === path && cell.version > version);
+    return isPresent ? [] : `${name} was acknowledged but is missing at the end.`;
   });
-  const proof = `The coordinated vector holds all ${counted(moves.length, 'acknowledged move')}.`;
-  return findingOf(moves.length, violations, proof);
+  const heldEvidence = `The coordinated vector holds all ${pluralize(moves.length, 'acknowledged move')}.`;
+  return createFinding(moves.length, violations, heldEvidence);
 }
 
-function exhibitsOf(trials: readonly Trial[]): Exhibit[] {
+function createFigures(trials: readonly Trial[]): Figure[] {
   return [
     {
       type: 'curves',
@@ -148,11 +148,11 @@ function exhibitsOf(trials: readonly Trial[]): Exhibit[] {
     {
       type: 'table',
       title: 'The vectors at the end',
-      caption: `Both started as [${FIRST_VALUES.join(', ')}], on the same boards.`,
+      caption: `Both started as [${INITIAL_VALUES.join(', ')}], on the same boards.`,
       columns: ['Service', 'Moves', 'Vector', 'Sum'],
       rows: trials.map(({ name, moves, readings }) => {
         const cells = readings.at(-1)?.cells ?? [];
-        return [name, formatCount(moves.length), textOf(cells), String(sumOf(cells))];
+        return [name, formatCount(moves.length), formatVector(cells), String(sumOf(cells))];
       }),
     },
   ];
@@ -162,6 +162,6 @@ function sumOf(cells: readonly Cell[]): number {
   return cells.reduce((sum, { value }) => sum + value, 0);
 }
 
-function textOf(cells: readonly Cell[]): string {
+function formatVector(cells: readonly Cell[]): string {
   return `[${cells.map(({ value }) => value).join(', ')}]`;
 }

@@ -2,12 +2,12 @@
 import { isGreaterVote, PeerState, type Vote } from '../../core/zab/election/vote.ts';
 import { counterOf, epochOf, formatZxid } from '../../core/zxid.ts';
 import type { CapturedVote } from '../boards/boards.ts';
-import { findingOf } from '../guarantees/findings.ts';
+import { createFinding } from '../guarantees/findings.ts';
 import type { Finding } from '../record.ts';
-import type { MessageStep, MessagesExhibit } from '../report/exhibit.ts';
-import { counted } from '../report/format.ts';
+import type { MessageStep, SequenceFigure } from '../report/exhibit.ts';
+import { pluralize } from '../report/format.ts';
 
-export interface Ballot {
+export interface ElectionRecord {
   readonly boards: readonly number[];
   /** In order of arrival. */
   readonly received: readonly CapturedVote[];
@@ -15,78 +15,78 @@ export interface Ballot {
 }
 
 /** A newer history is not a violation if the winner's voters never received a vote for it. */
-export function checkWinner(ballot: Ballot): Finding {
-  const { leader } = ballot;
-  const votes = votesOf(ballot);
-  const text = notationOf(votes);
+export function checkWinner(election: ElectionRecord): Finding {
+  const { leader } = election;
+  const votes = votesOf(election);
+  const formatVote = createVoteFormatter(votes);
   const support = votes.filter(({ notification }) => notification.leader === leader);
-  const winning = support[0]?.notification;
-  if (winning === undefined) {
+  const winningVote = support[0]?.notification;
+  if (winningVote === undefined) {
     const violations = votes.length > 0 ? [`Board ${leader} won without a vote.`] : [];
-    return findingOf(0, violations, '');
+    return createFinding(0, violations, '');
   }
   const voters = new Set([leader, ...support.map(({ from }) => from)]);
   const violations = votes
-    .filter(({ from, notification }) => voters.has(from) && isGreaterVote(notification, winning))
+    .filter(({ from, notification }) => voters.has(from) && isGreaterVote(notification, winningVote))
     .map(({ from, notification }) => {
-      return `Board ${from} voted ${text(notification)}, but ${text(winning)} won.`;
+      return `Board ${from} voted ${formatVote(notification)}, but ${formatVote(winningVote)} won.`;
     });
-  if (voters.size * 2 <= ballot.boards.length) {
-    violations.push(`Board ${leader} is the leader with only ${counted(voters.size, 'vote')}.`);
+  if (voters.size * 2 <= election.boards.length) {
+    violations.push(`Board ${leader} is the leader with only ${pluralize(voters.size, 'vote')}.`);
   }
   const names = [...voters].sort().join(', ');
-  const proof = `Boards ${names} voted ${text(winning)}, and none of them sent a better vote.`;
-  return findingOf(votes.length, [...new Set(violations)], proof);
+  const evidence = `Boards ${names} voted ${formatVote(winningVote)}, and none of them sent a better vote.`;
+  return createFinding(votes.length, [...new Set(violations)], evidence);
 }
 
 /** Compares votes per link, because only within a link do they arrive in send order. */
-export function checkVoteChanges(ballot: Ballot): Finding {
-  const votes = votesOf(ballot);
-  const text = notationOf(votes);
+export function checkVoteChanges(election: ElectionRecord): Finding {
+  const votes = votesOf(election);
+  const formatVote = createVoteFormatter(votes);
   const changes = new Set<string>();
   const violations = new Set<string>();
   for (const [index, { from, to, notification }] of votes.entries()) {
-    const before = lastOnLink(votes.slice(0, index), from, to);
-    if (before === undefined) continue;
-    const change = `Board ${from} changed its vote from ${text(before)} to ${text(notification)}.`;
-    (isGreaterVote(notification, before) ? changes : violations).add(change);
+    const previous = lastOnLink(votes.slice(0, index), from, to);
+    if (previous === undefined) continue;
+    const change = `Board ${from} changed its vote from ${formatVote(previous)} to ${formatVote(notification)}.`;
+    (isGreaterVote(notification, previous) ? changes : violations).add(change);
   }
-  const proof = [`${counted(votes.length, 'vote')} arrived.`, ...changes].join(' ');
-  return findingOf(votes.length, [...violations], proof);
+  const evidence = [`${pluralize(votes.length, 'vote')} arrived.`, ...changes].join(' ');
+  return createFinding(votes.length, [...violations], evidence);
 }
 
-export function diagramOf(ballot: Ballot): MessagesExhibit {
-  const { boards, leader } = ballot;
-  const votes = votesOf(ballot);
-  const text = notationOf(votes);
-  const own = (board: number, label: string, remark: string): MessageStep => {
+export function createElectionDiagram(election: ElectionRecord): SequenceFigure {
+  const { boards, leader } = election;
+  const votes = votesOf(election);
+  const formatVote = createVoteFormatter(votes);
+  const localStep = (board: number, label: string, remark: string): MessageStep => {
     const party = boards.indexOf(board);
     return { from: party, to: party, label, remark, isStressed: label === 'leads' };
   };
-  const held = new Map<number, Vote>();
-  const openings = boards.flatMap((board) => {
+  const currentVotes = new Map<number, Vote>();
+  const initialSteps = boards.flatMap((board) => {
     const vote = votes.find(({ notification }) => notification.leader === board)?.notification;
     if (vote === undefined) return [];
-    held.set(board, vote);
+    currentVotes.set(board, vote);
     const remark = `Board ${board} votes for itself; its last zxid is ${formatZxid(vote.zxid)}.`;
-    return own(board, text(vote), remark);
+    return localStep(board, formatVote(vote), remark);
   });
   const messages = votes.map(({ from, to, notification }): MessageStep => {
-    const current = held.get(to);
+    const current = currentVotes.get(to);
     const isBetter = current === undefined || isGreaterVote(notification, current);
-    if (isBetter) held.set(to, notification);
+    if (isBetter) currentVotes.set(to, notification);
     return {
       from: boards.indexOf(from),
       to: boards.indexOf(to),
-      label: text(notification),
-      remark: current === undefined ? '' : comparison(notification, current, to, text),
+      label: formatVote(notification),
+      remark: current === undefined ? '' : describeComparison(notification, current, to, formatVote),
       isStressed: isBetter,
     };
   });
-  const winning = votes.find(({ notification }) => notification.leader === leader)?.notification;
-  const late = winning && votes.find(({ notification }) => isGreaterVote(notification, winning));
-  const why = late ? `: a majority had decided before ${text(late.notification)} arrived` : '';
-  const isShort = votes.some(({ notification }) => !text(notification).includes('0x'));
+  const winningVote = votes.find(({ notification }) => notification.leader === leader)?.notification;
+  const lateVote = winningVote && votes.find(({ notification }) => isGreaterVote(notification, winningVote));
+  const reason = lateVote ? `: a majority had decided before ${formatVote(lateVote.notification)} arrived` : '';
+  const isShort = votes.some(({ notification }) => !formatVote(notification).includes('0x'));
   return {
     type: 'messages',
     title: 'The election, vote by vote',
@@ -95,31 +95,31 @@ export function diagramOf(ballot: Ballot): MessagesExhibit {
       `(candidate, its last zxid)${isShort ? '; only the counter of the zxid is shown' : ''}. ` +
       'A board that receives a better vote than its own adopts it and sends it to all others.',
     parties: boards.map((board) => `Board ${board}`),
-    steps: [...openings, ...messages, own(leader, 'leads', `Board ${leader} is elected${why}.`)],
+    steps: [...initialSteps, ...messages, localStep(leader, 'leads', `Board ${leader} is elected${reason}.`)],
   };
 }
 
-type Notation = (vote: Vote) => string;
+type VoteFormatter = (vote: Vote) => string;
 
-function comparison(vote: Vote, current: Vote, board: number, text: Notation): string {
-  if (isSame(vote, current)) return `The same as board ${board}'s vote.`;
+function describeComparison(vote: Vote, current: Vote, board: number, formatVote: VoteFormatter): string {
+  if (isSameVote(vote, current)) return `The same as board ${board}'s vote.`;
   const [rank, size] = isGreaterVote(vote, current) ? ['Better', 'higher'] : ['Worse', 'lower'];
-  let why = `the same zxid, a ${size} id`;
-  if (vote.peerEpoch !== current.peerEpoch) why = `a ${size} epoch`;
-  else if (vote.zxid !== current.zxid) why = `a ${size} zxid`;
-  return `${rank} than board ${board}'s ${text(current)}: ${why}.`;
+  let reason = `the same zxid, a ${size} id`;
+  if (vote.peerEpoch !== current.peerEpoch) reason = `a ${size} epoch`;
+  else if (vote.zxid !== current.zxid) reason = `a ${size} zxid`;
+  return `${rank} than board ${board}'s ${formatVote(current)}: ${reason}.`;
 }
 
 /** The votes of the last round, without consecutive duplicates on a link. */
-function votesOf({ received, boards }: Ballot): CapturedVote[] {
-  const cast = received.filter(({ notification: { state, leader } }) => {
+function votesOf({ received, boards }: ElectionRecord): CapturedVote[] {
+  const lookingVotes = received.filter(({ notification: { state, leader } }) => {
     return state === PeerState.looking && boards.includes(leader);
   });
-  const round = Math.max(...cast.map(({ notification }) => notification.electionEpoch));
+  const round = Math.max(...lookingVotes.map(({ notification }) => notification.electionEpoch));
   const votes: CapturedVote[] = [];
-  for (const vote of cast.filter(({ notification }) => notification.electionEpoch === round)) {
-    const before = lastOnLink(votes, vote.from, vote.to);
-    if (before === undefined || !isSame(before, vote.notification)) votes.push(vote);
+  for (const vote of lookingVotes.filter(({ notification }) => notification.electionEpoch === round)) {
+    const previous = lastOnLink(votes, vote.from, vote.to);
+    if (previous === undefined || !isSameVote(previous, vote.notification)) votes.push(vote);
   }
   return votes;
 }
@@ -128,12 +128,12 @@ function lastOnLink(votes: readonly CapturedVote[], from: number, to: number): V
   return votes.findLast((vote) => vote.from === from && vote.to === to)?.notification;
 }
 
-function isSame(a: Vote, b: Vote): boolean {
+function isSameVote(a: Vote, b: Vote): boolean {
   return !isGreaterVote(a, b) && !isGreaterVote(b, a);
 }
 
 /** Uses the textbook notation `(1, 6)` if all zxids have the same epoch. */
-function notationOf(votes: readonly CapturedVote[]): Notation {
+function createVoteFormatter(votes: readonly CapturedVote[]): VoteFormatter {
   const epochs = new Set(votes.map(({ notification }) => epochOf(notification.zxid)));
   return ({ leader, zxid }) =>
     `(${leader}, ${epochs.size > 1 ? formatZxid(zxid) : counterOf(zxid)})`;

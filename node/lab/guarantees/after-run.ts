@@ -4,19 +4,19 @@ import { formatZxid } from '../../core/zxid.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import type { Journal } from '../boards/boards.ts';
 import type { FaultKind } from '../boards/faults.ts';
-import { checkJournalsAgree, committedIn } from '../checkers/journals.ts';
+import { checkJournalsAgree, findCommitted } from '../checkers/journals.ts';
 import type { Finding } from '../record.ts';
-import { BOARD_STATE_LABELS, counted, formatElapsed, formatRunTime } from '../report/format.ts';
+import { BOARD_STATE_LABELS, pluralize, formatElapsed, formatRunTime } from '../report/format.ts';
 import { exitText } from '../run/board-states.ts';
 import { boardsText } from '../run/fault-text.ts';
-import { LAB_ZNODE, opensSession, readTree, type Znodes } from '../run/lab-tree.ts';
+import { LAB_ZNODE, canOpenSession, readTree, type Znodes } from '../run/lab-tree.ts';
 import { awaitAllBoards, type RunState } from '../run/run-state.ts';
 import type { FinalState, WorkloadResult } from '../workload.ts';
 import { Guarantee } from './catalog.ts';
 import { checkFaultGuarantees } from './during-faults.ts';
-import { broken, held, logLines, notTried, violationOf } from './findings.ts';
+import { brokenFinding, heldFinding, logLines, untestedFinding, catchViolation } from './findings.ts';
 
-const READINGS_MAX = 3;
+const READ_ATTEMPTS_MAX = 3;
 
 /** The exit codes that are expected for each fault. */
 const EXPECTED_EXITS: Partial<Record<FaultKind, readonly (number | string)[]>> = {
@@ -31,14 +31,14 @@ const EXPECTED_EXITS: Partial<Record<FaultKind, readonly (number | string)[]>> =
 };
 
 /** Waits until all boards serve again. */
-export async function recovery(run: RunState): Promise<Finding> {
+export async function checkRecovery(run: RunState): Promise<Finding> {
   const { clock, states, boards, faults, waitTimeoutMs } = run;
   const missing = await awaitAllBoards(run);
   if (missing.length > 0) {
-    const late = missing.map((sid) => `board ${sid} ${BOARD_STATE_LABELS[states.stateOf(sid)]}`);
-    return broken(
+    const stateTexts = missing.map((sid) => `board ${sid} ${BOARD_STATE_LABELS[states.stateOf(sid)]}`);
+    return brokenFinding(
       [
-        `${formatElapsed(waitTimeoutMs)} after the last repair, ${late.join(', ')}`,
+        `${formatElapsed(waitTimeoutMs)} after the last repair, ${stateTexts.join(', ')}`,
         ...missing.flatMap((sid) => logLines(boards, sid)),
       ],
       clock.nowMs(),
@@ -46,16 +46,16 @@ export async function recovery(run: RunState): Promise<Finding> {
   }
   // A leader that has not noticed the loss of its followers still reports itself as leader.
   for (const board of boards.all) {
-    if (await clock.until(waitTimeoutMs, () => opensSession(board, clock.signal))) continue;
+    if (await clock.until(waitTimeoutMs, () => canOpenSession(board, clock.signal))) continue;
     const claim =
       `board ${board.sid} reports that it ` + `${BOARD_STATE_LABELS[states.stateOf(board.sid)]}`;
     const text =
       `${claim}, but did not open a client session within ` + `${formatElapsed(waitTimeoutMs)}`;
-    return broken([text, ...logLines(boards, board.sid)], clock.nowMs());
+    return brokenFinding([text, ...logLines(boards, board.sid)], clock.nowMs());
   }
   return faults.length === 0
-    ? notTried('no fault was injected')
-    : held(`all boards were serving again at ${formatRunTime(clock.nowMs())}`);
+    ? untestedFinding('no fault was injected')
+    : heldFinding(`all boards were serving again at ${formatRunTime(clock.nowMs())}`);
 }
 
 /** Call after the clients have stopped. Kills the servers that the lab started. */
@@ -64,7 +64,7 @@ export async function checkBoardGuarantees(
   result: WorkloadResult,
 ): Promise<Record<string, Finding>> {
   const { boards, states, scenario } = run;
-  const trees = await treesOf(run);
+  const trees = await readTrees(run);
   const sinceMs = run.clock.nowMs();
   const leader = await run.clock.until(trees.size > 0 ? run.waitTimeoutMs : 0, () =>
     states.leader(sinceMs),
@@ -86,62 +86,62 @@ export async function checkBoardGuarantees(
   }
   const leaderFirst = [...journals].sort(([a], [b]) => Number(b === leader) - Number(a === leader));
   const candidates = leaderFirst.map(([, journal]) => journal);
-  const value = leader === null ? null : committedIn(candidates, last);
+  const value = leader === null ? null : findCommitted(candidates, last);
   const finalState: FinalState = {
     trees,
     committed: value === null ? { reason } : { value },
     isPicketOnly:
       boards.kind !== 'real' && !scenario.layout.boards.some(({ program }) => program === 'apache'),
   };
-  const own = { ...result.findings, ...result.checkFinalState?.(finalState) };
-  const loss = Object.values(own).find(({ isAboutLoss }) => isAboutLoss);
+  const workloadFindings = { ...result.findings, ...result.checkFinalState?.(finalState) };
+  const loss = Object.values(workloadFindings).find(({ isAboutLoss }) => isAboutLoss);
   return {
     ...checkFaultGuarantees(run),
     [Guarantee.sameData]:
-      violationOf(() => checkJournalsAgree(journals, last)) ?? sameData(run, trees, journals.size),
-    [Guarantee.noCrash]: noCrash(run, result.corrupted),
-    [Guarantee.powerCut]: powerCut(run, loss),
-    ...withCaveats(run, own),
+      catchViolation(() => checkJournalsAgree(journals, last)) ?? checkSameData(run, trees, journals.size),
+    [Guarantee.noCrash]: checkNoCrash(run, result.corrupted),
+    [Guarantee.powerCut]: checkPowerCut(run, loss),
+    ...addCaveats(run, workloadFindings),
   };
 }
 
 /** Rereads trees that differ, because an abandoned write may commit between two reads. */
-async function treesOf({ boards, states, clock }: RunState): Promise<FinalState['trees']> {
+async function readTrees({ boards, states, clock }: RunState): Promise<FinalState['trees']> {
   const root = boards.kind === 'real' ? LAB_ZNODE : '/';
-  for (let reading = 1; ; reading += 1) {
+  for (let attempt = 1; ; attempt += 1) {
     clock.signal.throwIfAborted();
-    const serving = boards.all.filter(({ sid }) => states.serves(sid));
+    const serving = boards.all.filter(({ sid }) => states.isServing(sid));
     const read = await Promise.all(serving.map((board) => readTree(board, root, clock.signal)));
     const trees = new Map(
       serving.flatMap(({ sid }, index): [number, Znodes][] =>
         read[index] ? [[sid, read[index]]] : [],
       ),
     );
-    const isConsistent = trees.size === boards.all.length && differencesOf(trees).length === 0;
-    if (isConsistent || reading === READINGS_MAX) return trees;
-    await clock.pause(500);
+    const isConsistent = trees.size === boards.all.length && findTreeDifferences(trees).length === 0;
+    if (isConsistent || attempt === READ_ATTEMPTS_MAX) return trees;
+    await clock.sleep(500);
   }
 }
 
-function sameData({ boards }: RunState, trees: FinalState['trees'], journals: number): Finding {
-  const differences = differencesOf(trees);
-  if (differences.length > 0) return broken(differences);
+function checkSameData({ boards }: RunState, trees: FinalState['trees'], journals: number): Finding {
+  const differences = findTreeDifferences(trees);
+  if (differences.length > 0) return brokenFinding(differences);
   const unread = boards.all.map(({ sid }) => sid).filter((sid) => !trees.has(sid));
-  if (unread.length > 0) return notTried(`the tree of ${boardsText(unread)} could not be read`);
+  if (unread.length > 0) return untestedFinding(`the tree of ${boardsText(unread)} could not be read`);
   const [size = 0] = [...trees.values()].map((tree) => tree.size);
-  if (trees.size < 2 || size < 2) return notTried('there was nothing to compare');
-  return held(
-    `${counted(size, 'znode')} are identical on ` +
-      `${counted(trees.size, 'board')}${journals > 1 ? `, and ${journals} journals agree` : ''}`,
+  if (trees.size < 2 || size < 2) return untestedFinding('there was nothing to compare');
+  return heldFinding(
+    `${pluralize(size, 'znode')} are identical on ` +
+      `${pluralize(trees.size, 'board')}${journals > 1 ? `, and ${journals} journals agree` : ''}`,
   );
 }
 
 /** Ignores ephemeral znodes, because their sessions may expire while the boards are read. */
-export function differencesOf(trees: FinalState['trees']): string[] {
-  const lasting = [...trees.values()].flatMap((tree) =>
+export function findTreeDifferences(trees: FinalState['trees']): string[] {
+  const persistentZnodes = [...trees.values()].flatMap((tree) =>
     [...tree].filter(([, { stat }]) => stat.ephemeralOwner.isNone),
   );
-  return [...new Set(lasting.map(([path]) => path))].flatMap((path) => {
+  return [...new Set(persistentZnodes.map(([path]) => path))].flatMap((path) => {
     const states = [...trees].map(([sid, tree]) => ({ sid, text: znodeText(tree.get(path)) }));
     const [first] = states;
     const other = states.find(({ text }) => text !== first?.text);
@@ -159,11 +159,11 @@ function znodeText(znode: DataAndStat | undefined): string {
   );
 }
 
-export function noCrash(
+export function checkNoCrash(
   { boards, exits, faults }: RunState,
   corrupted: readonly number[] = [],
 ): Finding {
-  if (boards.kind === 'real') return notTried('the lab cannot see processes on real boards');
+  if (boards.kind === 'real') return untestedFinding('the lab cannot see processes on real boards');
   const crash = exits.find(
     ({ sid, how, atMs }) =>
       !(how === ExitCode.diverged && corrupted.includes(sid)) &&
@@ -173,32 +173,32 @@ export function noCrash(
       ),
   );
   if (crash !== undefined)
-    return broken(
+    return brokenFinding(
       [
         `the server on board ${crash.sid} exited unexpectedly with ${exitText(crash.how)}`,
         ...crash.log,
       ],
       crash.atMs,
     );
-  const stops = new Set(
+  const expectedHalts = new Set(
     exits.map(({ sid, how }) => `board ${sid} halted as expected for its fault (${exitText(how)})`),
   );
-  return stops.size === 0 ? held('no server exited unless the lab stopped it') : held(...stops);
+  return expectedHalts.size === 0 ? heldFinding('no server exited unless the lab stopped it') : heldFinding(...expectedHalts);
 }
 
-function powerCut({ faults }: RunState, loss: Finding | undefined): Finding {
+function checkPowerCut({ faults }: RunState, loss: Finding | undefined): Finding {
   const cuts = faults.filter(({ fault }) => fault.kind === 'power');
-  if (cuts.length === 0) return notTried('no board was unplugged');
-  if (loss === undefined) return notTried('this workload does not check for lost writes');
+  if (cuts.length === 0) return untestedFinding('no board was unplugged');
+  if (loss === undefined) return untestedFinding('this workload does not check for lost writes');
   if (loss.verdict !== 'held') return { ...loss, isAboutLoss: false };
   const caveat = cuts.find((cut) => cut.caveat !== undefined)?.caveat;
   return caveat === undefined
-    ? held(`no acknowledged write is missing after ${counted(cuts.length, 'power cut')}`)
-    : notTried(caveat);
+    ? heldFinding(`no acknowledged write is missing after ${pluralize(cuts.length, 'power cut')}`)
+    : untestedFinding(caveat);
 }
 
 /** Adds the limits of emulated power cuts to every finding that reports no data loss. */
-function withCaveats(
+function addCaveats(
   { faults }: RunState,
   findings: Record<string, Finding>,
 ): Record<string, Finding> {
@@ -206,11 +206,11 @@ function withCaveats(
     faults.flatMap(({ fault, caveat }) => (fault.kind === 'power' && caveat) || []),
   );
   return Object.fromEntries(
-    Object.entries(findings).map(([promise, found]) => [
+    Object.entries(findings).map(([promise, finding]) => [
       promise,
-      found.isAboutLoss && found.verdict === 'held'
-        ? { ...found, evidence: [...found.evidence, ...caveats] }
-        : found,
+      finding.isAboutLoss && finding.verdict === 'held'
+        ? { ...finding, evidence: [...finding.evidence, ...caveats] }
+        : finding,
     ]),
   );
 }

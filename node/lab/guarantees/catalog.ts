@@ -1,7 +1,7 @@
 /** The guarantees that any scenario with boards can list, regardless of its workload. */
 
 import { parseTime } from '../scenario/times.ts';
-import { quote, ScenarioValueError, suggestion } from '../scenario/value-error.ts';
+import { quote, ScenarioValueError, formatSuggestion } from '../scenario/value-error.ts';
 import type { Workload } from '../workload.ts';
 
 export const Guarantee = {
@@ -19,16 +19,16 @@ export const Guarantee = {
 /** Shorthand for the workload's guarantees plus those that must hold under any fault. */
 export const DEFAULT_GUARANTEES = 'the usual promises';
 
-const ALWAYS = [Guarantee.sameData, Guarantee.oneLeader, Guarantee.noCrash, Guarantee.recovery];
+const BASE_GUARANTEES = [Guarantee.sameData, Guarantee.oneLeader, Guarantee.noCrash, Guarantee.recovery];
 
 /** The guarantees that a sentence in a scenario file expands to. */
 export function expandGuarantees(
   sentence: string,
   { guarantees, expectedToBreak = [], isModel, writesRarely }: Workload,
 ): readonly string[] {
-  const defaults = guarantees.filter((promise) => !expectedToBreak.includes(promise));
-  if (sentence === DEFAULT_GUARANTEES) return isModel ? defaults : [...defaults, ...ALWAYS];
-  const isPause = !isModel && pauseLimitOf(sentence) !== undefined;
+  const defaults = guarantees.filter((guarantee) => !expectedToBreak.includes(guarantee));
+  if (sentence === DEFAULT_GUARANTEES) return isModel ? defaults : [...defaults, ...BASE_GUARANTEES];
+  const isPause = !isModel && parsePauseLimit(sentence) !== undefined;
   if (
     writesRarely &&
     (isPause || sentence === Guarantee.writesContinue || sentence === Guarantee.minority)
@@ -39,17 +39,17 @@ export function expandGuarantees(
     );
   if (isPause) return [sentence];
   const pause = `writes pause for at most ${/\d[\d.]* ?[a-z]+$/.exec(sentence)?.[0] ?? '2s'}`;
-  const known = isModel ? guarantees : [...guarantees, ...Object.values(Guarantee), pause];
-  const promise = known.find((it) => it.toLowerCase() === sentence);
-  if (promise !== undefined) return [promise];
+  const candidates = isModel ? guarantees : [...guarantees, ...Object.values(Guarantee), pause];
+  const guarantee = candidates.find((it) => it.toLowerCase() === sentence);
+  if (guarantee !== undefined) return [guarantee];
   throw new ScenarioValueError(
     `${quote(sentence)} is not a guarantee of this workload; ` +
-      suggestion(sentence, [DEFAULT_GUARANTEES, ...known]),
+      formatSuggestion(sentence, [DEFAULT_GUARANTEES, ...candidates]),
   );
 }
 
 /** Parses the limit in "writes pause for at most ..."; returns undefined for other guarantees. */
-export function pauseLimitOf(promise: string): number | undefined {
-  const [, time] = /^writes pause for at most (.+)$/.exec(promise) ?? [];
+export function parsePauseLimit(guarantee: string): number | undefined {
+  const [, time] = /^writes pause for at most (.+)$/.exec(guarantee) ?? [];
   return time === undefined ? undefined : parseTime(time);
 }

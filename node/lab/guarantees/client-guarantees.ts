@@ -7,22 +7,22 @@ import type { Zxid } from '../../core/zxid.ts';
 import { isWrite } from '../checkers/attribution.ts';
 import { checkClientOrder } from '../checkers/client-order.ts';
 import { checkAppliedOnce, checkNothingLost } from '../checkers/durability.ts';
-import { nameOf } from '../checkers/operation-text.ts';
+import { describeOperation } from '../checkers/operation-text.ts';
 import { ResponseChecker } from '../checkers/responses.ts';
 import { checkWatches } from '../checkers/watches.ts';
 import type { ClientHistory, Operation } from '../clients/history.ts';
 import type { Finding } from '../record.ts';
-import { counted, formatCount, formatRunTime } from '../report/format.ts';
+import { pluralize, formatCount, formatRunTime } from '../report/format.ts';
 import { boardsText } from '../run/fault-text.ts';
 import { LAB_ZNODE } from '../run/lab-tree.ts';
 import type { FinalState } from '../workload.ts';
-import { broken, held, notTried, violationOf } from './findings.ts';
+import { brokenFinding, heldFinding, untestedFinding, catchViolation } from './findings.ts';
 
 export const ClientGuarantee = {
-  nothingLost: 'no acknowledged write is lost',
+  checkDurability: 'no acknowledged write is lost',
   appliedOnce: 'no write is done twice',
-  order: 'clients see writes in one order',
-  answers: 'every answer is right',
+  checkOrder: 'clients see writes in one order',
+  checker: 'every answer is right',
   watches: 'watches fire when they are due',
 } as const;
 
@@ -35,22 +35,22 @@ export function checkClientGuarantees(
 ): Record<string, Finding> {
   const writes = history.operations.filter((it) => isWrite(it) && it.outcome.type === 'ok');
   const { committed, isPicketOnly } = finalState;
-  const inexact = 'Apache ZooKeeper does not report the exact zxid at which it executed a read';
-  const skipped = notTried('reason' in committed ? committed.reason : inexact);
+  const apacheReason = 'Apache ZooKeeper does not report the exact zxid at which it executed a read';
+  const skipped = untestedFinding('reason' in committed ? committed.reason : apacheReason);
   return {
-    [ClientGuarantee.nothingLost]: {
-      ...nothingLost(history, writes, finalState),
+    [ClientGuarantee.checkDurability]: {
+      ...checkDurability(history, writes, finalState),
       isAboutLoss: true,
     },
     [ClientGuarantee.appliedOnce]: appliedOnce(history, finalState),
-    [ClientGuarantee.order]: order(history, writes),
+    [ClientGuarantee.checkOrder]: checkOrder(history, writes),
     ...('value' in committed && isPicketOnly
-      ? replay(history, committed.value)
-      : { [ClientGuarantee.answers]: skipped, [ClientGuarantee.watches]: skipped }),
+      ? replayHistory(history, committed.value)
+      : { [ClientGuarantee.checker]: skipped, [ClientGuarantee.watches]: skipped }),
   };
 }
 
-function nothingLost(
+function checkDurability(
   history: ClientHistory,
   writes: readonly Operation[],
   { trees, committed }: FinalState,
@@ -60,113 +60,113 @@ function nothingLost(
     const path = outcome.type === 'ok' ? outcome.result.path : undefined;
     if (!path?.startsWith(`${LEDGER}/`) || !('data' in request)) return [];
     // Compare the data too: after a loss, another entry reuses the sequence number.
-    const lacking = [...trees].filter(
+    const missingOn = [...trees].filter(
       ([, tree]) => !tree.get(path)?.data?.equals(request.data ?? new Uint8Array()),
     );
-    return [{ write, lacking: lacking.map(([sid]) => sid) }];
+    return [{ write, lacking: missingOn.map(([sid]) => sid) }];
   });
-  const lost = entries.filter(({ lacking }) => lacking.length > 0);
-  const examples = lost.slice(0, 3).map(({ write, lacking }) => {
+  const lost = entries.filter(({ lacking: missingOn }) => missingOn.length > 0);
+  const examples = lost.slice(0, 3).map(({ write, lacking: missingOn }) => {
     const server = history.connections.find(
       ({ session, connection }) => session === write.session && connection === write.connection,
     )?.server;
     return (
-      `board ${server} acknowledged ${nameOf(write)} at ${formatRunTime(write.doneMs)}; ` +
-      `it is missing on ${boardsText(lacking)}`
+      `board ${server} acknowledged ${describeOperation(write)} at ${formatRunTime(write.doneMs)}; ` +
+      `it is missing on ${boardsText(missingOn)}`
     );
   });
   if (lost.length > 0)
-    return broken(
+    return brokenFinding(
       [
-        `missing: ${formatCount(lost.length)} of ${counted(entries.length, 'znode')} that ` +
+        `missing: ${formatCount(lost.length)} of ${pluralize(entries.length, 'znode')} that ` +
           'clients created and never deleted',
         ...examples,
       ],
       lost[0]?.write.doneMs,
     );
   const violation =
-    'value' in committed && violationOf(() => checkNothingLost(writes, committed.value));
+    'value' in committed && catchViolation(() => checkNothingLost(writes, committed.value));
   if (violation) return violation;
-  if (entries.length === 0) return notTried('no write was acknowledged');
-  if (trees.size === 0) return notTried('no board could be read at the end');
+  if (entries.length === 0) return untestedFinding('no write was acknowledged');
+  if (trees.size === 0) return untestedFinding('no board could be read at the end');
   const readBack =
-    `${counted(entries.length, 'znode')} that clients created and never deleted were read back ` +
+    `${pluralize(entries.length, 'znode')} that clients created and never deleted were read back ` +
     `from ${boardsText([...trees.keys()])}`;
   return 'value' in committed
-    ? held(`all ${counted(writes.length, 'acknowledged write')} are in the journal`, readBack)
-    : held(readBack);
+    ? heldFinding(`all ${pluralize(writes.length, 'acknowledged write')} are in the journal`, readBack)
+    : heldFinding(readBack);
 }
 
 function appliedOnce({ operations }: ClientHistory, { trees, committed }: FinalState): Finding {
   const violation =
-    'value' in committed && violationOf(() => checkAppliedOnce(operations, committed.value));
+    'value' in committed && catchViolation(() => checkAppliedOnce(operations, committed.value));
   if (violation) return violation;
   const [tree = []] = trees.values();
   const paths = new Map<string, string>();
   for (const [path, { data }] of tree) {
     if (!path.startsWith(`${LEDGER}/`)) continue;
     const first = paths.get(`${data}`);
-    if (first !== undefined) return broken([`one request created both ${first} and ${path}`]);
+    if (first !== undefined) return brokenFinding([`one request created both ${first} and ${path}`]);
     paths.set(`${data}`, path);
   }
-  if (paths.size === 0) return notTried('no write could be read back');
+  if (paths.size === 0) return untestedFinding('no write could be read back');
   const counts =
     'value' in committed
-      ? counted(committed.value.length, 'transaction')
-      : counted(paths.size, 'sequential znode');
-  return held(`no two of ${counts} come from the same request`);
+      ? pluralize(committed.value.length, 'transaction')
+      : pluralize(paths.size, 'sequential znode');
+  return heldFinding(`no two of ${counts} come from the same request`);
 }
 
-function order(history: ClientHistory, writes: readonly Operation[]): Finding {
+function checkOrder(history: ClientHistory, writes: readonly Operation[]): Finding {
   const zxids = new Map(
     writes.flatMap((write): [Operation, Zxid][] =>
       'zxid' in write.outcome ? [[write, write.outcome.zxid]] : [],
     ),
   );
-  if (zxids.size < 2) return notTried('fewer than two writes were acknowledged');
+  if (zxids.size < 2) return untestedFinding('fewer than two writes were acknowledged');
   return (
-    violationOf(() => checkClientOrder(history, zxids)) ??
-    held(
-      `each of ${counted(zxids.size, 'write')} was ordered after all requests that completed ` +
+    catchViolation(() => checkClientOrder(history, zxids)) ??
+    heldFinding(
+      `each of ${pluralize(zxids.size, 'write')} was ordered after all requests that completed ` +
         'before it, and no client saw the tree go back in time',
     )
   );
 }
 
-function replay(
+function replayHistory(
   history: ClientHistory,
   committed: readonly HistoryEntry[],
 ): Record<string, Finding> {
-  const own = new Set(history.sessions.map(({ id }) => `${id}`));
-  const answers = new ResponseChecker({
+  const ownSessions = new Set(history.sessions.map(({ id }) => `${id}`));
+  const checker = new ResponseChecker({
     history,
     committed,
-    isForeign: ({ session }) => !own.has(`${session}`),
+    isForeign: ({ session }) => !ownSessions.has(`${session}`),
   });
-  const wrong = violationOf(() => answers.finished());
-  if (wrong !== null)
+  const responseViolation = catchViolation(() => checker.finish());
+  if (responseViolation !== null)
     return {
-      [ClientGuarantee.answers]: wrong,
-      [ClientGuarantee.watches]: notTried(
+      [ClientGuarantee.checker]: responseViolation,
+      [ClientGuarantee.watches]: untestedFinding(
         'after a wrong response, the expected watch events are unknown',
       ),
     };
-  const answered = history.operations.filter(({ outcome }) => 'zxid' in outcome).length;
-  const fired = history.events.length;
+  const responseCount = history.operations.filter(({ outcome }) => 'zxid' in outcome).length;
+  const eventCount = history.events.length;
   return {
-    [ClientGuarantee.answers]:
-      answered === 0
-        ? notTried('no request got a response')
-        : held(
-            `${counted(answered, 'response')} match a model of the tree that replays the ` +
+    [ClientGuarantee.checker]:
+      responseCount === 0
+        ? untestedFinding('no request got a response')
+        : heldFinding(
+            `${pluralize(responseCount, 'response')} match a model of the tree that replays the ` +
               'requests in journal order',
           ),
     [ClientGuarantee.watches]:
-      violationOf(() => checkWatches(history, answers)) ??
-      (fired === 0
-        ? notTried('no watch was triggered')
-        : held(
-            `${counted(fired, 'event')} arrived, each before any response that reflected its ` +
+      catchViolation(() => checkWatches(history, checker)) ??
+      (eventCount === 0
+        ? untestedFinding('no watch was triggered')
+        : heldFinding(
+            `${pluralize(eventCount, 'event')} arrived, each before any response that reflected its ` +
               'change, and none is missing',
           )),
   };

@@ -1,25 +1,25 @@
 /** Guarantees about the behavior of clients and boards during a fault, checked from the record. */
 import { type FaultKind, sidsOf } from '../boards/faults.ts';
-import { passes, wiringOf } from '../boards/local/wiring.ts';
+import { isLinkUp, computeWiring } from '../boards/local/wiring.ts';
 import type { Finding, RunEvent, TimedRequest } from '../record.ts';
-import { counted, formatElapsed, formatRunTime } from '../report/format.ts';
+import { pluralize, formatElapsed, formatRunTime } from '../report/format.ts';
 import { boardsText } from '../run/fault-text.ts';
 import type { RunClock } from '../run/run-clock.ts';
 import type { InjectedFault } from '../run/run-state.ts';
 import type { Scenario } from '../scenario/scenario.ts';
-import { Guarantee, pauseLimitOf } from './catalog.ts';
-import { broken, held, notTried } from './findings.ts';
+import { Guarantee, parsePauseLimit } from './catalog.ts';
+import { brokenFinding, heldFinding, untestedFinding } from './findings.ts';
 
 /** A stall of the lab within this time before an expiry may have delayed the client's pings. */
 const EXPIRY_CAUSE_MS = 15_000;
 /** If a fault is confirmed within this time, the delay until the first write is meaningful. */
 const CONFIRMATION_MS_MAX = 20;
 /** These faults do not require a new leader. */
-const UNNOTICED: readonly FaultKind[] = ['clock', 'forgetfulCard'];
+const NON_FAILOVER_FAULTS: readonly FaultKind[] = ['clock', 'forgetfulCard'];
 /** These faults take a server down although its network works. */
-const SILENCING: readonly FaultKind[] = ['kill', 'stop', 'hang', 'readOnlyCard'];
+const SERVER_DOWN_FAULTS: readonly FaultKind[] = ['kill', 'stop', 'hang', 'readOnlyCard'];
 
-export interface Observed {
+export interface RunObservations {
   readonly scenario: Pick<Scenario, 'guarantees' | 'layout'>;
   readonly recorder: {
     readonly events: readonly RunEvent[];
@@ -29,67 +29,67 @@ export interface Observed {
   readonly faults: readonly InjectedFault[];
 }
 
-export function checkFaultGuarantees(run: Observed): Record<string, Finding> {
+export function checkFaultGuarantees(run: RunObservations): Record<string, Finding> {
   const findings: Record<string, Finding> = {
-    [Guarantee.writesContinue]: writesContinue(run),
-    [Guarantee.newLeader]: newLeader(run),
-    [Guarantee.minority]: minority(run),
-    [Guarantee.sessions]: sessions(run),
-    [Guarantee.oneLeader]: oneLeader(run),
+    [Guarantee.writesContinue]: checkWritesContinue(run),
+    [Guarantee.newLeader]: checkNewLeader(run),
+    [Guarantee.minority]: checkMinority(run),
+    [Guarantee.sessions]: checkSessions(run),
+    [Guarantee.oneLeader]: checkOneLeader(run),
   };
   for (const { promise } of run.scenario.guarantees) {
-    const limitMs = pauseLimitOf(promise);
-    if (limitMs !== undefined) findings[promise] = longestPause(run, limitMs);
+    const limitMs = parsePauseLimit(promise);
+    if (limitMs !== undefined) findings[promise] = checkLongestPause(run, limitMs);
   }
   return findings;
 }
 
 /** Whether repairing the fault now would break one of the scenario's guarantees. */
-export function isGuaranteePending(run: Observed, injected: InjectedFault): boolean {
+export function isGuaranteePending(run: RunObservations, injected: InjectedFault): boolean {
   return run.scenario.guarantees.some(({ promise, expected }) => {
     if (expected === 'broken') return false;
     if (promise === Guarantee.writesContinue)
       return !run.recorder.requests.some((request) => isWrittenDuring(request, injected));
     return (
       promise === Guarantee.newLeader &&
-      hitsLeader(run, injected) &&
-      successorOf(run, injected) === undefined
+      deposesLeader(run, injected) &&
+      findSuccessor(run, injected) === undefined
     );
   });
 }
 
-function writesContinue({ faults, recorder: { requests } }: Observed): Finding {
-  if (faults.length === 0) return notTried('no fault was injected');
-  if (!requests.some(({ type }) => type === 'write')) return notTried('no client sent a write');
+function checkWritesContinue({ faults, recorder: { requests } }: RunObservations): Finding {
+  if (faults.length === 0) return untestedFinding('no fault was injected');
+  if (!requests.some(({ type }) => type === 'write')) return untestedFinding('no client sent a write');
   const evidence: string[] = [];
   for (const injected of faults) {
     const writes = requests.filter((request) => isWrittenDuring(request, injected));
     const [first] = writes;
     if (first === undefined)
-      return broken(
+      return brokenFinding(
         [
           `${injected.text}: no write was acknowledged in ` +
             `${formatElapsed(injected.toMs - injected.confirmedMs)}`,
         ],
         injected.fromMs,
       );
-    const when =
+    const timingText =
       injected.confirmedMs - injected.fromMs < CONFIRMATION_MS_MAX
         ? `the first after ${formatElapsed(endOf(first) - injected.fromMs)}`
         : `counted from ${formatRunTime(injected.confirmedMs)}, when the fault was confirmed`;
     evidence.push(
-      `${injected.text}: ${counted(writes.length, 'write')} acknowledged during the fault, ${when}`,
+      `${injected.text}: ${pluralize(writes.length, 'write')} acknowledged during the fault, ${timingText}`,
     );
   }
-  return held(...evidence);
+  return heldFinding(...evidence);
 }
 
-function newLeader(run: Observed): Finding {
+function checkNewLeader(run: RunObservations): Finding {
   const evidence: string[] = [];
-  for (const injected of run.faults.filter((it) => hitsLeader(run, it))) {
-    const next = successorOf(run, injected);
+  for (const injected of run.faults.filter((it) => deposesLeader(run, it))) {
+    const next = findSuccessor(run, injected);
     if (next === undefined)
-      return broken(
+      return brokenFinding(
         [
           `${injected.text}: no other board became leader within ` +
             `${formatElapsed(injected.toMs - injected.fromMs)}`,
@@ -101,10 +101,10 @@ function newLeader(run: Observed): Finding {
         `${formatElapsed(Math.max(0, next.atMs - injected.fromMs))} later`,
     );
   }
-  return evidence.length === 0 ? notTried('no fault required a new leader') : held(...evidence);
+  return evidence.length === 0 ? untestedFinding('no fault required a new leader') : heldFinding(...evidence);
 }
 
-function minority({ faults, scenario, recorder }: Observed): Finding {
+function checkMinority({ faults, scenario, recorder }: RunObservations): Finding {
   const voters = votersOf(scenario);
   const evidence: string[] = [];
   for (const injected of faults) {
@@ -120,34 +120,34 @@ function minority({ faults, scenario, recorder }: Observed): Finding {
           atMs > injected.fromMs &&
           atMs < injected.toMs,
       );
-      const done = sent.filter((request) => isWrittenDuring(request, injected));
+      const acknowledged = sent.filter((request) => isWrittenDuring(request, injected));
       const text =
         `${boardsText(group)}, cut off from the majority, received ` +
-        `${counted(sent.length, 'write')} and acknowledged ${done.length || 'none'}`;
-      if (done[0] !== undefined) return broken([text], endOf(done[0]));
+        `${pluralize(sent.length, 'write')} and acknowledged ${acknowledged.length || 'none'}`;
+      if (acknowledged[0] !== undefined) return brokenFinding([text], endOf(acknowledged[0]));
       if (sent.length > 0) evidence.push(text);
     }
   }
   return evidence.length === 0
-    ? notTried('no client wrote to a minority that was cut off')
-    : held(...evidence);
+    ? untestedFinding('no client wrote to a minority that was cut off')
+    : heldFinding(...evidence);
 }
 
-function sessions({ recorder, clock }: Observed): Finding {
+function checkSessions({ recorder, clock }: RunObservations): Finding {
   const events = recorder.events.filter((event) => event.type === 'client');
-  if (events.length === 0) return notTried('no client had a session');
+  if (events.length === 0) return untestedFinding('no client had a session');
   const expired = events.filter(({ state }) => state === 'expired');
   if (expired.length === 0)
-    return held(
-      `${counted(new Set(events.map(({ client }) => client)).size, 'client')} ` +
+    return heldFinding(
+      `${pluralize(new Set(events.map(({ client }) => client)).size, 'client')} ` +
         'kept the same session throughout',
     );
   const unexplained = expired.filter(
     ({ atMs }) => clock.stalledMs(atMs - EXPIRY_CAUSE_MS, atMs) === 0,
   );
   if (unexplained.length === 0)
-    return notTried('a session expired, but its client had been stalled by load on this machine');
-  return broken(
+    return untestedFinding('a session expired, but its client had been stalled by load on this machine');
+  return brokenFinding(
     unexplained.map(
       ({ client, atMs }) =>
         `the session of ${client} was reported as expired at ${formatRunTime(atMs)}`,
@@ -156,27 +156,27 @@ function sessions({ recorder, clock }: Observed): Finding {
   );
 }
 
-function oneLeader(run: Observed): Finding {
+function checkOneLeader(run: RunObservations): Finding {
   const leaders = new Map<number, number>();
   for (const { board, epoch, atMs } of leadersOf(run)) {
     if (epoch === undefined) continue;
     const first = leaders.get(epoch) ?? board;
     if (first !== board)
-      return broken([`${boardsText([first, board])} both led epoch ${epoch}`], atMs);
+      return brokenFinding([`${boardsText([first, board])} both led epoch ${epoch}`], atMs);
     leaders.set(epoch, board);
   }
-  if (leaders.size === 0) return notTried('no leader was seen to commit');
-  return held([...leaders].map(([epoch, board]) => `board ${board} led epoch ${epoch}`).join(', '));
+  if (leaders.size === 0) return untestedFinding('no leader was seen to commit');
+  return heldFinding([...leaders].map(([epoch, board]) => `board ${board} led epoch ${epoch}`).join(', '));
 }
 
-function longestPause(
-  { recorder: { requests, events }, clock }: Observed,
+function checkLongestPause(
+  { recorder: { requests, events }, clock }: RunObservations,
   limitMs: number,
 ): Finding {
   const times = requests
     .filter(({ type, outcome }) => type === 'write' && outcome !== 'unknown')
     .map(endOf);
-  if (times.length === 0) return notTried('no write was acknowledged');
+  if (times.length === 0) return untestedFinding('no write was acknowledged');
   // If writes never resume, the pause lasts until the end of the steps.
   const settlingMs =
     events.find((event) => event.type === 'phase' && event.phase === 'settling')?.atMs ?? 0;
@@ -188,13 +188,13 @@ function longestPause(
   const text =
     `the longest pause lasted ${formatElapsed(longest.ms)}, from ` +
     `${formatRunTime(longest.fromMs)}`;
-  if (longest.ms <= limitMs) return held(text);
+  if (longest.ms <= limitMs) return heldFinding(text);
   const unexplained = pauses.find(
     ({ fromMs, ms }) => ms > limitMs && clock.stalledMs(fromMs, fromMs + ms) === 0,
   );
   return unexplained
-    ? broken([text], unexplained.fromMs)
-    : notTried(`${text}, but the lab itself was stalled by load on this machine`);
+    ? brokenFinding([text], unexplained.fromMs)
+    : untestedFinding(`${text}, but the lab itself was stalled by load on this machine`);
 }
 
 function isWrittenDuring(request: TimedRequest, { confirmedMs, toMs }: InjectedFault): boolean {
@@ -210,27 +210,27 @@ function endOf({ atMs, tookMs }: TimedRequest): number {
   return atMs + tookMs;
 }
 
-function votersOf({ layout }: Observed['scenario']): number[] {
+function votersOf({ layout }: RunObservations['scenario']): number[] {
   return layout.boards.flatMap(({ isObserver }, index) => (isObserver ? [] : [index + 1]));
 }
 
 /** A cut counts if it leaves the leader without a majority, whichever side the step lists first. */
-function hitsLeader(
-  { scenario, faults }: Observed,
+function deposesLeader(
+  { scenario, faults }: RunObservations,
   { fault, leader, fromMs }: InjectedFault,
 ): boolean {
   if (leader === undefined || !sidsOf(fault).includes(leader)) return false;
-  if ('sids' in fault) return !UNNOTICED.includes(fault.kind);
+  if ('sids' in fault) return !NON_FAILOVER_FAULTS.includes(fault.kind);
   const active = faults
     .filter((it) => it.fromMs <= fromMs && fromMs <= it.toMs)
     .map((it) => it.fault);
-  const wiring = wiringOf(active);
-  const silent = active.filter(({ kind }) => SILENCING.includes(kind)).flatMap(sidsOf);
+  const wiring = computeWiring(active);
+  const downSids = active.filter(({ kind }) => SERVER_DOWN_FAULTS.includes(kind)).flatMap(sidsOf);
   const voters = votersOf(scenario);
-  const reached = voters.filter(
-    (sid) => !silent.includes(sid) && passes(wiring, leader, sid) && passes(wiring, sid, leader),
+  const reachableVoters = voters.filter(
+    (sid) => !downSids.includes(sid) && isLinkUp(wiring, leader, sid) && isLinkUp(wiring, sid, leader),
   );
-  return 2 * reached.length <= voters.length;
+  return 2 * reachableVoters.length <= voters.length;
 }
 
 type BoardChange = Extract<RunEvent, { type: 'board' }>;
@@ -239,7 +239,7 @@ type BoardChange = Extract<RunEvent, { type: 'board' }>;
  * A leader that stops gracefully has a successor before the fault is complete. A board that led
  * only until the last plug was pulled does not count as a successor.
  */
-function successorOf(run: Observed, injected: InjectedFault): BoardChange | undefined {
+function findSuccessor(run: RunObservations, injected: InjectedFault): BoardChange | undefined {
   const { leader, requestedMs, confirmedMs, toMs } = injected;
   const changes = run.recorder.events.filter((event) => event.type === 'board');
   return leadersOf(run).find(({ board, atMs }) => {
@@ -248,7 +248,7 @@ function successorOf(run: Observed, injected: InjectedFault): BoardChange | unde
   });
 }
 
-function leadersOf({ recorder }: Observed): BoardChange[] {
+function leadersOf({ recorder }: RunObservations): BoardChange[] {
   return recorder.events
     .filter((event) => event.type === 'board')
     .filter(({ state }) => state === 'leading');

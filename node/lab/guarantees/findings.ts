@@ -10,37 +10,37 @@ const COMMON_FIELDS = ['level', 'time', 'pid', 'hostname', 'sid'];
 const LOG_LINES = 3;
 const LOG_LINE_MAX = 500;
 
-export function held(...evidence: string[]): Finding {
-  return { verdict: 'held', evidence: shortened(evidence) };
+export function heldFinding(...evidence: string[]): Finding {
+  return { verdict: 'held', evidence: truncateEvidence(evidence) };
 }
 
-export function notTried(...evidence: string[]): Finding {
-  return { verdict: 'not tried', evidence: shortened(evidence) };
+export function untestedFinding(...evidence: string[]): Finding {
+  return { verdict: 'not tried', evidence: truncateEvidence(evidence) };
 }
 
-export function broken(evidence: readonly string[], atMs?: number): Finding {
+export function brokenFinding(evidence: readonly string[], atMs?: number): Finding {
   const when = atMs === undefined || !Number.isFinite(atMs) ? {} : { atMs: Math.round(atMs) };
-  return { verdict: 'broken', evidence: shortened(evidence), ...when };
+  return { verdict: 'broken', evidence: truncateEvidence(evidence), ...when };
 }
 
-/** The verdict for a list of violations. If no items were `checked`, it is `not tried`. */
-export function findingOf(checked: number, violations: readonly string[], proof: string): Finding {
+/** The verdict for a list of violations. If no items were `checkedCount`, it is `not tried`. */
+export function createFinding(checkedCount: number, violations: readonly string[], evidence: string): Finding {
   if (violations.length > 0) {
-    const more = violations.length - VIOLATIONS_MAX;
-    const rest = more > 0 ? [`And ${more} more.`] : [];
+    const omittedCount = violations.length - VIOLATIONS_MAX;
+    const rest = omittedCount > 0 ? [`And ${omittedCount} more.`] : [];
     return { verdict: 'broken', evidence: [...violations.slice(0, VIOLATIONS_MAX), ...rest] };
   }
-  if (checked === 0) return notTried('Nothing in this run exercised this guarantee.');
-  return { verdict: 'held', evidence: [proof] };
+  if (checkedCount === 0) return untestedFinding('Nothing in this run exercised this guarantee.');
+  return { verdict: 'held', evidence: [evidence] };
 }
 
-/** Runs a checker. Returns a `broken` finding if it throws a Violation, else null. */
-export function violationOf(check: () => void): Finding | null {
+/** Runs a checker. Returns a `brokenFinding` finding if it throws a Violation, else null. */
+export function catchViolation(check: () => void): Finding | null {
   try {
     check();
     return null;
   } catch (error) {
-    if (error instanceof Violation) return broken([error.text], error.atMs);
+    if (error instanceof Violation) return brokenFinding([error.text], error.atMs);
     throw error;
   }
 }
@@ -51,26 +51,26 @@ export function logLines(boards: Boards, sid: number): string[] {
   return 'value' in log
     ? log.value.map(
         (line) =>
-          `Log of board ${sid}: ${readable(line).replace(/\s+/g, ' ').slice(0, LOG_LINE_MAX)}`,
+          `Log of board ${sid}: ${formatLogLine(line).replace(/\s+/g, ' ').slice(0, LOG_LINE_MAX)}`,
       )
     : [];
 }
 
 /** Formats a JSON log line: the message first, then the fields, without the common ones. */
-function readable(line: string): string {
+function formatLogLine(line: string): string {
   try {
     const { msg, ...fields } = JSON.parse(line);
-    const facts = Object.entries(fields).filter(([name]) => !COMMON_FIELDS.includes(name));
-    return [msg, ...facts.map(([name, value]) => `${name}=${JSON.stringify(value)}`)].join(' ');
+    const extraFields = Object.entries(fields).filter(([name]) => !COMMON_FIELDS.includes(name));
+    return [msg, ...extraFields.map(([name, value]) => `${name}=${JSON.stringify(value)}`)].join(' ');
   } catch {
     return line;
   }
 }
 
-function shortened(evidence: readonly string[]): string[] {
-  const more = evidence.length - EVIDENCE_MAX;
+function truncateEvidence(evidence: readonly string[]): string[] {
+  const omittedCount = evidence.length - EVIDENCE_MAX;
   return [
     ...evidence.slice(0, EVIDENCE_MAX),
-    ...(more > 0 ? [`${more} more lines are omitted`] : []),
+    ...(omittedCount > 0 ? [`${omittedCount} more lines are omitted`] : []),
   ].map(toSentence);
 }

@@ -11,7 +11,7 @@ export const PHASE_LABELS: Readonly<Record<Phase, string>> = {
 };
 
 export function describeEvent(event: RunEvent): string {
-  return toSentence(clauseOf(event));
+  return toSentence(describeClause(event));
 }
 
 /** Whether the event appears in the short event list. */
@@ -37,7 +37,7 @@ export function toneOf(event: RunEvent): Tone {
   return type === 'not tried' ? 'open' : 'plain';
 }
 
-function clauseOf(event: RunEvent): string {
+function describeClause(event: RunEvent): string {
   switch (event.type) {
     case 'phase':
       return PHASE_LABELS[event.phase];
@@ -54,13 +54,13 @@ function clauseOf(event: RunEvent): string {
     case 'not tried':
       return event.text;
     case 'client': {
-      const what = {
+      const descriptions = {
         connected: `connects to board ${event.board ?? '?'}`,
         disconnected: 'loses its connection',
         expired: 'loses its session',
         closed: 'disconnects',
       };
-      return `${event.client} ${what[event.state]}`;
+      return `${event.client} ${descriptions[event.state]}`;
     }
     case 'note':
       return event.text;

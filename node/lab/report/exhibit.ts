@@ -2,7 +2,7 @@
  * Figures are the tables, charts and sequence diagrams that a workload adds to its report. They are
  * plain data, so they are included in `--json` (as `exhibits`) and workloads never generate HTML.
  */
-export type Exhibit = TableExhibit | CurvesExhibit | MessagesExhibit;
+export type Figure = TableFigure | LineChartFigure | SequenceFigure;
 
 interface Titled {
   readonly title: string;
@@ -10,14 +10,14 @@ interface Titled {
   readonly caption: string;
 }
 
-export interface TableExhibit extends Titled {
+export interface TableFigure extends Titled {
   readonly type: 'table';
   readonly columns: readonly string[];
   readonly rows: readonly (readonly string[])[];
 }
 
 /** A line chart of values over the duration of the run. */
-export interface CurvesExhibit extends Titled {
+export interface LineChartFigure extends Titled {
   readonly type: 'curves';
   readonly curves: readonly Curve[];
 }
@@ -29,7 +29,7 @@ export interface Curve {
 }
 
 /** A sequence diagram: a column for each party, a row for each step. */
-export interface MessagesExhibit extends Titled {
+export interface SequenceFigure extends Titled {
   readonly type: 'messages';
   readonly parties: readonly string[];
   readonly steps: readonly MessageStep[];

@@ -41,8 +41,8 @@ export function guaranteeText({ promise, expected }: GuaranteeResult): string {
 export function setupText({ kind, boards }: RunHeading): string {
   if (kind === 'model') return 'a model, without boards';
   if (boards.length === 0) return 'no board was used';
-  if (kind === 'virtual' || kind === 'real') return counted(boards.length, `${kind} board`);
-  return `${counted(boards.length, 'board')}, emulated by processes`;
+  if (kind === 'virtual' || kind === 'real') return pluralize(boards.length, `${kind} board`);
+  return `${pluralize(boards.length, 'board')}, emulated by processes`;
 }
 
 export function formatRunTime(atMs: number): string {
@@ -58,12 +58,12 @@ export function formatCount(count: number): string {
   return count.toLocaleString('en-US');
 }
 
-export function counted(count: number, noun: string): string {
+export function pluralize(count: number, noun: string): string {
   return `${formatCount(count)} ${noun}${count === 1 ? '' : 's'}`;
 }
 
 /** Sorts `client 2` before `client 10`. */
-export function byName(a: string, b: string): number {
+export function compareNames(a: string, b: string): number {
   return a.localeCompare(b, 'en', { numeric: true });
 }
 
@@ -76,6 +76,6 @@ export function toSentence(text: string): string {
 }
 
 /** Splits at empty lines and unwraps the other line breaks of the scenario file. */
-export function paragraphsOf(text: string): string[] {
+export function splitParagraphs(text: string): string[] {
   return text.split(/\n\s*\n/).map((paragraph) => paragraph.trim().replace(/\s*\n\s*/g, ' '));
 }

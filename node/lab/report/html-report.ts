@@ -3,18 +3,18 @@
  * prior knowledge: the summary comes first, then the evidence, then a glossary.
  */
 import type { GuaranteeResult, RunEvent, RunRecord, TimedRequest } from '../record.ts';
-import { period, type SummaryAnswer, summaryAnswersOf } from './answers.ts';
+import { formatPeriod, type SummaryAnswer, buildSummaryAnswers } from './answers.ts';
 import { describeEvent, isHeadline, toneOf } from './event-text.ts';
-import { exhibitHtml } from './exhibit-html.ts';
+import { renderFigure } from './exhibit-html.ts';
 import {
-  counted,
+  pluralize,
   formatCount,
   formatElapsed,
   formatRunTime,
   guaranteeText,
   OUTCOME_LABELS,
   OUTCOME_TONES,
-  paragraphsOf,
+  splitParagraphs,
   setupText,
   toSentence,
   VERDICT_TONES,
@@ -22,8 +22,8 @@ import {
 import { type Content, type Html, html, table } from './html.ts';
 import { faultSpans, lengthOf } from './spans.ts';
 import { STYLE } from './style.ts';
-import { timeline } from './timeline.ts';
-import { clientNames, latenciesOf, WAIT_MS_MIN, writeGaps } from './waits.ts';
+import { renderTimeline } from './timeline.ts';
+import { clientNames, computeLatencies, WAIT_MS_MIN, writeGaps } from './waits.ts';
 
 /** Longer lists are collapsed. */
 const LINES_MAX = 4;
@@ -43,11 +43,11 @@ const TERMS: Readonly<Record<string, string>> = {
     'The run could not test the guarantee, so it makes no claim that the guarantee holds.',
 };
 
-export function htmlReport(record: RunRecord): string {
+export function renderHtmlReport(record: RunRecord): string {
   const { scenario, outcome, durationMs } = record;
   const hasBoards = record.boards.length > 0 && durationMs > 0;
-  const exhibits = record.exhibits.map((exhibit) =>
-    section(exhibit.title, exhibit.caption, card(exhibitHtml(exhibit, durationMs))),
+  const exhibits = record.exhibits.map((figure) =>
+    section(figure.title, figure.caption, card(renderFigure(figure, durationMs))),
   );
   return html`<!doctype html>
     <html lang="en"><head><meta charset="utf-8">
@@ -56,9 +56,9 @@ export function htmlReport(record: RunRecord): string {
     <meta name="viewport" content="width=device-width, initial-scale=1">
     <title>${scenario.title}: ${outcome} · Picket lab</title>
     <style>${STYLE}</style></head><body><main>
-    ${header(record)}
-    <div class="answers">${summaryAnswersOf(record).map(answerHtml)}</div>
-    ${hasBoards && section('Timeline', 'Seconds since the start of the run.', timeline(record))}
+    ${renderHeader(record)}
+    <div class="answers">${buildSummaryAnswers(record).map(renderAnswer)}</div>
+    ${hasBoards && section('Timeline', 'Seconds since the start of the run.', renderTimeline(record))}
     ${guaranteesSection(record)}
     ${exhibits}
     ${eventsSection(record)}
@@ -70,35 +70,35 @@ export function htmlReport(record: RunRecord): string {
   `.markup;
 }
 
-function header(record: RunRecord): Html {
+function renderHeader(record: RunRecord): Html {
   const { scenario, outcome, summary, startedAt } = record;
   const date = `${startedAt.slice(0, 16).replace('T', ' ')} UTC`;
   return html`<header>
     <p class="soft"><b>Picket lab</b> · ${setupText(record)} · ${formatElapsed(record.durationMs)} ·
       ${date}</p>
     <h1>${scenario.title}</h1>
-    ${paragraphsOf(scenario.lesson).map((text) => html`<p class="lesson">${text}</p>`)}
+    ${splitParagraphs(scenario.lesson).map((text) => html`<p class="lesson">${text}</p>`)}
     <p class="outcome ${OUTCOME_TONES[outcome]}"><b>${OUTCOME_LABELS[outcome]}</b>
       <span>${toSentence(summary)}</span></p>
   </header>`;
 }
 
-function answerHtml({ question, headline, details, tone }: SummaryAnswer): Html {
+function renderAnswer({ question, headline, details, tone }: SummaryAnswer): Html {
   return html`<section class="card ${tone}" aria-label="${question}">
-    <h2>${question}</h2><p class="headline">${unbroken(headline)}</p>${lines(details)}</section>`;
+    <h2>${question}</h2><p class="headline">${addNoBreakSpaces(headline)}</p>${renderLines(details)}</section>`;
 }
 
 function guaranteesSection({ promises }: RunRecord): Content {
-  const isSurprise = (it: GuaranteeResult): boolean =>
+  const isUnexpected = (it: GuaranteeResult): boolean =>
     it.verdict === 'broken' && it.expected === 'held';
   const items = promises
-    .toSorted((a, b) => Number(isSurprise(b)) - Number(isSurprise(a)))
-    .map((promise) => {
-      const { verdict, evidence, atMs } = promise;
+    .toSorted((a, b) => Number(isUnexpected(b)) - Number(isUnexpected(a)))
+    .map((guarantee) => {
+      const { verdict, evidence, atMs } = guarantee;
       const when = atMs !== undefined && html`<small>at ${formatRunTime(atMs)}</small>`;
       return html`<article class="promise ${VERDICT_TONES[verdict]}">
         <div><b class="verdict">${verdict}</b>${when}</div>
-        <div><h3>${guaranteeText(promise)}</h3>${lines(evidence.map(toSentence))}</div></article>`;
+        <div><h3>${guaranteeText(guarantee)}</h3>${renderLines(evidence.map(toSentence))}</div></article>`;
     });
   const caption = 'The guarantees that the scenario tests, with the evidence for each verdict.';
   return items.length > 0 && section('Guarantees', caption, card(items));
@@ -109,16 +109,16 @@ function eventsSection({ events }: RunRecord): Html {
     <span class="soft">${formatRunTime(event.atMs)}</span><span>${describeEvent(event)}</span>
   </li>`;
   const eventList = html`<ol class="story">${events.filter(isHeadline).map(item)}</ol>
-    <details><summary>All ${counted(events.length, 'event')}</summary>
+    <details><summary>All ${pluralize(events.length, 'event')}</summary>
     <ol class="story">${events.map(item)}</ol></details>`;
   return section('What happened', 'Faults, repairs and leader changes, in order.', card(eventList));
 }
 
 function latencySection(record: RunRecord): Content {
-  const row = (name: Content, isIn: (request: TimedRequest) => boolean): Content[][] => {
-    const requests = record.requests.filter(isIn);
+  const row = (name: Content, predicate: (request: TimedRequest) => boolean): Content[][] => {
+    const requests = record.requests.filter(predicate);
     if (requests.length === 0) return [];
-    const { answered, unanswered, medianMs, p99Ms, longestMs } = latenciesOf(requests);
+    const { answered, unanswered, medianMs, p99Ms, longestMs } = computeLatencies(requests);
     const times = [medianMs, p99Ms, longestMs].map((ms) =>
       ms === undefined ? '–' : formatElapsed(ms),
     );
@@ -142,11 +142,11 @@ function gapsSection(record: RunRecord): Content {
   const gaps = writeGaps(record.requests, record);
   const faults = faultSpans(record);
   const rows = gaps.slice(0, GAPS_MAX).map((gap) => {
-    const during = faults.filter(({ atMs, endMs }) => atMs <= gap.endMs && endMs >= gap.atMs);
+    const activeFaults = faults.filter(({ atMs, endMs }) => atMs <= gap.endMs && endMs >= gap.atMs);
     return [
       formatElapsed(lengthOf(gap)),
-      period(gap),
-      during.map(describeEvent).join(' ') || 'none',
+      formatPeriod(gap),
+      activeFaults.map(describeEvent).join(' ') || 'none',
     ];
   });
   const caption =
@@ -180,7 +180,7 @@ function section(title: string, caption: string, body: Content): Html {
 }
 
 /** Prevents line breaks between "board" and its number, and between a number and its unit. */
-function unbroken(text: string): string {
+function addNoBreakSpaces(text: string): string {
   return text.replace(/(?<=board) (?=\d)|(?<=\d) (?=m?s\b)/gi, '\u00a0');
 }
 
@@ -188,9 +188,9 @@ function card(body: Content): Html {
   return html`<div class="card">${body}</div>`;
 }
 
-function lines(texts: readonly string[]): Html {
-  const list = (some: readonly string[]): Html =>
-    html`<ul class="lines">${some.map((text) => html`<li>${unbroken(text)}</li>`)}</ul>`;
+function renderLines(texts: readonly string[]): Html {
+  const list = (items: readonly string[]): Html =>
+    html`<ul class="lines">${items.map((text) => html`<li>${addNoBreakSpaces(text)}</li>`)}</ul>`;
   if (texts.length <= LINES_MAX) return list(texts);
   const rest = texts.slice(LINES_MAX - 1);
   return html`${list(texts.slice(0, LINES_MAX - 1))}

@@ -10,10 +10,10 @@ export type Content = Html | string | number | false | readonly Content[];
 
 export function html(literals: TemplateStringsArray, ...contents: readonly Content[]): Html {
   const raw = literals.map((literal) => literal.replace(/\n +/g, '\n'));
-  return { markup: String.raw({ raw }, ...contents.map(markupOf)) };
+  return { markup: String.raw({ raw }, ...contents.map(toMarkup)) };
 }
 
-function markupOf(content: Content): string {
+function toMarkup(content: Content): string {
   if (content === false) return '';
   if (typeof content !== 'object') {
     return printableLines(String(content)).replace(
@@ -21,7 +21,7 @@ function markupOf(content: Content): string {
       (char) => `&#${char.charCodeAt(0)};`,
     );
   }
-  return 'markup' in content ? content.markup : content.map(markupOf).join('');
+  return 'markup' in content ? content.markup : content.map(toMarkup).join('');
 }
 
 export function table(columns: readonly string[], rows: readonly (readonly Content[])[]): Html {
@@ -32,6 +32,6 @@ export function table(columns: readonly string[], rows: readonly (readonly Conte
 }
 
 /** A CSS percentage. Charts use relative positions so that they fit any screen width. */
-export function percent(share: number): string {
-  return `${Number((Math.min(1, Math.max(0, share)) * 100).toFixed(2))}%`;
+export function percent(fraction: number): string {
+  return `${Number((Math.min(1, Math.max(0, fraction)) * 100).toFixed(2))}%`;
 }

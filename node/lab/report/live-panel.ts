@@ -1,20 +1,20 @@
 /** The live status panel at the bottom of the terminal: boards, clients and the operator prompt. */
-import type { BoardState, RunEvent, RunHeading, RunMoment } from '../record.ts';
+import type { BoardState, RunEvent, RunHeading, RunStatus } from '../record.ts';
 import { PHASE_LABELS, stateText } from './event-text.ts';
-import { byName, counted, formatElapsed, formatRunTime } from './format.ts';
+import { compareNames, pluralize, formatElapsed, formatRunTime } from './format.ts';
 import { type BoardSpan, boardSpans, eventsOf, faultSpans, type History } from './spans.ts';
-import type { Piece, Style, Terminal } from './terminal.ts';
+import type { StyledText, Style, Terminal } from './terminal.ts';
 import { WAIT_MS_MIN } from './waits.ts';
 
 export interface PanelState {
   readonly heading: RunHeading;
   readonly events: readonly RunEvent[];
-  readonly now: RunMoment;
-  readonly request: string | null;
+  readonly now: RunStatus;
+  readonly prompt: string | null;
 }
 
 /** Each state has a distinct character, so the history strip is readable without color. */
-const MARKS: Readonly<Record<BoardState, Piece>> = {
+const MARKS: Readonly<Record<BoardState, StyledText>> = {
   leading: ['█', 'leader'],
   following: ['─', 'good'],
   observing: ['-', 'good'],
@@ -31,21 +31,21 @@ const TEXT_COLUMNS = 48;
 
 /** Never exceeds the screen height. Client lines are dropped first, the prompt last. */
 export function panelLines(terminal: Terminal, state: PanelState): string[] {
-  const { heading, events, now, request } = state;
+  const { heading, events, now, prompt } = state;
   const history = { events, durationMs: now.atMs };
   const phase = PHASE_LABELS[eventsOf(events, 'phase').at(-1)?.phase ?? 'starting'];
   const boards = [
     terminal.line([`${formatRunTime(now.atMs)}  `, 'strong'], [phase, 'faint']),
     ...heading.boards.map(({ id }) => boardLine(terminal, history, id)),
   ];
-  const asking = request === null ? [] : ['', ...requestLines(terminal, request)];
+  const promptRows = prompt === null ? [] : ['', ...promptLines(terminal, prompt)];
   const rows = Math.max(1, terminal.rows - 2);
-  const clients = clientLines(terminal, now, rows - boards.length - asking.length - 1);
-  return [...boards, ...(clients.length > 0 ? ['', ...clients] : []), ...asking].slice(-rows);
+  const clients = clientLines(terminal, now, rows - boards.length - promptRows.length - 1);
+  return [...boards, ...(clients.length > 0 ? ['', ...clients] : []), ...promptRows].slice(-rows);
 }
 
-export function requestLines(terminal: Terminal, request: string): string[] {
-  return terminal.paragraph([request, 'request'], ['>>> ', 'strong']);
+export function promptLines(terminal: Terminal, prompt: string): string[] {
+  return terminal.paragraph([prompt, 'request'], ['>>> ', 'strong']);
 }
 
 function boardLine(terminal: Terminal, history: History, id: number): string {
@@ -58,16 +58,16 @@ function boardLine(terminal: Terminal, history: History, id: number): string {
     .filter((label) => !stateLabel.includes(label));
   return terminal.line(
     [`board ${id}  `, 'strong'],
-    ...strip(spans, history.durationMs, Math.min(MARKS_MAX, terminal.columns - TEXT_COLUMNS)),
+    ...renderHistoryStrip(spans, history.durationMs, Math.min(MARKS_MAX, terminal.columns - TEXT_COLUMNS)),
     [stateLabel, last === undefined ? 'faint' : MARKS[last.state][1]],
     [faults.length > 0 ? ` (${faults.join(', ')})` : '', 'bad'],
   );
 }
 
 /** The board's recent states, with the newest on the right. */
-function strip(spans: readonly BoardSpan[], nowMs: number, length: number): Piece[] {
+function renderHistoryStrip(spans: readonly BoardSpan[], nowMs: number, length: number): StyledText[] {
   if (length <= 0) return [];
-  const marks = Array.from({ length }, (_, index): Piece => {
+  const marks = Array.from({ length }, (_, index): StyledText => {
     const markMs = (Math.ceil(nowMs / MARK_MS) - (length - 1 - index)) * MARK_MS;
     const span = spans.findLast(({ atMs }) => atMs <= markMs);
     return span === undefined ? [' ', 'plain'] : MARKS[span.state];
@@ -75,26 +75,26 @@ function strip(spans: readonly BoardSpan[], nowMs: number, length: number): Piec
   return [...marks, [' ', 'plain']];
 }
 
-function clientLines(terminal: Terminal, { clients }: RunMoment, rows: number): string[] {
+function clientLines(terminal: Terminal, { clients }: RunStatus, rows: number): string[] {
   if (rows <= 0) return [];
   const waitOf = (ms: number): number => (ms >= WAIT_MS_MIN ? ms : 0);
-  const shown =
+  const visibleClients =
     clients.length <= rows
-      ? clients.toSorted((a, b) => byName(a.name, b.name))
+      ? clients.toSorted((a, b) => compareNames(a.name, b.name))
       : clients.toSorted((a, b) => waitOf(b.waitingMs) - waitOf(a.waitingMs)).slice(0, rows - 1);
-  const nameColumns = Math.max(...shown.map(({ name }) => name.length)) + 2;
-  const lines = shown.map(({ name, board, answered, waitingMs }) => {
+  const nameColumns = Math.max(...visibleClients.map(({ name }) => name.length)) + 2;
+  const lines = visibleClients.map(({ name, board, answered, waitingMs }) => {
     const isWaiting = waitOf(waitingMs) > 0;
     const style: Style = isWaiting ? 'open' : 'plain';
-    const doing = isWaiting ? `waiting ${formatElapsed(waitingMs)}` : counted(answered, 'response');
+    const activity = isWaiting ? `waiting ${formatElapsed(waitingMs)}` : pluralize(answered, 'response');
     return terminal.line(
       [name.padEnd(nameColumns), 'plain'],
-      [`${doing.padEnd(17)} `, style],
+      [`${activity.padEnd(17)} `, style],
       [board === null ? 'no connection' : `on board ${board}`, 'faint'],
     );
   });
-  const hidden = clients.length - shown.length;
-  return hidden === 0
+  const hiddenCount = clients.length - visibleClients.length;
+  return hiddenCount === 0
     ? lines
-    : [...lines, terminal.line([counted(hidden, 'more client'), 'faint'])];
+    : [...lines, terminal.line([pluralize(hiddenCount, 'more client'), 'faint'])];
 }

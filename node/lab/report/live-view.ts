@@ -2,12 +2,12 @@
  * Shows a run in progress. On a terminal, the main events scroll above a panel that is redrawn ten
  * times a second. On a pipe, every event and every long client wait is printed as a plain line.
  */
-import type { RunEvent, RunHeading, RunListener, RunMoment, RunRecord } from '../record.ts';
+import type { RunEvent, RunHeading, RunListener, RunStatus, RunRecord } from '../record.ts';
 import { describeEvent, isHeadline, toneOf } from './event-text.ts';
 import { formatElapsed, formatRunTime, setupText, toSentence } from './format.ts';
-import { panelLines, requestLines } from './live-panel.ts';
+import { panelLines, promptLines } from './live-panel.ts';
 import { summaryLines } from './summary.ts';
-import { type Piece, type Screen, Terminal } from './terminal.ts';
+import { type StyledText, type Screen, Terminal } from './terminal.ts';
 
 const REDRAW_MS = 100;
 const LONG_WAIT_MS = 500;
@@ -18,16 +18,16 @@ const WRAP_OFF = '\x1b[?7l';
 const WRAP_ON = '\x1b[?7h';
 const BELL = '\x07';
 
-export function liveView(screen: Screen): RunListener {
+export function createLiveView(screen: Screen): RunListener {
   return new LiveView(screen);
 }
 
 class LiveView implements RunListener {
   private readonly screen: Screen;
   private readonly terminal: Terminal;
-  private run: { readonly heading: RunHeading; readonly now: () => RunMoment } | null = null;
+  private run: { readonly heading: RunHeading; readonly now: () => RunStatus } | null = null;
   private events: RunEvent[] = [];
-  private request: string | null = null;
+  private prompt: string | null = null;
   private timer: NodeJS.Timeout | undefined;
   /** Each client's waiting time at the previous poll. */
   private readonly waitsMs = new Map<string, number>();
@@ -37,7 +37,7 @@ class LiveView implements RunListener {
     this.terminal = new Terminal(screen);
   }
 
-  began(heading: RunHeading, now: () => RunMoment): void {
+  onStart(heading: RunHeading, now: () => RunStatus): void {
     const { terminal } = this;
     this.run = { heading, now };
     this.print([
@@ -50,24 +50,24 @@ class LiveView implements RunListener {
     this.timer = setInterval(poll, REDRAW_MS).unref();
   }
 
-  happened(event: RunEvent): void {
+  onEvent(event: RunEvent): void {
     this.events.push(event);
     if (this.terminal.canRedraw && !isHeadline(event)) return;
     this.printAt(event.atMs, [describeEvent(event), toneOf(event)]);
   }
 
-  asks(request: string | null): void {
-    this.request = request;
-    if (request === null) return this.drawPanel();
+  onPrompt(prompt: string | null): void {
+    this.prompt = prompt;
+    if (prompt === null) return this.drawPanel();
     if (this.run === null || !this.terminal.canRedraw) {
-      return this.print(requestLines(this.terminal, request));
+      return this.print(promptLines(this.terminal, prompt));
     }
     // Ring the bell, because the operator may be looking at the boards.
     this.screen.write(BELL);
     this.drawPanel();
   }
 
-  ended(record: RunRecord): void {
+  onEnd(record: RunRecord): void {
     clearInterval(this.timer);
     this.run = null;
     this.events = [];
@@ -75,16 +75,16 @@ class LiveView implements RunListener {
     this.print(['', ...summaryLines(this.terminal, record)]);
   }
 
-  private printWaits({ atMs, clients }: RunMoment): void {
+  private printWaits({ atMs, clients }: RunStatus): void {
     for (const { name, waitingMs } of clients) {
-      const beforeMs = this.waitsMs.get(name) ?? 0;
+      const previousMs = this.waitsMs.get(name) ?? 0;
       this.waitsMs.set(name, waitingMs);
-      if (waitingMs >= beforeMs || beforeMs < LONG_WAIT_MS) continue;
-      this.printAt(atMs, [toSentence(`${name} waited about ${formatElapsed(beforeMs)}`), 'open']);
+      if (waitingMs >= previousMs || previousMs < LONG_WAIT_MS) continue;
+      this.printAt(atMs, [toSentence(`${name} waited about ${formatElapsed(previousMs)}`), 'open']);
     }
   }
 
-  private printAt(atMs: number, text: Piece): void {
+  private printAt(atMs: number, text: StyledText): void {
     this.print(this.terminal.paragraph(text, [`${formatRunTime(atMs).padStart(7)}  `, 'faint']));
   }
 
@@ -100,9 +100,9 @@ class LiveView implements RunListener {
    * a run may be killed at any time.
    */
   private drawPanel(): void {
-    const { run, terminal, events, request } = this;
+    const { run, terminal, events, prompt } = this;
     if (run === null || !terminal.canRedraw) return;
-    const lines = panelLines(terminal, { heading: run.heading, now: run.now(), events, request });
+    const lines = panelLines(terminal, { heading: run.heading, now: run.now(), events, prompt });
     const text = ['', ...lines, ''].join(`${ERASE_LINE}\n`);
     this.screen.write(`\r${WRAP_OFF}${text}${ERASE_BELOW}${WRAP_ON}\x1b[${lines.length + 1}A\r`);
   }

@@ -29,25 +29,25 @@ export function eventsOf<Type extends RunEvent['type']>(
 
 export function boardSpans({ events, durationMs }: History, id: number): BoardSpan[] {
   const all = eventsOf(events, 'board');
-  const own = all.filter(({ board }) => board === id);
-  const rivals = all.filter(({ board, state }) => board !== id && state === 'leading');
+  const ownEvents = all.filter(({ board }) => board === id);
+  const otherLeaders = all.filter(({ board, state }) => board !== id && state === 'leading');
   // Do not draw an old leader as a second leader because it was polled just after its successor.
-  const dated = own.map((event, index) => {
-    const before = own[index - 1];
-    if (before?.state !== 'leading' || ['leading', 'off'].includes(event.state)) return event;
-    const earliestMs = Math.max(before.atMs, event.atMs - POLLING_ERROR_MS);
-    const successor = rivals.find(({ atMs }) => earliestMs < atMs && atMs < event.atMs);
+  const adjustedEvents = ownEvents.map((event, index) => {
+    const previous = ownEvents[index - 1];
+    if (previous?.state !== 'leading' || ['leading', 'off'].includes(event.state)) return event;
+    const earliestMs = Math.max(previous.atMs, event.atMs - POLLING_ERROR_MS);
+    const successor = otherLeaders.find(({ atMs }) => earliestMs < atMs && atMs < event.atMs);
     return { ...event, atMs: successor?.atMs ?? event.atMs };
   });
-  return untilNext(dated, durationMs);
+  return toSpans(adjustedEvents, durationMs);
 }
 
 /** Spans end when the checks start, because the lab then stops the clients and servers. */
 export function clientSpans({ events, durationMs }: History, name: string): ClientSpan[] {
   const judging = eventsOf(events, 'phase').find(({ phase }) => phase === 'judging');
   const endMs = judging?.atMs ?? durationMs;
-  const own = eventsOf(events, 'client').filter((it) => it.client === name && it.atMs < endMs);
-  return untilNext(own, endMs);
+  const ownEvents = eventsOf(events, 'client').filter((it) => it.client === name && it.atMs < endMs);
+  return toSpans(ownEvents, endMs);
 }
 
 export function faultSpans({ events, durationMs }: History): FaultSpan[] {
@@ -75,12 +75,12 @@ export function leaderSpans(history: History): BoardSpan[] {
 }
 
 /** Packs chronologically sorted spans into as few rows as possible without overlap. */
-export function inRows<T extends Span>(spans: readonly T[]): T[][] {
+export function packIntoRows<T extends Span>(spans: readonly T[]): T[][] {
   const rows: T[][] = [];
   for (const span of spans) {
-    const free = rows.find((row) => (row.at(-1)?.endMs ?? 0) <= span.atMs);
-    if (free === undefined) rows.push([span]);
-    else free.push(span);
+    const freeRow = rows.find((row) => (row.at(-1)?.endMs ?? 0) <= span.atMs);
+    if (freeRow === undefined) rows.push([span]);
+    else freeRow.push(span);
   }
   return rows;
 }
@@ -94,7 +94,7 @@ export function longestUncovered(span: Span, covers: readonly Span[]): Span {
   return parts.reduce((a, b) => (lengthOf(b) > lengthOf(a) ? b : a));
 }
 
-export function longestFirst<T extends Span>(spans: readonly T[]): T[] {
+export function sortLongestFirst<T extends Span>(spans: readonly T[]): T[] {
   return spans.toSorted((a, b) => lengthOf(b) - lengthOf(a));
 }
 
@@ -103,7 +103,7 @@ export function lengthOf({ atMs, endMs }: Span): number {
 }
 
 /** Each event lasts until the next, and the last one until `endMs`. */
-export function untilNext<T extends { readonly atMs: number }>(
+export function toSpans<T extends { readonly atMs: number }>(
   events: readonly T[],
   endMs: number,
 ): (T & Span)[] {

@@ -1,6 +1,6 @@
 /** The terminal summary at the end of a run: verdicts, headlines and the outcome. */
 import type { GuaranteeResult, RunRecord } from '../record.ts';
-import { summaryAnswersOf } from './answers.ts';
+import { buildSummaryAnswers } from './answers.ts';
 import { guaranteeText, OUTCOME_TONES, toSentence, VERDICT_TONES } from './format.ts';
 import type { Terminal } from './terminal.ts';
 
@@ -10,15 +10,15 @@ const QUESTION_COLUMNS = 28;
 
 export function summaryLines(terminal: Terminal, record: RunRecord): string[] {
   const isWide = terminal.columns >= 2 * QUESTION_COLUMNS;
-  const answers = summaryAnswersOf(record).flatMap(({ question, headline, tone }) =>
+  const answers = buildSummaryAnswers(record).flatMap(({ question, headline, tone }) =>
     isWide
       ? terminal.paragraph([headline, tone], [question.padEnd(QUESTION_COLUMNS), 'strong'])
       : terminal.paragraph([`${question} ${headline}`, tone]),
   );
-  const promises = folded(record.promises).flatMap((promise) => guaranteeLines(terminal, promise));
-  const shown = titlesOf(terminal, record);
+  const promises = mergeSkipped(record.promises).flatMap((guarantee) => guaranteeLines(terminal, guarantee));
+  const visibleLines = figureTitleLines(terminal, record);
   return [
-    ...[promises, answers, shown].flatMap((lines) => (lines.length > 0 ? [...lines, ''] : [])),
+    ...[promises, answers, visibleLines].flatMap((lines) => (lines.length > 0 ? [...lines, ''] : [])),
     ...terminal.paragraph([toSentence(record.summary), OUTCOME_TONES[record.outcome]]),
   ];
 }
@@ -27,33 +27,33 @@ export function summaryLines(terminal: Terminal, record: RunRecord): string[] {
  * Merges the guarantees into one entry if all were skipped for the same reason. A full list would
  * scroll earlier output away, such as the reminder to plug a board back in.
  */
-function folded(promises: readonly GuaranteeResult[]): readonly GuaranteeResult[] {
+function mergeSkipped(promises: readonly GuaranteeResult[]): readonly GuaranteeResult[] {
   const [first] = promises;
   if (first === undefined || promises.length === 1) return promises;
-  const isAlike = promises.every(
+  const haveSameReason = promises.every(
     ({ verdict, evidence }) => verdict === 'not tried' && evidence.join() === first.evidence.join(),
   );
-  return isAlike ? [{ ...first, promise: 'all guarantees', expected: 'held' }] : promises;
+  return haveSameReason ? [{ ...first, promise: 'all guarantees', expected: 'held' }] : promises;
 }
 
-function guaranteeLines(terminal: Terminal, promise: GuaranteeResult): string[] {
-  const { verdict, isAboutLoss } = promise;
+function guaranteeLines(terminal: Terminal, guarantee: GuaranteeResult): string[] {
+  const { verdict, isAboutLoss } = guarantee;
   // Omit most evidence for guarantees that held, so that the summary fits on one screen.
-  const evidence = verdict === 'held' && !isAboutLoss ? [] : promise.evidence;
-  const shown = evidence.slice(0, EVIDENCE_MAX);
-  if (evidence.length > shown.length) shown.push('see the report for more');
+  const evidence = verdict === 'held' && !isAboutLoss ? [] : guarantee.evidence;
+  const visibleLines = evidence.slice(0, EVIDENCE_MAX);
+  if (evidence.length > visibleLines.length) visibleLines.push('see the report for more');
   return [
     ...terminal.paragraph(
-      [guaranteeText(promise), 'plain'],
+      [guaranteeText(guarantee), 'plain'],
       [verdict.padEnd(VERDICT_COLUMNS), VERDICT_TONES[verdict]],
     ),
-    ...shown.flatMap((line) =>
+    ...visibleLines.flatMap((line) =>
       terminal.paragraph([toSentence(line), 'faint'], [' '.repeat(VERDICT_COLUMNS + 2), 'plain']),
     ),
   ];
 }
 
-function titlesOf(terminal: Terminal, { exhibits }: RunRecord): string[] {
+function figureTitleLines(terminal: Terminal, { exhibits }: RunRecord): string[] {
   if (exhibits.length === 0) return [];
   const titles = exhibits.map(({ title }) => `"${title}"`).join(', ');
   return terminal.paragraph([`The report also shows ${titles}.`, 'plain']);

@@ -4,7 +4,7 @@
  */
 import process from 'node:process';
 import { printable } from '../../core/printable.ts';
-import { paragraphsOf, type Tone } from './format.ts';
+import { splitParagraphs, type Tone } from './format.ts';
 
 export type Screen = Partial<Pick<NodeJS.WriteStream, 'isTTY' | 'columns' | 'rows'>> & {
   write(text: string): unknown;
@@ -12,7 +12,7 @@ export type Screen = Partial<Pick<NodeJS.WriteStream, 'isTTY' | 'columns' | 'row
 };
 
 export type Style = Tone | 'strong' | 'faint' | 'leader' | 'request';
-export type Piece = readonly [text: string, style: Style];
+export type StyledText = readonly [text: string, style: Style];
 
 const CODES: Readonly<Record<Exclude<Style, 'plain'>, string>> = {
   good: '32',
@@ -47,37 +47,37 @@ export class Terminal {
   }
 
   /** One line, truncated to the screen width. */
-  line(...pieces: readonly Piece[]): string {
+  line(...pieces: readonly StyledText[]): string {
     let columnsLeft = this.columns;
-    const painted = pieces.map(([text, style]) => {
+    const styledParts = pieces.map(([text, style]) => {
       const chars = [...printable(text)].slice(0, columnsLeft);
       columnsLeft -= chars.length;
-      return this.paint(chars.join(''), style);
+      return this.applyStyle(chars.join(''), style);
     });
-    return painted.join('').trimEnd();
+    return styledParts.join('').trimEnd();
   }
 
   /** Word-wraps text after a margin. On a pipe, the text stays on one line for `grep`. */
-  paragraph([text, style]: Piece, [margin, marginStyle]: Piece = ['', 'plain']): string[] {
+  paragraph([text, style]: StyledText, [margin, marginStyle]: StyledText = ['', 'plain']): string[] {
     const width = this.screen.isTTY ? this.columns - margin.length : Number.POSITIVE_INFINITY;
     const lines: string[] = [];
     for (const word of printable(text).split(' ')) {
-      const longer = `${lines.at(-1)} ${word}`;
-      if (lines.length > 0 && longer.length <= width) lines[lines.length - 1] = longer;
+      const extendedLine = `${lines.at(-1)} ${word}`;
+      if (lines.length > 0 && extendedLine.length <= width) lines[lines.length - 1] = extendedLine;
       else lines.push(word);
     }
     return lines.map((line, index) => {
-      const before = index === 0 ? this.paint(margin, marginStyle) : ' '.repeat(margin.length);
-      return before + this.paint(line, style);
+      const prefix = index === 0 ? this.applyStyle(margin, marginStyle) : ' '.repeat(margin.length);
+      return prefix + this.applyStyle(line, style);
     });
   }
 
   /** Paragraphs, each followed by an empty line. */
   prose(text: string): string[] {
-    return paragraphsOf(text).flatMap((it) => [...this.paragraph([it, 'plain']), '']);
+    return splitParagraphs(text).flatMap((it) => [...this.paragraph([it, 'plain']), '']);
   }
 
-  private paint(text: string, style: Style): string {
+  private applyStyle(text: string, style: Style): string {
     if (style === 'plain' || text === '' || !this.screen.hasColors?.()) return text;
     return `\x1b[${CODES[style]}m${text}\x1b[0m`;
   }

@@ -6,16 +6,16 @@ const TICKS_MAX = 6;
 /** Minor ticks per major tick. They are visible only when the timeline is zoomed. */
 const FINE_TICKS = 5;
 
-export function timeAxis(durationMs: number): Html {
+export function renderTimeAxis(durationMs: number): Html {
   const seconds = durationMs / 1000;
-  const leastS = seconds / TICKS_MAX;
-  const fineS = (STEPS_S.find((step) => step >= leastS) ?? Math.ceil(leastS)) / FINE_TICKS;
+  const minStepS = seconds / TICKS_MAX;
+  const fineS = (STEPS_S.find((step) => step >= minStepS) ?? Math.ceil(minStepS)) / FINE_TICKS;
   const ticks = Array.from({ length: Math.ceil(seconds / fineS) }, (_, index) => {
-    const share = (index * fineS) / seconds;
+    const fraction = (index * fineS) / seconds;
     // A label at the very end would be cut off.
-    const kind = index % FINE_TICKS === 0 && share < 0.92 ? 'tick' : 'tick fine';
+    const kind = index % FINE_TICKS === 0 && fraction < 0.92 ? 'tick' : 'tick fine';
     const label = Number((index * fineS).toFixed(2));
-    return html`<span class="${kind}" style="left:${percent(share)}">${label} s</span>`;
+    return html`<span class="${kind}" style="left:${percent(fraction)}">${label} s</span>`;
   });
   return html`<div class="axis">${ticks}</div>`;
 }

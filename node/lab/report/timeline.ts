@@ -1,6 +1,6 @@
 /** The report's timeline: faults, leaders, boards, clients and writes on one time axis. */
 import type { BoardHeading, RunRecord } from '../record.ts';
-import { period } from './answers.ts';
+import { formatPeriod } from './answers.ts';
 import { describeEvent, stateText } from './event-text.ts';
 import { BOARD_STATE_LABELS, formatCount, formatElapsed } from './format.ts';
 import { type Content, type Html, html, percent } from './html.ts';
@@ -9,15 +9,15 @@ import {
   clientSpans,
   eventsOf,
   faultSpans,
-  inRows,
+  packIntoRows,
   leaderSpans,
   lengthOf,
-  longestFirst,
+  sortLongestFirst,
   longestUncovered,
   type Span,
-  untilNext,
+  toSpans,
 } from './spans.ts';
-import { timeAxis } from './time-axis.ts';
+import { renderTimeAxis } from './time-axis.ts';
 import { clientNames, clientWaits, isAnswered, spanOf } from './waits.ts';
 
 interface Bar extends Span {
@@ -47,7 +47,7 @@ const WAITS_MAX = 200;
 const COLUMNS_MAX = 300;
 const COLUMN_MS_MIN = 100;
 
-export function timeline(record: RunRecord): Html {
+export function renderTimeline(record: RunRecord): Html {
   const summaryLanes = [noteLanes, faultLanes, violationLanes, leaderLanes];
   const groups = [
     summaryLanes.flatMap((buildLanes) => buildLanes(record)),
@@ -56,8 +56,8 @@ export function timeline(record: RunRecord): Html {
   ];
   const kinds = new Set(groups.flat().flatMap(({ bars }) => bars.map(({ kind }) => kind)));
   const legend = Object.entries(LEGEND).filter(([kind]) => kinds.has(kind));
-  const drawBar = (bar: Bar): Html => barHtml(bar, record.durationMs);
-  const draw = ({ name, note, bars }: Lane): Html => laneHtml(name, note, bars.map(drawBar));
+  const drawBar = (bar: Bar): Html => renderBar(bar, record.durationMs);
+  const draw = ({ name, note, bars }: Lane): Html => renderLane(name, note, bars.map(drawBar));
   return html`<div class="card timeline">
     <fieldset><legend>Zoom</legend>
       <label><input type="radio" name="zoom" checked> 1×</label>
@@ -67,7 +67,7 @@ export function timeline(record: RunRecord): Html {
     <div class="scroll" tabindex="0"><div class="lanes">
       ${groups.map((lanes) => html`<div class="group">${lanes.map(draw)}</div>`)}
       ${writesLane(record)}
-      ${laneHtml('', undefined, timeAxis(record.durationMs))}
+      ${renderLane('', undefined, renderTimeAxis(record.durationMs))}
     </div></div>
     <ul class="legend">
       ${legend.map(([kind, description]) => html`<li><i class="${kind}"></i>${description}</li>`)}
@@ -76,17 +76,17 @@ export function timeline(record: RunRecord): Html {
 }
 
 function noteLanes({ events, durationMs }: RunRecord): Lane[] {
-  const bars = untilNext(eventsOf(events, 'note'), durationMs).map((note) => {
+  const bars = toSpans(eventsOf(events, 'note'), durationMs).map((note) => {
     return { ...note, kind: 'note', label: note.text, explanation: describeEvent(note) };
   });
-  return stacked('Notes', bars);
+  return stackLanes('Notes', bars);
 }
 
 function faultLanes(record: RunRecord): Lane[] {
   const bars = faultSpans(record).map((fault) => {
     return { ...fault, kind: 'fault', explanation: describeEvent(fault) };
   });
-  return stacked('Faults', bars);
+  return stackLanes('Faults', bars);
 }
 
 function violationLanes({ promises }: RunRecord): Lane[] {
@@ -102,11 +102,11 @@ function leaderLanes(record: RunRecord): Lane[] {
     const label = `board ${span.board}`;
     return { ...span, kind: 'leading', label, explanation: describeEvent(span) };
   });
-  return stacked('Leader', bars);
+  return stackLanes('Leader', bars);
 }
 
-function stacked(name: string, all: readonly Bar[]): Lane[] {
-  return inRows(all).map((bars, row) => ({ name: row === 0 ? name : '', bars }));
+function stackLanes(name: string, all: readonly Bar[]): Lane[] {
+  return packIntoRows(all).map((bars, row) => ({ name: row === 0 ? name : '', bars }));
 }
 
 function boardLane(record: RunRecord, { id, rack, supply }: BoardHeading): Lane {
@@ -134,7 +134,7 @@ function clientLane(record: RunRecord, name: string): Lane {
       const label = `on board ${span.board ?? '?'}`;
       return [bar, { ...bar, ...longestUncovered(span, waits), kind: 'label', label }];
     });
-  const waiting = longestFirst(waits)
+  const waiting = sortLongestFirst(waits)
     .slice(0, WAITS_MAX)
     .map((wait) => {
       const label = formatElapsed(lengthOf(wait));
@@ -152,21 +152,21 @@ function writesLane({ requests, durationMs }: RunRecord): Content {
     counts.set(column, (counts.get(column) ?? 0) + 1);
   }
   if (counts.size === 0) return false;
-  const most = Math.max(...counts.values());
+  const maxCount = Math.max(...counts.values());
   const path = [...counts].map(([column, count]) => `M${column} 0v-${count}h1V0z`).join('');
   const chart = html`<svg class="writes" role="img" aria-label="Completed writes over time"
-    viewBox="0 -${most} ${durationMs / columnMs} ${most}" preserveAspectRatio="none">
+    viewBox="0 -${maxCount} ${durationMs / columnMs} ${maxCount}" preserveAspectRatio="none">
     <path d="${path}"/></svg>`;
-  return laneHtml('Writes', `up to ${formatCount(Math.round((most * 1000) / columnMs))}/s`, chart);
+  return renderLane('Writes', `up to ${formatCount(Math.round((maxCount * 1000) / columnMs))}/s`, chart);
 }
 
-function laneHtml(name: string, note: string | undefined, track: Content): Html {
+function renderLane(name: string, note: string | undefined, track: Content): Html {
   return html`<div class="lane"><div class="name">${name}<small>${note ?? ''}</small></div>
     <div class="track">${track}</div></div>`;
 }
 
-function barHtml(bar: Bar, durationMs: number): Html {
+function renderBar(bar: Bar, durationMs: number): Html {
   const [left, width] = [bar.atMs, lengthOf(bar)].map((ms) => percent(ms / durationMs));
   return html`<div class="bar ${bar.kind}" style="${`left:${left};width:${width}`}"
-    title="${period(bar)}: ${bar.explanation}"><span>${bar.label}</span></div>`;
+    title="${formatPeriod(bar)}: ${bar.explanation}"><span>${bar.label}</span></div>`;
 }

@@ -1,14 +1,14 @@
 /** Computes client waiting times: latencies, and gaps in which no write completed. */
 import type { RunRecord, TimedRequest } from '../record.ts';
-import { byName } from './format.ts';
-import { clientSpans, eventsOf, type History, lengthOf, longestFirst, type Span } from './spans.ts';
+import { compareNames } from './format.ts';
+import { clientSpans, eventsOf, type History, lengthOf, sortLongestFirst, type Span } from './spans.ts';
 
 /** Shorter waits are normal latency and are not shown individually. */
 export const WAIT_MS_MIN = 100;
 
 export function clientNames({ events, requests }: RunRecord): string[] {
   const names = new Set([...eventsOf(events, 'client'), ...requests].map(({ client }) => client));
-  return [...names].sort(byName);
+  return [...names].sort(compareNames);
 }
 
 export function isAnswered({ outcome }: TimedRequest): boolean {
@@ -28,16 +28,16 @@ export function clientWaits(record: RunRecord, name: string): Span[] {
   const slow = record.requests
     .filter((it) => it.client === name && (it.tookMs >= WAIT_MS_MIN || !isAnswered(it)))
     .map((request) => ({ ...spanOf(request), isOver: isAnswered(request) }));
-  const cutOff = cutOffSpans(record, name).map((span) => ({ ...span, isOver: false }));
-  const waits: { atMs: number; endMs: number; isOver: boolean }[] = [];
-  for (const { atMs, endMs, isOver } of [...slow, ...cutOff].sort((a, b) => a.atMs - b.atMs)) {
+  const disconnections = disconnectedSpans(record, name).map((span) => ({ ...span, isOver: false }));
+  const waits: { atMs: number; endMs: number; isComplete: boolean }[] = [];
+  for (const { atMs, endMs, isOver: isComplete } of [...slow, ...disconnections].sort((a, b) => a.atMs - b.atMs)) {
     const last = waits.at(-1);
-    if (last === undefined || last.isOver || atMs > last.endMs + WAIT_MS_MIN) {
+    if (last === undefined || last.isComplete || atMs > last.endMs + WAIT_MS_MIN) {
       const fromMs = trimOverlapping({ atMs, endMs }, waits);
-      if (endMs > fromMs) waits.push({ atMs: fromMs, endMs, isOver });
+      if (endMs > fromMs) waits.push({ atMs: fromMs, endMs, isComplete });
     } else {
       last.endMs = Math.max(last.endMs, endMs);
-      last.isOver = isOver;
+      last.isComplete = isComplete;
     }
   }
   return waits
@@ -55,7 +55,7 @@ function trimOverlapping(span: Span, waits: { atMs: number; endMs: number }[]): 
   return span.atMs;
 }
 
-function cutOffSpans(history: History, name: string): Span[] {
+function disconnectedSpans(history: History, name: string): Span[] {
   return clientSpans(history, name).filter(
     ({ state }) => state === 'disconnected' || state === 'expired',
   );
@@ -86,7 +86,7 @@ export function writeGaps(
   }
   if (endMs !== undefined) gaps.push({ atMs: requestedMs, endMs });
   const isLong = (span: Span): boolean => lengthOf(span) >= WAIT_MS_MIN;
-  const waiting = joined([...writers].flatMap((name) => waitingSpans(requests, history, name)));
+  const waiting = mergeSpans([...writers].flatMap((name) => waitingSpans(requests, history, name)));
   const parts = gaps
     .filter(isLong)
     .flatMap((gap) =>
@@ -94,25 +94,25 @@ export function writeGaps(
         .filter(({ atMs, endMs }) => atMs < gap.endMs && endMs > gap.atMs)
         .map((it) => ({ atMs: Math.max(it.atMs, gap.atMs), endMs: Math.min(it.endMs, gap.endMs) })),
     );
-  return longestFirst(parts.filter(isLong));
+  return sortLongestFirst(parts.filter(isLong));
 }
 
 /** After a lost request, a client counts as waiting until its next request or state change. */
 function waitingSpans(requests: readonly TimedRequest[], history: History, name: string): Span[] {
-  const own = requests.filter(({ client }) => client === name);
+  const clientRequests = requests.filter(({ client }) => client === name);
   const states = clientSpans(history, name);
-  const spans = own.map((request, index) => {
+  const spans = clientRequests.map((request, index) => {
     const { atMs, endMs } = spanOf(request);
-    const next = own[index + 1];
+    const next = clientRequests[index + 1];
     if (isAnswered(request) || next === undefined) return { atMs, endMs };
     const changeMs = states.find((state) => state.atMs >= endMs)?.atMs ?? next.atMs;
     return { atMs, endMs: Math.max(endMs, Math.min(next.atMs, changeMs)) };
   });
-  return [...spans, ...cutOffSpans(history, name)];
+  return [...spans, ...disconnectedSpans(history, name)];
 }
 
 /** Merges spans that are at most `WAIT_MS_MIN` apart. */
-function joined(spans: readonly Span[]): Span[] {
+function mergeSpans(spans: readonly Span[]): Span[] {
   const all: { atMs: number; endMs: number }[] = [];
   for (const { atMs, endMs } of spans.toSorted((a, b) => a.atMs - b.atMs)) {
     const last = all.at(-1);
@@ -132,14 +132,14 @@ export interface Latencies {
   readonly longestMs: number;
 }
 
-export function latenciesOf(requests: readonly TimedRequest[]): Latencies {
+export function computeLatencies(requests: readonly TimedRequest[]): Latencies {
   const times = Float64Array.from(requests.filter(isAnswered), ({ tookMs }) => tookMs).sort();
-  const rank = (share: number): number | undefined => times[Math.ceil(times.length * share) - 1];
+  const percentile = (fraction: number): number | undefined => times[Math.ceil(times.length * fraction) - 1];
   return {
     answered: times.length,
     unanswered: requests.length - times.length,
-    medianMs: rank(0.5),
-    p99Ms: rank(0.99),
-    longestMs: requests.reduce((most, { tookMs }) => Math.max(most, tookMs), 0),
+    medianMs: percentile(0.5),
+    p99Ms: percentile(0.99),
+    longestMs: requests.reduce((longest, { tookMs }) => Math.max(longest, tookMs), 0),
   };
 }

@@ -11,7 +11,7 @@ import type { Recorder } from './recorder.ts';
 import type { RunClock } from './run-clock.ts';
 
 const POLL_MS = 100;
-const ANSWER_TIMEOUT_MS = 1500;
+const RESPONSE_TIMEOUT_MS = 1500;
 const ROLES: ReadonlyMap<string, BoardState> = new Map([
   ['leader', 'leading'],
   ['standalone', 'leading'],
@@ -19,7 +19,7 @@ const ROLES: ReadonlyMap<string, BoardState> = new Map([
   ['observer', 'observing'],
 ]);
 
-interface Seen {
+interface BoardStatus {
   readonly state: BoardState;
   readonly event: RunEvent & { epoch?: number };
   /** When the last successful poll was sent. */
@@ -30,10 +30,10 @@ interface Seen {
 export class BoardStates {
   /** Boards that are being unplugged. The exit of their servers is not recorded separately. */
   unplugging: readonly number[] = [];
-  private readonly seen = new Map<number, Seen>();
+  private readonly statuses = new Map<number, BoardStatus>();
   private readonly clock: RunClock;
   private readonly recorder: Recorder;
-  private isOver = false;
+  private isFrozen = false;
 
   constructor(clock: RunClock, recorder: Recorder) {
     this.clock = clock;
@@ -41,95 +41,95 @@ export class BoardStates {
   }
 
   stateOf(sid: number): BoardState {
-    return this.seen.get(sid)?.state ?? 'stopped';
+    return this.statuses.get(sid)?.state ?? 'stopped';
   }
 
   /** Whether the board was serving at its last poll, and that poll was not before `sinceMs`. */
-  serves(sid: number, sinceMs = 0): boolean {
-    const seen = this.seen.get(sid);
-    return seen?.zxid !== undefined && seen.requestedMs >= sinceMs;
+  isServing(sid: number, sinceMs = 0): boolean {
+    const status = this.statuses.get(sid);
+    return status?.zxid !== undefined && status.requestedMs >= sinceMs;
   }
 
   /** The current leader. If a deposed leader still reports itself as leader, the newer one. */
   leader(sinceMs = 0): number | undefined {
-    const leaders = [...this.seen].filter(
-      ([sid, { state }]) => state === 'leading' && this.serves(sid, sinceMs),
+    const leaders = [...this.statuses].filter(
+      ([sid, { state }]) => state === 'leading' && this.isServing(sid, sinceMs),
     );
     // Sort by epoch first: a frozen leader that resumes is seen last, but has an older epoch.
-    const epoch = ({ zxid = 0 }: Seen): number => epochOf(zxid);
+    const epoch = ({ zxid = 0 }: BoardStatus): number => epochOf(zxid);
     leaders.sort(([, a], [, b]) => epoch(b) - epoch(a) || b.event.atMs - a.event.atMs);
     return leaders[0]?.[0];
   }
 
   /** The highest zxid that any serving board has applied. */
   lastZxid(): Zxid {
-    return Math.max(0, ...[...this.seen.values()].map(({ zxid = 0 }) => zxid));
+    return Math.max(0, ...[...this.statuses.values()].map(({ zxid = 0 }) => zxid));
   }
 
-  async watch({ sid, client }: Board): Promise<void> {
+  async poll({ sid, client }: Board): Promise<void> {
     const { signal } = this.clock;
-    while (!this.isOver && !signal.aborted) {
-      const [requestedMs, before] = [this.clock.nowMs(), this.seen.get(sid)];
-      if (before?.state !== 'off' && before?.state !== 'stopped') {
-        const answer = await sendFourLetterWord('srvr', {
+    while (!this.isFrozen && !signal.aborted) {
+      const [requestedMs, previous] = [this.clock.nowMs(), this.statuses.get(sid)];
+      if (previous?.state !== 'off' && previous?.state !== 'stopped') {
+        const response = await sendFourLetterWord('srvr', {
           ...client,
-          timeoutMs: ANSWER_TIMEOUT_MS,
+          timeoutMs: RESPONSE_TIMEOUT_MS,
           signal,
         });
-        if (this.seen.get(sid) === before) this.answered(sid, answer, requestedMs);
+        if (this.statuses.get(sid) === previous) this.handleResponse(sid, response, requestedMs);
       }
-      await this.clock.pause(POLL_MS);
+      await this.clock.sleep(POLL_MS);
     }
   }
 
   /** Stops recording state changes, so that the lab can kill the servers. */
   freeze(): void {
-    this.isOver = true;
+    this.isFrozen = true;
   }
 
-  switched(sid: number, isOn: boolean, atMs: number): void {
-    if (!isOn) this.change(sid, 'off', atMs);
-    else if (this.stateOf(sid) === 'off') this.change(sid, 'silent', atMs, 'starting');
+  onPowerChange(sid: number, isOn: boolean, atMs: number): void {
+    if (!isOn) this.setState(sid, 'off', atMs);
+    else if (this.stateOf(sid) === 'off') this.setState(sid, 'silent', atMs, 'starting');
   }
 
   onBoardEvent(event: BoardEvent): void {
     const atMs = this.clock.timeOf(event.atMs);
-    if (event.type === 'started') this.change(event.sid, 'silent', atMs, 'starting');
+    if (event.type === 'started') this.setState(event.sid, 'silent', atMs, 'starting');
     else if (this.stateOf(event.sid) !== 'off' && !this.unplugging.includes(event.sid)) {
-      this.change(event.sid, 'stopped', atMs, event.isRequested ? undefined : exitText(event.how));
+      this.setState(event.sid, 'stopped', atMs, event.isRequested ? undefined : exitText(event.how));
     }
   }
 
-  private answered(sid: number, answer: string, requestedMs: number): void {
+  private handleResponse(sid: number, response: string, requestedMs: number): void {
     const nowMs = this.clock.nowMs();
-    if (answer === '') {
-      if (this.clock.stalledMs(requestedMs, nowMs) === 0) this.change(sid, 'silent', requestedMs);
+    if (response === '') {
+      if (this.clock.stalledMs(requestedMs, nowMs) === 0) this.setState(sid, 'silent', requestedMs);
       return;
     }
-    const role = ROLES.get(parseMode(answer) ?? '');
-    const zxid = Number(/^Zxid: (0x[0-9a-f]+)$/m.exec(answer)?.[1] ?? 0);
-    const known = this.seen.get(sid)?.event.epoch;
-    const isReelected = known !== undefined && known !== epochOf(zxid);
-    if (isReelected && !this.isOver) this.seen.delete(sid);
-    this.change(sid, role ?? 'looking', nowMs);
-    const seen = this.seen.get(sid);
-    if (seen === undefined || role === undefined || this.isOver) return;
+    const role = ROLES.get(parseMode(response) ?? '');
+    const zxid = Number(/^Zxid: (0x[0-9a-f]+)$/m.exec(response)?.[1] ?? 0);
+    const knownEpoch = this.statuses.get(sid)?.event.epoch;
+    const isReelected = knownEpoch !== undefined && knownEpoch !== epochOf(zxid);
+    if (isReelected && !this.isFrozen) this.statuses.delete(sid);
+    this.setState(sid, role ?? 'looking', nowMs);
+    const status = this.statuses.get(sid);
+    if (status === undefined || role === undefined || this.isFrozen) return;
     // Until its first commit, a new leader reports a zxid from the previous epoch.
     const hasCommitted =
-      seen.zxid !== undefined && zxid > seen.zxid && epochOf(zxid) === epochOf(seen.zxid);
-    if (role === 'leading' && hasCommitted) seen.event.epoch = epochOf(zxid);
-    seen.requestedMs = requestedMs;
-    seen.zxid = zxid;
+      status.zxid !== undefined && zxid > status.zxid && epochOf(zxid) === epochOf(status.zxid);
+    if (role === 'leading' && hasCommitted) status.event.epoch = epochOf(zxid);
+    status.requestedMs = requestedMs;
+    status.zxid = zxid;
   }
 
-  private change(board: number, state: BoardState, atMs: number, detail?: string): void {
-    const before = this.seen.get(board);
-    if (this.isOver || before?.state === state) return;
+  private setState(board: number, state: BoardState, atMs: number, detail?: string): void {
+    const previous = this.statuses.get(board);
+    if (this.isFrozen || previous?.state === state) return;
     const event = this.recorder.add(
       { type: 'board', board, state, ...(detail === undefined ? {} : { detail }) },
-      Math.max(atMs, before?.event.atMs ?? 0),
+      Math.max(atMs, previous?.event.atMs ?? 0),
     );
-    this.seen.set(board, { state, event, requestedMs: 0, zxid: undefined });
+    this.statuses.set(board, { state, event, requestedMs: 0, zxid: undefined });
   }
 }
 

@@ -1,8 +1,8 @@
 /** Describes faults and repairs for the terminal and the report. */
 import { type Fault, sidsOf } from '../boards/faults.ts';
-import { capitalize, counted, formatElapsed } from '../report/format.ts';
+import { capitalize, pluralize, formatElapsed } from '../report/format.ts';
 
-const AND = new Intl.ListFormat('en-GB');
+const LIST_FORMAT = new Intl.ListFormat('en-GB');
 
 export interface FaultText {
   readonly label: string;
@@ -15,27 +15,27 @@ export function faultText(fault: Fault, leader: number | undefined): FaultText {
   return { label, text: capitalize(text), repair: capitalize(repair) };
 }
 
-/** Describes the repair of `fault`, noting where a fault in `lasting` still has the same effect. */
-export function repairText(fault: Fault, lasting: readonly Fault[]): string {
+/** Describes the repair of `fault`, noting where a fault in `activeFaults` still has the same effect. */
+export function repairText(fault: Fault, activeFaults: readonly Fault[]): string {
   if (!('sids' in fault))
-    return lasting.every((other) => 'sids' in other)
+    return activeFaults.every((other) => 'sids' in other)
       ? faultText(fault, undefined).repair
       : 'One network cut is repaired, but another is still active';
   const isStop = fault.kind === 'stop' || fault.kind === 'kill';
   const kinds: readonly Fault['kind'][] = isStop ? ['stop', 'kill', 'power'] : [fault.kind];
-  const affected = lasting.filter(({ kind }) => kinds.includes(kind)).flatMap(sidsOf);
-  const kept = fault.sids.filter((sid) => affected.includes(sid));
+  const affected = activeFaults.filter(({ kind }) => kinds.includes(kind)).flatMap(sidsOf);
+  const stillFaulted = fault.sids.filter((sid) => affected.includes(sid));
   const sids = fault.sids.filter((sid) => !affected.includes(sid));
   const parts: string[] = [];
   if (sids.length > 0) parts.push(faultText({ ...fault, sids }, undefined).repair);
-  if (kept.length > 0)
-    parts.push(`one fault on ${boardsText(kept)} is repaired, but another is still active`);
+  if (stillFaulted.length > 0)
+    parts.push(`one fault on ${boardsText(stillFaulted)} is repaired, but another is still active`);
   return capitalize(parts.join('; '));
 }
 
 export function boardsText(sids: readonly number[], leader?: number): string {
   const names = sids.map((sid) => (sid === leader ? `${sid} (the leader)` : `${sid}`));
-  return `${sids.length === 1 ? 'board' : 'boards'} ${AND.format(names)}`;
+  return `${sids.length === 1 ? 'board' : 'boards'} ${LIST_FORMAT.format(names)}`;
 }
 
 function describeFault(
@@ -44,12 +44,12 @@ function describeFault(
 ): [label: string, text: string, repair: string] {
   const sids = sidsOf(fault);
   const [subject, plainSubject] = [boardsText(sids, leader), boardsText(sids)];
-  const [is, s] = sids.length === 1 ? ['is', ''] : ['are', 's'];
+  const [verb, pluralSuffix] = sids.length === 1 ? ['is', ''] : ['are', 's'];
   const part = (noun: string, boards: string): string =>
-    `the ${noun}${s} ${noun === 'server' ? 'on' : 'of'} ${boards} ${is}`;
+    `the ${noun}${pluralSuffix} ${noun === 'server' ? 'on' : 'of'} ${boards} ${verb}`;
   switch (fault.kind) {
     case 'power':
-      return ['no power', `${subject} ${is} unplugged`, `${plainSubject} ${is} plugged in again`];
+      return ['no power', `${subject} ${verb} unplugged`, `${plainSubject} ${verb} plugged in again`];
     case 'cable':
       return [
         'no cable',
@@ -85,7 +85,7 @@ function describeFault(
       const { program, servers } = fault.change ?? {};
       const [label, version] =
         program === 'other' ? ['rollback', 'the other'] : ['upgrade', 'this'];
-      const how = program
+      const restartText = program
         ? `with ${version} version of Picket`
         : servers
           ? 'with the correct server list'
@@ -93,14 +93,14 @@ function describeFault(
       return [
         program ? label : 'stopped',
         `${part('server', subject)} stopped gracefully`,
-        `${part('server', plainSubject)} started ${how}`,
+        `${part('server', plainSubject)} started ${restartText}`,
       ];
     }
     case 'heat':
       return [
         `${fault.celsius} °C`,
-        `${subject} ${is} heated to ${fault.celsius} °C`,
-        `${plainSubject} ${is} cool again`,
+        `${subject} ${verb} heated to ${fault.celsius} °C`,
+        `${plainSubject} ${verb} cool again`,
       ];
     case 'clock':
       return [
@@ -142,5 +142,5 @@ function jumpText(ms: number): string {
     ['minute', 60_000],
   ] as const;
   const unit = units.find(([, unitMs]) => ms % unitMs === 0);
-  return unit === undefined ? formatElapsed(ms) : counted(ms / unit[1], unit[0]);
+  return unit === undefined ? formatElapsed(ms) : pluralize(ms / unit[1], unit[0]);
 }

@@ -20,11 +20,11 @@ export function addressOf({ client }: Board): string {
 
 /** Reads the subtree after a sync. Null if the board does not respond. */
 export function readTree(board: Board, root: string, signal: AbortSignal): Promise<Znodes | null> {
-  return withClient([board], signal, (client) => znodesOf(client, root));
+  return withClient([board], signal, (client) => readZnodes(client, root));
 }
 
 /** Whether the board can open a session, which requires a commit. */
-export function opensSession(board: Board, signal: AbortSignal): Promise<true | null> {
+export function canOpenSession(board: Board, signal: AbortSignal): Promise<true | null> {
   return withClient([board], signal, async () => true as const);
 }
 
@@ -35,14 +35,14 @@ export function resetLabTree(
   signal: AbortSignal,
 ): Promise<true | null> {
   return withClient(boards, signal, async (client) => {
-    const paths = [...(await znodesOf(client, LAB_ZNODE)).keys()].reverse();
+    const paths = [...(await readZnodes(client, LAB_ZNODE)).keys()].reverse();
     await forEachPath(paths, (path) => client.delete(path));
     if (to === 'empty') await client.create(LAB_ZNODE, '');
     return true as const;
   });
 }
 
-async function znodesOf(client: ZooKeeperClient, root: string): Promise<Znodes> {
+async function readZnodes(client: ZooKeeperClient, root: string): Promise<Znodes> {
   await client.sync('/');
   const znodes = new Map<string, DataAndStat>();
   const paths = [root];
@@ -59,11 +59,11 @@ async function znodesOf(client: ZooKeeperClient, root: string): Promise<Znodes> 
 
 /** Consumes `paths`; `visit` may append to it. Ignores ephemeral znodes that have disappeared. */
 async function forEachPath(paths: string[], visit: (path: string) => Promise<void>): Promise<void> {
-  const unlessGone = (error: unknown): void => {
+  const ignoreNoNode = (error: unknown): void => {
     if (!hasCode(error, ErrorCode.noNode)) throw error;
   };
   while (paths.length > 0)
-    await Promise.all(paths.splice(0, IN_FLIGHT_MAX).map((path) => visit(path).catch(unlessGone)));
+    await Promise.all(paths.splice(0, IN_FLIGHT_MAX).map((path) => visit(path).catch(ignoreNoNode)));
 }
 
 async function withClient<T>(

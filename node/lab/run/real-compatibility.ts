@@ -6,26 +6,26 @@ import { boardsText } from './fault-text.ts';
 
 /** With fewer voters, a single failure breaks the quorum. */
 const VOTERS_MIN = 3;
-const NEED_A_MAJORITY: readonly string[] = [Guarantee.writesContinue, Guarantee.newLeader];
+const QUORUM_GUARANTEES: readonly string[] = [Guarantee.writesContinue, Guarantee.newLeader];
 
 /** The reason why the scenario cannot run on these real boards; null if it can. */
-export function incompatibilityOf(
-  { workload, layout, guarantees: promises }: Scenario,
+export function findIncompatibility(
+  { workload, layout, guarantees }: Scenario,
   boards: readonly Pick<Board, 'sid' | 'isObserver'>[],
 ): string | null {
   const subject = `The workload ${workload.name}`;
-  if (workload.localOnly !== undefined)
-    return `${subject} ${workload.localOnly}, so it needs processes or virtual boards.`;
-  const needed = workload.needs?.(boards);
-  if (needed)
-    return `${subject} needs ${needed}; you have ${boardsText(boards.map(({ sid }) => sid))}.`;
-  const [voters, planned] = [countVoters(boards), countVoters(layout.boards)];
-  const atRisk = promises.find(
-    ({ promise, expected }) => expected === 'held' && NEED_A_MAJORITY.includes(promise),
+  if (workload.localOnlyReason !== undefined)
+    return `${subject} ${workload.localOnlyReason}, so it needs processes or virtual boards.`;
+  const requirement = workload.checkBoards?.(boards);
+  if (requirement)
+    return `${subject} needs ${requirement}; you have ${boardsText(boards.map(({ sid }) => sid))}.`;
+  const [voters, plannedVoters] = [countVoters(boards), countVoters(layout.boards)];
+  const atRisk = guarantees.find(
+    ({ promise, expected }) => expected === 'held' && QUORUM_GUARANTEES.includes(promise),
   );
-  if (atRisk === undefined || voters >= Math.min(VOTERS_MIN, planned)) return null;
+  if (atRisk === undefined || voters >= Math.min(VOTERS_MIN, plannedVoters)) return null;
   return (
-    `The scenario expects "${atRisk.promise}" for ${planned} voting boards. You have ` +
+    `The scenario expects "${atRisk.promise}" for ${plannedVoters} voting boards. You have ` +
     `${voters}, so one failure breaks the quorum: add boards, or use a copy without that ` +
     'guarantee.'
   );

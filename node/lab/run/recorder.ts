@@ -1,5 +1,5 @@
 /** Collects the events and requests of a run, and tracks which clients are waiting. */
-import type { EventBody, RunEvent, RunMoment, TimedRequest } from '../record.ts';
+import type { EventBody, RunEvent, RunStatus, TimedRequest } from '../record.ts';
 import type { RunClock } from './run-clock.ts';
 
 type ClientState = Extract<EventBody, { type: 'client' }>['state'];
@@ -8,9 +8,9 @@ interface Client {
   board: number | null;
   answered: number;
   /** When the client started waiting: at the disconnect, or at its oldest request in flight. */
-  cutOffMs: number | null;
+  disconnectedMs: number | null;
   /** Requests in flight, oldest first. */
-  readonly open: Set<Omit<TimedRequest, 'tookMs' | 'outcome'>>;
+  readonly inFlight: Set<Omit<TimedRequest, 'tookMs' | 'outcome'>>;
 }
 
 export class Recorder {
@@ -27,7 +27,7 @@ export class Recorder {
 
   /** Drops events after the end of the run, because they are caused by the cleanup. */
   add(body: EventBody, atMs = this.clock.nowMs()): RunEvent {
-    const event = { ...body, atMs: rounded(atMs) };
+    const event = { ...body, atMs: roundMs(atMs) };
     if (this.clock.signal.aborted) return event;
     this.events.push(event);
     this.onEvent(event);
@@ -35,10 +35,10 @@ export class Recorder {
   }
 
   connection(name: string, state: ClientState, board?: number): void {
-    const client = this.clientOf(name);
-    const [oldest] = client.open;
-    const isCutOff = state === 'disconnected' || state === 'expired';
-    client.cutOffMs = isCutOff ? (client.cutOffMs ?? oldest?.atMs ?? this.clock.nowMs()) : null;
+    const client = this.getClient(name);
+    const [oldest] = client.inFlight;
+    const isDisconnected = state === 'disconnected' || state === 'expired';
+    client.disconnectedMs = isDisconnected ? (client.disconnectedMs ?? oldest?.atMs ?? this.clock.nowMs()) : null;
     client.board = state === 'connected' ? (board ?? null) : null;
     this.add({
       type: 'client',
@@ -50,53 +50,53 @@ export class Recorder {
 
   /** Records the start of a request. Call the returned function when it completes. */
   request(name: string, type: TimedRequest['type']): (outcome: TimedRequest['outcome']) => void {
-    const client = this.clientOf(name);
-    const sent = {
+    const client = this.getClient(name);
+    const started = {
       client: name,
       type,
-      atMs: rounded(this.clock.nowMs()),
+      atMs: roundMs(this.clock.nowMs()),
       ...(client.board === null ? {} : { board: client.board }),
     };
-    client.open.add(sent);
+    client.inFlight.add(started);
     return (outcome) => {
-      client.open.delete(sent);
+      client.inFlight.delete(started);
       if (outcome !== 'unknown') client.answered += 1;
-      this.requests.push({ ...sent, tookMs: rounded(this.clock.nowMs() - sent.atMs), outcome });
+      this.requests.push({ ...started, tookMs: roundMs(this.clock.nowMs() - started.atMs), outcome });
     };
   }
 
   /** The requests still in flight, as if they timed out now. */
   unanswered(): TimedRequest[] {
     const nowMs = this.clock.nowMs();
-    const open = [...this.clients.values()].flatMap((client) => [...client.open]);
-    return open.map((sent) => ({
-      ...sent,
-      tookMs: rounded(nowMs - sent.atMs),
+    const inFlight = [...this.clients.values()].flatMap((client) => [...client.inFlight]);
+    return inFlight.map((started) => ({
+      ...started,
+      tookMs: roundMs(nowMs - started.atMs),
       outcome: 'unknown',
     }));
   }
 
-  moment(): RunMoment {
+  status(): RunStatus {
     const atMs = this.clock.nowMs();
-    const clients = [...this.clients].map(([name, { board, answered, cutOffMs, open }]) => {
-      const [oldest] = open;
-      return { name, board, answered, waitingMs: atMs - (cutOffMs ?? oldest?.atMs ?? atMs) };
+    const clients = [...this.clients].map(([name, { board, answered, disconnectedMs, inFlight }]) => {
+      const [oldest] = inFlight;
+      return { name, board, answered, waitingMs: atMs - (disconnectedMs ?? oldest?.atMs ?? atMs) };
     });
     return { atMs, clients };
   }
 
-  private clientOf(name: string): Client {
+  private getClient(name: string): Client {
     const client = this.clients.get(name) ?? {
       board: null,
       answered: 0,
-      cutOffMs: null,
-      open: new Set(),
+      disconnectedMs: null,
+      inFlight: new Set(),
     };
     this.clients.set(name, client);
     return client;
   }
 }
 
-function rounded(ms: number): number {
+function roundMs(ms: number): number {
   return Math.floor(ms * 10) / 10;
 }

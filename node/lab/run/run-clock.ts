@@ -13,12 +13,12 @@ export class RunClock {
   readonly signal: AbortSignal;
   private readonly originMs = performance.now();
   private readonly stalls: { readonly fromMs: number; readonly toMs: number }[] = [];
-  private lastBeatMs = 0;
+  private lastCheckMs = 0;
 
   /** Aborting `signal` cancels all waits. */
   constructor(signal: AbortSignal) {
     this.signal = signal;
-    const timer = setInterval(() => this.beat(), POLL_MS).unref();
+    const timer = setInterval(() => this.detectStall(), POLL_MS).unref();
     signal.addEventListener('abort', () => clearInterval(timer));
   }
 
@@ -32,7 +32,7 @@ export class RunClock {
 
   /** The total time for which the lab was stalled in an interval. */
   stalledMs(fromMs: number, toMs: number): number {
-    this.beat();
+    this.detectStall();
     return this.stalls.reduce(
       (sum, stall) =>
         sum + Math.max(0, Math.min(toMs, stall.toMs) - Math.max(fromMs, stall.fromMs)),
@@ -40,7 +40,7 @@ export class RunClock {
     );
   }
 
-  async pause(ms: number): Promise<void> {
+  async sleep(ms: number): Promise<void> {
     await sleep(ms, undefined, { signal: this.signal }).catch(() => undefined);
   }
 
@@ -51,18 +51,18 @@ export class RunClock {
   ): Promise<T | null> {
     const fromMs = this.nowMs();
     while (!this.signal.aborted) {
-      const found = await condition();
-      if (found !== null && found !== undefined && found !== false) return found;
+      const result = await condition();
+      if (result !== null && result !== undefined && result !== false) return result;
       const nowMs = this.nowMs();
       if (nowMs - fromMs - this.stalledMs(fromMs, nowMs) >= timeoutMs) break;
-      await this.pause(POLL_MS);
+      await this.sleep(POLL_MS);
     }
     return null;
   }
 
-  private beat(): void {
+  private detectStall(): void {
     const toMs = this.nowMs();
-    if (toMs - this.lastBeatMs > STALL_MS) this.stalls.push({ fromMs: this.lastBeatMs, toMs });
-    this.lastBeatMs = toMs;
+    if (toMs - this.lastCheckMs > STALL_MS) this.stalls.push({ fromMs: this.lastCheckMs, toMs });
+    this.lastCheckMs = toMs;
   }
 }

@@ -14,20 +14,20 @@ import {
 } from '../boards/boards.ts';
 import { checkDiskSpace } from '../boards/local/disk-space.ts';
 import { openBoards } from '../boards/open-boards.ts';
-import { checkBoardGuarantees, noCrash, recovery } from '../guarantees/after-run.ts';
+import { checkBoardGuarantees, checkNoCrash, checkRecovery } from '../guarantees/after-run.ts';
 import { Guarantee } from '../guarantees/catalog.ts';
 import { conclude, type RunFindings } from '../guarantees/conclusion.ts';
 import { logLines } from '../guarantees/findings.ts';
 import type { Phase, RunHeading, RunListener, RunRecord } from '../record.ts';
 import { formatCount, formatElapsed, toSentence } from '../report/format.ts';
-import { type PlannedStep, planOf } from '../scenario/plan.ts';
+import { type PlannedStep, expandSteps } from '../scenario/plan.ts';
 import type { Scenario } from '../scenario/scenario.ts';
 import { DOMAIN } from '../scenario/targets.ts';
 import type { RunningWorkload, WorkloadContext } from '../workload.ts';
 import { BoardStates } from './board-states.ts';
 import { boardsText } from './fault-text.ts';
 import { LAB_ZNODE, resetLabTree } from './lab-tree.ts';
-import { incompatibilityOf } from './real-compatibility.ts';
+import { findIncompatibility } from './real-compatibility.ts';
 import { Recorder } from './recorder.ts';
 import { RunClock } from './run-clock.ts';
 import { awaitAllBoards, type RunState } from './run-state.ts';
@@ -59,11 +59,11 @@ class Run {
   private readonly votes: CapturedVote[] = [];
   private readonly exits: RunState['exits'] = [];
   private boards: Boards | null = null;
-  private fullDisk: RunFindings | undefined;
+  private fullDiskFindings: RunFindings | undefined;
 
   constructor(options: RunOptions) {
     this.options = options;
-    this.recorder = new Recorder(this.clock, (event) => options.listener.happened(event));
+    this.recorder = new Recorder(this.clock, (event) => options.listener.onEvent(event));
     this.states = new BoardStates(this.clock, this.recorder);
     setMaxListeners(0, this.abortController.signal);
   }
@@ -73,12 +73,12 @@ class Run {
     let record: RunRecord;
     try {
       const abortReason = await this.open();
-      const heading = headingOf(this.options, this.boards?.all ?? []);
-      listener.began(heading, () => this.recorder.moment());
+      const heading = createHeading(this.options, this.boards?.all ?? []);
+      listener.onStart(heading, () => this.recorder.status());
       if (abortReason !== undefined) this.recorder.add({ type: 'not tried', text: abortReason });
       const runFindings =
         abortReason === undefined
-          ? await Promise.race([this.runPhases().catch(abortedBy), this.interruption()])
+          ? await Promise.race([this.runPhases().catch(toAbortedFindings), this.waitForInterruption()])
           : { abortReason };
       record = {
         ...heading,
@@ -92,7 +92,7 @@ class Run {
       this.abortController.abort();
       await this.boards?.close();
     }
-    listener.ended(record);
+    listener.onEnd(record);
     return record;
   }
 
@@ -123,7 +123,7 @@ class Run {
       checkDiskSpace(this.boards.all.length, 'running');
     } catch (error) {
       // A server that exits because the local disk is full does not count as a crash.
-      this.fullDisk = abortedBy(error);
+      this.fullDiskFindings = toAbortedFindings(error);
       return;
     }
     this.exits.push({
@@ -133,20 +133,20 @@ class Run {
     });
   }
 
-  private async interruption(): Promise<RunFindings> {
+  private async waitForInterruption(): Promise<RunFindings> {
     const { signal } = this.options;
     await this.clock.until(
       Number.POSITIVE_INFINITY,
       () =>
         signal.aborted ||
-        this.fullDisk !== undefined ||
+        this.fullDiskFindings !== undefined ||
         this.recorder.requests.length > REQUESTS_MAX,
     );
-    if (this.fullDisk !== undefined) return this.fullDisk;
-    const tooLong =
+    if (this.fullDiskFindings !== undefined) return this.fullDiskFindings;
+    const limitMessage =
       `A run can record at most ${formatCount(REQUESTS_MAX)} requests; ` +
       'shorten it, or use fewer clients.';
-    return { abortReason: signal.aborted ? 'The run was interrupted.' : tooLong, isAborted: true };
+    return { abortReason: signal.aborted ? 'The run was interrupted.' : limitMessage, isAborted: true };
   }
 
   private async runPhases(): Promise<RunFindings> {
@@ -154,9 +154,9 @@ class Run {
     const { clock, recorder, states, boards, votes, exits } = this;
     const faults: RunState['faults'] = [];
     const shared = { scenario, seed, waitTimeoutMs, clock, recorder, boards, votes, faults };
-    const plan = planOf(scenario.steps, boards?.all.map(({ sid }) => sid) ?? [], seed);
+    const plan = expandSteps(scenario.steps, boards?.all.map(({ sid }) => sid) ?? [], seed);
     if (boards === null) {
-      this.enter('running');
+      this.enterPhase('running');
       const model = await scenario.workload.start(
         createWorkloadContext({ ...shared, inject: async () => null }),
       );
@@ -167,25 +167,25 @@ class Run {
     const run: RunState = { ...shared, states, boards, exits };
     const executor = new StepExecutor(run, 'ask' in (this.options.boards.real?.switching ?? {}));
     const context = createWorkloadContext({ ...shared, inject: (fault) => executor.inject(fault) });
-    const firstFaults = planOf(scenario.firstFaults, context.boardIds, seed);
+    const firstFaults = expandSteps(scenario.initialFaults, context.boardIds, seed);
     executor.checkSupported([...firstFaults, ...plan]);
     if (executor.abortReason !== undefined) return { abortReason: executor.abortReason };
-    const incompatibility = boards.kind === 'real' ? incompatibilityOf(scenario, boards.all) : null;
+    const incompatibility = boards.kind === 'real' ? findIncompatibility(scenario, boards.all) : null;
     if (incompatibility !== null) {
       recorder.add({ type: 'not tried', text: incompatibility });
       return { abortReason: incompatibility };
     }
 
-    this.enter('starting');
+    this.enterPhase('starting');
     await this.executePlan(firstFaults, executor, null);
     await this.start(run);
     try {
       return await this.runSteps(run, executor, context, plan);
     } catch (error) {
       // A server crash may be the cause of the error.
-      const crash = noCrash(run);
+      const crash = checkNoCrash(run);
       const findings = crash.verdict === 'broken' ? { [Guarantee.noCrash]: crash } : {};
-      return { ...abortedBy(error), findings };
+      return { ...toAbortedFindings(error), findings };
     }
   }
 
@@ -197,25 +197,25 @@ class Run {
   ): Promise<RunFindings> {
     const { scenario, boards, clock } = run;
     const workload = await scenario.workload.start(context).catch((error: unknown) => {
-      if (!(error instanceof BoardsError) || scenario.firstFaults.length === 0) throw error;
+      if (!(error instanceof BoardsError) || scenario.initialFaults.length === 0) throw error;
       throw new BoardsError(
         `${toSentence(error.message)} A new ensemble starts only when all its boards are online; ` +
           'move the faults under "from the start" to "steps".',
       );
     });
 
-    this.enter('running');
+    this.enterPhase('running');
     await this.executePlan(plan, executor, workload);
     await executor.repairAll();
 
-    this.enter('settling');
-    const recovered = await recovery(run);
+    this.enterPhase('settling');
+    const recoveryFinding = await checkRecovery(run);
     const result = await workload.finish();
 
-    this.enter('judging');
+    this.enterPhase('judging');
     const findings = {
       ...(await checkBoardGuarantees(run, result)),
-      [Guarantee.recovery]: recovered,
+      [Guarantee.recovery]: recoveryFinding,
     };
     if (boards.kind === 'real' && !(await resetLabTree(boards.all, 'absent', clock.signal))) {
       context.note(`${LAB_ZNODE} could not be removed; the next run will remove it.`);
@@ -226,7 +226,7 @@ class Run {
   private async start(run: RunState): Promise<void> {
     const { boards, clock, states, exits, faults, waitTimeoutMs } = run;
     await boards.start();
-    for (const board of boards.all) void states.watch(board);
+    for (const board of boards.all) void states.poll(board);
     let missing: number[] | undefined;
     // With faults that are active from the start, some boards may never serve.
     if (faults.length > 0) missing = [];
@@ -257,26 +257,26 @@ class Run {
   ): Promise<void> {
     for (const step of plan) {
       if (executor?.abortReason !== undefined) return;
-      if (step.action.type === 'wait') await this.clock.pause(step.ms ?? 0);
+      if (step.action.type === 'wait') await this.clock.sleep(step.ms ?? 0);
       else if (step.action.type === 'workload') await workload?.step?.(step.action.sentence);
       else await executor?.executeStep(step);
       this.clock.signal.throwIfAborted();
     }
   }
 
-  private enter(phase: Phase): void {
+  private enterPhase(phase: Phase): void {
     this.clock.signal.throwIfAborted();
     this.recorder.add({ type: 'phase', phase });
   }
 }
 
 /** Converts a board, client or system error into an aborted run. Rethrows programming errors. */
-function abortedBy(error: unknown): RunFindings {
+function toAbortedFindings(error: unknown): RunFindings {
   if (!(error instanceof BoardsError || (error instanceof Error && 'code' in error))) throw error;
   return { abortReason: toSentence(error.message), isAborted: true };
 }
 
-function headingOf(
+function createHeading(
   { scenario, version, seed, command, boards: { kind } }: RunOptions,
   boards: readonly Board[],
 ): RunHeading {

@@ -47,7 +47,7 @@ export async function awaitAllBoards({
 }: RunState): Promise<number[]> {
   const sinceMs = clock.nowMs();
   const missing = (): number[] =>
-    boards.all.map(({ sid }) => sid).filter((sid) => !states.serves(sid, sinceMs));
+    boards.all.map(({ sid }) => sid).filter((sid) => !states.isServing(sid, sinceMs));
   await clock.until(waitTimeoutMs, () => missing().length === 0);
   return missing();
 }

@@ -1,29 +1,29 @@
 /** Executes the steps of a plan on the boards: injects faults, waits, and repairs them. */
 import { Prng } from '../../core/prng.ts';
-import type { Effect, Injected } from '../boards/boards.ts';
+import type { FaultTiming, InjectionHandle } from '../boards/boards.ts';
 import { type Fault, sidsOf } from '../boards/faults.ts';
 import { isGuaranteePending } from '../guarantees/during-faults.ts';
 import { formatElapsed, toSentence } from '../report/format.ts';
 import type { PlannedStep } from '../scenario/plan.ts';
 import type { FaultStep } from '../scenario/scenario.ts';
-import { absentOf, resolveTarget, type Situation } from '../scenario/targets.ts';
+import { findAbsentTarget, resolveTarget, type EnsembleState } from '../scenario/targets.ts';
 import { boardsText, faultText, repairText } from './fault-text.ts';
 import { awaitAllBoards, type InjectedFault, type RunState } from './run-state.ts';
 
 /** If a fault is extended by more than this, the record gets a note with the reason. */
-const QUIET_OVERTIME_MS = 2000;
+const SILENT_EXTENSION_MS = 2000;
 
 export class StepExecutor {
   /** The reason why a step failed. Later steps depend on it, so they are skipped. */
   abortReason: string | undefined;
   private readonly run: RunState;
-  private readonly isByHand: boolean;
-  private readonly active = new Map<InjectedFault, Injected>();
-  private named: readonly number[] = [];
+  private readonly isManual: boolean;
+  private readonly active = new Map<InjectedFault, InjectionHandle>();
+  private lastTargets: readonly number[] = [];
 
-  constructor(run: RunState, isByHand: boolean) {
+  constructor(run: RunState, isManual: boolean) {
     this.run = run;
-    this.isByHand = isByHand;
+    this.isManual = isManual;
   }
 
   /** Checks that the boards support every fault in the plan, before any is injected. */
@@ -32,32 +32,32 @@ export class StepExecutor {
     const sids = boards.all.map(({ sid }) => sid);
     for (const { action } of plan) {
       if (action.type !== 'fault') continue;
-      const absent = absentOf([...action.target, ...action.other], boards.all);
-      if (absent !== undefined) this.giveUp(action.sentence, `there is no ${absent}`);
+      const absent = findAbsentTarget([...action.target, ...action.other], boards.all);
+      if (absent !== undefined) this.abortAtStep(action.sentence, `there is no ${absent}`);
       const reasons = sids.flatMap((sid) => {
         const others = sids.filter((other) => other !== sid);
-        const support = boards.support(action.faultOf([sid], others));
+        const support = boards.support(action.createFault([sid], others));
         return support.can === 'not' ? [support.why] : [];
       });
-      if (reasons.length === sids.length) this.giveUp(action.sentence, reasons[0] ?? '');
+      if (reasons.length === sids.length) this.abortAtStep(action.sentence, reasons[0] ?? '');
     }
   }
 
   async executeStep(step: PlannedStep): Promise<void> {
     const { clock, states, waitTimeoutMs } = this.run;
     const { action } = step;
-    const waited = `after ${formatElapsed(waitTimeoutMs)}`;
-    if (action.type === 'fault') await this.faultStep(action, step);
+    const timeoutText = `after ${formatElapsed(waitTimeoutMs)}`;
+    if (action.type === 'fault') await this.executeFaultStep(action, step);
     else if (action.type === 'repair everything') await this.repairAll();
     else if (action.type === 'correct the server lists') await this.correctLists(action.sentence);
     else if (action.type === 'wait for a leader') {
       const sinceMs = clock.nowMs();
       const leader = await clock.until(waitTimeoutMs, () => states.leader(sinceMs));
-      if (leader === null) this.giveUp(action.sentence, `there was no leader ${waited}`);
+      if (leader === null) this.abortAtStep(action.sentence, `there was no leader ${timeoutText}`);
     } else if (action.type === 'wait for all boards') {
       const missing = await awaitAllBoards(this.run);
       if (missing.length > 0)
-        this.giveUp(action.sentence, `${boardsText(missing)} still did not serve ${waited}`);
+        this.abortAtStep(action.sentence, `${boardsText(missing)} still did not serve ${timeoutText}`);
     }
   }
 
@@ -72,31 +72,31 @@ export class StepExecutor {
     return this.repair([...this.active.keys()]);
   }
 
-  private async faultStep(action: FaultStep, { ms, seed, board }: PlannedStep): Promise<void> {
+  private async executeFaultStep(action: FaultStep, { ms, seed, board }: PlannedStep): Promise<void> {
     const { clock, waitTimeoutMs } = this.run;
     const sides = await clock.until(waitTimeoutMs, () => {
       const prng = new Prng(seed);
-      const now = this.situation(board === undefined ? this.named : [board]);
+      const now = this.captureState(board === undefined ? this.lastTargets : [board]);
       const sids = resolveTarget(action.target, now, prng);
       if (sids === null) return null;
       // Exclude the first side's boards when resolving "the others" or "a follower".
       const boards = now.boards.map((it) =>
         sids.includes(it.sid) ? { ...it, hasFault: true } : it,
       );
-      const named = action.other.includes('the others') ? sids : now.named;
+      const lastTargets = action.other.includes('the others') ? sids : now.lastTargets;
       const others =
-        resolveTarget(action.other, { ...now, boards, named }, prng)?.filter(
+        resolveTarget(action.other, { ...now, boards, lastTargets }, prng)?.filter(
           (sid) => !sids.includes(sid),
         ) ?? [];
       return (others.length > 0 || action.other.length === 0) && { sids, others };
     });
     if (sides === null)
-      return this.giveUp(
+      return this.abortAtStep(
         action.sentence,
         `no board matched within ${formatElapsed(waitTimeoutMs)}`,
       );
-    this.named = sides.sids;
-    const fault = action.faultOf(sides.sids, sides.others);
+    this.lastTargets = sides.sids;
+    const fault = action.createFault(sides.sids, sides.others);
     await this.injectFault(action.sentence, fault, sides.sids, ms);
   }
 
@@ -114,12 +114,12 @@ export class StepExecutor {
     step: string,
     fault: Fault,
     sids: readonly number[],
-    forMs: number | undefined,
+    durationMs: number | undefined,
   ): Promise<void> {
     const { boards, clock, recorder, states, faults } = this.run;
     clock.signal.throwIfAborted();
     const support = boards.support(fault);
-    if (support.can === 'not') return this.giveUp(step, support.why);
+    if (support.can === 'not') return this.abortAtStep(step, support.why);
     const leader = states.leader();
     const { label, text } = faultText(fault, leader);
     if (fault.kind === 'power') states.unplugging = sids;
@@ -131,7 +131,7 @@ export class StepExecutor {
       { type: 'fault', id: faults.length, boards: sids, label, text, ...this.delayOf(injected) },
       fromMs,
     );
-    if (fault.kind === 'power') for (const sid of sids) this.switched(sid, false, injected);
+    if (fault.kind === 'power') for (const sid of sids) this.recordPowerChange(sid, false, injected);
     if (caveat !== undefined && !faults.some((earlier) => earlier.caveat === caveat))
       recorder.add({ type: 'note', text: caveat });
     const injectedFault = {
@@ -147,30 +147,30 @@ export class StepExecutor {
     };
     faults.push(injectedFault);
     this.active.set(injectedFault, injected);
-    if (forMs === undefined) return;
-    await clock.pause(forMs);
+    if (durationMs === undefined) return;
+    await clock.sleep(durationMs);
     await this.repair([injectedFault]);
   }
 
   /** Extends faults on a slow machine, where a late election would look like a violation. */
-  private async awaitGuarantees(due: readonly InjectedFault[]): Promise<void> {
+  private async awaitGuarantees(faultsToRepair: readonly InjectedFault[]): Promise<void> {
     const { clock, recorder, waitTimeoutMs } = this.run;
-    const isKept = (): boolean =>
-      !due.some((injectedFault) => isGuaranteePending(this.run, injectedFault));
-    const quietMs = Math.min(waitTimeoutMs, QUIET_OVERTIME_MS);
-    if ((await clock.until(quietMs, isKept)) || quietMs === waitTimeoutMs || clock.signal.aborted)
+    const areGuaranteesMet = (): boolean =>
+      !faultsToRepair.some((injectedFault) => isGuaranteePending(this.run, injectedFault));
+    const quietMs = Math.min(waitTimeoutMs, SILENT_EXTENSION_MS);
+    if ((await clock.until(quietMs, areGuaranteesMet)) || quietMs === waitTimeoutMs || clock.signal.aborted)
       return;
     const text =
       `The fault lasts up to ${formatElapsed(waitTimeoutMs)} longer (--patience): the lab ` +
       'is waiting for the write or the new leader that the scenario expects.';
     recorder.add({ type: 'note', text });
-    await clock.until(waitTimeoutMs - quietMs, isKept);
+    await clock.until(waitTimeoutMs - quietMs, areGuaranteesMet);
   }
 
-  private async repair(due: readonly InjectedFault[]): Promise<void> {
+  private async repair(faultsToRepair: readonly InjectedFault[]): Promise<void> {
     const { clock, recorder, faults } = this.run;
-    await this.awaitGuarantees(due);
-    for (const injectedFault of due) {
+    await this.awaitGuarantees(faultsToRepair);
+    for (const injectedFault of faultsToRepair) {
       clock.signal.throwIfAborted();
       const injected = this.active.get(injectedFault);
       if (injected === undefined) continue;
@@ -185,39 +185,39 @@ export class StepExecutor {
         atMs,
       );
       for (const sid of injectedFault.sids) {
-        if (!this.faultsOn(sid).some(({ fault }) => fault.kind === 'power'))
-          this.switched(sid, true, effect);
+        if (!this.getActiveFaults(sid).some(({ fault }) => fault.kind === 'power'))
+          this.recordPowerChange(sid, true, effect);
       }
     }
   }
 
-  private switched(sid: number, isOn: boolean, { atMs, eachAtMs }: Effect): void {
+  private recordPowerChange(sid: number, isOn: boolean, { atMs, eachAtMs }: FaultTiming): void {
     const { clock, states } = this.run;
-    states.switched(sid, isOn, clock.timeOf(eachAtMs?.get(sid) ?? atMs));
+    states.onPowerChange(sid, isOn, clock.timeOf(eachAtMs?.get(sid) ?? atMs));
   }
 
-  private situation(named: readonly number[]): Situation {
+  private captureState(lastTargets: readonly number[]): EnsembleState {
     const { boards, states } = this.run;
     const all = boards.all.map(({ sid, domains }) => ({
       sid,
       domains,
       state: states.stateOf(sid),
-      hasFault: this.faultsOn(sid).length > 0,
+      hasFault: this.getActiveFaults(sid).length > 0,
     }));
-    return { boards: all, leader: states.leader(), named };
+    return { boards: all, leader: states.leader(), lastTargets };
   }
 
-  private faultsOn(sid: number): InjectedFault[] {
+  private getActiveFaults(sid: number): InjectedFault[] {
     return [...this.active.keys()].filter(({ sids }) => sids.includes(sid));
   }
 
-  private delayOf({ requestedMs, atMs }: Effect): { personMs?: number } {
-    return this.isByHand ? { personMs: Math.round(atMs - requestedMs) } : {};
+  private delayOf({ requestedMs, atMs }: FaultTiming): { personMs?: number } {
+    return this.isManual ? { personMs: Math.round(atMs - requestedMs) } : {};
   }
 
-  private giveUp(step: string, why: string): void {
+  private abortAtStep(step: string, reason: string): void {
     if (this.abortReason !== undefined) return;
-    this.abortReason = `The step "${step}" was not executed. ${toSentence(why)}`;
+    this.abortReason = `The step "${step}" was not executed. ${toSentence(reason)}`;
     this.run.recorder.add({ type: 'not tried', text: this.abortReason });
   }
 }

@@ -12,7 +12,7 @@ import type { RunState } from './run-state.ts';
 
 const SESSION_TIMEOUT_MS = 10_000;
 const WORD_TIMEOUT_MS = 5000;
-const UNANSWERED: readonly number[] = [ErrorCode.connectionLoss, ErrorCode.sessionExpired];
+const NO_RESPONSE_CODES: readonly number[] = [ErrorCode.connectionLoss, ErrorCode.sessionExpired];
 
 interface WorkloadContextOptions
   extends Pick<RunState, 'scenario' | 'clock' | 'recorder' | 'waitTimeoutMs' | 'faults'> {
@@ -42,16 +42,16 @@ export function createWorkloadContext(options: WorkloadContextOptions): Workload
     votes,
     dataDir: (sid) => boards?.dataDir(sid) ?? { reason: 'a model has no boards' },
     nowMs: () => clock.nowMs(),
-    pause: (ms) => clock.pause(ms),
+    sleep: (ms) => clock.sleep(ms),
     until: (timeoutMs, condition) => clock.until(timeoutMs, condition),
     note: (text) => recorder.add({ type: 'note', text }),
     connect(name, sids) {
-      const chosen = all.filter(({ sid }) => sids?.includes(sid) ?? true);
+      const selectedBoards = all.filter(({ sid }) => sids?.includes(sid) ?? true);
       // Spread the clients over the boards, so that a fault on any board affects a client.
-      const first = nextBoard++ % chosen.length;
-      return connect(name, [...chosen.slice(first), ...chosen.slice(0, first)], options);
+      const first = nextBoard++ % selectedBoards.length;
+      return connect(name, [...selectedBoards.slice(first), ...selectedBoards.slice(0, first)], options);
     },
-    async askWord(sid, word) {
+    async sendFourLetterWord(sid, word) {
       const board = all.find((it) => it.sid === sid);
       return board === undefined
         ? ''
@@ -61,33 +61,33 @@ export function createWorkloadContext(options: WorkloadContextOptions): Workload
             signal: clock.signal,
           });
     },
-    timed(client, type, answer) {
+    recordRequest(client, type, response) {
       const end = recorder.request(client, type);
-      answer.then(
+      response.then(
         () => end('ok'),
         (error) => end(isErrorResponse(error) ? 'refused' : 'unknown'),
       );
-      return answer;
+      return response;
     },
   };
 }
 
 function isErrorResponse(error: unknown): boolean {
-  return error instanceof ZooKeeperError && !UNANSWERED.includes(error.code);
+  return error instanceof ZooKeeperError && !NO_RESPONSE_CODES.includes(error.code);
 }
 
 async function connect(
   name: string,
-  chosen: readonly Board[],
+  selectedBoards: readonly Board[],
   { clock, recorder, boards, waitTimeoutMs }: WorkloadContextOptions,
 ): Promise<ZooKeeperClient> {
   clock.signal.throwIfAborted();
   const client: ZooKeeperClient = new ZooKeeperClient({
-    connectString: chosen.map(addressOf).join() + (boards?.kind === 'real' ? LAB_ZNODE : ''),
+    connectString: selectedBoards.map(addressOf).join() + (boards?.kind === 'real' ? LAB_ZNODE : ''),
     sessionTimeoutMs: SESSION_TIMEOUT_MS,
     shuffle: (hosts) => hosts,
     onState: (event) => {
-      const sid = chosen.find((board) => addressOf(board) === client.server)?.sid;
+      const sid = selectedBoards.find((board) => addressOf(board) === client.server)?.sid;
       if (event === 'SyncConnected') recorder.connection(name, 'connected', sid);
       else if (event === 'Disconnected') recorder.connection(name, 'disconnected');
       else recorder.connection(name, event === 'Expired' ? 'expired' : 'closed');
@@ -101,5 +101,5 @@ async function connect(
     );
   if (await clock.until(waitTimeoutMs, tryConnect)) return client;
   await client.close();
-  throw new BoardsError(`${name} got no session from ${boardsText(chosen.map(({ sid }) => sid))}`);
+  throw new BoardsError(`${name} got no session from ${boardsText(selectedBoards.map(({ sid }) => sid))}`);
 }

@@ -15,21 +15,21 @@ export interface PlannedStep {
   readonly board: number | undefined;
 }
 
-export function planOf(
+export function expandSteps(
   steps: readonly Step[],
   sids: readonly number[],
   seed: number,
 ): PlannedStep[] {
   const prng = new Prng(seed);
-  const unfold = (block: readonly Step[], board?: number): PlannedStep[] =>
+  const expand = (block: readonly Step[], board?: number): PlannedStep[] =>
     block.flatMap((step) => {
       switch (step.type) {
         case 'repeat':
-          return Array.from({ length: step.times }, () => unfold(step.steps, board)).flat();
+          return Array.from({ length: step.times }, () => expand(step.steps, board)).flat();
         case 'for each board':
-          return sids.flatMap((sid) => unfold(step.steps, sid));
+          return sids.flatMap((sid) => expand(step.steps, sid));
         case 'one of':
-          return unfold([prng.pick(step.steps)], board);
+          return expand([prng.pick(step.steps)], board);
         default: {
           const time = 'time' in step ? step.time : undefined;
           const ms = time && time.minMs + prng.below(time.maxMs - time.minMs + 1);
@@ -37,11 +37,11 @@ export function planOf(
         }
       }
     });
-  return unfold(steps);
+  return expand(steps);
 }
 
 /** Upper bounds for the number of steps and their total duration, for any seed. */
-export function sizeOf(steps: readonly Step[], boards: number): { count: number; ms: number } {
+export function estimatePlanSize(steps: readonly Step[], boards: number): { count: number; ms: number } {
   const size = { count: 0, ms: 0 };
   for (const step of steps) {
     if (!('steps' in step)) {
@@ -50,7 +50,7 @@ export function sizeOf(steps: readonly Step[], boards: number): { count: number;
       continue;
     }
     const choices = step.type === 'one of' ? step.steps.map((one) => [one]) : [step.steps];
-    const sizes = choices.map((choice) => sizeOf(choice, boards));
+    const sizes = choices.map((choice) => estimatePlanSize(choice, boards));
     const times = step.type === 'repeat' ? step.times : step.type === 'one of' ? 1 : boards;
     size.count += Math.max(1, ...sizes.map(({ count }) => times * count));
     size.ms += times * Math.max(0, ...sizes.map(({ ms }) => ms));

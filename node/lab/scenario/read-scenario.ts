@@ -1,7 +1,7 @@
 /** Finds and parses scenario files. Reports every error with its line number and a remedy. */
 import fs from 'node:fs';
 import path from 'node:path';
-import { templateIn } from '../../config/near-misses.ts';
+import { detectTemplate } from '../../config/near-misses.ts';
 import { readTextFile } from '../../config/text-file.ts';
 import type { BoardPlan } from '../boards/boards.ts';
 import { BUSY, MIXED } from '../clients/mixed-workload.ts';
@@ -15,12 +15,12 @@ import { VECTOR } from '../course/vector.ts';
 import { DEFAULT_GUARANTEES, expandGuarantees, Guarantee } from '../guarantees/catalog.ts';
 import { ClientGuarantee } from '../guarantees/client-guarantees.ts';
 import type { Workload } from '../workload.ts';
-import { sizeOf } from './plan.ts';
+import { estimatePlanSize } from './plan.ts';
 import { LAYOUT_KEYS, readLayout } from './read-layout.ts';
 import type { Action, FaultStep, Scenario, Step } from './scenario.ts';
 import { parseAction } from './sentences.ts';
-import { didYouMean, quote, ScenarioValueError, suggestion } from './value-error.ts';
-import { countOf, hasEntries, sentenceOf, textOf, type Value, YamlValues } from './yaml-values.ts';
+import { didYouMean, quote, ScenarioValueError, formatSuggestion } from './value-error.ts';
+import { parseCount, hasEntries, readSentence, readText, type YamlValue, YamlValues } from './yaml-values.ts';
 
 export const SCENARIO_KEYS = [
   'title',
@@ -58,7 +58,7 @@ export function readScenario(file: string): Scenario {
   return parseScenario(file, readTextFile(file, FILE_BYTES_MAX).text);
 }
 
-export function namesIn(folder: string): string[] {
+export function listScenarioNames(folder: string): string[] {
   return fs
     .readdirSync(folder)
     .filter((file) => file.endsWith('.yaml'))
@@ -68,58 +68,58 @@ export function namesIn(folder: string): string[] {
 
 /** Takes the name of a scenario in `folder`, or a path. Throws like `readScenario`. */
 export function findScenario(folder: string, nameOrFile: string): Scenario {
-  const names = namesIn(folder);
+  const names = listScenarioNames(folder);
   if (names.includes(nameOrFile)) return readScenario(path.join(folder, `${nameOrFile}.yaml`));
   if (/[./\\]/.test(nameOrFile) || fs.existsSync(nameOrFile)) return readScenario(nameOrFile);
   const file = [`${nameOrFile}.yaml`, `${nameOrFile}.yml`].find((it) => fs.existsSync(it));
   throw new ScenarioError(
     `${quote(nameOrFile)} is neither a scenario nor a file; ` +
-      (file === undefined ? suggestion(nameOrFile, names) : didYouMean(file)),
+      (file === undefined ? formatSuggestion(nameOrFile, names) : didYouMean(file)),
   );
 }
 
 export function parseScenario(file: string, text: string): Scenario {
   const yaml = new YamlValues(text);
   const scenario =
-    yaml.problems.length === 0 ? scenarioOf(yaml, path.parse(file).name, text) : null;
+    yaml.problems.length === 0 ? buildScenario(yaml, path.parse(file).name, text) : null;
   if (scenario !== null && yaml.problems.length === 0) return scenario;
-  const mistakes = yaml.problems.sort((a, b) => a.line - b.line);
+  const errors = yaml.problems.sort((a, b) => a.line - b.line);
   const lines = text.split('\n');
-  const messages = mistakes.map((it) => {
+  const messages = errors.map((it) => {
     // Single braces and brackets are YAML syntax, not template placeholders.
-    const template = templateIn(/(\{\{|\$\{).*/.exec(lines[it.line - 1] ?? '')?.[0] ?? '');
+    const template = detectTemplate(/(\{\{|\$\{).*/.exec(lines[it.line - 1] ?? '')?.[0] ?? '');
     return `${file}:${it.line}: ${template ?? it.text}`;
   });
   throw new ScenarioError(messages.join('\n'));
 }
 
-function scenarioOf(yaml: YamlValues, name: string, text: string): Scenario {
+function buildScenario(yaml: YamlValues, name: string, text: string): Scenario {
   const keys = yaml.entries(yaml.root, 'boards: 3');
-  const workload = yaml.read(keys.get('workload'), workloadOf) ?? MIXED;
+  const workload = yaml.read(keys.get('workload'), parseWorkload) ?? MIXED;
   for (const [key, value] of keys) {
     if (!SCENARIO_KEYS.includes(key))
-      yaml.refuse(value, `${quote(key)} is not a scenario key; ${suggestion(key, SCENARIO_KEYS)}`);
+      yaml.addError(value, `${quote(key)} is not a scenario key; ${formatSuggestion(key, SCENARIO_KEYS)}`);
     else if (workload.isModel && LAYOUT_KEYS.includes(key))
-      yaml.refuse(
+      yaml.addError(
         value,
         `the workload ${workload.name} is a model without boards; remove "${key}"`,
       );
   }
   if (!keys.has('steps') && !workload.isModel && yaml.problems.length === 0) {
-    yaml.refuse(yaml.root, 'this scenario has no steps; add "steps: unplug the leader for 3s"');
+    yaml.addError(yaml.root, 'this scenario has no steps; add "steps: unplug the leader for 3s"');
   }
   const { boards, config = {} } = workload.isModel ? { boards: [] } : readLayout(yaml, keys);
   yaml.read(keys.get('workload'), () => {
-    const needed = workload.needs?.(
+    const requirement = workload.checkBoards?.(
       boards.map(({ isObserver = false }, index) => ({ sid: index + 1, isObserver })),
     );
-    if (needed) throw new ScenarioValueError(`the workload ${workload.name} needs ${needed}`);
+    if (requirement) throw new ScenarioValueError(`the workload ${workload.name} needs ${requirement}`);
   });
   const reader = new StepReader(yaml, boards, workload);
   const firstFaults = yaml.list(keys.get('from the start'), (value) => reader.firstFault(value));
   const steps = reader.steps(keys.get('steps'));
   yaml.read(keys.get('steps'), () => {
-    const { count, ms } = sizeOf(steps, boards.length);
+    const { count, ms } = estimatePlanSize(steps, boards.length);
     if (count > STEPS_MAX)
       throw new ScenarioValueError(
         `the scenario has more than ${STEPS_MAX} steps; use fewer repetitions`,
@@ -129,44 +129,44 @@ function scenarioOf(yaml: YamlValues, name: string, text: string): Scenario {
   });
   return {
     name,
-    title: yaml.read(keys.get('title'), textOf) ?? name,
-    lesson: yaml.read(keys.get('lesson'), textOf) ?? '',
+    title: yaml.read(keys.get('title'), readText) ?? name,
+    lesson: yaml.read(keys.get('lesson'), readText) ?? '',
     text,
     layout: { boards, config, portKeys: workload.portKeys ?? [] },
     clients:
       yaml.read(keys.get('clients'), (value) =>
-        countOf(sentenceOf(value), '"clients"', CLIENTS_MAX),
+        parseCount(readSentence(value), '"clients"', CLIENTS_MAX),
       ) ?? boards.length,
     workload,
-    firstFaults,
+    initialFaults: firstFaults,
     steps,
     guarantees: readGuarantees(yaml, keys, workload, reader.hasPowerCut),
   };
 }
 
-function workloadOf(value: Value): Workload {
-  const name = sentenceOf(value);
-  const workload = WORKLOADS.find((known) => known.name === name);
+function parseWorkload(value: YamlValue): Workload {
+  const name = readSentence(value);
+  const workload = WORKLOADS.find((candidate) => candidate.name === name);
   if (workload !== undefined) return workload;
-  const names = WORKLOADS.map((known) => known.name);
-  throw new ScenarioValueError(`${quote(name)} is not a workload; ${suggestion(name, names)}`);
+  const names = WORKLOADS.map((candidate) => candidate.name);
+  throw new ScenarioValueError(`${quote(name)} is not a workload; ${formatSuggestion(name, names)}`);
 }
 
 function readGuarantees(
   yaml: YamlValues,
-  keys: ReadonlyMap<string, Value>,
+  keys: ReadonlyMap<string, YamlValue>,
   workload: Workload,
   hasPowerCut: boolean,
 ): Scenario['guarantees'] {
   const broken = yaml
-    .list(keys.get('must break'), (value) => expandGuarantees(sentenceOf(value), workload))
+    .list(keys.get('must break'), (value) => expandGuarantees(readSentence(value), workload))
     .flat();
   const held = yaml
     .list(keys.get('must hold'), (value) => {
-      const sentence = sentenceOf(value);
-      const named = expandGuarantees(sentence, workload);
-      if (sentence === DEFAULT_GUARANTEES || !named.some((promise) => broken.includes(promise)))
-        return named;
+      const sentence = readSentence(value);
+      const expanded = expandGuarantees(sentence, workload);
+      if (sentence === DEFAULT_GUARANTEES || !expanded.some((guarantee) => broken.includes(guarantee)))
+        return expanded;
       throw new ScenarioValueError(
         `${quote(sentence)} is also listed under "must break"; remove one entry`,
       );
@@ -177,12 +177,12 @@ function readGuarantees(
     ...broken,
   ]);
   // If a power cut is emulated by a kill, the report must show that this was not tested.
-  const { nothingLost } = ClientGuarantee;
+  const { checkDurability: nothingLost } = ClientGuarantee;
   if (hasPowerCut && all.has(nothingLost) && !broken.includes(nothingLost))
     all.add(Guarantee.powerCut);
-  return [...all].map((promise) => ({
-    promise,
-    expected: broken.includes(promise) ? 'broken' : 'held',
+  return [...all].map((guarantee) => ({
+    promise: guarantee,
+    expected: broken.includes(guarantee) ? 'broken' : 'held',
   }));
 }
 
@@ -200,7 +200,7 @@ class StepReader {
     this.workload = workload;
   }
 
-  steps(list: Value | undefined): Step[] {
+  steps(list: YamlValue | undefined): Step[] {
     return this.yaml
       .list(list, (value): Step[] => {
         if (!hasEntries(value)) return [this.action(value)];
@@ -211,7 +211,7 @@ class StepReader {
       .flat();
   }
 
-  firstFault(value: Value): FaultStep {
+  firstFault(value: YamlValue): FaultStep {
     const step = this.action(value);
     if (step.type !== 'fault' || step.time !== undefined)
       throw new ScenarioValueError(
@@ -222,7 +222,7 @@ class StepReader {
     return step;
   }
 
-  private block(head: string, body: Value): Step {
+  private block(head: string, body: YamlValue): Step {
     this.isBoardNamed ||= head === 'for each board';
     if (head === 'for each board' || head === 'one of')
       return { type: head, steps: this.steps(body) };
@@ -231,7 +231,7 @@ class StepReader {
       return {
         type: 'repeat',
         steps: this.steps(body),
-        times: countOf(times, 'the repeat count', STEPS_MAX),
+        times: parseCount(times, 'the repeat count', STEPS_MAX),
       };
     throw new ScenarioValueError(
       `${quote(head)} takes no colon; write a step as one sentence, or start a block with "3 ` +
@@ -239,17 +239,17 @@ class StepReader {
     );
   }
 
-  private action(value: Value): Action {
-    const step = parseAction(sentenceOf(value), this.boards, this.workload.steps ?? []);
+  private action(value: YamlValue): Action {
+    const step = parseAction(readSentence(value), this.boards, this.workload.steps ?? []);
     if (step.type !== 'fault') return step;
-    const unclear = step.target.find((part) => part === 'that board' || part === 'the others');
-    if (unclear !== undefined && !this.isBoardNamed && this.yaml.problems.length === 0) {
+    const ambiguousTarget = step.target.find((part) => part === 'that board' || part === 'the others');
+    if (ambiguousTarget !== undefined && !this.isBoardNamed && this.yaml.problems.length === 0) {
       throw new ScenarioValueError(
-        `no earlier step specifies a board, so "${unclear}" is ambiguous; specify the board`,
+        `no earlier step specifies a board, so "${ambiguousTarget}" is ambiguous; specify the board`,
       );
     }
     this.isBoardNamed = true;
-    this.hasPowerCut ||= step.faultOf([], []).kind === 'power';
+    this.hasPowerCut ||= step.createFault([], []).kind === 'power';
     return step;
   }
 }

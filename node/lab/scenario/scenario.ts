@@ -15,7 +15,7 @@ export interface Scenario {
   readonly clients: number;
   readonly workload: Workload;
   /** Injected before the servers start. */
-  readonly firstFaults: readonly FaultStep[];
+  readonly initialFaults: readonly FaultStep[];
   readonly steps: readonly Step[];
   readonly guarantees: readonly {
     readonly promise: string;
@@ -48,7 +48,7 @@ export interface FaultStep {
   readonly target: Target;
   /** The other side of a cut; empty for other faults. */
   readonly other: Target;
-  readonly faultOf: (sids: readonly number[], others: readonly number[]) => Fault;
+  readonly createFault: (sids: readonly number[], others: readonly number[]) => Fault;
   /** Without a duration, the fault lasts until all faults are repaired. */
   readonly time?: TimeRange;
 }

@@ -4,7 +4,7 @@ import type { BoardPlan } from '../boards/boards.ts';
 import { type Action, type FaultStep, FIXED_SENTENCES } from './scenario.ts';
 import { parseTarget } from './targets.ts';
 import { parseTime, parseTimeRange } from './times.ts';
-import { didYouMean, quote, ScenarioValueError, suggestion } from './value-error.ts';
+import { didYouMean, quote, ScenarioValueError, formatSuggestion } from './value-error.ts';
 
 const CELSIUS_MAX = 125;
 const CARD_DELAY_MS_MAX = 10_000;
@@ -18,7 +18,7 @@ interface FaultSentence {
   readonly example: string;
   /** Named groups: `who` is the target, `other` the other side of a cut, `amount` for `read`. */
   readonly pattern: RegExp;
-  readonly read: (amount: string, boards: readonly BoardPlan[]) => FaultStep['faultOf'];
+  readonly read: (amount: string, boards: readonly BoardPlan[]) => FaultStep['createFault'];
   /** Repaired immediately, unless the sentence gives a duration. */
   readonly isBrief?: true;
 }
@@ -93,7 +93,7 @@ const FAULT_SENTENCES: readonly FaultSentence[] = [
     example: 'heat the leader to 90 degrees',
     pattern: /^heat (?<who>.+) to (?<amount>\d+) ?(?:[°º]? ?c|degrees)$/,
     read: (amount) => {
-      const celsius = atMost(Number(amount), CELSIUS_MAX, `${CELSIUS_MAX} degrees`);
+      const celsius = requireAtMost(Number(amount), CELSIUS_MAX, `${CELSIUS_MAX} degrees`);
       return (sids) => ({ kind: 'heat', sids, celsius });
     },
   },
@@ -121,7 +121,7 @@ const FAULT_SENTENCES: readonly FaultSentence[] = [
     example: 'slow the card of the leader by 200ms',
     pattern: /^slow (?:down )?the cards? of (?<who>.+) by (?<amount>.+)$/,
     read: (amount) => {
-      const delayMs = atMost(parseTime(amount), CARD_DELAY_MS_MAX, '10s');
+      const delayMs = requireAtMost(parseTime(amount), CARD_DELAY_MS_MAX, '10s');
       return (sids) => ({ kind: 'slowCard', sids, delayMs });
     },
   },
@@ -133,75 +133,75 @@ export const STEP_EXAMPLES: readonly string[] = [
   ...FAULT_SENTENCES.map(({ example }) => example),
 ];
 
-/** `own` lists the steps that the scenario's workload defines. */
+/** `workloadSteps` lists the steps that the scenario's workload defines. */
 export function parseAction(
   sentence: string,
   boards: readonly BoardPlan[],
-  own: readonly string[],
+  workloadSteps: readonly string[],
 ): Action {
-  const ownStep = own.find((step) => step.toLowerCase() === sentence);
-  if (ownStep !== undefined) return { type: 'workload', sentence: ownStep };
+  const workloadStep = workloadSteps.find((step) => step.toLowerCase() === sentence);
+  if (workloadStep !== undefined) return { type: 'workload', sentence: workloadStep };
   const [, time] = WAIT.exec(sentence) ?? [];
   if (time !== undefined) return { type: 'wait', sentence, time: parseTimeRange(time) };
   if (boards.length === 0) {
     throw new ScenarioValueError(
       `${quote(sentence)} is not a step of this model; ` +
-        suggestion(sentence, ['wait 2s', ...own]),
+        formatSuggestion(sentence, ['wait 2s', ...workloadSteps]),
     );
   }
   const type = FIXED_SENTENCES.find((fixed) => fixed === sentence);
-  return type === undefined ? parseFault(sentence, boards, own) : { type, sentence };
+  return type === undefined ? parseFault(sentence, boards, workloadSteps) : { type, sentence };
 }
 
 function parseFault(
   sentence: string,
   boards: readonly BoardPlan[],
-  own: readonly string[],
+  workloadSteps: readonly string[],
 ): FaultStep {
-  const [, clause = sentence, lasts] = /^(?!wait )(.+) for (.+)$/.exec(sentence) ?? [];
+  const [, clause = sentence, duration] = /^(?!wait )(.+) for (.+)$/.exec(sentence) ?? [];
   for (const { pattern, read, isBrief } of FAULT_SENTENCES) {
     const { who, other, amount = '' } = pattern.exec(clause)?.groups ?? {};
     if (who === undefined) continue;
-    const time = lasts ?? (isBrief ? '0s' : undefined);
+    const time = duration ?? (isBrief ? '0s' : undefined);
     const step: FaultStep = {
       type: 'fault',
       sentence,
       target: parseTarget(who, boards),
       other: other === undefined ? [] : parseTarget(other, boards),
-      faultOf: read(amount, boards),
+      createFault: read(amount, boards),
       ...(time === undefined ? {} : { time: parseTimeRange(time) }),
     };
-    const twice = step.other.find((part) => typeof part === 'number' && step.target.includes(part));
-    if (twice === undefined) return step;
+    const duplicateSid = step.other.find((part) => typeof part === 'number' && step.target.includes(part));
+    if (duplicateSid === undefined) return step;
     throw new ScenarioValueError(
-      `board ${twice} is on both sides of the cut; list it on one side only`,
+      `board ${duplicateSid} is on both sides of the cut; list it on one side only`,
     );
   }
   if (REPAIR.test(clause)) {
     const remedy = 'to end a fault, add a duration such as "for 3s", or write "repair everything"';
     throw new ScenarioValueError(`${quote(clause)} is not a step; ${remedy}`);
   }
-  const meant = correctedStep(clause) ?? correctedStep(sentence);
-  if (meant !== undefined)
-    throw new ScenarioValueError(`${quote(clause)} is not a step; ${didYouMean(meant)}`);
+  const correction = correctStep(clause) ?? correctStep(sentence);
+  if (correction !== undefined)
+    throw new ScenarioValueError(`${quote(clause)} is not a step; ${didYouMean(correction)}`);
   // Put the user's target into the examples, so that the suggestion can be pasted as is.
   const [who = 'the leader'] =
     /board \d+|a follower|any board|that board|all boards/.exec(clause) ?? [];
   const examples = STEP_EXAMPLES.map((example) => example.replace('the leader', who));
   throw new ScenarioValueError(
-    `${quote(clause)} is not a step; ${suggestion(clause, [...examples, ...own])}`,
+    `${quote(clause)} is not a step; ${formatSuggestion(clause, [...examples, ...workloadSteps])}`,
   );
 }
 
 /** The step with one typo corrected. Its targets and amounts are left unchanged. */
-function correctedStep(text: string): string | undefined {
+function correctStep(text: string): string | undefined {
   const [, unplugged] = /^pull the plugs? (?:of|on) (.+)$/.exec(text) ?? [];
   if (unplugged !== undefined) return `unplug ${unplugged}`;
   const words = text.split(' ');
   if (words.length > WORDS_MAX) return undefined;
-  const known = [...new Set(STEP_EXAMPLES.flatMap((example) => example.split(' ')))];
+  const vocabulary = [...new Set(STEP_EXAMPLES.flatMap((example) => example.split(' ')))];
   const candidates = words.flatMap((typed, at) =>
-    known.filter((word) => isTypo(typed, word)).map((word) => words.with(at, word).join(' ')),
+    vocabulary.filter((word) => isTypo(typed, word)).map((word) => words.with(at, word).join(' ')),
   );
   const steps = candidates.filter(
     (step) =>
@@ -212,12 +212,12 @@ function correctedStep(text: string): string | undefined {
   return steps.length === 1 ? steps[0] : undefined;
 }
 
-function clockJump(amount: string, sign: number): FaultStep['faultOf'] {
-  const byMs = sign * atMost(parseTime(amount), CLOCK_JUMP_MS_MAX, '3650 days');
+function clockJump(amount: string, sign: number): FaultStep['createFault'] {
+  const byMs = sign * requireAtMost(parseTime(amount), CLOCK_JUMP_MS_MAX, '3650 days');
   return (sids) => ({ kind: 'clock', sids, byMs });
 }
 
-function atMost(value: number, max: number, maxText: string): number {
+function requireAtMost(value: number, max: number, maxText: string): number {
   if (value > max)
     throw new ScenarioValueError(`this value is too large; the maximum is ${maxText}`);
   return value;

@@ -5,7 +5,7 @@
 import type { Prng } from '../../core/prng.ts';
 import type { Board, BoardPlan, Domains } from '../boards/boards.ts';
 import type { BoardState } from '../record.ts';
-import { quote, ScenarioValueError, suggestion } from './value-error.ts';
+import { quote, ScenarioValueError, formatSuggestion } from './value-error.ts';
 
 const PHRASES = [
   'the leader',
@@ -23,14 +23,14 @@ const PHRASES = [
 /** The names that `picket.domain.N` uses for racks and power supplies. */
 export const DOMAIN = { rack: 'rack', supply: 'power' } as const;
 
-type Part = number | (typeof PHRASES)[number] | { readonly domain: string; readonly name: string };
-export type Target = readonly Part[];
+type TargetPart = number | (typeof PHRASES)[number] | { readonly domain: string; readonly name: string };
+export type Target = readonly TargetPart[];
 
 export function parseTarget(text: string, boards: readonly BoardPlan[]): Target {
   return text.split(/,? and |, ?/).map((part) => parsePart(part, boards));
 }
 
-function parsePart(text: string, boards: readonly BoardPlan[]): Part {
+function parsePart(text: string, boards: readonly BoardPlan[]): TargetPart {
   const [, number] = /^(?:boards? ?)?(\d+)$/.exec(text) ?? [];
   if (number !== undefined) {
     if (boards[Number(number) - 1] !== undefined) return Number(number);
@@ -57,12 +57,12 @@ function parsePart(text: string, boards: readonly BoardPlan[]): Part {
   if (text.endsWith('observers')) throw new ScenarioValueError('list the observers by number');
   const choices = [`board ${/\d+/.exec(text)?.[0] ?? 1}`, ...PHRASES];
   throw new ScenarioValueError(
-    `${quote(text)} does not identify a board; ${suggestion(text, choices)}`,
+    `${quote(text)} does not identify a board; ${formatSuggestion(text, choices)}`,
   );
 }
 
 /** The part of the target that can never match these boards, such as `board 4` or `follower`. */
-export function absentOf(
+export function findAbsentTarget(
   target: Target,
   boards: readonly Pick<Board, 'sid' | 'isObserver'>[],
 ): string | undefined {
@@ -76,7 +76,7 @@ export function absentOf(
 }
 
 /** The state of the boards when a step executes. */
-export interface Situation {
+export interface EnsembleState {
   readonly boards: readonly {
     readonly sid: number;
     readonly state: BoardState;
@@ -86,32 +86,32 @@ export interface Situation {
   }[];
   readonly leader: number | undefined;
   /** The boards that "that board" refers to. "The others" are all remaining boards. */
-  readonly named: readonly number[];
+  readonly lastTargets: readonly number[];
 }
 
 /** Null if some part of the target currently matches no board. */
-export function resolveTarget(target: Target, now: Situation, prng: Prng): number[] | null {
+export function resolveTarget(target: Target, ensemble: EnsembleState, prng: Prng): number[] | null {
   const sids: number[] = [];
   for (const part of target) {
-    const fitting = now.boards.filter((board) => fits(part, board, now)).map(({ sid }) => sid);
-    const isDrawn = part === 'a follower' || part === 'an observer' || part === 'any board';
-    const left = fitting.filter((sid) => !sids.includes(sid));
-    if ((isDrawn ? left : fitting).length === 0) return null;
-    sids.push(...(isDrawn ? [prng.pick(left)] : left));
+    const matches = ensemble.boards.filter((board) => matchesBoard(part, board, ensemble)).map(({ sid }) => sid);
+    const isRandom = part === 'a follower' || part === 'an observer' || part === 'any board';
+    const candidates = matches.filter((sid) => !sids.includes(sid));
+    if ((isRandom ? candidates : matches).length === 0) return null;
+    sids.push(...(isRandom ? [prng.pick(candidates)] : candidates));
   }
   return sids.sort((a, b) => a - b);
 }
 
-function fits(part: Part, board: Situation['boards'][number], now: Situation): boolean {
+function matchesBoard(part: TargetPart, board: EnsembleState['boards'][number], ensemble: EnsembleState): boolean {
   const { sid, state, domains, hasFault } = board;
   if (typeof part === 'number') return sid === part;
   if (typeof part === 'object') return domains[part.domain]?.toLowerCase() === part.name;
   const sharesWithLeader = (domain: string): boolean =>
     domain in domains &&
-    domains[domain] === now.boards.find((other) => other.sid === now.leader)?.domains[domain];
+    domains[domain] === ensemble.boards.find((other) => other.sid === ensemble.leader)?.domains[domain];
   switch (part) {
     case 'the leader':
-      return sid === now.leader;
+      return sid === ensemble.leader;
     case 'a follower':
       return state === 'following' && !hasFault;
     case 'the followers':
@@ -123,9 +123,9 @@ function fits(part: Part, board: Situation['boards'][number], now: Situation): b
     case 'all boards':
       return true;
     case 'that board':
-      return now.named.includes(sid);
+      return ensemble.lastTargets.includes(sid);
     case 'the others':
-      return !now.named.includes(sid);
+      return !ensemble.lastTargets.includes(sid);
     case "the leader's rack":
       return sharesWithLeader(DOMAIN.rack);
     case "the leader's supply":

@@ -11,11 +11,11 @@ export function quote(text: string): string {
 }
 
 /** Suggests the choice closest to `text`, or lists all choices. */
-export function suggestion(text: string, choices: readonly string[]): string {
-  const meant = suggestSpelling(text, choices);
-  return meant === undefined ? `write one of ${choices.map(quote).join(', ')}` : didYouMean(meant);
+export function formatSuggestion(text: string, choices: readonly string[]): string {
+  const closest = suggestSpelling(text, choices);
+  return closest === undefined ? `write one of ${choices.map(quote).join(', ')}` : didYouMean(closest);
 }
 
-export function didYouMean(meant: string): string {
-  return `did you mean ${quote(meant)}?`;
+export function didYouMean(closest: string): string {
+  return `did you mean ${quote(closest)}?`;
 }

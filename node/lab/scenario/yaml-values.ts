@@ -1,36 +1,36 @@
 /** Reads YAML values with their line numbers, and collects errors to report them together. */
 import { isAlias, isMap, isNode, isScalar, isSeq, LineCounter, parseDocument } from 'yaml';
-import { plainPunctuation } from '../../config/text-file.ts';
+import { normalizePunctuation } from '../../config/text-file.ts';
 import { quote, ScenarioValueError } from './value-error.ts';
 
 const SENTENCE_MAX = 200;
 
-const COLON = 'check the indentation, and quote any text that contains ": "';
+const COLON_REMEDY = 'check the indentation, and quote any text that contains ": "';
 /** Indexed by the YAML parser's error code. */
 const REMEDIES: Readonly<Record<string, string>> = {
   TAB_AS_INDENT: 'indent with spaces',
-  BLOCK_AS_IMPLICIT_KEY: COLON,
+  BLOCK_AS_IMPLICIT_KEY: COLON_REMEDY,
   BAD_INDENT: 'indent all items of a list equally, and close every bracket',
   MULTIPLE_DOCS: 'put only one scenario in a file',
 };
 
-export interface Value {
+export interface YamlValue {
   readonly line: number;
   readonly node: unknown;
 }
 
 export class YamlValues {
   readonly problems: { readonly line: number; readonly text: string }[] = [];
-  readonly root: Value;
+  readonly root: YamlValue;
   private readonly lines = new LineCounter();
 
   constructor(text: string) {
     // Text pasted from a web page may contain no-break spaces, long dashes or a code fence.
-    const typed = text
-      .replace(/^[\p{Zs}\p{Pd}\p{Cf}]+|:\xa0/gmu, plainPunctuation)
+    const normalized = text
+      .replace(/^[\p{Zs}\p{Pd}\p{Cf}]+|:\xa0/gmu, normalizePunctuation)
       .replace(/^```.*/gm, '');
     // The failsafe schema reads every scalar as a string, so a rack can be named `no` or `1e3`.
-    const { contents, errors } = parseDocument(typed, {
+    const { contents, errors } = parseDocument(normalized, {
       schema: 'failsafe',
       lineCounter: this.lines,
       prettyErrors: false,
@@ -51,7 +51,7 @@ export class YamlValues {
   /**
    * Undefined if the value is absent or `read` throws a `ScenarioValueError`, which is recorded.
    */
-  read<T>(value: Value | undefined, read: (value: Value) => T): T | undefined {
+  read<T>(value: YamlValue | undefined, read: (value: YamlValue) => T): T | undefined {
     if (value === undefined) return undefined;
     try {
       if (isAlias(value.node))
@@ -61,18 +61,18 @@ export class YamlValues {
       return read(value);
     } catch (error) {
       if (!(error instanceof ScenarioValueError)) throw error;
-      this.refuse(value, error.message);
+      this.addError(value, error.message);
       return undefined;
     }
   }
 
-  refuse({ line }: Value, text: string): void {
+  addError({ line }: YamlValue, text: string): void {
     this.problems.push({ line, text });
   }
 
   /** Each value gets the line number of its key. `example` is a valid entry for error messages. */
-  entries(value: Value | undefined, example: string, keyOf = sentenceOf): Map<string, Value> {
-    const entries = new Map<string, Value>();
+  entries(value: YamlValue | undefined, example: string, keyOf = readSentence): Map<string, YamlValue> {
+    const entries = new Map<string, YamlValue>();
     this.read(value, ({ node, line }) => {
       if (!isMap(node)) throw new ScenarioValueError(`write lines like "${example}" here`);
       for (const pair of node.items) {
@@ -90,29 +90,29 @@ export class YamlValues {
   }
 
   /** Reads each item. A single value counts as a list of one. */
-  list<T>(value: Value | undefined, read: (item: Value) => T): T[] {
+  list<T>(value: YamlValue | undefined, read: (item: YamlValue) => T): T[] {
     if (value === undefined) return [];
     const items = (isSeq(value.node) ? value.node.items : [value.node]).map((node) =>
       this.valueOf(node, value.line),
     );
-    if (items.length === 0) this.refuse(value, 'the list is empty; add an item, or remove it');
+    if (items.length === 0) this.addError(value, 'the list is empty; add an item, or remove it');
     return items.map((item) => this.read(item, read)).filter((item) => item !== undefined);
   }
 
-  private valueOf(node: unknown, otherLine: number): Value {
+  private valueOf(node: unknown, fallbackLine: number): YamlValue {
     const offset = isNode(node) ? node.range?.[0] : undefined;
-    return { node, line: offset === undefined ? otherLine : this.lines.linePos(offset).line };
+    return { node, line: offset === undefined ? fallbackLine : this.lines.linePos(offset).line };
   }
 }
 
-export function hasEntries({ node }: Value): boolean {
+export function hasEntries({ node }: YamlValue): boolean {
   return isMap(node);
 }
 
 /** The scalar as text, with whitespace collapsed. */
-export function textOf({ node }: Value): string {
+export function readText({ node }: YamlValue): string {
   if (isMap(node) || isSeq(node))
-    throw new ScenarioValueError(`expected a single text value; ${COLON}`);
+    throw new ScenarioValueError(`expected a single text value; ${COLON_REMEDY}`);
   const text = isScalar(node)
     ? String(node.value ?? '')
         .replace(/\s+/g, ' ')
@@ -123,8 +123,8 @@ export function textOf({ node }: Value): string {
 }
 
 /** Normalizes case and typographic punctuation, and drops a trailing period. */
-export function sentenceOf(value: Value): string {
-  const text = plainPunctuation(textOf(value))
+export function readSentence(value: YamlValue): string {
+  const text = normalizePunctuation(readText(value))
     .toLowerCase()
     .replace(/^"(.*)"$/, '$1')
     .replace(/\.$/, '');
@@ -134,7 +134,7 @@ export function sentenceOf(value: Value): string {
   );
 }
 
-export function countOf(text: string, what: string, max: number): number {
+export function parseCount(text: string, label: string, max: number): number {
   if (/^\d+$/.test(text) && Number(text) >= 1 && Number(text) <= max) return Number(text);
-  throw new ScenarioValueError(`${what} is ${quote(text)}; write a whole number from 1 to ${max}`);
+  throw new ScenarioValueError(`${label} is ${quote(text)}; write a whole number from 1 to ${max}`);
 }

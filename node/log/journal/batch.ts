@@ -24,14 +24,14 @@ export interface ChainState {
 }
 
 /** The disk's block size, and whether a batch may rewrite a flushed block. */
-export interface BlockRule {
+export interface BlockLayout {
   /** Writes start and end at multiples of this, unless `isPacked` is set. */
   readonly blockBytes: number;
   /** Each batch starts directly after the previous one, in the same block. */
   readonly isPacked: boolean;
 }
 
-export interface LaidBatch {
+export interface EncodedBatch {
   readonly bytes: Buffer;
   /** Offset after the last record. */
   readonly end: number;
@@ -42,7 +42,7 @@ export interface LaidBatch {
 /** The record alignment, which also applies to packed batches. */
 const PACKED_ALIGNMENT = 8;
 
-export function alignmentOf({ blockBytes, isPacked }: BlockRule): number {
+export function alignmentOf({ blockBytes, isPacked }: BlockLayout): number {
   return isPacked ? PACKED_ALIGNMENT : blockBytes;
 }
 
@@ -58,28 +58,28 @@ export function batchBytes(bodies: readonly RecordBody[]): number {
 }
 
 /** `allocate` allocates the batch's buffer, which need not be zeroed. */
-export function layBatch(
+export function encodeBatch(
   bodies: readonly RecordBody[],
   committed: Zxid,
-  before: ChainState,
-  rule: BlockRule,
+  chain: ChainState,
+  layout: BlockLayout,
   allocate: (bytes: number) => Buffer = Buffer.allocUnsafe,
-): LaidBatch {
-  const start = before.offset;
+): EncodedBatch {
+  const start = chain.offset;
   const end = start + batchBytes(bodies);
-  const bytes = allocate(alignUp(end, rule.blockBytes) - start);
+  const bytes = allocate(alignUp(end, layout.blockBytes) - start);
   const mark = encodeMark({ committed, durableUpTo: start, batchEnd: end });
-  const key = recordKey(before.seed);
-  const batch = before.batch + 1;
-  let lastCrc = before.lastCrc;
-  let at = 0;
+  const key = recordKey(chain.seed);
+  const batch = chain.batch + 1;
+  let lastCrc = chain.lastCrc;
+  let position = 0;
   const write = (body: RecordBody): void => {
-    lastCrc = writeSegmentRecord(bytes, at, body, key, { prevCrc: lastCrc, batch });
-    at += recordBytes(body.payload.length);
+    lastCrc = writeSegmentRecord(bytes, position, body, key, { prevCrc: lastCrc, batch });
+    position += recordBytes(body.payload.length);
   };
   write({ type: RecordType.mark, payload: mark });
   for (const body of bodies) write(body);
-  bytes.fill(0, at);
-  const offset = alignUp(end, alignmentOf(rule));
-  return { bytes, end, chain: { seed: before.seed, offset, lastCrc, batch } };
+  bytes.fill(0, position);
+  const offset = alignUp(end, alignmentOf(layout));
+  return { bytes, end, chain: { seed: chain.seed, offset, lastCrc, batch } };
 }

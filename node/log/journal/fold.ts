@@ -59,14 +59,14 @@ export const SNAPSHOTS_KEPT = 2;
 const EPOCHS_MAX = 1000;
 
 /** The last zxid of a history in this state. */
-export function lastOf(state: FoldState): Zxid {
+export function lastZxidOf(state: FoldState): Zxid {
   return state.pending.at(-1)?.last ?? state.committed;
 }
 
 /** Mutable, because each transaction extends a range. */
-type OpenRange = { -readonly [Key in keyof ZxidRange]: ZxidRange[Key] };
+type MutableRange = { -readonly [Key in keyof ZxidRange]: ZxidRange[Key] };
 
-function copyOf(ranges: readonly ZxidRange[]): OpenRange[] {
+function copyRanges(ranges: readonly ZxidRange[]): MutableRange[] {
   return ranges.map(({ first, last }) => ({ first, last }));
 }
 
@@ -76,7 +76,7 @@ export class Fold {
   private epochs: readonly EpochBase[];
   private committedZxid: Zxid;
   private confirmedZxid: Zxid;
-  private pending: OpenRange[];
+  private pending: MutableRange[];
   private start: Zxid;
   private snapshots: readonly Zxid[];
   private hasVote: boolean;
@@ -87,7 +87,7 @@ export class Fold {
     this.epochs = state.epochs;
     this.committedZxid = state.committed;
     this.confirmedZxid = state.confirmed;
-    this.pending = copyOf(state.pending);
+    this.pending = copyRanges(state.pending);
     this.start = state.start;
     this.snapshots = state.snapshots;
     this.hasVote = state.hasVote;
@@ -102,7 +102,7 @@ export class Fold {
   }
 
   /** Recovery needs only the transactions above this zxid; 0 if it needs all. */
-  get neededAbove(): Zxid {
+  get purgeableZxid(): Zxid {
     const oldest = this.snapshots[0];
     return oldest !== undefined && this.snapshots.length === SNAPSHOTS_KEPT ? oldest : this.start;
   }
@@ -114,7 +114,7 @@ export class Fold {
       epochs: this.epochs,
       committed: this.committedZxid,
       confirmed: this.confirmedZxid,
-      pending: copyOf(this.pending),
+      pending: copyRanges(this.pending),
       start: this.start,
       snapshots: this.snapshots,
       hasVote: this.hasVote,
@@ -137,10 +137,10 @@ export class Fold {
         if (record.base <= this.last) return null;
         return `an epoch that starts at or below ${formatZxid(this.last)}`;
       case 'truncate':
-        return tooLow(record.zxid, this.committedZxid, 'a truncation');
+        return checkFloor(record.zxid, this.committedZxid, 'a truncation');
       case 'snapshot':
         if (record.isReset) {
-          return tooLow(record.zxid, this.confirmedZxid, 'a leader snapshot reset');
+          return checkFloor(record.zxid, this.confirmedZxid, 'a leader snapshot reset');
         }
         if (record.zxid <= this.last) return null;
         return `a snapshot at or below ${formatZxid(this.last)}`;
@@ -188,11 +188,11 @@ export class Fold {
     this.confirmedZxid = Math.max(this.confirmedZxid, committed);
     if (committed <= this.committedZxid) return;
     this.committedZxid = committed;
-    const whole = this.pending.findIndex((range) => range.last > committed);
-    this.pending.splice(0, whole === -1 ? this.pending.length : whole);
-    const cut = this.pending[0];
-    if (cut !== undefined && cut.first <= committed) {
-      this.pending[0] = { first: committed + 1, last: cut.last };
+    const firstUncommitted = this.pending.findIndex((range) => range.last > committed);
+    this.pending.splice(0, firstUncommitted === -1 ? this.pending.length : firstUncommitted);
+    const firstRange = this.pending[0];
+    if (firstRange !== undefined && firstRange.first <= committed) {
+      this.pending[0] = { first: committed + 1, last: firstRange.last };
     }
   }
 
@@ -202,19 +202,19 @@ export class Fold {
     else this.pending.push({ first: zxid, last: zxid });
   }
 
-  private joinEpoch(joined: EpochBase): void {
-    this.promisedEpoch = Math.max(this.promisedEpoch, joined.epoch);
-    this.currentEpoch = joined.epoch;
+  private joinEpoch(epochBase: EpochBase): void {
+    this.promisedEpoch = Math.max(this.promisedEpoch, epochBase.epoch);
+    this.currentEpoch = epochBase.epoch;
     // Rejoining an epoch at a later zxid does not change its base.
-    if (this.epochs.some((known) => known.epoch === joined.epoch)) return;
-    const added = [...this.epochs, { epoch: joined.epoch, base: joined.base }];
+    if (this.epochs.some((entry) => entry.epoch === epochBase.epoch)) return;
+    const added = [...this.epochs, { epoch: epochBase.epoch, base: epochBase.base }];
     this.epochs = added.slice(-EPOCHS_MAX);
   }
 
   private truncate(zxid: Zxid): void {
     const kept = this.pending.filter((range) => range.first <= zxid);
     this.pending = kept.map(({ first, last }) => ({ first, last: Math.min(last, zxid) }));
-    this.epochs = this.epochs.filter((known) => known.base <= zxid);
+    this.epochs = this.epochs.filter((entry) => entry.base <= zxid);
   }
 
   private reset(zxid: Zxid): void {
@@ -230,15 +230,15 @@ export class Fold {
     // The leader may have sent a newer snapshot while this one was being written.
     if (zxid <= (this.snapshots.at(-1) ?? -1)) return;
     this.snapshots = [...this.snapshots, zxid].slice(-SNAPSHOTS_KEPT);
-    const needed = this.neededAbove;
+    const purgeable = this.purgeableZxid;
     // Of the epochs that started at or below the older snapshot, keep only the last.
     let first = 0;
-    while ((this.epochs[first + 1]?.base ?? Number.POSITIVE_INFINITY) <= needed) first += 1;
+    while ((this.epochs[first + 1]?.base ?? Number.POSITIVE_INFINITY) <= purgeable) first += 1;
     if (first > 0) this.epochs = this.epochs.slice(first);
   }
 }
 
-function tooLow(zxid: Zxid, floor: Zxid, what: string): string | null {
+function checkFloor(zxid: Zxid, floor: Zxid, operation: string): string | null {
   if (zxid >= floor) return null;
-  return `${what} to ${formatZxid(floor)} (committed) or above, not to ${formatZxid(zxid)}`;
+  return `${operation} to ${formatZxid(floor)} (committed) or above, not to ${formatZxid(zxid)}`;
 }

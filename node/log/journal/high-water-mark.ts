@@ -7,14 +7,14 @@
 import path from 'node:path';
 import type { Disk } from '../disk.ts';
 import { type JournalEnd, snapshotZxid } from '../snapshots/snapshot-format.ts';
-import { journalEndOf } from '../snapshots/snapshot-reader.ts';
+import { readSnapshotJournalEnd } from '../snapshots/snapshot-reader.ts';
 import { segmentName } from './segment-header.ts';
 
-const START = /^[0-9a-f]{16}\.start$/;
+const START_MARKER = /^[0-9a-f]{16}\.start$/;
 
 /** Whether a file in the snapshot directory proves that a journal existed. */
 export function isHighWaterMarkFile(name: string): boolean {
-  return START.test(name) || snapshotZxid(name) !== null;
+  return START_MARKER.test(name) || snapshotZxid(name) !== null;
 }
 
 /** The recorded journal positions, by the path of the file that records each. */
@@ -22,9 +22,9 @@ export function readHighWaterMarks(disk: Disk, directory: string): Map<string, J
   const ends = new Map<string, JournalEnd>();
   for (const name of disk.listSync(directory)) {
     const file = path.join(directory, name);
-    if (START.test(name)) ends.set(file, { seq: Number.parseInt(name, 16), offset: 0 });
+    if (START_MARKER.test(name)) ends.set(file, { seq: Number.parseInt(name, 16), offset: 0 });
     else if (snapshotZxid(name) !== null) {
-      const end = journalEndOf(disk, file);
+      const end = readSnapshotJournalEnd(disk, file);
       if (end !== null) ends.set(file, end);
     }
   }
@@ -34,7 +34,7 @@ export function readHighWaterMarks(disk: Disk, directory: string): Map<string, J
 /** Synchronously and durably records that the journal continues in segment `seq`. */
 export function writeStartMarker(disk: Disk, directory: string, seq: number): void {
   const name = segmentName(seq).replace('.seg', '.start');
-  const [last, ...others] = disk.listSync(directory).filter((it) => START.test(it));
+  const [last, ...others] = disk.listSync(directory).filter((it) => START_MARKER.test(it));
   const target = path.join(directory, name);
   if (last === undefined) disk.openSync(target, 'create').closeSync();
   else disk.renameSync(path.join(directory, last), target);

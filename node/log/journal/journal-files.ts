@@ -31,13 +31,13 @@ export interface JournalFiles {
 
 /** Throws JournalDamagedError or ForeignJournalError. */
 export function findJournal(disk: Disk, directory: string, sid: number | null): JournalFiles {
-  const found = readHeads(disk, directory, sid);
-  const { heads } = found;
-  const all = [...heads.keys()].sort((a, b) => a - b);
-  if (all.length === 0) return { seqs: [], seals: new Map(), voidSeqs: [], isLastFlushed: false };
-  const last = all.findLast((seq) => heads.get(seq)?.begin !== null);
+  const result = readHeads(disk, directory, sid);
+  const { heads } = result;
+  const allSeqs = [...heads.keys()].sort((a, b) => a - b);
+  if (allSeqs.length === 0) return { seqs: [], seals: new Map(), voidSeqs: [], isLastFlushed: false };
+  const last = allSeqs.findLast((seq) => heads.get(seq)?.begin !== null);
   let isLastFlushed = false;
-  for (const seq of all.filter((it) => last === undefined || it > last)) {
+  for (const seq of allSeqs.filter((it) => last === undefined || it > last)) {
     // This segment's first batch is missing or torn, so a later batch in it means damage.
     const { records, tornBytes } = scanSegment(readSegment(disk, directory, seq), null);
     if (records.length > 0 || tornBytes > 0) isLastFlushed = true;
@@ -45,8 +45,8 @@ export function findJournal(disk: Disk, directory: string, sid: number | null): 
   if (last === undefined) {
     throw new JournalDamagedError(directory, 0, 'a segment with a begin record');
   }
-  const { seqs, seals } = chainTo(last, found, directory);
-  return { seqs, seals, voidSeqs: all.filter((seq) => !seqs.includes(seq)), isLastFlushed };
+  const { seqs, seals } = followChain(last, result, directory);
+  return { seqs, seals, voidSeqs: allSeqs.filter((seq) => !seqs.includes(seq)), isLastFlushed };
 }
 
 export interface SealedSegment {
@@ -74,7 +74,7 @@ export function readLiveSegment(
   seal: Seal | null,
 ): OpenedSegment | null {
   const file = path.join(directory, segmentName(seq));
-  const bytes = unlessPurged(disk, file, () => {
+  const bytes = readUnlessPurged(disk, file, () => {
     return seal === null ? readBackwards(disk, file) : disk.readFileSync(file);
   });
   return bytes === null ? null : openSegment(file, bytes);
@@ -101,7 +101,7 @@ function readBackwards(disk: Disk, path: string): Uint8Array {
   return bytes;
 }
 
-function chainTo(
+function followChain(
   last: number,
   { heads, purged }: Heads,
   directory: string,
@@ -114,9 +114,9 @@ function chainTo(
     if (head === undefined) {
       // Segments are purged oldest first, so none precedes a purged one.
       if (oldest > seq || purged.has(seq)) break;
-      const missing = path.join(directory, segmentName(seq));
+      const missingFile = path.join(directory, segmentName(seq));
       throw new JournalDamagedError(
-        missing,
+        missingFile,
         0,
         'this segment, because earlier and later ones exist',
       );
@@ -143,18 +143,18 @@ interface Heads {
 function readHeads(disk: Disk, directory: string, sid: number | null): Heads {
   const heads = new Map<number, Head>();
   const purged = new Set<number>();
-  const memory = Buffer.allocUnsafe(HEAD_BYTES);
+  const buffer = Buffer.allocUnsafe(HEAD_BYTES);
   for (let isNew = true; isNew; ) {
     isNew = false;
-    const listed = disk.listSync(directory).map(segmentSeq);
-    for (const seq of heads.keys()) if (!listed.includes(seq)) purged.add(seq);
-    for (const seq of listed) {
+    const listedSeqs = disk.listSync(directory).map(segmentSeq);
+    for (const seq of heads.keys()) if (!listedSeqs.includes(seq)) purged.add(seq);
+    for (const seq of listedSeqs) {
       if (seq === null || purged.has(seq) || (heads.get(seq)?.begin ?? null) !== null) continue;
-      const head = readHead(disk, path.join(directory, segmentName(seq)), memory);
+      const head = readHead(disk, path.join(directory, segmentName(seq)), buffer);
       if (head === null) purged.add(seq);
       else {
         isNew ||= head.begin !== null || !heads.has(seq);
-        heads.set(seq, checked(head, seq, sid));
+        heads.set(seq, validateHead(head, seq, sid));
       }
     }
   }
@@ -162,19 +162,19 @@ function readHeads(disk: Disk, directory: string, sid: number | null): Heads {
   return { heads, purged };
 }
 
-function readHead(disk: Disk, path: string, memory: Buffer): Head | null {
-  const bytes = unlessPurged(disk, path, () => {
+function readHead(disk: Disk, path: string, buffer: Buffer): Head | null {
+  const bytes = readUnlessPurged(disk, path, () => {
     const file = disk.openSync(path, 'read');
-    const length = file.readSync(memory, 0);
+    const length = file.readSync(buffer, 0);
     file.closeSync();
-    return memory.subarray(0, length);
+    return buffer.subarray(0, length);
   });
   if (bytes === null) return null;
   const { header, begin } = openSegment(path, bytes);
   return { path, header, begin };
 }
 
-function checked(head: Head, seq: number, sid: number | null): Head {
+function validateHead(head: Head, seq: number, sid: number | null): Head {
   const { path, header, begin } = head;
   if (sid !== null && header.sid !== sid) throw new ForeignJournalError(path, header.sid, sid);
   if (header.seq === seq && (begin?.previous?.seq ?? 0) < seq) return head;
@@ -185,11 +185,11 @@ function checked(head: Head, seq: number, sid: number | null): Head {
  * Returns null if a running server has purged the segment. The file is then recycled, so the data
  * is valid only if the name still exists after the read.
  */
-function unlessPurged<T>(disk: Disk, path: string, read: () => T): T | null {
+function readUnlessPurged<T>(disk: Disk, path: string, read: () => T): T | null {
   try {
-    const found = read();
+    const result = read();
     disk.openSync(path, 'read').closeSync();
-    return found;
+    return result;
   } catch (error) {
     if (errorCode(error) === 'ENOENT') return null;
     throw error;

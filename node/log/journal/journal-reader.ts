@@ -13,7 +13,7 @@ import { type RecordKey, RecordType } from './record.ts';
 import { decodeMark, decodeRecord } from './record-body.ts';
 import { type CommittedSink, chooseBase, type HistoryTxn, Replay } from './replay.ts';
 import type { FirstBatch } from './segment-image.ts';
-import { decoded, type OpenedSegment, type ScannedSegment, scanSegment } from './segment-reader.ts';
+import { decodePayload, type OpenedSegment, type ScannedSegment, scanSegment } from './segment-reader.ts';
 
 export interface JournalLocation {
   readonly disk: Disk;
@@ -23,10 +23,10 @@ export interface JournalLocation {
   readonly sid: number;
 }
 
-/** A segment that exists; `startLast` is the last zxid of the history before it. */
+/** A segment that exists; `precedingZxid` is the last zxid of the history before it. */
 export interface SegmentInfo {
   readonly seq: number;
-  readonly startLast: Zxid;
+  readonly precedingZxid: Zxid;
 }
 
 export interface JournalHistory {
@@ -56,7 +56,7 @@ export interface JournalHistory {
   readonly hasVote: boolean;
 }
 
-export interface JournalReading {
+export interface JournalReadResult {
   readonly history: JournalHistory;
   readonly state: FoldState;
   /** Segments that are complete, oldest first. */
@@ -76,11 +76,11 @@ export interface JournalReading {
 export function readJournal(
   location: Omit<JournalLocation, 'sid'> & { readonly sid: number | null },
   sink: CommittedSink | null = null,
-): JournalReading | null {
+): JournalReadResult | null {
   const { disk, directory, snapshotDirectory, sid } = location;
   // Read these before the segments, because a running server may write another snapshot.
-  const reached = readHighWaterMarks(disk, snapshotDirectory);
-  const { seqs, voidSeqs, isLastFlushed } = findJournal(disk, directory, sid);
+  const highWaterMarks = readHighWaterMarks(disk, snapshotDirectory);
+  const { seqs, voidSeqs: unusedSeqs, isLastFlushed } = findJournal(disk, directory, sid);
   const lastSeq = seqs.at(-1);
   if (lastSeq === undefined) return null;
   const last = readSegment(disk, directory, lastSeq);
@@ -93,48 +93,48 @@ export function readJournal(
     const expected = 'a record of a batch that was flushed before the next segment was started';
     throw new JournalDamagedError(last.path, scan.end, expected);
   }
-  const newest = Math.max(lastSeq, ...voidSeqs);
-  for (const [markFile, { seq, offset }] of reached) {
+  const newestSeq = Math.max(lastSeq, ...unusedSeqs);
+  for (const [markFile, { seq, offset }] of highWaterMarks) {
     const end = seq === lastSeq ? scan.end : 0;
-    if (seq > newest || (seq >= lastSeq && offset > end)) {
+    if (seq > newestSeq || (seq >= lastSeq && offset > end)) {
       throw new OldJournalError(directory, markFile);
     }
   }
-  const base = chooseBase(disk, snapshotDirectory, snapshotsOf(last, scan));
+  const base = chooseBase(disk, snapshotDirectory, findCurrentSnapshots(last, scan));
   sink?.begin(base.zxid);
   const segments: SegmentInfo[] = [];
   let replay: Replay | null = null;
-  let open: OpenedSegment | null = null;
-  let before: OpenedSegment | null = null;
+  let currentSegment: OpenedSegment | null = null;
+  let previousSegment: OpenedSegment | null = null;
   for (const seq of seqs) {
     const segment = seq === lastSeq ? last : readSegment(disk, directory, seq);
     const { previous, state } = beginOf(segment);
-    if (open !== null) replay?.take(open, scanSegment(open, previous));
+    if (currentSegment !== null) replay?.replaySegment(currentSegment, scanSegment(currentSegment, previous));
     replay ??= new Replay(base, state, sink);
     replay.expectState(segment.path, state);
-    segments.push({ seq, startLast: replay.fold.last });
-    before = open;
-    open = segment;
+    segments.push({ seq, precedingZxid: replay.fold.last });
+    previousSegment = currentSegment;
+    currentSegment = segment;
   }
   if (replay === null) return null;
-  const proven = scan.records.filter((record) => record.offset < scan.provenEnd);
-  replay.take(last, { records: proven, end: scan.provenEnd });
-  const next = nextBatch(last, scan, replay.fold.state);
-  replay.take(last, { records: scan.records.slice(proven.length), end: scan.end });
+  const provenRecords = scan.records.filter((record) => record.offset < scan.provenEnd);
+  replay.replaySegment(last, { records: provenRecords, end: scan.provenEnd });
+  const next = buildFirstBatch(last, scan, replay.fold.state);
+  replay.replaySegment(last, { records: scan.records.slice(provenRecords.length), end: scan.end });
   // A segment with only one batch is carried over entirely, which frees its file.
   const isReplaced = next.previous?.seq !== lastSeq;
   return {
-    history: historyOf(last.header.sid, replay, directory, scan.tornBytes),
+    history: buildHistory(last.header.sid, replay, directory, scan.tornBytes),
     state: replay.fold.state,
     segments: isReplaced ? segments.slice(0, -1) : segments,
     next,
-    previousKey: (isReplaced ? before : last)?.key ?? null,
-    voidSeqs: isReplaced ? [...voidSeqs, lastSeq] : voidSeqs,
+    previousKey: (isReplaced ? previousSegment : last)?.key ?? null,
+    voidSeqs: isReplaced ? [...unusedSeqs, lastSeq] : unusedSeqs,
     sinceSnapshot: replay.sinceSnapshot,
   };
 }
 
-function historyOf(
+function buildHistory(
   sid: number,
   replay: Replay,
   directory: string,
@@ -163,11 +163,11 @@ function historyOf(
  * The snapshots that are current at the end of the journal. They must be known first, because
  * transactions below the newest one are not kept in memory.
  */
-function snapshotsOf(last: OpenedSegment, { records }: ScannedSegment): readonly Zxid[] {
+function findCurrentSnapshots(last: OpenedSegment, { records }: ScannedSegment): readonly Zxid[] {
   const fold = new Fold(beginOf(last).state);
   for (const record of records) {
     if (record.type !== RecordType.snapshot) continue;
-    fold.apply(decoded(last.path, record, () => decodeRecord(record)));
+    fold.apply(decodePayload(last.path, record, () => decodeRecord(record)));
   }
   return fold.state.snapshots;
 }
@@ -176,7 +176,7 @@ function snapshotsOf(last: OpenedSegment, { records }: ScannedSegment): readonly
  * The last batch may exist only in the page cache. If it is the first in its segment, so may the
  * block that seals the previous segment. In that case the next segment replaces this one.
  */
-function nextBatch(
+function buildFirstBatch(
   segment: OpenedSegment,
   scan: ScannedSegment,
   stateAtProvenEnd: FoldState,

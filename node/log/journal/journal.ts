@@ -10,14 +10,14 @@
  */
 import path from 'node:path';
 import { performance } from 'node:perf_hooks';
-import { assertNever, broken } from '../../core/invariant.ts';
+import { assertNever, failInvariant } from '../../core/invariant.ts';
 import type { JournalRecord } from '../../core/zab/journal-record.ts';
 import type { Zxid } from '../../core/zxid.ts';
 import type { Disk, Done } from '../disk.ts';
 import { DiskFullError, explainDiskError } from '../errors.ts';
 import type { LogSize } from '../snapshots/retention.ts';
 import { type JournalEnd, snapshotZxid } from '../snapshots/snapshot-format.ts';
-import type { BlockRule } from './batch.ts';
+import type { BlockLayout } from './batch.ts';
 import { Fold, type FoldState } from './fold.ts';
 import type { JournalLocation } from './journal-reader.ts';
 import { type RecordBody, recordBytes } from './record.ts';
@@ -72,7 +72,7 @@ export interface JournalOptions extends JournalLocation {
   readonly after?: (delayMs: number, run: () => void) => void;
 }
 
-export function blockRuleOf({ blockBytes, isPacked }: JournalOptions): BlockRule {
+export function blockLayoutOf({ blockBytes, isPacked }: JournalOptions): BlockLayout {
   return { blockBytes: blockBytes ?? BLOCK_BYTES, isPacked: isPacked ?? false };
 }
 
@@ -100,7 +100,7 @@ export class Journal {
   private readonly segments: SegmentWriter;
   private phase: Phase = 'idle';
   private queue: Append[] = [];
-  private queuedBytesNow = 0;
+  private queuedByteCount = 0;
   private queuedRecords = 0;
   private lastTakenAtMs = Number.NEGATIVE_INFINITY;
   /** Folds everything appended, to reject what recovery would reject. */
@@ -108,7 +108,7 @@ export class Journal {
   /** Folds everything submitted to the disk: the initial state of a new segment. */
   private readonly written: Fold;
   /** Durable snapshot records make the journal unnecessary up to this zxid. */
-  private durableNeededAbove: Zxid;
+  private durablePurgeableZxid: Zxid;
   private logSize: LogSize;
   private isPurging = false;
   private onClosed: (() => void) | null = null;
@@ -120,22 +120,22 @@ export class Journal {
     this.batchBytesMax = options.batchBytesMax ?? BATCH_BYTES_MAX;
     const { disk, directory, sid, newSeed } = options;
     const files = { disk, directory, sid, newSeed, segmentBytes: this.segmentBytes };
-    const onNextFailed = (error: Error): void => this.nextFailed(error);
-    this.segments = new SegmentWriter({ ...files, ...blockRuleOf(options), onNextFailed }, start);
+    const onNextFailed = (error: Error): void => this.onNextSegmentFailed(error);
+    this.segments = new SegmentWriter({ ...files, ...blockLayoutOf(options), onNextFailed }, start);
     this.accepted = new Fold(start.state);
     this.written = new Fold(start.state);
-    this.durableNeededAbove = this.written.neededAbove;
+    this.durablePurgeableZxid = this.written.purgeableZxid;
     this.logSize = start.sinceSnapshot;
   }
 
-  /** Journal size since the last snapshot record, as input for `snapshotIsDue`. */
+  /** Journal size since the last snapshot record, as input for `isSnapshotDue`. */
   get sinceSnapshot(): LogSize {
     return this.logSize;
   }
 
   /** Bytes appended but not yet submitted to the disk. */
   get queuedBytes(): number {
-    return this.queuedBytesNow;
+    return this.queuedByteCount;
   }
 
   /** The journal is durable up to this position. */
@@ -164,7 +164,7 @@ export class Journal {
     let bytes = 0;
     for (const record of records) {
       const problem = this.accepted.problem(record);
-      if (problem !== null) broken('an appended record continues the journal', { problem });
+      if (problem !== null) failInvariant('an appended record continues the journal', { problem });
       this.accepted.apply(record);
       const body = encodeRecord(record);
       bodies.push(body);
@@ -174,7 +174,7 @@ export class Journal {
     this.accepted.commit(committed);
     const appendedAtMs = performance.now();
     this.queue.push({ records, bodies, bytes, committed, onDurable, appendedAtMs });
-    this.queuedBytesNow += bytes;
+    this.queuedByteCount += bytes;
     this.queuedRecords += records.length;
     if (this.phase !== 'idle') return;
     this.phase = 'deferred';
@@ -188,10 +188,10 @@ export class Journal {
     const { disk, snapshotDirectory } = this.options;
     if (this.isPurging || this.phase === 'failed' || this.phase === 'closed') return done();
     this.isPurging = true;
-    const needed = this.durableNeededAbove;
-    this.segments.purge(needed, (segmentsError) => {
+    const purgeable = this.durablePurgeableZxid;
+    this.segments.purge(purgeable, (segmentsError) => {
       if (segmentsError !== null) return this.fail(segmentsError);
-      purgeSnapshots(disk, snapshotDirectory, needed, (snapshotsError) => {
+      purgeSnapshots(disk, snapshotDirectory, purgeable, (snapshotsError) => {
         if (snapshotsError !== null) return this.fail(snapshotsError);
         this.isPurging = false;
         done();
@@ -213,7 +213,7 @@ export class Journal {
     this.phase = 'closed';
     this.segments.abandon();
     this.queue = [];
-    this.queuedBytesNow = 0;
+    this.queuedByteCount = 0;
     this.queuedRecords = 0;
   }
 
@@ -231,8 +231,8 @@ export class Journal {
     this.segments.roll(this.written.state, (error) => {
       if (this.phase !== 'busy') return;
       if (error !== null) return this.fail(error);
-      const { writtenBytes, allocatedBytes: roomBytes } = this.logSize;
-      this.logSize = { writtenBytes, allocatedBytes: roomBytes + this.segmentBytes };
+      const { writtenBytes, allocatedBytes } = this.logSize;
+      this.logSize = { writtenBytes, allocatedBytes: allocatedBytes + this.segmentBytes };
       this.write();
     });
   }
@@ -255,7 +255,7 @@ export class Journal {
       bytes += append.bytes;
       count += 1;
     }
-    this.queuedBytesNow -= bytes;
+    this.queuedByteCount -= bytes;
     return this.queue.splice(0, count);
   }
 
@@ -264,15 +264,15 @@ export class Journal {
     const takenAtMs = performance.now();
     this.lastTakenAtMs = takenAtMs;
     const appends = this.takeBatch();
-    const bodies = bodiesOf(appends);
+    const bodies = collectBodies(appends);
     this.queuedRecords -= bodies.length;
     const committed = appends.reduce((max, append) => Math.max(max, append.committed), 0);
     this.segments.write(bodies, committed, (error, bytes) => {
       if (this.phase !== 'busy') return;
       if (error !== null) return this.fail(error);
-      this.durableNeededAbove = this.written.neededAbove;
-      const { writtenBytes, allocatedBytes: roomBytes } = this.logSize;
-      this.logSize = { writtenBytes: writtenBytes + bytes, allocatedBytes: roomBytes };
+      this.durablePurgeableZxid = this.written.purgeableZxid;
+      const { writtenBytes, allocatedBytes } = this.logSize;
+      this.logSize = { writtenBytes: writtenBytes + bytes, allocatedBytes };
       const durableAtMs = performance.now();
       const times = { takenAtMs, durableAtMs, flushMs: durableAtMs - takenAtMs };
       this.options.onBatch?.({ appends, queuedRecords, records: bodies.length, bytes, ...times });
@@ -284,7 +284,7 @@ export class Journal {
     this.written.commit(committed);
   }
 
-  private nextFailed(error: Error): void {
+  private onNextSegmentFailed(error: Error): void {
     const { onFull, directory } = this.options;
     const explained = explainDiskError(error, directory);
     if (onFull === undefined || !(explained instanceof DiskFullError)) return this.fail(error);
@@ -302,7 +302,7 @@ export class Journal {
         this.phase = 'failed';
         this.segments.abandon();
         this.queue = [];
-        this.queuedBytesNow = 0;
+        this.queuedByteCount = 0;
         this.options.onFailed(explainDiskError(error, this.options.directory));
         // A failed journal is closed, too.
         this.onClosed?.();
@@ -315,7 +315,7 @@ export class Journal {
   private finishClose(): void {
     const done = this.onClosed;
     this.phase = 'closed';
-    this.segments.prove(this.written.state, (proofError) => {
+    this.segments.sealForShutdown(this.written.state, (proofError) => {
       this.segments.close((closeError) => {
         const error = proofError ?? closeError;
         if (error !== null) this.options.onFailed(error);
@@ -342,7 +342,7 @@ function purgeSnapshots(disk: Disk, directory: string, oldest: Zxid, done: Done)
   removeNext(null);
 }
 
-function bodiesOf(appends: readonly Append[]): readonly RecordBody[] {
+function collectBodies(appends: readonly Append[]): readonly RecordBody[] {
   const [first] = appends;
   if (first !== undefined && appends.length === 1) return first.bodies;
   const bodies: RecordBody[] = [];

@@ -3,7 +3,7 @@
  * as CBOR. The MARK has a fixed binary layout, because every batch has one.
  */
 import { uint32At } from '../../core/int32.ts';
-import { assertNever, broken } from '../../core/invariant.ts';
+import { assertNever, failInvariant } from '../../core/invariant.ts';
 import type { JournalRecord } from '../../core/zab/journal-record.ts';
 import { EPOCH_MAX, makeZxid, type Zxid } from '../../core/zxid.ts';
 import {
@@ -55,7 +55,7 @@ export function encodeRecord(record: JournalRecord): RecordBody {
   switch (record.type) {
     case 'txn':
       if (txnZxid(record.txn) !== record.zxid) {
-        broken("a txn record's zxid matches its header", { zxid: record.zxid });
+        failInvariant("a txn record's zxid matches its header", { zxid: record.zxid });
       }
       return { type: RecordType.txn, payload: record.txn };
     case 'promise':

@@ -15,7 +15,7 @@
  */
 import { crc32 } from 'node:zlib';
 import { putInt32 } from '../../core/int32.ts';
-import { broken } from '../../core/invariant.ts';
+import { failInvariant } from '../../core/invariant.ts';
 
 export const RecordType = {
   /** The first record of a segment. */
@@ -30,7 +30,7 @@ export const RecordType = {
   vote: 8,
   /** Follows the mark of a segment's first batch and links it to the previous segment. */
   begin: 16,
-  /** Written to a segment's last block once the next segment has a batch: see `sealedBlock`. */
+  /** Written to a segment's last block once the next segment has a batch: see `buildSealedBlock`. */
   sealed: 17,
 } as const;
 export type RecordType = (typeof RecordType)[keyof typeof RecordType];
@@ -86,14 +86,14 @@ export function writeSegmentRecord(
   link: { readonly prevCrc: number; readonly batch: number },
 ): number {
   const { prevCrc, batch } = link;
-  if (batch > BATCH_MAX) broken('the batch number fits in 24 bits', { batch });
+  if (batch > BATCH_MAX) failInvariant('the batch number fits in 24 bits', { batch });
   const payloadEnd = offset + RECORD_HEADER_BYTES + payload.length;
   putInt32(target, offset + 4, prevCrc);
   putInt32(target, offset + 8, payload.length ^ key.mask);
   putInt32(target, offset + 12, ((type << 24) | batch) ^ key.mask);
   target.set(payload, offset + RECORD_HEADER_BYTES);
   const end = payloadEnd + paddingBytes(payload.length);
-  for (let at = payloadEnd; at < end; at += 1) target[at] = 0;
+  for (let position = payloadEnd; position < end; position += 1) target[position] = 0;
   const crc = crc32(target.subarray(offset + 4, payloadEnd), key.seed);
   putInt32(target, offset, crc);
   return crc;
@@ -129,8 +129,8 @@ export function readSegmentRecord(
 
 /** The first valid record for this key at any aligned position from `offset`. */
 export function findRecord(bytes: Buffer, offset: number, key: RecordKey): PlacedRecord | null {
-  for (let at = offset; at + RECORD_HEADER_BYTES <= bytes.length; at += ALIGNMENT) {
-    const record = readSegmentRecord(bytes, at, key);
+  for (let position = offset; position + RECORD_HEADER_BYTES <= bytes.length; position += ALIGNMENT) {
+    const record = readSegmentRecord(bytes, position, key);
     if (record !== null) return record;
   }
   return null;

@@ -15,19 +15,19 @@ import { makeDirectory } from '../data-dir.ts';
 import type { Disk } from '../disk.ts';
 import { explainDiskError, JournalDamagedError } from '../errors.ts';
 import { snapshotZxid } from '../snapshots/snapshot-format.ts';
-import { EMPTY_STATE, lastOf } from './fold.ts';
+import { EMPTY_STATE, lastZxidOf } from './fold.ts';
 import { writeStartMarker } from './high-water-mark.ts';
 import {
-  blockRuleOf,
+  blockLayoutOf,
   Journal,
   type JournalOptions,
   type JournalStart,
   SEGMENT_BYTES,
 } from './journal.ts';
-import { type JournalHistory, type JournalReading, readJournal } from './journal-reader.ts';
+import { type JournalHistory, type JournalReadResult, readJournal } from './journal-reader.ts';
 import type { CommittedSink } from './replay.ts';
 import { segmentName } from './segment-header.ts';
-import { buildSegment, type FirstBatch, sealedBlock, sealedBlockAt } from './segment-image.ts';
+import { buildSegment, type FirstBatch, buildSealedBlock, sealedBlockOffset } from './segment-image.ts';
 import { SegmentPool, SPARE_NAME, TEMPORARY_SUFFIX } from './segment-pool.ts';
 
 export interface Recovered extends JournalHistory {
@@ -46,8 +46,8 @@ export function recoverJournal(
     makeDirectory(disk, directory);
     removeTemporaryFiles(disk, directory);
     removeTemporaryFiles(disk, snapshotDirectory);
-    const reading = readJournal(options, sink);
-    const recovered = reading === null ? beginJournal(options) : continueJournal(options, reading);
+    const readResult = readJournal(options, sink);
+    const recovered = readResult === null ? beginJournal(options) : continueJournal(options, readResult);
     // Written last, because the start marker proves that a journal existed (see expectJournal).
     makeDirectory(disk, snapshotDirectory);
     writeStartMarker(disk, snapshotDirectory, recovered.journal.end.seq);
@@ -72,7 +72,7 @@ function beginJournal(options: JournalOptions): Recovered {
     snapshotZxid: 0,
     snapshotBytes: 0,
     txns: [],
-    journal: new Journal(options, { ...start, state: EMPTY_STATE, sinceSnapshot: NO_LOG }),
+    journal: new Journal(options, { ...start, state: EMPTY_STATE, sinceSnapshot: EMPTY_LOG_SIZE }),
     tornBytesDropped: 0,
     damagedSnapshots: [],
     hasVote: EMPTY_STATE.hasVote,
@@ -88,12 +88,12 @@ export function expectNoSnapshot(disk: Disk, directory: string, snapshotDirector
   throw new JournalDamagedError(directory, 0, expected);
 }
 
-const NO_LOG = { writtenBytes: 0, allocatedBytes: 0 };
+const EMPTY_LOG_SIZE = { writtenBytes: 0, allocatedBytes: 0 };
 
-function continueJournal(options: JournalOptions, reading: JournalReading): Recovered {
-  const { history, state, segments, voidSeqs, next, sinceSnapshot } = reading;
+function continueJournal(options: JournalOptions, readResult: JournalReadResult): Recovered {
+  const { history, state, segments, voidSeqs, next, sinceSnapshot } = readResult;
   const seq = Math.max(...voidSeqs, segments.at(-1)?.seq ?? 0) + 1;
-  const start = startSegment(options, seq, next, reading);
+  const start = startSegment(options, seq, next, readResult);
   const journal = new Journal(options, { ...start, state, sinceSnapshot });
   return { ...history, journal, isNew: false };
 }
@@ -110,34 +110,34 @@ function startSegment(
     segments,
     voidSeqs,
     previousKey,
-  }: Pick<JournalReading, 'segments' | 'voidSeqs' | 'previousKey'>,
+  }: Pick<JournalReadResult, 'segments' | 'voidSeqs' | 'previousKey'>,
 ): Pick<JournalStart, 'file' | 'chain' | 'segments' | 'spares'> {
   const { disk, directory, sid, newSeed } = options;
-  const rule = blockRuleOf(options);
+  const layout = blockLayoutOf(options);
   const spares = disk.listSync(directory).filter((name) => SPARE_NAME.test(name));
   // On disk, a spare may still have its old segment name. Flush the directory before writing to it.
   if (spares.length > 0) disk.syncDirectorySync(directory);
   const { segmentBytes = SEGMENT_BYTES } = options;
   const pool = new SegmentPool({ disk: new BlockingDisk(disk), directory, segmentBytes }, spares);
-  const check = (error: Error | null): void => {
+  const throwOnError = (error: Error | null): void => {
     if (error !== null) throw error;
   };
-  const image = buildSegment({ sid, seq, seed: newSeed(), fileBytes: segmentBytes }, rule, first);
-  pool.make(image, false, (error, file) => {
-    check(error);
+  const image = buildSegment({ sid, seq, seed: newSeed(), fileBytes: segmentBytes }, layout, first);
+  pool.createSegment(image, false, (error, file) => {
+    throwOnError(error);
     file?.closeSync();
   });
   if (first.previous !== null && previousKey !== null) {
     const { seq: sealedSeq, end } = first.previous;
-    const sealed = disk.openSync(path.join(directory, segmentName(sealedSeq)), 'durable');
-    sealed.writeSync([sealedBlock(previousKey, rule)], sealedBlockAt(end, 0, rule));
-    sealed.closeSync();
+    const sealedFile = disk.openSync(path.join(directory, segmentName(sealedSeq)), 'durable');
+    sealedFile.writeSync([buildSealedBlock(previousKey, layout)], sealedBlockOffset(end, 0, layout));
+    sealedFile.closeSync();
   }
-  for (const voidSeq of voidSeqs) pool.recycle(voidSeq, segments.length + 1, check);
+  for (const unusedSeq of voidSeqs) pool.recycle(unusedSeq, segments.length + 1, throwOnError);
   return {
     file: disk.openSync(path.join(directory, segmentName(seq)), 'durable'),
     chain: image.chain,
-    segments: [...segments, { seq, startLast: lastOf(first.state) }],
+    segments: [...segments, { seq, precedingZxid: lastZxidOf(first.state) }],
     spares: pool.spareNames,
   };
 }

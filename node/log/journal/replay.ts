@@ -12,7 +12,7 @@ import { verifySnapshot } from '../snapshots/snapshot-reader.ts';
 import { Fold, type FoldState } from './fold.ts';
 import { type PlacedRecord, RecordType } from './record.ts';
 import { decodeMark, decodeRecord } from './record-body.ts';
-import { decoded, type OpenedSegment } from './segment-reader.ts';
+import { decodePayload, type OpenedSegment } from './segment-reader.ts';
 
 export interface HistoryTxn {
   readonly zxid: Zxid;
@@ -29,7 +29,7 @@ export interface CommittedSink {
 }
 
 /** The snapshot from which replay starts. */
-export interface Base {
+export interface BaseSnapshot {
   /** 0 for the empty tree. */
   readonly zxid: Zxid;
   /** Size of the snapshot file; 0 without one. */
@@ -39,7 +39,7 @@ export interface Base {
 }
 
 /** Selects the newest valid snapshot. `snapshots` is sorted oldest first. */
-export function chooseBase(disk: Disk, directory: string, snapshots: readonly Zxid[]): Base {
+export function chooseBase(disk: Disk, directory: string, snapshots: readonly Zxid[]): BaseSnapshot {
   const damaged: string[] = [];
   for (const zxid of snapshots.toReversed()) {
     try {
@@ -55,7 +55,7 @@ export function chooseBase(disk: Disk, directory: string, snapshots: readonly Zx
 
 export class Replay {
   readonly fold: Fold;
-  readonly base: Base;
+  readonly base: BaseSnapshot;
   private readonly sink: CommittedSink | null;
   /** The journal holds all of the history above this. */
   private completeAbove: Zxid;
@@ -64,9 +64,9 @@ export class Replay {
   private markCommitted: Zxid = 0;
   private size: LogSize = { writtenBytes: 0, allocatedBytes: 0 };
   /** The read position in the current segment. */
-  private at = { seq: 0, end: 0 };
+  private position = { seq: 0, end: 0 };
 
-  constructor(base: Base, state: FoldState, sink: CommittedSink | null) {
+  constructor(base: BaseSnapshot, state: FoldState, sink: CommittedSink | null) {
     this.base = base;
     this.sink = sink;
     this.fold = new Fold(state);
@@ -78,11 +78,11 @@ export class Replay {
   }
 
   /** Replays a segment or its next part. `end` is the offset after the records. */
-  take(
+  replaySegment(
     segment: OpenedSegment,
     scan: { readonly records: readonly PlacedRecord[]; readonly end: number },
   ): void {
-    for (const record of scan.records) this.takeRecord(segment.path, record);
+    for (const record of scan.records) this.replayRecord(segment.path, record);
     this.fold.commit(this.markCommitted);
     this.drainToSink();
     this.detach(segment.bytes.buffer);
@@ -112,21 +112,21 @@ export class Replay {
    */
   private drainToSink(): void {
     if (this.sink === null || !this.isContiguous) return;
-    const rest = this.txns.findIndex(({ zxid }) => zxid > this.fold.committed);
-    const committed = this.txns.splice(0, rest === -1 ? this.txns.length : rest);
+    const firstUncommitted = this.txns.findIndex(({ zxid }) => zxid > this.fold.committed);
+    const committed = this.txns.splice(0, firstUncommitted === -1 ? this.txns.length : firstUncommitted);
     for (const txn of committed) this.sink.apply(txn);
   }
 
   /** Copies the retained transactions, so that they do not keep the segment's buffer alive. */
   private detach(segment: ArrayBufferLike): void {
     const first = this.txns.findLastIndex(({ txn }) => txn.buffer !== segment) + 1;
-    const attached = this.txns.splice(first);
-    const bytes = attached.reduce((sum, { txn }) => sum + txn.length, 0);
-    let memory = Buffer.allocUnsafeSlow(bytes);
-    for (const { zxid, txn } of attached) {
-      memory.set(txn);
-      this.txns.push({ zxid, txn: memory.subarray(0, txn.length) });
-      memory = memory.subarray(txn.length);
+    const sharedTxns = this.txns.splice(first);
+    const bytes = sharedTxns.reduce((sum, { txn }) => sum + txn.length, 0);
+    let buffer = Buffer.allocUnsafeSlow(bytes);
+    for (const { zxid, txn } of sharedTxns) {
+      buffer.set(txn);
+      this.txns.push({ zxid, txn: buffer.subarray(0, txn.length) });
+      buffer = buffer.subarray(txn.length);
     }
   }
 
@@ -134,31 +134,31 @@ export class Replay {
     { header, bytes }: OpenedSegment,
     { records, end }: { readonly records: readonly PlacedRecord[]; readonly end: number },
   ): void {
-    const isNew = this.at.seq !== header.seq;
-    const start = isNew ? header.start : this.at.end;
-    this.at = { seq: header.seq, end };
+    const isNew = this.position.seq !== header.seq;
+    const start = isNew ? header.start : this.position.end;
+    this.position = { seq: header.seq, end };
     const snapshot = records.findLast(({ type }) => type === RecordType.snapshot);
     if (snapshot !== undefined) {
       this.size = { writtenBytes: Math.max(0, end - snapshot.end), allocatedBytes: 0 };
       return;
     }
-    const { writtenBytes, allocatedBytes: roomBytes } = this.size;
+    const { writtenBytes, allocatedBytes } = this.size;
     this.size = {
       writtenBytes: writtenBytes + end - start,
-      allocatedBytes: roomBytes + (isNew ? bytes.length : 0),
+      allocatedBytes: allocatedBytes + (isNew ? bytes.length : 0),
     };
   }
 
-  private takeRecord(path: string, placed: PlacedRecord): void {
+  private replayRecord(path: string, placed: PlacedRecord): void {
     if (placed.type === RecordType.mark) {
       // A mark may record commits within its own batch, so apply it at the end of the batch.
       this.fold.commit(this.markCommitted);
-      this.markCommitted = decoded(path, placed, decodeMark).committed;
+      this.markCommitted = decodePayload(path, placed, decodeMark).committed;
       return;
     }
     // expectState has already checked its state.
     if (placed.type === RecordType.begin) return;
-    const record = decoded(path, placed, () => decodeRecord(placed));
+    const record = decodePayload(path, placed, () => decodeRecord(placed));
     const problem = this.fold.problem(record);
     if (problem !== null) throw new JournalDamagedError(path, placed.offset, problem);
     this.fold.apply(record);

@@ -1,7 +1,7 @@
 /** Builds the initial contents of a segment file. */
 import { invariant } from '../../core/invariant.ts';
 import type { Zxid } from '../../core/zxid.ts';
-import { alignmentOf, alignUp, type BlockRule, type ChainState, layBatch } from './batch.ts';
+import { alignmentOf, alignUp, type BlockLayout, type ChainState, encodeBatch } from './batch.ts';
 import {
   HEADER_KEY,
   type RecordBody,
@@ -20,7 +20,7 @@ import {
 /** Upper bound for the size of a header record. */
 const HEADER_BYTES_MAX = 192;
 
-const NOTHING = new Uint8Array();
+const EMPTY_PAYLOAD = new Uint8Array();
 
 export type SegmentIdentity = Pick<SegmentHeader, 'sid' | 'seq' | 'seed' | 'fileBytes'>;
 
@@ -41,14 +41,14 @@ export interface SegmentImage {
 /** If `first` is null, the begin record is written with the first append. */
 export function buildSegment(
   identity: SegmentIdentity,
-  rule: BlockRule,
+  layout: BlockLayout,
   first: FirstBatch | null,
 ): SegmentImage {
   const { seq, seed } = identity;
-  const start = alignUp(HEADER_BYTES_MAX, rule.blockBytes);
-  const empty = { seed, offset: start, lastCrc: 0, batch: 0 };
-  const headerWith = (written: number): { readonly bytes: Buffer; readonly crc: number } => {
-    const alignment = alignmentOf(rule);
+  const start = alignUp(HEADER_BYTES_MAX, layout.blockBytes);
+  const initialChain = { seed, offset: start, lastCrc: 0, batch: 0 };
+  const encodeHeader = (written: number): { readonly bytes: Buffer; readonly crc: number } => {
+    const alignment = alignmentOf(layout);
     const payload = encodeSegmentHeader({ ...identity, start, alignment, written });
     invariant(recordBytes(payload.length) <= start, 'the header fits in front of the batches');
     const bytes = Buffer.alloc(start);
@@ -56,29 +56,29 @@ export function buildSegment(
     return { bytes, crc: writeSegmentRecord(bytes, 0, body, HEADER_KEY, { prevCrc: 0, batch: 0 }) };
   };
   if (first === null) {
-    const { bytes, crc } = headerWith(start);
-    return { seq, bytes, chain: { ...empty, lastCrc: crc } };
+    const { bytes, crc } = encodeHeader(start);
+    return { seq, bytes, chain: { ...initialChain, lastCrc: crc } };
   }
   const bodies = [beginBody(first), ...first.bodies];
-  const { end } = layBatch(bodies, first.committed, empty, rule);
-  const header = headerWith(end);
-  const laid = layBatch(bodies, first.committed, { ...empty, lastCrc: header.crc }, rule);
-  return { seq, bytes: Buffer.concat([header.bytes, laid.bytes]), chain: laid.chain };
+  const { end } = encodeBatch(bodies, first.committed, initialChain, layout);
+  const header = encodeHeader(end);
+  const encoded = encodeBatch(bodies, first.committed, { ...initialChain, lastCrc: header.crc }, layout);
+  return { seq, bytes: Buffer.concat([header.bytes, encoded.bytes]), chain: encoded.chain };
 }
 
 /** Builds the block that marks a segment as having a successor, so a lost last file is detected. */
-export function sealedBlock(key: RecordKey, { blockBytes }: BlockRule, zerosBefore = 0): Buffer {
+export function buildSealedBlock(key: RecordKey, { blockBytes }: BlockLayout, zerosBefore = 0): Buffer {
   const bytes = Buffer.alloc(zerosBefore + alignUp(recordBytes(0), blockBytes));
-  const body = { type: RecordType.sealed, payload: NOTHING };
+  const body = { type: RecordType.sealed, payload: EMPTY_PAYLOAD };
   writeSegmentRecord(bytes, zerosBefore, body, key, { prevCrc: 0, batch: 0 });
   return bytes;
 }
 
 /** Offset of the sealed block: the last block, or the one after `end` if the file grew. */
-export function sealedBlockAt(
+export function sealedBlockOffset(
   end: number,
   segmentBytes: number,
-  { blockBytes }: BlockRule,
+  { blockBytes }: BlockLayout,
 ): number {
   return Math.max(alignUp(end, blockBytes), segmentBytes - blockBytes);
 }

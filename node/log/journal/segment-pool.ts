@@ -9,7 +9,7 @@
  */
 import path from 'node:path';
 import type { Disk, DiskFile, Done } from '../disk.ts';
-import { DiskFullError, MediumForgetsError } from '../errors.ts';
+import { DiskFullError, WritesDroppedError } from '../errors.ts';
 import { segmentName } from './segment-header.ts';
 import type { SegmentImage } from './segment-image.ts';
 
@@ -43,7 +43,7 @@ export class SegmentPool {
   /** File names. Each rename is durable, so no segment depends on these files. */
   private readonly spares: string[];
   private isAbandoned = false;
-  private running = 0;
+  private activeOperations = 0;
   private onIdle: (() => void) | null = null;
 
   constructor(options: SegmentPoolOptions, spares: readonly string[]) {
@@ -59,7 +59,7 @@ export class SegmentPool {
    * Creates a segment that starts with `image` and returns it open for durable writes. With
    * `grows`, the file is new and contains only `image`.
    */
-  make(image: SegmentImage, grows: boolean, done: FileDone): void {
+  createSegment(image: SegmentImage, grows: boolean, done: FileDone): void {
     const { disk, directory } = this.options;
     const target = path.join(directory, segmentName(image.seq));
     const finish = this.begin(done);
@@ -108,7 +108,7 @@ export class SegmentPool {
 
   /** Calls `done` once no operation is in progress. */
   whenIdle(done: () => void): void {
-    if (this.running === 0) done();
+    if (this.activeOperations === 0) done();
     else this.onIdle = done;
   }
 
@@ -118,11 +118,11 @@ export class SegmentPool {
   }
 
   private begin<T extends unknown[]>(done: (...result: T) => void): (...result: T) => void {
-    this.running += 1;
+    this.activeOperations += 1;
     return (...result) => {
-      this.running -= 1;
+      this.activeOperations -= 1;
       done(...result);
-      if (this.running > 0) return;
+      if (this.activeOperations > 0) return;
       this.onIdle?.();
       this.onIdle = null;
     };
@@ -189,7 +189,7 @@ export class SegmentPool {
       if (error !== null || bytes === null) return done(error);
       const length = Math.min(bytes.length, written.length);
       const isSame = length > 0 && written.compare(bytes, 0, length, 0, length) === 0;
-      done(isSame ? null : new MediumForgetsError(file.path));
+      done(isSame ? null : new WritesDroppedError(file.path));
     });
   }
 }

@@ -69,7 +69,7 @@ export function openSegment(path: string, content: Uint8Array): OpenedSegment {
   if (record === null || record.type !== RecordType.header || record.batch !== 0) {
     throw new JournalDamagedError(path, 0, 'a segment header');
   }
-  const { header, begin } = decoded(path, record, (payload) =>
+  const { header, begin } = decodePayload(path, record, (payload) =>
     decodeSegmentHeader(payload, record.end),
   );
   if (record.prevCrc !== (begin?.previous?.crc ?? 0)) {
@@ -90,28 +90,28 @@ function findBegin(
   if (mark === null || mark.type !== RecordType.mark) return null;
   const record = readSegmentRecord(bytes, mark.end, key);
   if (record === null || record.type !== RecordType.begin) return null;
-  return decoded(path, record, decodeSegmentBegin);
+  return decodePayload(path, record, decodeSegmentBegin);
 }
 
 export function scanSegment(segment: OpenedSegment, seal: Seal | null): ScannedSegment {
-  const walk = new Walk(segment);
+  const scanner = new SegmentScanner(segment);
   const limit = seal === null ? segment.bytes.length : seal.end;
-  while (walk.at < limit && walk.step()) {
+  while (scanner.position < limit && scanner.step()) {
     // Each step consumes one record.
   }
-  if (seal === null) return walk.classifyTail();
-  if (walk.at !== seal.end || walk.lastCrc !== seal.crc) {
+  if (seal === null) return scanner.classifyTail();
+  if (scanner.position !== seal.end || scanner.lastCrc !== seal.crc) {
     throw new JournalDamagedError(
       segment.path,
-      walk.at,
+      scanner.position,
       `a record of this segment, which was flushed up to byte ${seal.end}`,
     );
   }
-  return walk.result(0, true);
+  return scanner.result(0, true);
 }
 
 /** Decodes a payload. Its checksum was valid, so a decoding error is damage. */
-export function decoded<T>(
+export function decodePayload<T>(
   path: string,
   record: PlacedRecord,
   decode: (payload: Uint8Array) => T,
@@ -124,9 +124,9 @@ export function decoded<T>(
   }
 }
 
-class Walk {
+class SegmentScanner {
   /** Where the next record is expected. */
-  at: number;
+  position: number;
   lastCrc: number;
   private readonly segment: OpenedSegment;
   private readonly records: PlacedRecord[] = [];
@@ -138,29 +138,29 @@ class Walk {
 
   constructor(segment: OpenedSegment) {
     this.segment = segment;
-    this.at = segment.header.start;
+    this.position = segment.header.start;
     this.lastCrc = segment.headerRecord.crc;
-    this.provenEnd = this.at;
+    this.provenEnd = this.position;
     this.provenCrc = this.lastCrc;
   }
 
-  /** Consumes the record at `at`. Returns false if there is none. */
+  /** Consumes the record at `position`. Returns false if there is none. */
   step(): boolean {
     const { bytes, header, key } = this.segment;
-    const record = readSegmentRecord(bytes, this.at, key);
+    const record = readSegmentRecord(bytes, this.position, key);
     if (record === null || record.type === RecordType.sealed) return false;
-    if (record.prevCrc !== this.lastCrc) this.damaged('a record chained to the previous one');
+    if (record.prevCrc !== this.lastCrc) this.throwDamaged('a record chained to the previous one');
     if (this.isBetweenBatches) this.beginBatch(record);
     else if (record.type === RecordType.mark || record.batch !== this.batch) {
-      this.damaged(`a record of batch ${this.batch}`);
+      this.throwDamaged(`a record of batch ${this.batch}`);
     }
-    if (record.type === RecordType.header) this.damaged('a record, not a second header');
-    if (record.end > this.batchEnd) this.damaged(`a record that ends within its batch`);
+    if (record.type === RecordType.header) this.throwDamaged('a record, not a second header');
+    if (record.end > this.batchEnd) this.throwDamaged(`a record that ends within its batch`);
     this.records.push(record);
     this.lastCrc = record.crc;
     this.isBetweenBatches = record.end === this.batchEnd;
-    this.at = this.isBetweenBatches ? alignUp(record.end, header.alignment) : record.end;
-    if (record.end === header.written) this.prove();
+    this.position = this.isBetweenBatches ? alignUp(record.end, header.alignment) : record.end;
+    if (record.end === header.written) this.markDurable();
     return true;
   }
 
@@ -168,31 +168,31 @@ class Walk {
   classifyTail(): ScannedSegment {
     const { bytes, header, key } = this.segment;
     if (bytes.length < header.fileBytes) {
-      this.damaged(`a file of at least ${header.fileBytes} bytes, not ${bytes.length}`);
+      this.throwDamaged(`a file of at least ${header.fileBytes} bytes, not ${bytes.length}`);
     }
-    if (this.at < header.written) {
-      this.damaged(`a record, because the segment was created with ${header.written} bytes`);
+    if (this.position < header.written) {
+      this.throwDamaged(`a record, because the segment was created with ${header.written} bytes`);
     }
     // The hole is in the current batch or, if that is complete, in the next one.
     const holeBatch = this.isBetweenBatches ? this.batch + 1 : this.batch;
-    let tornEnd = this.isBetweenBatches ? this.at : this.batchEnd;
-    let found = findRecord(bytes, this.at, key);
+    let tornEnd = this.isBetweenBatches ? this.position : this.batchEnd;
+    let found = findRecord(bytes, this.position, key);
     while (found !== null && found.type !== RecordType.sealed) {
       if (found.batch !== holeBatch || found.type === RecordType.mark) {
-        this.damaged(
+        this.throwDamaged(
           `a record, because a record of batch ${found.batch} follows at byte ${found.offset}`,
         );
       }
       tornEnd = Math.max(tornEnd, found.end);
       found = findRecord(bytes, found.end, key);
     }
-    return this.result(tornEnd - this.at, found !== null);
+    return this.result(tornEnd - this.position, found !== null);
   }
 
   result(tornBytes: number, isSealed: boolean): ScannedSegment {
     return {
       records: this.records,
-      end: this.at,
+      end: this.position,
       lastCrc: this.lastCrc,
       batch: this.batch,
       provenEnd: this.provenEnd,
@@ -204,23 +204,23 @@ class Walk {
 
   private beginBatch(record: PlacedRecord): void {
     if (record.type !== RecordType.mark || record.batch !== this.batch + 1) {
-      this.damaged(`the mark of batch ${this.batch + 1}`);
+      this.throwDamaged(`the mark of batch ${this.batch + 1}`);
     }
-    const mark: Mark = decoded(this.segment.path, record, decodeMark);
-    if (mark.durableUpTo !== this.at || mark.batchEnd < record.end) {
-      this.damaged('a mark that matches its position');
+    const mark: Mark = decodePayload(this.segment.path, record, decodeMark);
+    if (mark.durableUpTo !== this.position || mark.batchEnd < record.end) {
+      this.throwDamaged('a mark that matches its position');
     }
-    this.prove();
+    this.markDurable();
     this.batch = record.batch;
     this.batchEnd = mark.batchEnd;
   }
 
-  private prove(): void {
-    this.provenEnd = this.at;
+  private markDurable(): void {
+    this.provenEnd = this.position;
     this.provenCrc = this.lastCrc;
   }
 
-  private damaged(expected: string): never {
-    throw new JournalDamagedError(this.segment.path, this.at, expected);
+  private throwDamaged(expected: string): never {
+    throw new JournalDamagedError(this.segment.path, this.position, expected);
   }
 }

@@ -8,11 +8,11 @@ import type { Zxid } from '../../core/zxid.ts';
 import type { Disk, DiskFile, Done } from '../disk.ts';
 import { DiskFullError, explainDiskError } from '../errors.ts';
 import type { JournalEnd } from '../snapshots/snapshot-format.ts';
-import { alignUp, type BlockRule, batchBytes, type ChainState, layBatch } from './batch.ts';
-import { type FoldState, lastOf } from './fold.ts';
+import { alignUp, type BlockLayout, batchBytes, type ChainState, encodeBatch } from './batch.ts';
+import { type FoldState, lastZxidOf } from './fold.ts';
 import type { SegmentInfo } from './journal-reader.ts';
 import { type RecordBody, recordKey } from './record.ts';
-import { beginBody, buildSegment, sealedBlock, sealedBlockAt } from './segment-image.ts';
+import { beginBody, buildSegment, buildSealedBlock, sealedBlockOffset } from './segment-image.ts';
 import { SegmentPool } from './segment-pool.ts';
 
 /** Size of the reusable batch buffer. Larger batches are allocated separately. */
@@ -23,9 +23,9 @@ const SCRATCH_BYTES = 128 * 1024;
  */
 const LARGE_BATCH_BLOCKS = 8;
 /** A small batch that grows a file also preallocates this many blocks. */
-const AHEAD_BLOCKS = 64;
+const PREALLOCATED_BLOCKS = 64;
 
-export interface SegmentWriterOptions extends BlockRule {
+export interface SegmentWriterOptions extends BlockLayout {
   readonly disk: Disk;
   readonly directory: string;
   readonly sid: number;
@@ -58,7 +58,7 @@ interface FullSegment {
   readonly file: DiskFile;
   readonly chain: ChainState;
   /** The file has been written up to here. */
-  readonly filledTo: number;
+  readonly allocatedEnd: number;
 }
 
 export class SegmentWriter {
@@ -69,7 +69,7 @@ export class SegmentWriter {
   private file: DiskFile;
   private chain: ChainState;
   /** The open file is allocated up to here; writing further grows it. */
-  private filledTo: number;
+  private allocatedEnd: number;
   /** The begin record, if the open segment has no batch yet. */
   private begin: RecordBody | null = null;
   /** Whether anything was written since startup, which proved all earlier data durable. */
@@ -77,7 +77,7 @@ export class SegmentWriter {
   private full: FullSegment | null = null;
   private isShuttingDown = false;
   /** Number of files whose sealing write is in progress. */
-  private sealing = 0;
+  private pendingSeals = 0;
   private onSealed: (() => void) | null = null;
   private next: ReadySegment | Error | 'none' | 'preparing' = 'none';
   private onNext: (() => void) | null = null;
@@ -89,7 +89,7 @@ export class SegmentWriter {
     this.file = start.file;
     this.chain = start.chain;
     // The first batch of the file may have been larger than a segment.
-    this.filledTo = Math.max(options.segmentBytes, alignUp(start.chain.offset, options.blockBytes));
+    this.allocatedEnd = Math.max(options.segmentBytes, alignUp(start.chain.offset, options.blockBytes));
   }
 
   get count(): number {
@@ -98,7 +98,7 @@ export class SegmentWriter {
 
   /** The journal is durable up to this position. */
   get end(): JournalEnd {
-    return { seq: this.open.seq, offset: this.isEmpty ? 0 : this.chain.offset };
+    return { seq: this.openSegment.seq, offset: this.isEmpty ? 0 : this.chain.offset };
   }
 
   /** Space left in the open segment for the records of the next batch. */
@@ -120,9 +120,9 @@ export class SegmentWriter {
     done: (error: Error | null, bytes: number) => void,
   ): void {
     const records = this.begin === null ? bodies : [this.begin, ...bodies];
-    const laid = layBatch(records, committed, this.chain, this.options, (n) => this.memory(n));
-    const ahead = this.grow(this.chain.offset + laid.bytes.length, laid.bytes.length);
-    this.file.write([laid.bytes, ...ahead], this.chain.offset, (error) => {
+    const laid = encodeBatch(records, committed, this.chain, this.options, (n) => this.allocate(n));
+    const padding = this.grow(this.chain.offset + laid.bytes.length, laid.bytes.length);
+    this.file.write([laid.bytes, ...padding], this.chain.offset, (error) => {
       if (error !== null) return done(error, 0);
       this.chain = laid.chain;
       this.begin = null;
@@ -134,7 +134,7 @@ export class SegmentWriter {
           ? new DiskFullError(this.options.directory)
           : null;
       if (full !== null) this.next = full;
-      else if (isNextDue) this.makeNext();
+      else if (isNextDue) this.prepareNext();
       done(null, laid.bytes.length);
       // Called after `done`, because this batch is durable regardless.
       if (full !== null) this.options.onNextFailed(full);
@@ -147,41 +147,41 @@ export class SegmentWriter {
     if (next instanceof Error) return done(next);
     if (next === 'none' || next === 'preparing') {
       this.onNext = () => this.roll(state, done);
-      if (next === 'none') this.makeNext();
+      if (next === 'none') this.prepareNext();
       return;
     }
-    const { seq } = this.open;
+    const { seq } = this.openSegment;
     const { offset: end, lastCrc: crc } = this.chain;
-    this.full = { file: this.file, chain: this.chain, filledTo: this.filledTo };
+    this.full = { file: this.file, chain: this.chain, allocatedEnd: this.allocatedEnd };
     this.begin = beginBody({ previous: { seq, end, crc }, state });
-    this.segments.push({ seq: next.seq, startLast: lastOf(state) });
+    this.segments.push({ seq: next.seq, precedingZxid: lastZxidOf(state) });
     this.file = next.file;
     this.chain = next.chain;
-    this.filledTo = next.grows ? next.chain.offset : this.options.segmentBytes;
+    this.allocatedEnd = next.grows ? next.chain.offset : this.options.segmentBytes;
     this.next = 'none';
     done(null);
   }
 
   /**
-   * Recycles the segments that have nothing above `neededAbove`, oldest first. Each removal is
+   * Recycles the segments that have nothing above `purgeableZxid`, oldest first. Each removal is
    * durable before the next starts, so that power loss cannot leave a gap.
    */
-  purge(neededAbove: Zxid, done: Done): void {
-    if (this.sealing > 0) {
+  purge(purgeableZxid: Zxid, done: Done): void {
+    if (this.pendingSeals > 0) {
       // A pending sealing write must not land in a recycled file.
-      this.onSealed = () => this.purge(neededAbove, done);
+      this.onSealed = () => this.purge(purgeableZxid, done);
       return;
     }
     const [oldest, next] = this.segments;
-    // The oldest segment is obsolete only if its successor starts at or below `neededAbove`.
-    if (oldest === undefined || next === undefined || next.startLast > neededAbove) {
+    // The oldest segment is obsolete only if its successor starts at or below `purgeableZxid`.
+    if (oldest === undefined || next === undefined || next.precedingZxid > purgeableZxid) {
       return done(null);
     }
     // One spare per segment is enough until the next purge.
     this.pool.recycle(oldest.seq, this.segments.length, (error) => {
       if (error !== null) return done(error);
       this.segments.shift();
-      this.purge(neededAbove, done);
+      this.purge(purgeableZxid, done);
     });
   }
 
@@ -190,7 +190,7 @@ export class SegmentWriter {
    * durable. Otherwise, later damage to the last batch would look like a torn write, and the batch
    * would be dropped silently.
    */
-  prove(state: FoldState, done: Done): void {
+  sealForShutdown(state: FoldState, done: Done): void {
     const doneUnlessFull: Done = (error) => {
       // A missing proof loses no data, so a full disk does not make the shutdown fail.
       const explained = error === null ? null : explainDiskError(error, this.options.directory);
@@ -225,44 +225,44 @@ export class SegmentWriter {
    */
   private sealFull(): void {
     if (this.full === null) return;
-    const { file, chain, filledTo } = this.full;
+    const { file, chain, allocatedEnd } = this.full;
     this.full = null;
     const fileBytes = this.isShuttingDown ? 0 : this.options.segmentBytes;
-    const at = sealedBlockAt(chain.offset, fileBytes, this.options);
-    const from = Math.min(at, filledTo);
-    const bytes = sealedBlock(recordKey(chain.seed), this.options, at - from);
-    this.sealing += 1;
+    const at = sealedBlockOffset(chain.offset, fileBytes, this.options);
+    const from = Math.min(at, allocatedEnd);
+    const bytes = buildSealedBlock(recordKey(chain.seed), this.options, at - from);
+    this.pendingSeals += 1;
     this.pool.complete(file, bytes, from, (error) => {
-      this.sealing -= 1;
+      this.pendingSeals -= 1;
       if (error !== null) this.options.onNextFailed(error);
-      const waiting = this.onSealed;
+      const callback = this.onSealed;
       this.onSealed = null;
-      waiting?.();
+      callback?.();
     });
   }
 
-  private get open(): SegmentInfo {
+  private get openSegment(): SegmentInfo {
     const open = this.segments.at(-1);
     invariant(open !== undefined, 'a segment is open');
     return open;
   }
 
-  private makeNext(): void {
+  private prepareNext(): void {
     const { sid, newSeed, segmentBytes, onNextFailed } = this.options;
     this.next = 'preparing';
-    const seq = this.open.seq + 1;
+    const seq = this.openSegment.seq + 1;
     const grows = this.nextGrows;
     const identity = { sid, seq, seed: newSeed(), fileBytes: grows ? 0 : segmentBytes };
     const image = buildSegment(identity, this.options, null);
-    this.pool.make(image, grows, (error, file) => {
+    this.pool.createSegment(image, grows, (error, file) => {
       const failure = error ?? (file === null ? new Error('no segment file') : null);
-      const waiting = this.onNext;
+      const callback = this.onNext;
       this.onNext = null;
       if (failure !== null || file === null) {
         this.next = failure ?? 'none';
-        if (waiting === null && failure !== null) onNextFailed(failure);
+        if (callback === null && failure !== null) onNextFailed(failure);
       } else this.next = { seq, grows, file, chain: image.chain };
-      waiting?.();
+      callback?.();
     });
   }
 
@@ -270,8 +270,8 @@ export class SegmentWriter {
   private get nextGrows(): boolean {
     const { offset, batch } = this.chain;
     const batchBlocks = offset / Math.max(1, batch) / this.options.blockBytes;
-    const isWorthFilling = batchBlocks <= LARGE_BATCH_BLOCKS && !this.isShuttingDown;
-    return !isWorthFilling && this.pool.spareNames.length === 0;
+    const shouldPreallocate = batchBlocks <= LARGE_BATCH_BLOCKS && !this.isShuttingDown;
+    return !shouldPreallocate && this.pool.spareNames.length === 0;
   }
 
   /**
@@ -285,17 +285,17 @@ export class SegmentWriter {
 
   /** The zeros to preallocate after a batch that ends at `end`. */
   private grow(end: number, batchBytes: number): Buffer[] {
-    if (end <= this.filledTo) return [];
-    this.filledTo = end;
+    if (end <= this.allocatedEnd) return [];
+    this.allocatedEnd = end;
     const { blockBytes, segmentBytes } = this.options;
-    const missing = segmentBytes - end;
-    if (batchBytes > LARGE_BATCH_BLOCKS * blockBytes || missing <= 0) return [];
-    const zeros = Buffer.alloc(Math.min(AHEAD_BLOCKS * blockBytes, missing));
-    this.filledTo += zeros.length;
+    const remainingBytes = segmentBytes - end;
+    if (batchBytes > LARGE_BATCH_BLOCKS * blockBytes || remainingBytes <= 0) return [];
+    const zeros = Buffer.alloc(Math.min(PREALLOCATED_BLOCKS * blockBytes, remainingBytes));
+    this.allocatedEnd += zeros.length;
     return [zeros];
   }
 
-  private memory(bytes: number): Buffer {
+  private allocate(bytes: number): Buffer {
     if (bytes > SCRATCH_BYTES) return Buffer.allocUnsafe(bytes);
     if (bytes > this.scratch.length) this.scratch = Buffer.alloc(SCRATCH_BYTES);
     return this.scratch.subarray(0, bytes);

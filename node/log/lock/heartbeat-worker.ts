@@ -4,9 +4,9 @@
  */
 import fs from 'node:fs';
 import { parentPort, workerData } from 'node:worker_threads';
-import type { HeartbeatWork } from './heartbeat.ts';
+import type { HeartbeatOptions } from './heartbeat.ts';
 
-const { file, owner, beatMs }: HeartbeatWork = workerData;
+const { file, owner, beatMs }: HeartbeatOptions = workerData;
 
 const timer = setInterval(() => {
   try {

@@ -12,15 +12,15 @@ import { Worker } from 'node:worker_threads';
 /** Long, to limit the wear on an SD card. */
 export const LOCK_HEARTBEAT_MS = 5000;
 /** The owner is presumed dead after this many idle intervals, which tolerates one late beat. */
-const BEATS_WATCHED = 2.4;
+const TIMEOUT_BEATS = 2.4;
 const POLLS_PER_BEAT = 25;
 /** Enough digits for any process lifetime. */
-const NO_BEAT = '0'.repeat(10);
+const INITIAL_COUNT = '0'.repeat(10);
 
 /** Root of the compiled program. The bundler moves this module within it, but not the worker. */
 const COMPILED_DIR = import.meta.url.slice(0, import.meta.url.lastIndexOf('/node/') + 6);
 
-export interface HeartbeatWork {
+export interface HeartbeatOptions {
   readonly file: string;
   /** The prefix of the file's contents while this process owns it. */
   readonly owner: string;
@@ -28,22 +28,22 @@ export interface HeartbeatWork {
 }
 
 /** How long another process must watch a file that changes every `beatMs`. */
-export function watchMs(beatMs: number): number {
-  return beatMs * BEATS_WATCHED;
+export function heartbeatTimeoutMs(beatMs: number): number {
+  return beatMs * TIMEOUT_BEATS;
 }
 
 /** The file's initial contents. Each beat increments the count. */
-export function firstBeat(owner: string): string {
-  return `${owner} ${NO_BEAT}\n`;
+export function initialHeartbeatText(owner: string): string {
+  return `${owner} ${INITIAL_COUNT}\n`;
 }
 
 /**
  * Calls `onLost` if the file names another owner, which means that this process stalled long enough
  * to be presumed dead. Returns a function that stops the heartbeat.
  */
-export function startLockHeartbeat(work: HeartbeatWork, onLost: () => void): () => void {
+export function startLockHeartbeat(options: HeartbeatOptions, onLost: () => void): () => void {
   const program = new URL('log/lock/heartbeat-worker.js', COMPILED_DIR);
-  const worker = new Worker(program, { workerData: work, execArgv: [] });
+  const worker = new Worker(program, { workerData: options, execArgv: [] });
   worker.once('message', onLost);
   // After `once`, because a listener keeps the process alive.
   worker.unref();
@@ -55,12 +55,12 @@ export function startLockHeartbeat(work: HeartbeatWork, onLost: () => void): () 
 
 /** Polls synchronously. Returns true if the file changes before its owner is presumed dead. */
 export function waitForFileChange(file: string, beatMs: number): boolean {
-  const before = fs.readFileSync(file, 'utf8');
-  const untilMs = performance.now() + watchMs(beatMs);
-  while (performance.now() < untilMs) {
+  const initialText = fs.readFileSync(file, 'utf8');
+  const deadlineMs = performance.now() + heartbeatTimeoutMs(beatMs);
+  while (performance.now() < deadlineMs) {
     sleep(beatMs / POLLS_PER_BEAT);
     // Reopen the file each time, because only then does NFS revalidate its cache.
-    if (fs.readFileSync(file, 'utf8') !== before) return true;
+    if (fs.readFileSync(file, 'utf8') !== initialText) return true;
   }
   return false;
 }

@@ -11,7 +11,7 @@ import fs from 'node:fs';
 export type FlockResult = { readonly isLocked: boolean } | { readonly problem: string };
 
 /** Exit code of the command when another process has the lock; it then prints nothing. */
-const REFUSED = 1;
+const EXIT_LOCK_HELD = 1;
 
 /** Never waits. A `shared` lock fails only if another process holds an exclusive one. */
 export function lockOpenFile(fd: number, kind: 'exclusive' | 'shared'): FlockResult {
@@ -21,7 +21,7 @@ export function lockOpenFile(fd: number, kind: 'exclusive' | 'shared'): FlockRes
   if (error !== undefined) return { problem: `there is no flock command (${error.message})` };
   if (status === 0) return { isLocked: true };
   const output = stderr.toString().trim();
-  if (status === REFUSED && output === '') return { isLocked: false };
+  if (status === EXIT_LOCK_HELD && output === '') return { isLocked: false };
   return {
     problem: `files cannot be locked there (${output || `flock exited with code ${status}`})`,
   };
@@ -42,7 +42,7 @@ const SHARED_FILE_SYSTEMS: ReadonlyMap<bigint, string> = new Map([
 const TYPE_BITS = 32;
 
 /** The type of shared file system that `directory` is on, or null for a local one. */
-export function sharedFileSystem(directory: string): string | null {
+export function detectSharedFileSystem(directory: string): string | null {
   const { type } = fs.statfsSync(directory, { bigint: true });
   return SHARED_FILE_SYSTEMS.get(BigInt.asUintN(TYPE_BITS, type)) ?? null;
 }

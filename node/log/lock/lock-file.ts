@@ -14,23 +14,23 @@ import path from 'node:path';
 import { errorCode } from '../../core/system-error.ts';
 import { DataDirLockedError, explainDirectoryError, explainDiskError } from '../errors.ts';
 import {
-  firstBeat,
+  initialHeartbeatText,
   LOCK_HEARTBEAT_MS,
   sleep,
   startLockHeartbeat,
   waitForFileChange,
-  watchMs,
+  heartbeatTimeoutMs,
 } from './heartbeat.ts';
-import { lockOpenFile, sharedFileSystem } from './kernel-lock.ts';
+import { lockOpenFile, detectSharedFileSystem } from './kernel-lock.ts';
 import {
   findProcess,
   formatLockOwner,
-  hasOpen,
+  hasFileOpen,
   isInRootPidNamespace,
   parseLockOwner,
-  thisProcess,
+  currentProcessOwner,
 } from './lock-owner.ts';
-import { LOCK_NAME, oldOwner, readOldLock, removeOldLock, writeOldLock } from './old-lock.ts';
+import { LOCK_NAME, findOldLockOwner, readOldLock, removeOldLock, writeOldLock } from './old-lock.ts';
 
 export { LOCK_NAME };
 export const KERNEL_LOCK_NAME = 'picket.flock';
@@ -66,21 +66,21 @@ export function lockDirectories(
   directories: readonly string[],
   { timeoutMs = LOCK_TIMEOUT_MS, warn = () => {}, beatMs = LOCK_HEARTBEAT_MS }: LockOptions = {},
 ): DirectoryLock {
-  const distinct = new Map(directories.map((name) => [fs.realpathSync(name), name]));
-  const untilMs = performance.now() + timeoutMs;
-  const weaknesses = new Set<string>();
-  const attempt = { untilMs, beatMs, weaknesses };
+  const uniqueDirectories = new Map(directories.map((name) => [fs.realpathSync(name), name]));
+  const deadlineMs = performance.now() + timeoutMs;
+  const fallbackReasons = new Set<string>();
+  const attempt = { deadlineMs, beatMs, fallbackReasons };
   const locks: DirectoryLock[] = [];
   const release = (): void => {
     for (const lock of locks) lock.release();
   };
   try {
-    for (const directory of distinct.values()) locks.push(lockWithRetries(directory, attempt));
+    for (const directory of uniqueDirectories.values()) locks.push(lockWithRetries(directory, attempt));
   } catch (error) {
     release();
     throw error;
   }
-  if (weaknesses.size > 0) warn(warningOf([...weaknesses], beatMs));
+  if (fallbackReasons.size > 0) warn(formatFallbackWarning([...fallbackReasons], beatMs));
   const releaseAtExit = (): void => {
     for (const lock of locks) lock.releaseAtExit();
   };
@@ -97,17 +97,17 @@ export function lockDirectory(directory: string, options?: LockOptions): Directo
  */
 export function lockOwner(directory: string): number | null | undefined {
   try {
-    return isLocked(directory) ? holder(directory) : oldOwner(directory);
+    return isLocked(directory) ? findHolderPid(directory) : findOldLockOwner(directory);
   } catch {
     return undefined;
   }
 }
 
 interface Attempt {
-  readonly untilMs: number;
+  readonly deadlineMs: number;
   readonly beatMs: number;
   /** Collects the reasons why the kernel's lock alone is not enough. */
-  readonly weaknesses: Set<string>;
+  readonly fallbackReasons: Set<string>;
 }
 
 function lockWithRetries(directory: string, attempt: Attempt): DirectoryLock {
@@ -116,10 +116,10 @@ function lockWithRetries(directory: string, attempt: Attempt): DirectoryLock {
   try {
     for (;;) {
       try {
-        return take(directory, fd, attempt);
+        return acquireLock(directory, fd, attempt);
       } catch (error) {
         const isTaken = error instanceof DataDirLockedError;
-        if (!isTaken || performance.now() >= attempt.untilMs) throw error;
+        if (!isTaken || performance.now() >= attempt.deadlineMs) throw error;
         sleep(RETRY_MS);
       }
     }
@@ -129,28 +129,28 @@ function lockWithRetries(directory: string, attempt: Attempt): DirectoryLock {
   }
 }
 
-function take(directory: string, fd: number, { beatMs, weaknesses }: Attempt): DirectoryLock {
+function acquireLock(directory: string, fd: number, { beatMs, fallbackReasons }: Attempt): DirectoryLock {
   const file = path.join(directory, KERNEL_LOCK_NAME);
-  const answer = lockOpenFile(fd, 'exclusive');
-  if ('isLocked' in answer && !answer.isLocked) {
-    throw new DataDirLockedError(file, holder(directory));
+  const result = lockOpenFile(fd, 'exclusive');
+  if ('isLocked' in result && !result.isLocked) {
+    throw new DataDirLockedError(file, findHolderPid(directory));
   }
-  const shared = sharedFileSystem(directory);
-  const isOnShared = shared === null ? null : `${directory} is on ${shared}`;
-  const weakness = 'problem' in answer ? answer.problem : isOnShared;
-  const before = readOldLock(directory);
-  if (weakness !== null && isAlive(directory, beatMs)) {
-    throw new DataDirLockedError(file, holder(directory));
+  const sharedType = detectSharedFileSystem(directory);
+  const sharedReason = sharedType === null ? null : `${directory} is on ${sharedType}`;
+  const fallbackReason = 'problem' in result ? result.problem : sharedReason;
+  const previousOldLock = readOldLock(directory);
+  if (fallbackReason !== null && isAlive(directory, beatMs)) {
+    throw new DataDirLockedError(file, findHolderPid(directory));
   }
-  const old = writeOldLock(directory, before, thisProcess());
-  const owner = formatLockOwner(thisProcess());
+  const oldLockText = writeOldLock(directory, previousOldLock, currentProcessOwner());
+  const owner = formatLockOwner(currentProcessOwner());
   fs.ftruncateSync(fd);
-  fs.writeSync(fd, firstBeat(owner), 0);
+  fs.writeSync(fd, initialHeartbeatText(owner), 0);
   let stopHeartbeat = (): void => {};
-  if (weakness !== null) {
-    weaknesses.add(weakness);
+  if (fallbackReason !== null) {
+    fallbackReasons.add(fallbackReason);
     stopHeartbeat = startLockHeartbeat({ file, owner, beatMs }, () => {
-      throw new DataDirLockedError(file, holder(directory), LOCK_LOST);
+      throw new DataDirLockedError(file, findHolderPid(directory), LOCK_LOST_REMEDY);
     });
   }
   let isHeld = true;
@@ -158,7 +158,7 @@ function take(directory: string, fd: number, { beatMs, weaknesses }: Attempt): D
     if (!isHeld) return;
     isHeld = false;
     stopHeartbeat();
-    removeOldLock(directory, old);
+    removeOldLock(directory, oldLockText);
     // Leave the contents alone if another process has taken over.
     if (fs.readFileSync(file, 'utf8').startsWith(`${owner} `)) fs.ftruncateSync(fd);
   };
@@ -173,7 +173,7 @@ function take(directory: string, fd: number, { beatMs, weaknesses }: Attempt): D
   return { release, releaseAtExit };
 }
 
-const LOCK_LOST =
+const LOCK_LOST_REMEDY =
   'This process stalled for so long that another one took over its lock. Give each server its ' +
   'own dataDir';
 
@@ -187,9 +187,9 @@ function isLocked(directory: string): boolean {
     throw error;
   }
   try {
-    const answer = lockOpenFile(fd, 'shared');
-    if ('isLocked' in answer && !answer.isLocked) return true;
-    const isCertain = 'isLocked' in answer && sharedFileSystem(directory) === null;
+    const result = lockOpenFile(fd, 'shared');
+    if ('isLocked' in result && !result.isLocked) return true;
+    const isCertain = 'isLocked' in result && detectSharedFileSystem(directory) === null;
     return !isCertain && isAlive(directory, LOCK_HEARTBEAT_MS);
   } finally {
     fs.closeSync(fd);
@@ -201,22 +201,22 @@ function isAlive(directory: string, beatMs: number): boolean {
   const file = path.join(directory, KERNEL_LOCK_NAME);
   const owner = parseLockOwner(fs.readFileSync(file, 'utf8'));
   if (owner === null) return false;
-  const found = findProcess(owner);
+  const lookup = findProcess(owner);
   // A process without this file open may have locked it through another mount, or locked the
   // directory that this one was copied from.
-  if (typeof found === 'number' && hasOpen(found, file)) return true;
+  if (typeof lookup === 'number' && hasFileOpen(lookup, file)) return true;
   // Only this board writes to a local disk, so an owner from an earlier boot is gone.
-  const isGone = found === 'gone' || (found === 'of another boot' && !sharedFileSystem(directory));
-  if (isGone && isInRootPidNamespace()) return false;
+  const hasExited = lookup === 'gone' || (lookup === 'of another boot' && !detectSharedFileSystem(directory));
+  if (hasExited && isInRootPidNamespace()) return false;
   // The owner may have released the lock while we were watching.
   return waitForFileChange(file, beatMs) && fs.readFileSync(file, 'utf8') !== '';
 }
 
 /** The lock owner's pid in this namespace; null if it is not visible. */
-function holder(directory: string): number | null {
+function findHolderPid(directory: string): number | null {
   const owner = parseLockOwner(fs.readFileSync(path.join(directory, KERNEL_LOCK_NAME), 'utf8'));
-  const found = owner === null ? 'hidden' : findProcess(owner);
-  return typeof found === 'number' ? found : null;
+  const lookup = owner === null ? 'hidden' : findProcess(owner);
+  return typeof lookup === 'number' ? lookup : null;
 }
 
 function openOrCreate(file: string): number {
@@ -228,11 +228,11 @@ function openOrCreate(file: string): number {
   }
 }
 
-function warningOf(weaknesses: readonly string[], beatMs: number): string {
-  const why = weaknesses.join(', ');
+function formatFallbackWarning(fallbackReasons: readonly string[], beatMs: number): string {
+  const reasons = fallbackReasons.join(', ');
   return (
-    `a file lock alone cannot protect the data directories: ${why}. This server therefore ` +
+    `a file lock alone cannot protect the data directories: ${reasons}. This server therefore ` +
     `writes a heartbeat to ${KERNEL_LOCK_NAME} every ${beatMs / 1000} s, and after a crash the ` +
-    `next start may wait for ${watchMs(beatMs) / 1000} s`
+    `next start may wait for ${heartbeatTimeoutMs(beatMs) / 1000} s`
   );
 }

@@ -28,8 +28,8 @@ const ROOT_PID_NAMESPACE = 'pid:[4026531836]';
 const STATE_FIELD = 0;
 const START_TIME_FIELD = 19;
 
-export function thisProcess(): Owner {
-  return { pid: process.pid, startTime: startTimeOf('self'), bootId: bootId() };
+export function currentProcessOwner(): Owner {
+  return { pid: process.pid, startTime: readStartTime('self'), bootId: bootId() };
 }
 
 export function formatLockOwner({ pid, startTime, bootId }: Owner): string {
@@ -49,16 +49,16 @@ export function findProcess(owner: Owner): ProcessLookup {
   if (owner.bootId !== bootId()) return 'of another boot';
   if (!hasProc()) return processExists(owner.pid) ? owner.pid : 'gone';
   if (owner.startTime === '') return 'gone';
-  if (startTimeOf(owner.pid) === owner.startTime) return owner.pid;
+  if (readStartTime(owner.pid) === owner.startTime) return owner.pid;
   // A container's processes have other pids outside it.
-  const known = fs.readdirSync('/proc').find((name) => {
+  const hostPid = fs.readdirSync('/proc').find((name) => {
     return (
-      /^\d+$/.test(name) && startTimeOf(name) === owner.startTime && innerPid(name) === owner.pid
+      /^\d+$/.test(name) && readStartTime(name) === owner.startTime && readNamespacePid(name) === owner.pid
     );
   });
-  if (known !== undefined) return Number(known);
+  if (hostPid !== undefined) return Number(hostPid);
   // A process older than this container's pid 1 runs outside the container.
-  const isOlder = Number(owner.startTime) < Number(startTimeOf(1));
+  const isOlder = Number(owner.startTime) < Number(readStartTime(1));
   return isOlder && !isInRootPidNamespace() ? 'hidden' : 'gone';
 }
 
@@ -71,13 +71,13 @@ export function isInRootPidNamespace(): boolean {
  * Also true if the process's descriptors are not readable. False without /proc, as on Windows,
  * where another program may have reused the pid.
  */
-export function hasOpen(pid: number, file: string): boolean {
+export function hasFileOpen(pid: number, file: string): boolean {
   const directory = `/proc/${pid}/fd`;
   const { dev, ino } = fs.statSync(file);
   try {
     return fs.readdirSync(directory).some((fd) => {
-      const open = fs.statSync(path.join(directory, fd), { throwIfNoEntry: false });
-      return open?.dev === dev && open.ino === ino;
+      const stats = fs.statSync(path.join(directory, fd), { throwIfNoEntry: false });
+      return stats?.dev === dev && stats.ino === ino;
     });
   } catch {
     return hasProc();
@@ -102,7 +102,7 @@ function bootId(): string {
 }
 
 /** Empty if the process is not running. */
-function startTimeOf(pid: number | string): string {
+function readStartTime(pid: number | string): string {
   const stat = readProc(`${pid}/stat`);
   // The program name, in parentheses, may contain any character; the later fields cannot.
   const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
@@ -111,7 +111,7 @@ function startTimeOf(pid: number | string): string {
 }
 
 /** The process's pid in its innermost namespace. */
-function innerPid(pid: string): number {
+function readNamespacePid(pid: string): number {
   const [, numbers = ''] = /^NSpid:\s*(.*)$/m.exec(readProc(`${pid}/status`)) ?? [];
   return Number(numbers.split(/\s+/).at(-1));
 }

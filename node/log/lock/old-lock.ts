@@ -32,48 +32,48 @@ export function readOldLock(directory: string): string | null {
 }
 
 /**
- * `before` is the file's contents from when the directory was unlocked. Returns the new contents.
+ * `previousText` is the file's contents from when the directory was unlocked. Returns the new contents.
  * Throws DataDirLockedError if the file has changed since, or if it belongs to a 0.1.0 server that
  * may still be running.
  */
-export function writeOldLock(directory: string, before: string | null, owner: Owner): string {
+export function writeOldLock(directory: string, previousText: string | null, owner: Owner): string {
   const file = path.join(directory, LOCK_NAME);
-  const own = describe(owner);
+  const ownText = formatOldLock(owner);
   const temporary = `${file}.${randomBytes(8).toString('hex')}`;
   try {
-    if (before !== null) removeStale(file, before, temporary);
-    publish(temporary, file, own);
+    if (previousText !== null) removeStale(file, previousText, temporary);
+    publish(temporary, file, ownText);
   } catch (error) {
     throw explainDiskError(error, file);
   } finally {
     fs.rmSync(temporary, { force: true });
   }
-  return own;
+  return ownText;
 }
 
-/** `own` is the text that this process wrote; the file of another owner is left alone. */
-export function removeOldLock(directory: string, own: string): void {
+/** `ownText` is the text that this process wrote; the file of another owner is left alone. */
+export function removeOldLock(directory: string, ownText: string): void {
   const file = path.join(directory, LOCK_NAME);
-  if (readText(file) === own) fs.rmSync(file, { force: true });
+  if (readText(file) === ownText) fs.rmSync(file, { force: true });
 }
 
 /**
  * The pid of the 0.1.0 server that has locked the directory. Null if it may be running but is not
  * visible; undefined if there is none.
  */
-export function oldOwner(directory: string): number | null | undefined {
-  return pidOf(readText(path.join(directory, LOCK_NAME)));
+export function findOldLockOwner(directory: string): number | null | undefined {
+  return findOwnerPid(readText(path.join(directory, LOCK_NAME)));
 }
 
 /**
  * Later versions start the text with a 0. Version 0.1.0 looks the owner up in its own /proc, which
  * lacks the processes of other containers, but it treats pid 0 as always alive.
  */
-function describe(owner: Owner): string {
+function formatOldLock(owner: Owner): string {
   return isInRootPidNamespace() ? `0${formatLockOwner(owner)}\n` : `0 - ${owner.bootId}\n`;
 }
 
-function pidOf(text: string | null): number | null | undefined {
+function findOwnerPid(text: string | null): number | null | undefined {
   const owner = text === null || text.startsWith('0') ? null : parseLockOwner(text);
   if (owner === null) return undefined;
   const found = findProcess(owner);
@@ -82,24 +82,24 @@ function pidOf(text: string | null): number | null | undefined {
 }
 
 function removeStale(file: string, found: string, temporary: string): void {
-  refuseOwner(file, found);
+  expectNoOwner(file, found);
   try {
     fs.renameSync(file, temporary);
   } catch (error) {
     if (errorCode(error) === 'ENOENT') return;
     throw error;
   }
-  const moved = readText(temporary) ?? '';
+  const movedText = readText(temporary) ?? '';
   // The file may be another user's, which can be removed but not overwritten.
   fs.rmSync(temporary, { force: true });
-  if (moved === found) return;
+  if (movedText === found) return;
   // Another process has taken over in the meantime, so restore its file.
-  publish(temporary, file, moved);
+  publish(temporary, file, movedText);
   throw new DataDirLockedError(file, null);
 }
 
-function refuseOwner(file: string, found: string): void {
-  const pid = pidOf(found);
+function expectNoOwner(file: string, found: string): void {
+  const pid = findOwnerPid(found);
   if (pid === undefined) return;
   const remedy =
     'The lock is from version 0.1.0. If that server is still running in another container, ' +
@@ -118,11 +118,11 @@ function publish(temporary: string, file: string, text: string): void {
     if (errorCode(error) === 'EEXIST') throw new DataDirLockedError(file, null);
     // FAT and some shared folders have no hard links. Version 0.1.0 cannot start on them, so it
     // cannot see a partially written file.
-    writeNew(file, text);
+    writeExclusive(file, text);
   }
 }
 
-function writeNew(file: string, text: string): void {
+function writeExclusive(file: string, text: string): void {
   try {
     fs.writeFileSync(file, text, { flag: 'wx' });
   } catch (error) {

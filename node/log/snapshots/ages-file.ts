@@ -50,10 +50,10 @@ export function saveAges(
 /** Points are delta-encoded to save space. */
 function encodeAges({ nowMs, points }: SavedAges): Uint8Array {
   const steps: (number | bigint)[] = [];
-  let before = { zxid: 0, atMs: 0 };
+  let previous = { zxid: 0, atMs: 0 };
   for (const point of points) {
-    steps.push(cborInteger(point.zxid - before.zxid), cborInteger(point.atMs - before.atMs));
-    before = point;
+    steps.push(cborInteger(point.zxid - previous.zxid), cborInteger(point.atMs - previous.atMs));
+    previous = point;
   }
   return encodeCbor({ kind: 'ages', version: AGES_VERSION, nowMs: cborInteger(nowMs), steps });
 }
@@ -69,9 +69,9 @@ function decodeAges(bytes: Uint8Array): SavedAges {
   const steps = readList(map.get('steps'), 'steps');
   const points = [];
   let point = { zxid: 0, atMs: 0 };
-  for (let at = 0; at < steps.length; at += 2) {
-    const zxid = point.zxid + readInteger(steps[at], 'zxid', 1);
-    const atMs = point.atMs + readInteger(steps[at + 1], 'atMs', 0);
+  for (let index = 0; index < steps.length; index += 2) {
+    const zxid = point.zxid + readInteger(steps[index], 'zxid', 1);
+    const atMs = point.atMs + readInteger(steps[index + 1], 'atMs', 0);
     point = { zxid: readInteger(zxid, 'zxid'), atMs: readInteger(atMs, 'atMs', 0, nowMs) };
     points.push(point);
   }

@@ -23,11 +23,11 @@ export interface LogSize {
   readonly allocatedBytes: number;
 }
 
-export function snapshotIsDue(
+export function isSnapshotDue(
   log: LogSize,
   lastSnapshotBytes: number,
   logBytesMin = LOG_BYTES_MIN,
 ): boolean {
-  const dueBytes = Math.max(logBytesMin, SNAPSHOT_RATIO * lastSnapshotBytes);
-  return log.writtenBytes >= dueBytes || log.allocatedBytes >= ALLOCATION_RATIO * dueBytes;
+  const thresholdBytes = Math.max(logBytesMin, SNAPSHOT_RATIO * lastSnapshotBytes);
+  return log.writtenBytes >= thresholdBytes || log.allocatedBytes >= ALLOCATION_RATIO * thresholdBytes;
 }

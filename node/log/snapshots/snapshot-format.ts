@@ -85,11 +85,11 @@ export function snapshotZxid(name: string): Zxid | null {
   return NAME.test(name) ? Number.parseInt(name.slice(0, 16), 16) : null;
 }
 
-/** The frame header for `payload`. `crcBefore` is the previous frame's crc, or 0. */
-export function frameHeader(payload: Uint8Array, crcBefore: number): Buffer {
+/** The frame header for `payload`. `previousCrc` is the previous frame's crc, or 0. */
+export function frameHeader(payload: Uint8Array, previousCrc: number): Buffer {
   const header = Buffer.alloc(FRAME_HEADER_BYTES);
   header.writeUInt32BE(payload.length, 0);
-  header.writeUInt32BE(crc32(payload, crcBefore), 4);
+  header.writeUInt32BE(crc32(payload, previousCrc), 4);
   return header;
 }
 
@@ -125,7 +125,7 @@ export class AclWriter {
 }
 
 /** A znode of version 1. */
-export function nodeFromCbor(value: unknown, acls: readonly AclList[]): SnapshotNode {
+export function decodeNodeV1(value: unknown, acls: readonly AclList[]): SnapshotNode {
   const fields = readList(value, 'znode');
   if (fields.length !== 13) throw new CborError('a znode of 13 fields');
   const acl = acls[readInteger(fields[2], 'acl', 0)];

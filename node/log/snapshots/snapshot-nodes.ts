@@ -27,7 +27,7 @@ const Flag = {
 
 /** Maximum size of a record without its strings and data. */
 const FIXED_BYTES = 1 + 12 + 40 + 12 + 8 + 4;
-const HALF = 2 ** 32;
+const TWO_POW_32 = 2 ** 32;
 const SLASH = 0x2f;
 
 export class NodePacker {
@@ -62,29 +62,29 @@ export class NodePacker {
       (acl === 0 ? 0 : Flag.acl);
     this.bytes[this.end] = flags;
     this.end += 1;
-    if (parent !== this.parent) this.text(parent);
+    if (parent !== this.parent) this.writeText(parent);
     this.parent = parent;
-    this.text(path.slice(slash + 1));
+    this.writeText(path.slice(slash + 1));
     if (data !== null) {
-      this.int(data.length);
+      this.writeInt(data.length);
       this.bytes.set(data, this.end);
       this.end += data.length;
     }
-    this.long(czxid);
-    if (node.mzxid !== czxid) this.long(node.mzxid);
-    if (node.pzxid !== czxid) this.long(node.pzxid);
-    this.long(ctime);
-    if (node.mtime !== ctime) this.long(node.mtime);
+    this.writeLong(czxid);
+    if (node.mzxid !== czxid) this.writeLong(node.mzxid);
+    if (node.pzxid !== czxid) this.writeLong(node.pzxid);
+    this.writeLong(ctime);
+    if (node.mtime !== ctime) this.writeLong(node.mtime);
     if (hasVersions) {
-      this.int(node.version);
-      this.int(node.cversion);
-      this.int(node.aversion);
+      this.writeInt(node.version);
+      this.writeInt(node.cversion);
+      this.writeInt(node.aversion);
     }
     if (!ephemeralOwner.isNone) {
-      this.int(ephemeralOwner.hi);
-      this.int(ephemeralOwner.lo);
+      this.writeInt(ephemeralOwner.hi);
+      this.writeInt(ephemeralOwner.lo);
     }
-    if (acl !== 0) this.int(acl);
+    if (acl !== 0) this.writeInt(acl);
   }
 
   /** The znodes added since the last call; valid until the next `add`. */
@@ -95,26 +95,26 @@ export class NodePacker {
     return packed;
   }
 
-  private reserve(more: number): void {
-    if (this.end + more <= this.bytes.length) return;
-    const grown = Buffer.allocUnsafe(Math.max(2 * this.bytes.length, this.end + more));
+  private reserve(extraBytes: number): void {
+    if (this.end + extraBytes <= this.bytes.length) return;
+    const grown = Buffer.allocUnsafe(Math.max(2 * this.bytes.length, this.end + extraBytes));
     grown.set(this.bytes.subarray(0, this.end));
     this.bytes = grown;
   }
 
-  private text(text: string): void {
+  private writeText(text: string): void {
     const length = this.bytes.write(text, this.end + 4, 'utf8');
-    this.int(length);
+    this.writeInt(length);
     this.end += length;
   }
 
-  private int(value: number): void {
+  private writeInt(value: number): void {
     this.end = this.bytes.writeInt32BE(value | 0, this.end);
   }
 
-  private long(value: number): void {
-    this.int(Math.floor(value / HALF));
-    this.int(value);
+  private writeLong(value: number): void {
+    this.writeInt(Math.floor(value / TWO_POW_32));
+    this.writeInt(value);
   }
 }
 
@@ -127,22 +127,22 @@ export function unpackNodes(
 ): void {
   const reader = new PackedReader(bytes);
   for (let i = 0; i < count; i += 1) {
-    const flags = reader.byte();
-    if ((flags & Flag.parent) !== 0) reader.parent();
-    const path = reader.name();
-    const data = (flags & Flag.data) === 0 ? null : reader.data();
-    const czxid = reader.zxid();
-    const mzxid = (flags & Flag.mzxid) === 0 ? czxid : reader.zxid();
-    const pzxid = (flags & Flag.pzxid) === 0 ? czxid : reader.zxid();
-    const ctime = reader.long();
-    const mtime = (flags & Flag.mtime) === 0 ? ctime : reader.long();
+    const flags = reader.readByte();
+    if ((flags & Flag.parent) !== 0) reader.readParent();
+    const path = reader.readPath();
+    const data = (flags & Flag.data) === 0 ? null : reader.readData();
+    const czxid = reader.readZxid();
+    const mzxid = (flags & Flag.mzxid) === 0 ? czxid : reader.readZxid();
+    const pzxid = (flags & Flag.pzxid) === 0 ? czxid : reader.readZxid();
+    const ctime = reader.readLong();
+    const mtime = (flags & Flag.mtime) === 0 ? ctime : reader.readLong();
     const hasVersions = (flags & Flag.versions) !== 0;
-    const version = hasVersions ? reader.int() : 0;
-    const cversion = hasVersions ? reader.int() : 0;
-    const aversion = hasVersions ? reader.int() : 0;
+    const version = hasVersions ? reader.readInt() : 0;
+    const cversion = hasVersions ? reader.readInt() : 0;
+    const aversion = hasVersions ? reader.readInt() : 0;
     const hasOwner = (flags & Flag.owner) !== 0;
-    const ephemeralOwner = hasOwner ? new SessionId(reader.int(), reader.int()) : NO_SESSION;
-    const acl = acls[(flags & Flag.acl) === 0 ? 0 : reader.int()];
+    const ephemeralOwner = hasOwner ? new SessionId(reader.readInt(), reader.readInt()) : NO_SESSION;
+    const acl = acls[(flags & Flag.acl) === 0 ? 0 : reader.readInt()];
     if (acl === undefined) throw new CborError('a previously defined ACL list');
     sink.addNode({
       path,
@@ -166,7 +166,7 @@ class PackedReader {
   private readonly bytes: Buffer;
   /** Cached, because accessing `bytes.buffer` costs as much as reading a znode. */
   private readonly buffer: ArrayBufferLike;
-  private at = 0;
+  private offset = 0;
   /** Holds the parent path, a slash and the name, so that only one string is decoded. */
   private path = Buffer.from('/');
   private parentEnd = 1;
@@ -179,35 +179,35 @@ class PackedReader {
     this.buffer = bytes.buffer;
   }
 
-  byte(): number {
+  readByte(): number {
     return this.bytes[this.advance(1)] ?? 0;
   }
 
-  int(): number {
-    const at = this.advance(4);
+  readInt(): number {
+    const offset = this.advance(4);
     const { bytes } = this;
     return (
-      ((bytes[at] ?? 0) << 24) |
-      ((bytes[at + 1] ?? 0) << 16) |
-      ((bytes[at + 2] ?? 0) << 8) |
-      (bytes[at + 3] ?? 0)
+      ((bytes[offset] ?? 0) << 24) |
+      ((bytes[offset + 1] ?? 0) << 16) |
+      ((bytes[offset + 2] ?? 0) << 8) |
+      (bytes[offset + 3] ?? 0)
     );
   }
 
-  long(): number {
-    const value = this.int() * HALF + (this.int() >>> 0);
+  readLong(): number {
+    const value = this.readInt() * TWO_POW_32 + (this.readInt() >>> 0);
     if (!Number.isSafeInteger(value)) throw new CborError('an exact integer');
     return value;
   }
 
-  zxid(): number {
-    const value = this.long();
+  readZxid(): number {
+    const value = this.readLong();
     if (value < 0) throw new CborError('a zxid');
     return value;
   }
 
   /** Reads the parent path for this znode and the following ones. */
-  parent(): void {
+  readParent(): void {
     this.bits = 0;
     const end = this.copyText(0);
     this.path[end] = SLASH;
@@ -216,25 +216,25 @@ class PackedReader {
   }
 
   /** Reads a name and returns the full path. */
-  name(): string {
+  readPath(): string {
     this.bits = this.parentBits;
     const end = this.copyText(this.parentEnd);
     return this.path.toString(this.bits < 0x80 ? 'latin1' : 'utf8', 0, end);
   }
 
-  data(): Uint8Array {
-    const length = this.int() >>> 0;
-    const at = this.advance(length);
-    return new Uint8Array(this.buffer, this.bytes.byteOffset + at, length);
+  readData(): Uint8Array {
+    const length = this.readInt() >>> 0;
+    const offset = this.advance(length);
+    return new Uint8Array(this.buffer, this.bytes.byteOffset + offset, length);
   }
 
   expectEnd(): void {
-    if (this.at !== this.bytes.length) throw new CborError('the end of the znodes');
+    if (this.offset !== this.bytes.length) throw new CborError('the end of the znodes');
   }
 
   /** Copies a string into `path`, leaving space for a slash. Returns its end offset. */
   private copyText(to: number): number {
-    const length = this.int() >>> 0;
+    const length = this.readInt() >>> 0;
     const from = this.advance(length);
     const { bytes } = this;
     if (to + length >= this.path.length) {
@@ -250,9 +250,9 @@ class PackedReader {
   }
 
   private advance(length: number): number {
-    const { at } = this;
-    if (length > this.bytes.length - at) throw new CborError('a complete znode');
-    this.at = at + length;
-    return at;
+    const { offset } = this;
+    if (length > this.bytes.length - offset) throw new CborError('a complete znode');
+    this.offset = offset + length;
+    return offset;
   }
 }

@@ -24,7 +24,7 @@ import {
   FRAME_BYTES_MAX,
   FRAME_HEADER_BYTES,
   type JournalEnd,
-  nodeFromCbor,
+  decodeNodeV1,
   readJournalEnd,
   readSnapshotHeader,
   type SnapshotSink,
@@ -72,10 +72,10 @@ export function verifySnapshot(
 }
 
 /** The journal position when the snapshot was started; null if it is not recorded. */
-export function journalEndOf(disk: Disk, file: string): JournalEnd | null {
-  const open = disk.openSync(file, 'read');
+export function readSnapshotJournalEnd(disk: Disk, file: string): JournalEnd | null {
+  const handle = disk.openSync(file, 'read');
   try {
-    const reader = new SnapshotReader(open, snapshotZxid(path.basename(file)) ?? 0, null);
+    const reader = new SnapshotReader(handle, snapshotZxid(path.basename(file)) ?? 0, null);
     reader.readFrame();
     return reader.journal;
   } catch (error) {
@@ -83,7 +83,7 @@ export function journalEndOf(disk: Disk, file: string): JournalEnd | null {
     if (error instanceof SnapshotDamagedError) return null;
     throw error;
   } finally {
-    open.closeSync();
+    handle.closeSync();
   }
 }
 
@@ -107,29 +107,29 @@ class SnapshotReader {
 
   readFrame(): void {
     const header = Buffer.alloc(FRAME_HEADER_BYTES);
-    if (this.file.readSync(header, this.offset) !== header.length) this.damaged('a frame');
+    if (this.file.readSync(header, this.offset) !== header.length) this.throwDamaged('a frame');
     const length = header.readUInt32BE(0);
-    if (length > FRAME_BYTES_MAX) this.damaged('the length of a frame');
+    if (length > FRAME_BYTES_MAX) this.throwDamaged('the length of a frame');
     const payload = Buffer.allocUnsafeSlow(length);
     if (this.file.readSync(payload, this.offset + header.length) !== length) {
-      this.damaged(`a frame of ${length} bytes`);
+      this.throwDamaged(`a frame of ${length} bytes`);
     }
     this.crc = crc32(payload, this.crc);
-    if (this.crc !== header.readUInt32BE(4)) this.damaged('a frame with a valid checksum');
+    if (this.crc !== header.readUInt32BE(4)) this.throwDamaged('a frame with a valid checksum');
     try {
-      this.take(payload);
+      this.decodeFrame(payload);
     } catch (error) {
       if (!(error instanceof CborError)) throw error;
-      this.damaged(error.message);
+      this.throwDamaged(error.message);
     }
     this.offset += header.length + length;
   }
 
   expectEnd(): void {
-    if (this.file.readSync(Buffer.alloc(1), this.offset) !== 0) this.damaged('the end of the file');
+    if (this.file.readSync(Buffer.alloc(1), this.offset) !== 0) this.throwDamaged('the end of the file');
   }
 
-  private take(payload: Buffer): void {
+  private decodeFrame(payload: Buffer): void {
     const map = readMap(decodeCbor(payload), 'frame');
     if (this.offset === 0) {
       const zxid = readSnapshotHeader(map);
@@ -147,7 +147,7 @@ class SnapshotReader {
         return;
       case 'nodes':
         for (const item of readList(map.get('acls'), 'acls')) this.acls.push(aclFromCbor(item));
-        this.takeNodes(map);
+        this.decodeNodes(map);
         return;
       case 'footer':
         readInteger(map.get('sessions'), `${this.sessions} sessions`, this.sessions, this.sessions);
@@ -159,12 +159,12 @@ class SnapshotReader {
     }
   }
 
-  private takeNodes(map: CborMap): void {
+  private decodeNodes(map: CborMap): void {
     const packed = map.get('packed');
     if (packed === undefined) {
       for (const item of readList(map.get('nodes'), 'nodes')) {
         this.nodes += 1;
-        this.sink?.addNode(nodeFromCbor(item, this.acls));
+        this.sink?.addNode(decodeNodeV1(item, this.acls));
       }
       return;
     }
@@ -178,7 +178,7 @@ class SnapshotReader {
     unpackNodes(bytes, count, this.acls, this.sink);
   }
 
-  private damaged(expected: string): never {
+  private throwDamaged(expected: string): never {
     throw new SnapshotDamagedError(this.file.path, this.offset, expected);
   }
 }

@@ -55,7 +55,7 @@ type Frame =
  * Per-disk counter for unique temporary names. Two snapshots of one zxid may be in progress,
  * because a leader may resend its tree after a lost connection.
  */
-const temporaryFiles = new WeakMap<Disk, number>();
+const temporaryFileCounts = new WeakMap<Disk, number>();
 
 export interface SnapshotReport {
   readonly zxid: Zxid;
@@ -72,8 +72,8 @@ export function writeSnapshot(
   done: (error: Error | null, report: SnapshotReport | null) => void,
 ): void {
   const target = path.join(directory, snapshotName(source.zxid));
-  const count = (temporaryFiles.get(disk) ?? 0) + 1;
-  temporaryFiles.set(disk, count);
+  const count = (temporaryFileCounts.get(disk) ?? 0) + 1;
+  temporaryFileCounts.set(disk, count);
   const temporary = `${target}.${count}${TEMPORARY_SUFFIX}`;
   disk.open(temporary, 'create', (openError, file) => {
     if (openError !== null || file === null) return done(openError, null);
@@ -147,7 +147,7 @@ class SnapshotWriter {
     this.bytes += header.length + payload.length;
     this.file.write([header, payload], offset, (error) => {
       if (error !== null) return done(error);
-      this.flushSome((flushError) => {
+      this.flushIfDue((flushError) => {
         if (flushError !== null) return done(flushError);
         if (this.source.throttle === undefined) return this.run(done);
         this.source.throttle(header.length + payload.length, (throttleError) => {
@@ -158,7 +158,7 @@ class SnapshotWriter {
     });
   }
 
-  private flushSome(done: Done): void {
+  private flushIfDue(done: Done): void {
     if (this.bytes - this.flushedBytes < FLUSH_BYTES) return done(null);
     this.flushedBytes = this.bytes;
     this.file.datasync(done);
@@ -214,8 +214,8 @@ function verify(
     const reason = problem?.() ?? null;
     if (reason !== null) return done(reason);
     if (offset >= bytes) {
-      const damaged = new SnapshotDamagedError(file.path, 0, 'the bytes that were written');
-      return done(crc === fileCrc ? null : damaged);
+      const mismatchError = new SnapshotDamagedError(file.path, 0, 'the bytes that were written');
+      return done(crc === fileCrc ? null : mismatchError);
     }
     file.read(block.subarray(0, bytes - offset), offset, (error, length) => {
       if (error !== null) return done(error);

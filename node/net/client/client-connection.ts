@@ -20,7 +20,7 @@ export interface ClientConnectionHandlers {
   /** Called for each frame in order, without the length prefix. `frame` is a view, not a copy. */
   onFrame(connection: ClientConnection, frame: Buffer): void;
   /**
-   * The first four bytes were a known four-letter word; respond with `answer`. `argument` holds the
+   * The first four bytes were a known four-letter word; respond with `respond`. `argument` holds the
    * bytes after the word, which only stmk uses.
    */
   onFourLetterWord(connection: ClientConnection, word: string, argument: Buffer): void;
@@ -60,9 +60,9 @@ const LENGTH_BYTES = 4;
 /** How long a client has to close its side after `end`. */
 const LINGER_MS = 2000;
 /** A writer that has grown past this size is not reused. */
-const WRITER_BYTES_KEPT = 16 * 1024;
+const REUSED_WRITER_BYTES_MAX = 16 * 1024;
 /** Reading stops when the backlog exceeds this fraction of the outbound limit. */
-const HOLD_FRACTION = 1 / 4;
+const BACKPRESSURE_FRACTION = 1 / 4;
 
 export class ClientConnection {
   readonly id: number;
@@ -73,17 +73,17 @@ export class ClientConnection {
   private readonly parser: FrameParser;
   private writer = new JuteWriter(64);
   private mode: 'opening' | 'frames' | 'word' = 'opening';
-  private opening: Buffer = Buffer.alloc(0);
+  private initialBytes: Buffer = Buffer.alloc(0);
   private isOpen = true;
   private isDirty = false;
   private isPaused = false;
-  private isHeld = false;
+  private isBackpressured = false;
   /** The size of the largest frame sent since reading last resumed. */
-  private largestBytes = 0;
+  private largestFrameBytes = 0;
   /** The connection is queued to process its next frame in a later event-loop iteration. */
   private isDeferred = false;
   /** The client has half-closed the connection, and some of its frames are still buffered. */
-  private isFinishing = false;
+  private isHalfClosed = false;
   private closeReason = 'the client closed the connection';
   private closedBy: CloseCause = 'client';
   private cancelDeadline: Cancel;
@@ -110,7 +110,7 @@ export class ClientConnection {
     });
     socket.on('data', (chunk) => this.read(chunk));
     // A client that half-closes after sending a four-letter word still gets the response.
-    socket.on('end', () => this.finish());
+    socket.on('end', () => this.handleHalfClose());
   }
 
   /** False after `end`, `close` or a disconnect; `send` is then a no-op. */
@@ -129,7 +129,7 @@ export class ClientConnection {
 
   /** False while frame delivery is suspended. */
   get isReading(): boolean {
-    return this.mode !== 'word' && !this.isPaused && !this.isHeld;
+    return this.mode !== 'word' && !this.isPaused && !this.isBackpressured;
   }
 
   /** Bytes sent but not yet accepted by the kernel. */
@@ -154,7 +154,7 @@ export class ClientConnection {
    */
   write(append: (writer: JuteWriter) => void): number | null {
     const { handlers, ledger } = this.options;
-    while (ledger.isFull) ledger.largest()?.shed();
+    while (ledger.isFull) ledger.largest()?.evict();
     if (!this.isOpen) return 0;
     const bytes = this.append(append);
     if (bytes === null) return null;
@@ -171,7 +171,7 @@ export class ClientConnection {
    */
   sendParts(parts: readonly Uint8Array[]): number {
     const { ledger } = this.options;
-    while (ledger.isFull) ledger.largest()?.shed();
+    while (ledger.isFull) ledger.largest()?.evict();
     if (!this.isOpen) return 0;
     // Earlier replies must be written first.
     this.flush();
@@ -181,15 +181,15 @@ export class ClientConnection {
   }
 
   /** Closes this connection because the port's total backlog is too large and it holds the most. */
-  shed(): void {
+  evict(): void {
     const bytes = this.outboundBytes;
     const reason = `slow client: ${bytes} bytes are unread, and the total backlog is too large`;
-    this.misbehave(reason, 'slowReader');
+    this.closeForViolation(reason, 'slowReader');
     this.close(reason, 'slowReader');
   }
 
   /** Sends the response to a four-letter word and closes the connection. */
-  answer(text: string): void {
+  respond(text: string): void {
     if (!this.isOpen) return;
     this.writer.raw(Buffer.from(text, 'utf8'));
     this.options.portStats.sent += 1;
@@ -200,7 +200,7 @@ export class ClientConnection {
     this.isDirty = false;
     if (this.writer.length === 0 || this.socket.destroyed) return;
     const bytes = this.writer.take();
-    if (this.writer.capacity > WRITER_BYTES_KEPT) this.writer = new JuteWriter(64);
+    if (this.writer.capacity > REUSED_WRITER_BYTES_MAX) this.writer = new JuteWriter(64);
     this.socket.write(bytes, this.onWritten);
   }
 
@@ -232,10 +232,10 @@ export class ClientConnection {
   }
 
   /** Closes immediately and discards unsent data. */
-  close(reason: string, ending: CloseCause = 'server'): void {
+  close(reason: string, cause: CloseCause = 'server'): void {
     if (this.isOpen) {
       this.closeReason = reason;
-      this.closedBy = ending;
+      this.closedBy = cause;
     }
     this.isOpen = false;
     this.options.ledger.update(this, 0);
@@ -245,33 +245,33 @@ export class ClientConnection {
   /** Closes the connection and returns false if the backlog exceeds the limit. */
   private recordSent(bytes: number): boolean {
     const { outboundBytesMax, portStats, ledger } = this.options;
-    this.largestBytes = Math.max(this.largestBytes, bytes);
-    const waiting = this.outboundBytes;
+    this.largestFrameBytes = Math.max(this.largestFrameBytes, bytes);
+    const backlogBytes = this.outboundBytes;
     // Exclude the largest frame: a single reply may reach the limit, and watch events may be queued
     // while the client reads it.
-    if (waiting - this.largestBytes > outboundBytesMax) {
-      this.misbehave(`slow client: more than ${outboundBytesMax} bytes are unread`, 'slowReader');
+    if (backlogBytes - this.largestFrameBytes > outboundBytesMax) {
+      this.closeForViolation(`slow client: more than ${outboundBytesMax} bytes are unread`, 'slowReader');
       return false;
     }
     this.stats.sent += 1;
     portStats.sent += 1;
-    ledger.update(this, waiting);
-    if (waiting > outboundBytesMax * HOLD_FRACTION) this.hold();
+    ledger.update(this, backlogBytes);
+    if (backlogBytes > outboundBytesMax * BACKPRESSURE_FRACTION) this.applyBackpressure();
     return true;
   }
 
   private append(append: (writer: JuteWriter) => void): number | null {
     const { writer } = this;
-    const before = writer.length;
-    writer.limit = before + this.options.replyBytesMax;
+    const startLength = writer.length;
+    writer.limit = startLength + this.options.replyBytesMax;
     try {
       append(writer);
     } catch (error) {
       if (!(error instanceof WriterFullError)) throw error;
-      writer.truncate(before);
+      writer.truncate(startLength);
       return null;
     }
-    return writer.length - before - LENGTH_BYTES;
+    return writer.length - startLength - LENGTH_BYTES;
   }
 
   private read(chunk: Buffer): void {
@@ -283,26 +283,26 @@ export class ClientConnection {
 
   /** The first four bytes are a four-letter word or a frame length. True if frames follow. */
   private open(chunk: Buffer): boolean {
-    this.opening = this.opening.length === 0 ? chunk : Buffer.concat([this.opening, chunk]);
-    if (this.opening.length < WORD_BYTES) return false;
+    this.initialBytes = this.initialBytes.length === 0 ? chunk : Buffer.concat([this.initialBytes, chunk]);
+    if (this.initialBytes.length < WORD_BYTES) return false;
     const { words, handlers, portStats } = this.options;
-    const word = this.opening.toString('latin1', 0, WORD_BYTES);
+    const word = this.initialBytes.toString('latin1', 0, WORD_BYTES);
     if (words.has(word)) {
       this.mode = 'word';
       this.stats.received += 1;
       portStats.received += 1;
       portStats.bytesReceived += WORD_BYTES;
-      handlers.onFourLetterWord(this, word, this.opening.subarray(WORD_BYTES));
+      handlers.onFourLetterWord(this, word, this.initialBytes.subarray(WORD_BYTES));
       return false;
     }
     this.mode = 'frames';
-    this.parser.push(this.opening);
-    this.opening = Buffer.alloc(0);
+    this.parser.push(this.initialBytes);
+    this.initialBytes = Buffer.alloc(0);
     return true;
   }
 
   private deliver(): void {
-    while (this.isOpen && !this.isPaused && !this.isHeld && !this.isDeferred) {
+    while (this.isOpen && !this.isPaused && !this.isBackpressured && !this.isDeferred) {
       if (this.options.readScheduler.mustDefer) return this.deferReading();
       const frame = this.parse();
       if (frame === null) return;
@@ -328,7 +328,7 @@ export class ClientConnection {
       return this.parser.next();
     } catch (error) {
       if (!(error instanceof JuteError)) throw error;
-      this.misbehave(error.message, 'badFrame');
+      this.closeForViolation(error.message, 'badFrame');
       return null;
     }
   }
@@ -337,23 +337,23 @@ export class ClientConnection {
     const { outboundBytesMax, ledger } = this.options;
     if (this.socket.destroyed) return;
     ledger.update(this, this.outboundBytes);
-    if (!this.isHeld || this.outboundBytes > outboundBytesMax * HOLD_FRACTION) return;
-    this.largestBytes = 0;
-    this.isHeld = false;
+    if (!this.isBackpressured || this.outboundBytes > outboundBytesMax * BACKPRESSURE_FRACTION) return;
+    this.largestFrameBytes = 0;
+    this.isBackpressured = false;
     this.continueReading();
   };
 
-  private hold(): void {
-    if (this.isHeld) return;
-    this.isHeld = true;
+  private applyBackpressure(): void {
+    if (this.isBackpressured) return;
+    this.isBackpressured = true;
     this.socket.pause();
   }
 
   private continueReading(): void {
-    if (!this.isOpen || this.isPaused || this.isHeld) return;
+    if (!this.isOpen || this.isPaused || this.isBackpressured) return;
     this.deliver();
-    if (this.isPaused || this.isHeld || this.isDeferred) return;
-    if (this.isFinishing) this.finish();
+    if (this.isPaused || this.isBackpressured || this.isDeferred) return;
+    if (this.isHalfClosed) this.handleHalfClose();
     else this.socket.resume();
   }
 
@@ -361,16 +361,16 @@ export class ClientConnection {
    * Handles a half-close. Many clients send closeSession and disconnect without waiting for the
    * reply, so buffered frames are delivered before the connection closes.
    */
-  private finish(): void {
+  private handleHalfClose(): void {
     if (!this.isOpen || this.mode === 'word') return;
-    const isBehind = this.isPaused || this.isHeld || this.isDeferred;
-    this.isFinishing = isBehind && this.parser.buffered > 0;
-    if (!this.isFinishing) this.close(this.closeReason, 'client');
+    const isSuspended = this.isPaused || this.isBackpressured || this.isDeferred;
+    this.isHalfClosed = isSuspended && this.parser.buffered > 0;
+    if (!this.isHalfClosed) this.close(this.closeReason, 'client');
   }
 
-  private misbehave(reason: string, ending: CloseCause): void {
+  private closeForViolation(reason: string, cause: CloseCause): void {
     if (!this.isOpen) return;
     this.options.handlers.onMisbehavior(this, reason);
-    this.close(reason, ending);
+    this.close(reason, cause);
   }
 }

@@ -5,12 +5,12 @@
 
 import type { Timers } from '../../core/clock.ts';
 import type { Log } from '../../core/log-sink.ts';
-import { formatJavaAddress, plainAddress } from '../java-address.ts';
+import { formatJavaAddress, unmapIpv4 } from '../java-address.ts';
 import { Listener, type ListenPolicy } from '../listener.ts';
 import { connectInProcess } from '../local/socket-pair.ts';
 import { LogBurst } from '../log-burst.ts';
 import type { Network, Socket } from '../network.ts';
-import { tune } from '../sockets.ts';
+import { configureSocket } from '../sockets.ts';
 import { systemTimers } from '../system-clock.ts';
 import { systemNetwork } from '../system-network.ts';
 import { ClientConnection, type ClientConnectionHandlers } from './client-connection.ts';
@@ -65,7 +65,7 @@ export class ClientPort {
   private readonly open = new Map<number, ClientConnection>();
   private readonly ledger: OutboundLedger<ClientConnection>;
   private readonly readScheduler: ReadScheduler;
-  private readonly perAddress = new Map<string, number>();
+  private readonly countByAddress = new Map<string, number>();
   private readonly connectionHandlers: ClientConnectionHandlers;
   private readonly flushes: FlushScheduler;
   private lastId = 0;
@@ -143,19 +143,19 @@ export class ClientPort {
       socket.destroy();
       return;
     }
-    const address = plainAddress(remoteAddress);
+    const address = unmapIpv4(remoteAddress);
     const remote = formatJavaAddress(address, port);
-    const problem = this.refusalReason(address);
-    if (problem !== null) {
+    const refusal = this.refusalReason(address);
+    if (refusal !== null) {
       this.stats.refused += 1;
-      this.warn(address, remote, problem);
+      this.warn(address, remote, refusal);
       socket.destroy();
       return;
     }
-    tune(socket);
+    configureSocket(socket);
     this.lastId += 1;
     const id = this.lastId;
-    this.perAddress.set(address, (this.perAddress.get(address) ?? 0) + 1);
+    this.countByAddress.set(address, (this.countByAddress.get(address) ?? 0) + 1);
     const connection = new ClientConnection({
       ...this.options,
       id,
@@ -170,7 +170,7 @@ export class ClientPort {
       handlers: this.connectionHandlers,
       timers: this.timers,
     });
-    socket.on('close', () => this.forget(connection, address));
+    socket.on('close', () => this.removeConnection(connection, address));
     this.open.set(id, connection);
     this.options.handlers.onOpen?.(connection);
   }
@@ -184,18 +184,18 @@ export class ClientPort {
     if (maxCnxns > 0 && this.open.size >= maxCnxns) {
       return `the server already has ${maxCnxns} connections; raise maxCnxns`;
     }
-    if (maxClientCnxns > 0 && (this.perAddress.get(address) ?? 0) >= maxClientCnxns) {
+    if (maxClientCnxns > 0 && (this.countByAddress.get(address) ?? 0) >= maxClientCnxns) {
       return `this address already has ${maxClientCnxns} connections; raise maxClientCnxns`;
     }
     return null;
   }
 
-  private forget({ id, closeCause }: ClientConnection, address: string): void {
+  private removeConnection({ id, closeCause }: ClientConnection, address: string): void {
     this.open.delete(id);
-    this.stats.endings[closeCause] += 1;
-    const left = (this.perAddress.get(address) ?? 1) - 1;
-    if (left > 0) this.perAddress.set(address, left);
-    else this.perAddress.delete(address);
+    this.stats.closeCounts[closeCause] += 1;
+    const remaining = (this.countByAddress.get(address) ?? 1) - 1;
+    if (remaining > 0) this.countByAddress.set(address, remaining);
+    else this.countByAddress.delete(address);
   }
 
   private warn(kind: string, remote: string, reason: string): void {

@@ -24,7 +24,7 @@ export class PortStats {
   bytesReceived = 0;
   /** Connections refused because of a connection limit. */
   refused = 0;
-  readonly endings: Record<CloseCause, number> = {
+  readonly closeCounts: Record<CloseCause, number> = {
     client: 0,
     server: 0,
     badFrame: 0,
@@ -39,7 +39,7 @@ export class PortStats {
     this.sent = 0;
     this.bytesReceived = 0;
     this.refused = 0;
-    for (const ending of CLOSE_CAUSES) this.endings[ending] = 0;
+    for (const cause of CLOSE_CAUSES) this.closeCounts[cause] = 0;
   }
 }
 

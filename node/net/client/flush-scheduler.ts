@@ -14,10 +14,10 @@ const FLUSHES_PER_ITERATION = 256;
 
 export class FlushScheduler {
   private readonly timers: Pick<Timers, 'afterIteration'>;
-  /** Connections added in this iteration; `waiting` holds those carried over from earlier ones. */
-  private fresh: Flushable[] = [];
-  private waiting: Flushable[] = [];
-  private isDue = false;
+  /** Connections added in this iteration; `carriedOver` holds those carried over from earlier ones. */
+  private added: Flushable[] = [];
+  private carriedOver: Flushable[] = [];
+  private isScheduled = false;
 
   constructor(timers: Pick<Timers, 'afterIteration'>) {
     this.timers = timers;
@@ -25,25 +25,25 @@ export class FlushScheduler {
 
   /** Call at most once per connection between flushes. */
   add(connection: Flushable): void {
-    this.fresh.push(connection);
+    this.added.push(connection);
     this.schedule();
   }
 
   private schedule(): void {
-    if (this.isDue) return;
-    this.isDue = true;
+    if (this.isScheduled) return;
+    this.isScheduled = true;
     this.timers.afterIteration(this.flush);
   }
 
   private readonly flush = (): void => {
-    this.isDue = false;
-    const { fresh, waiting } = this;
-    this.fresh = [];
-    this.waiting = [];
-    for (const connections of [waiting, fresh]) {
+    this.isScheduled = false;
+    const { added, carriedOver } = this;
+    this.added = [];
+    this.carriedOver = [];
+    for (const connections of [carriedOver, added]) {
       for (const connection of connections.splice(0, FLUSHES_PER_ITERATION)) connection.flush();
-      if (connections.length > 0) this.waiting = [...this.waiting, ...connections];
+      if (connections.length > 0) this.carriedOver = [...this.carriedOver, ...connections];
     }
-    if (this.waiting.length > 0) this.schedule();
+    if (this.carriedOver.length > 0) this.schedule();
   };
 }

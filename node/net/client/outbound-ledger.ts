@@ -4,7 +4,7 @@
  */
 export class OutboundLedger<C> {
   private readonly bytesMax: number;
-  private readonly waiting = new Map<C, number>();
+  private readonly backlogs = new Map<C, number>();
   private bytes = 0;
 
   constructor(bytesMax: number) {
@@ -20,17 +20,17 @@ export class OutboundLedger<C> {
   }
 
   update(connection: C, bytes: number): void {
-    this.bytes += bytes - (this.waiting.get(connection) ?? 0);
-    if (bytes === 0) this.waiting.delete(connection);
-    else this.waiting.set(connection, bytes);
+    this.bytes += bytes - (this.backlogs.get(connection) ?? 0);
+    if (bytes === 0) this.backlogs.delete(connection);
+    else this.backlogs.set(connection, bytes);
   }
 
   largest(): C | undefined {
     let largest: C | undefined;
-    let most = 0;
-    for (const [connection, bytes] of this.waiting) {
-      if (bytes <= most) continue;
-      most = bytes;
+    let largestBytes = 0;
+    for (const [connection, bytes] of this.backlogs) {
+      if (bytes <= largestBytes) continue;
+      largestBytes = bytes;
       largest = connection;
     }
     return largest;

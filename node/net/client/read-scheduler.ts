@@ -11,9 +11,9 @@ const ITERATION_BUDGET_MS = 25;
 export class ReadScheduler {
   private readonly timers: Timers;
   /** When the first frame of this iteration started, or null. */
-  private sinceMs: number | null = null;
-  private waiting: (() => void)[] = [];
-  private isServing = false;
+  private iterationStartMs: number | null = null;
+  private deferred: (() => void)[] = [];
+  private isDraining = false;
 
   constructor(timers: Timers) {
     this.timers = timers;
@@ -22,32 +22,32 @@ export class ReadScheduler {
   /** Checked before each frame: true if the frame must be deferred. */
   get mustDefer(): boolean {
     // A new connection must not overtake the queued ones.
-    if (this.waiting.length > 0 && !this.isServing) return true;
+    if (this.deferred.length > 0 && !this.isDraining) return true;
     const nowMs = this.timers.nowMs();
-    if (this.sinceMs !== null) return nowMs - this.sinceMs > ITERATION_BUDGET_MS;
-    this.sinceMs = nowMs;
+    if (this.iterationStartMs !== null) return nowMs - this.iterationStartMs > ITERATION_BUDGET_MS;
+    this.iterationStartMs = nowMs;
     this.timers.afterIteration(() => {
-      this.sinceMs = null;
+      this.iterationStartMs = null;
     });
     return false;
   }
 
   /** Runs `action` in a later event-loop iteration. */
   defer(action: () => void): void {
-    this.waiting.push(action);
-    if (this.waiting.length === 1) this.timers.afterIteration(() => this.serve());
+    this.deferred.push(action);
+    if (this.deferred.length === 1) this.timers.afterIteration(() => this.drain());
   }
 
-  private serve(): void {
-    const { waiting } = this;
-    this.waiting = [];
-    this.sinceMs = null;
-    this.isServing = true;
-    while (waiting.length > 0 && !this.mustDefer) waiting.shift()?.();
-    this.isServing = false;
-    const isIdle = this.waiting.length === 0;
-    this.waiting = [...waiting, ...this.waiting];
+  private drain(): void {
+    const { deferred } = this;
+    this.deferred = [];
+    this.iterationStartMs = null;
+    this.isDraining = true;
+    while (deferred.length > 0 && !this.mustDefer) deferred.shift()?.();
+    this.isDraining = false;
+    const isIdle = this.deferred.length === 0;
+    this.deferred = [...deferred, ...this.deferred];
     // If an action was queued in the meantime, it has already scheduled the next iteration.
-    if (isIdle && waiting.length > 0) this.timers.afterIteration(() => this.serve());
+    if (isIdle && deferred.length > 0) this.timers.afterIteration(() => this.drain());
   }
 }

@@ -2,10 +2,10 @@
 import type { Fields } from './local-link.ts';
 
 /** The socket in dataDir on which the server listens for the host agent. */
-export const PEER_SOCKET = 'picket-peer.sock';
+export const SERVER_SOCKET = 'picket-peer.sock';
 
 /** The server's state, sent when the host agent connects and on every change. */
-export interface PeerStateMessage {
+export interface ServerStateMessage {
   readonly type: 'peer';
   readonly pid: number;
   readonly sid: number;
@@ -45,33 +45,33 @@ export interface FactsMessage {
   readonly facts: Readonly<Record<string, string>>;
 }
 
-export type FromPeer = PeerStateMessage | PongMessage;
-export type FromHost = PingMessage | ReadingsMessage | FactsMessage;
+export type ServerMessage = ServerStateMessage | PongMessage;
+export type HostAgentMessage = PingMessage | ReadingsMessage | FactsMessage;
 
 const TEXT_MAX = 300;
 const ITEMS_MAX = 300;
 const STATES = ['unsupported', 'unknown', 'known'] as const;
 
 /** Converts a message to its wire form, in which maps can only have string keys. */
-export function encodeHostMessage(message: FromPeer | FromHost): object {
+export function encodeHostMessage(message: ServerMessage | HostAgentMessage): object {
   return message.type === 'peer' ? { ...message, runs: [...message.runs] } : message;
 }
 
 /** Null for an unknown message type, such as one from another version. */
-export function decodeFromPeer(fields: Fields): FromPeer | null {
+export function decodeServerMessage(fields: Fields): ServerMessage | null {
   switch (fields.get('type')) {
     case 'pong':
-      return { type: 'pong', count: numberOf(fields.get('count')) };
+      return { type: 'pong', count: toNumber(fields.get('count')) };
     case 'peer': {
       const leaderSid = fields.get('leaderSid');
-      const runs = listOf(fields.get('runs')).flatMap((item): [number, string][] => {
-        const [sid, boot] = listOf(item);
-        return typeof sid === 'number' && typeof boot === 'string' ? [[sid, boot]] : [];
+      const runs = toList(fields.get('runs')).flatMap((item): [number, string][] => {
+        const [sid, incarnation] = toList(item);
+        return typeof sid === 'number' && typeof incarnation === 'string' ? [[sid, incarnation]] : [];
       });
       return {
         type: 'peer',
-        pid: numberOf(fields.get('pid')),
-        sid: numberOf(fields.get('sid')),
+        pid: toNumber(fields.get('pid')),
+        sid: toNumber(fields.get('sid')),
         runs: new Map(runs),
         leaderSid: typeof leaderSid === 'number' ? leaderSid : null,
       };
@@ -82,18 +82,18 @@ export function decodeFromPeer(fields: Fields): FromPeer | null {
 }
 
 /** Null for an unknown message type, such as one from another version. */
-export function decodeFromHost(fields: Fields): FromHost | null {
+export function decodeHostAgentMessage(fields: Fields): HostAgentMessage | null {
   switch (fields.get('type')) {
     case 'ping':
-      return { type: 'ping', count: numberOf(fields.get('count')) };
+      return { type: 'ping', count: toNumber(fields.get('count')) };
     case 'readings':
-      return { type: 'readings', readings: listOf(fields.get('readings')).flatMap(readingOf) };
+      return { type: 'readings', readings: toList(fields.get('readings')).flatMap(parseReading) };
     case 'facts': {
-      const facts = Object.entries(objectOf(fields.get('facts'))).slice(0, ITEMS_MAX);
+      const facts = Object.entries(toRecord(fields.get('facts'))).slice(0, ITEMS_MAX);
       const texts = facts.filter(([, fact]) => typeof fact === 'string');
       return {
         type: 'facts',
-        facts: Object.fromEntries(texts.map(([name, fact]) => [name, textOf(fact)])),
+        facts: Object.fromEntries(texts.map(([name, fact]) => [name, toText(fact)])),
       };
     }
     default:
@@ -101,27 +101,27 @@ export function decodeFromHost(fields: Fields): FromHost | null {
   }
 }
 
-function readingOf(item: unknown): HostReading[] {
-  const { signal, state, value, text } = objectOf(item);
-  const known = STATES.find((each) => each === state);
-  if (typeof signal !== 'string' || known === undefined) return [];
+function parseReading(item: unknown): HostReading[] {
+  const { signal, state, value, text } = toRecord(item);
+  const validState = STATES.find((each) => each === state);
+  if (typeof signal !== 'string' || validState === undefined) return [];
   // A missing value would default to 0, which for the mains signal means power loss.
-  if (known === 'known' && !Number.isFinite(value)) return [];
-  return [{ signal, state: known, value: numberOf(value), text: textOf(text) }];
+  if (validState === 'known' && !Number.isFinite(value)) return [];
+  return [{ signal, state: validState, value: toNumber(value), text: toText(text) }];
 }
 
-function numberOf(value: unknown): number {
+function toNumber(value: unknown): number {
   return typeof value === 'number' && Number.isFinite(value) ? value : 0;
 }
 
-function textOf(value: unknown): string {
+function toText(value: unknown): string {
   return typeof value === 'string' ? value.slice(0, TEXT_MAX) : '';
 }
 
-function listOf(value: unknown): readonly unknown[] {
+function toList(value: unknown): readonly unknown[] {
   return Array.isArray(value) ? value.slice(0, ITEMS_MAX) : [];
 }
 
-function objectOf(value: unknown): Readonly<Record<string, unknown>> {
+function toRecord(value: unknown): Readonly<Record<string, unknown>> {
   return typeof value === 'object' && value !== null ? { ...value } : {};
 }

@@ -8,7 +8,7 @@ import fs from 'node:fs';
 import type { Socket } from 'node:net';
 import path from 'node:path';
 import { decodeFields, encodeCbor } from '../../formats/cbor.ts';
-import { FrameSplitter, frameOf } from '../../formats/frames.ts';
+import { FrameSplitter, encodeLengthPrefixed } from '../../formats/frames.ts';
 
 /** The fields of a message, not yet validated. */
 export type Fields = ReadonlyMap<string, unknown>;
@@ -43,7 +43,7 @@ export class LocalLink {
   send(message: object): void {
     if (this.socket.writableLength > MESSAGE_BYTES_MAX) this.socket.destroy();
     if (this.socket.destroyed) return;
-    this.socket.write(frameOf(encodeCbor(message)));
+    this.socket.write(encodeLengthPrefixed(encodeCbor(message)));
   }
 
   close(): void {

@@ -40,18 +40,18 @@ export class ServiceManager {
   static open(log: Log, env: NodeJS.ProcessEnv = process.env): ServiceManager | null {
     const { NOTIFY_SOCKET, WATCHDOG_USEC, WATCHDOG_PID } = env;
     if (NOTIFY_SOCKET === undefined || NOTIFY_SOCKET === '') return null;
-    const isForUs = WATCHDOG_PID === undefined || Number(WATCHDOG_PID) === process.pid;
-    const watchdogMs = isForUs ? Number(WATCHDOG_USEC ?? 0) / 1000 : 0;
+    const isOwnWatchdog = WATCHDOG_PID === undefined || Number(WATCHDOG_PID) === process.pid;
+    const watchdogMs = isOwnWatchdog ? Number(WATCHDOG_USEC ?? 0) / 1000 : 0;
     const shell = spawn('sh', SHELL_ARGUMENTS, {
       env: { ...env, NOTIFY: SHELL },
       stdio: ['pipe', 'ignore', 'ignore'],
     });
-    const failed = (): void => {
+    const logFailure = (): void => {
       log.error('cannot notify systemd: install systemd-notify, or use Type=exec');
     };
-    shell.once('error', failed);
+    shell.once('error', logFailure);
     shell.once('exit', (code) => {
-      if (code !== 0) failed();
+      if (code !== 0) logFailure();
     });
     // The `error` and `exit` handlers above report the failure.
     shell.stdin.on('error', () => undefined);
@@ -65,12 +65,12 @@ export class ServiceManager {
     this.watchdogMs = watchdogMs;
   }
 
-  ready(): void {
+  notifyReady(): void {
     this.notify('READY=1');
   }
 
   /** Sets the line that `systemctl status` shows. */
-  status(text: string): void {
+  setStatus(text: string): void {
     if (this.hasExited || text === this.lastStatus) return;
     this.lastStatus = text;
     // Text after a line break would be sent as a separate message.
@@ -78,8 +78,8 @@ export class ServiceManager {
   }
 
   /** Sets the final status. The first reason is kept, since later ones are only consequences. */
-  exited(exitCode: number, reason: string): void {
-    this.status(`Exited with code ${exitCode}: ${reason}`);
+  notifyExit(exitCode: number, reason: string): void {
+    this.setStatus(`Exited with code ${exitCode}: ${reason}`);
     this.hasExited = true;
   }
 
@@ -96,7 +96,7 @@ export class ServiceManager {
   }
 
   /** Also stops the watchdog heartbeats. */
-  stopping(): void {
+  notifyStopping(): void {
     this.cancel();
     this.notify('STOPPING=1');
   }
@@ -104,11 +104,11 @@ export class ServiceManager {
   /** Sends watchdog heartbeats for as long as the event loop runs and `isHealthy` returns true. */
   startWatchdog(timers: Timers, isHealthy: () => boolean): void {
     if (!(this.watchdogMs > 0)) return;
-    const beat = (): void => {
+    const sendHeartbeat = (): void => {
       if (isHealthy()) this.notify('WATCHDOG=1');
-      this.cancel = timers.after(this.watchdogMs / HEARTBEATS_PER_INTERVAL, beat);
+      this.cancel = timers.after(this.watchdogMs / HEARTBEATS_PER_INTERVAL, sendHeartbeat);
     };
-    beat();
+    sendHeartbeat();
   }
 
   private notify(line: string): void {

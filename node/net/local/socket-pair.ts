@@ -21,21 +21,21 @@ export interface PairOptions {
 /** Maximum bytes in flight to an end that is not reading; the rest counts as `writableLength`. */
 const WINDOW_BYTES = 64 * 1024;
 
-type Done = (error?: Error | null) => void;
+type WriteCallback = (error?: Error | null) => void;
 
 /** Starts connecting. Asynchronously, this end emits `connect` and `accept` gets the other. */
 export function connectInProcess(options: PairOptions, accept: (socket: Socket) => void): Socket {
   const { timers, remoteAddress, remotePort, allowHalfOpen } = options;
-  const near = new PairEnd(timers, false);
-  const far = new PairEnd(timers, allowHalfOpen, remoteAddress, remotePort);
-  near.join(far);
-  far.join(near);
+  const clientEnd = new PairEnd(timers, false);
+  const serverEnd = new PairEnd(timers, allowHalfOpen, remoteAddress, remotePort);
+  clientEnd.join(serverEnd);
+  serverEnd.join(clientEnd);
   timers.afterIteration(() => {
-    if (near.destroyed) return;
-    near.emit('connect');
-    accept(far);
+    if (clientEnd.destroyed) return;
+    clientEnd.emit('connect');
+    accept(serverEnd);
   });
-  return near;
+  return clientEnd;
 }
 
 class PairEnd extends Duplex implements Socket {
@@ -44,12 +44,12 @@ class PairEnd extends Duplex implements Socket {
   private readonly timers: Pick<Timers, 'afterIteration'>;
   private other: PairEnd | null = null;
   /** Chunks in flight to the other end, oldest first; null marks the end of the stream. */
-  private readonly sent: (Buffer | null)[] = [];
-  private sentBytes = 0;
-  private isDeliveryDue = false;
+  private readonly inFlight: (Buffer | null)[] = [];
+  private inFlightBytes = 0;
+  private isDeliveryScheduled = false;
   private hasSentEnd = false;
   /** The callback of the write that is blocked until the other end reads. */
-  private blocked: Done | null = null;
+  private blockedWrite: WriteCallback | null = null;
   /** Whether this end accepts more bytes. */
   private acceptsMore = true;
 
@@ -79,70 +79,70 @@ class PairEnd extends Duplex implements Socket {
 
   override _read(): void {
     this.acceptsMore = true;
-    this.other?.deliverSoon();
+    this.other?.scheduleDelivery();
   }
 
-  override _write(chunk: Buffer, _encoding: string, done: Done): void {
-    this.sent.push(chunk);
-    this.sentBytes += chunk.length;
-    this.deliverSoon();
-    if (this.sentBytes <= WINDOW_BYTES) done();
-    else this.blocked = done;
+  override _write(chunk: Buffer, _encoding: string, done: WriteCallback): void {
+    this.inFlight.push(chunk);
+    this.inFlightBytes += chunk.length;
+    this.scheduleDelivery();
+    if (this.inFlightBytes <= WINDOW_BYTES) done();
+    else this.blockedWrite = done;
   }
 
-  override _final(done: Done): void {
+  override _final(done: WriteCallback): void {
     this.sendEnd();
     done();
   }
 
-  override _destroy(error: Error | null, done: Done): void {
+  override _destroy(error: Error | null, done: WriteCallback): void {
     // Data sent by this end is still delivered. Data from the other end is lost, and that end gets
     // a reset.
     this.sendEnd();
-    this.other?.deliverSoon();
+    this.other?.scheduleDelivery();
     done(error);
   }
 
   private sendEnd(): void {
     if (this.hasSentEnd) return;
     this.hasSentEnd = true;
-    this.sent.push(null);
-    this.deliverSoon();
+    this.inFlight.push(null);
+    this.scheduleDelivery();
   }
 
-  private deliverSoon(): void {
-    if (this.isDeliveryDue || this.sent.length === 0) return;
-    this.isDeliveryDue = true;
+  private scheduleDelivery(): void {
+    if (this.isDeliveryScheduled || this.inFlight.length === 0) return;
+    this.isDeliveryScheduled = true;
     this.timers.afterIteration(() => {
-      this.isDeliveryDue = false;
+      this.isDeliveryScheduled = false;
       this.deliver();
     });
   }
 
   private deliver(): void {
-    const { other, sent } = this;
-    while (other !== null && sent.length > 0) {
+    const { other, inFlight } = this;
+    while (other !== null && inFlight.length > 0) {
       if (other.destroyed) return this.lose();
       if (!other.acceptsMore) return;
-      const chunk = sent.shift() ?? null;
-      this.sentBytes -= chunk?.length ?? 0;
+      const chunk = inFlight.shift() ?? null;
+      this.inFlightBytes -= chunk?.length ?? 0;
       other.acceptsMore = other.push(chunk);
       this.unblock();
     }
   }
 
   private unblock(): void {
-    const { blocked } = this;
-    if (blocked === null || this.sentBytes > WINDOW_BYTES) return;
-    this.blocked = null;
-    blocked();
+    const { blockedWrite } = this;
+    if (blockedWrite === null || this.inFlightBytes > WINDOW_BYTES) return;
+    this.blockedWrite = null;
+    blockedWrite();
   }
 
   /** Discards the data in flight to a destroyed end. */
   private lose(): void {
-    const hasData = this.sent.some((chunk) => chunk !== null);
-    this.sent.length = 0;
-    this.sentBytes = 0;
+    const hasData = this.inFlight.some((chunk) => chunk !== null);
+    this.inFlight.length = 0;
+    this.inFlightBytes = 0;
     if (!hasData) return;
     const message = 'the other end closed the connection';
     this.destroy(Object.assign(new Error(message), { code: 'ECONNRESET' }));

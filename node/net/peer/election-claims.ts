@@ -48,12 +48,12 @@ export class ElectionClaims {
     if (this.pending.size >= CLAIMS_MAX) oldest?.();
     let latest: Notification | null = null;
     let cancelStep = this.timers.after(PROMPT_MS, () => {
-      cancelStep = this.timers.after(this.deadlineMs, giveUp);
+      cancelStep = this.timers.after(this.deadlineMs, abandon);
       const vote = claimant.lastVote();
       if (vote !== null && !claimant.wantsCallback) link.send(vote);
     });
-    const giveUp = (): void => {
-      if (!this.pending.delete(giveUp)) return;
+    const abandon = (): void => {
+      if (!this.pending.delete(abandon)) return;
       cancelStep();
       link.close();
     };
@@ -66,21 +66,21 @@ export class ElectionClaims {
         // Lets the claimant ping back, so that it does not time out during the probe.
         if (!claimant.wantsCallback) link.ping();
         cancelStep = this.identity.verify({ sid, from, boot: vote.boot }, address, (verdict) => {
-          this.pending.delete(giveUp);
+          this.pending.delete(abandon);
           claimant.onChecked(link, latest ?? vote, verdict);
         });
       },
       onDown: () => {
         if (latest !== null) return;
-        giveUp();
+        abandon();
         claimant.onClosed();
       },
     });
-    this.pending.add(giveUp);
+    this.pending.add(abandon);
     link.start(claimant.rest);
   }
 
   close(): void {
-    for (const giveUp of this.pending) giveUp();
+    for (const abandon of this.pending) abandon();
   }
 }

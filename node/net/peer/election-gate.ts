@@ -7,7 +7,7 @@ import type { Cancel, Timers } from '../../core/clock.ts';
 import { JuteError } from '../../jute/errors.ts';
 import { type InitialMessage, readInitialMessage } from '../../jute/initial-message.ts';
 import type { Socket } from '../network.ts';
-import { tune } from '../sockets.ts';
+import { configureSocket } from '../sockets.ts';
 
 export interface ElectionGateHandlers {
   /** `rest` is the data after the message. The socket is paused and has an error listener. */
@@ -15,11 +15,11 @@ export interface ElectionGateHandlers {
   onRefused(socket: Socket, reason: string): void;
 }
 
-const WAITING_MAX = 64;
+const PENDING_MAX = 64;
 /** A peer sends its message immediately, so a connection this old can be evicted. */
 const EVICTABLE_AFTER_MS = 1000;
 
-interface Waiting {
+interface PendingConnection {
   readonly sinceMs: number;
   readonly cancelDeadline: Cancel;
 }
@@ -29,7 +29,7 @@ export class ElectionGate {
   private readonly timers: Timers;
   private readonly handlers: ElectionGateHandlers;
   /** Oldest first. */
-  private readonly waiting = new Map<Socket, Waiting>();
+  private readonly pending = new Map<Socket, PendingConnection>();
   private isClosed = false;
 
   constructor(deadlineMs: number, timers: Timers, handlers: ElectionGateHandlers) {
@@ -44,15 +44,15 @@ export class ElectionGate {
       socket.destroy();
       return;
     }
-    if (this.waiting.size >= WAITING_MAX && !this.evictOldest()) {
-      this.refuse(socket, `${WAITING_MAX} connections have not sent their initial message yet`);
+    if (this.pending.size >= PENDING_MAX && !this.evictOldest()) {
+      this.refuse(socket, `${PENDING_MAX} connections have not sent their initial message yet`);
       return;
     }
-    tune(socket);
+    configureSocket(socket);
     const cancelDeadline = this.timers.after(this.deadlineMs, () => {
       this.refuse(socket, `no initial message within ${this.deadlineMs} ms`);
     });
-    this.waiting.set(socket, { sinceMs: this.timers.nowMs(), cancelDeadline });
+    this.pending.set(socket, { sinceMs: this.timers.nowMs(), cancelDeadline });
     let bytes = Buffer.alloc(0);
     const onData = (chunk: Buffer): void => {
       bytes = Buffer.concat([bytes, chunk]);
@@ -60,24 +60,24 @@ export class ElectionGate {
       if (message === null) return;
       socket.off('data', onData);
       socket.pause();
-      this.forget(socket);
+      this.removePending(socket);
       this.handlers.onInitialMessage(message, socket, bytes.subarray(message.bytesUsed));
     };
     socket.on('data', onData);
-    socket.on('close', () => this.forget(socket));
+    socket.on('close', () => this.removePending(socket));
   }
 
   close(): void {
     this.isClosed = true;
-    for (const [socket, { cancelDeadline }] of this.waiting) {
+    for (const [socket, { cancelDeadline }] of this.pending) {
       cancelDeadline();
       socket.destroy();
     }
-    this.waiting.clear();
+    this.pending.clear();
   }
 
   private evictOldest(): boolean {
-    const [oldest] = this.waiting;
+    const [oldest] = this.pending;
     if (oldest === undefined) return false;
     const [socket, { sinceMs }] = oldest;
     if (this.timers.nowMs() - sinceMs < EVICTABLE_AFTER_MS) return false;
@@ -96,13 +96,13 @@ export class ElectionGate {
   }
 
   private refuse(socket: Socket, reason: string): void {
-    this.forget(socket);
+    this.removePending(socket);
     this.handlers.onRefused(socket, reason);
     socket.destroy();
   }
 
-  private forget(socket: Socket): void {
-    this.waiting.get(socket)?.cancelDeadline();
-    this.waiting.delete(socket);
+  private removePending(socket: Socket): void {
+    this.pending.get(socket)?.cancelDeadline();
+    this.pending.delete(socket);
   }
 }

@@ -7,7 +7,7 @@
 import type { Cancel, Timers } from '../../core/clock.ts';
 import type { Log } from '../../core/log-sink.ts';
 import { encodeProbe } from '../../jute/initial-message.ts';
-import { plainAddress } from '../java-address.ts';
+import { unmapIpv4 } from '../java-address.ts';
 import type { Network, Socket } from '../network.ts';
 import { formatAddress, type NetAddress } from '../sockets.ts';
 
@@ -41,58 +41,58 @@ export interface ElectionIdentityOptions {
 }
 
 /** Long enough for a connection attempt to fall back to the second address of a name. */
-const PROBE_MS = 1500;
-const ANSWER_CHARS_MAX = 64;
+const PROBE_TIMEOUT_MS = 1500;
+const RESPONSE_CHARS_MAX = 64;
 /** A conflict expires if it is not seen again within this time. */
-const CONFLICT_MS = 15_000;
+const CONFLICT_TTL_MS = 15_000;
 
 export class ElectionIdentity {
   private readonly options: ElectionIdentityOptions;
   /** The address that each server's configured name resolved to on the last connection. */
   private readonly reached = new Map<number, string>();
-  private readonly seen = new Map<number, { conflict: IdConflict; atMs: number }>();
+  private readonly recentConflicts = new Map<number, { conflict: IdConflict; atMs: number }>();
 
   constructor(options: ElectionIdentityOptions) {
     this.options = options;
   }
 
   get conflicts(): readonly IdConflict[] {
-    const sinceMs = this.options.timers.nowMs() - CONFLICT_MS;
-    return [...this.seen.values()].filter(({ atMs }) => atMs >= sinceMs).map((it) => it.conflict);
+    const sinceMs = this.options.timers.nowMs() - CONFLICT_TTL_MS;
+    return [...this.recentConflicts.values()].filter(({ atMs }) => atMs >= sinceMs).map((it) => it.conflict);
   }
 
   /** Whether `remoteAddress` matches the address of `sid` in zoo.cfg. */
   isExpected(sid: number, remoteAddress: string): boolean {
     const host = this.options.peers.get(sid)?.host;
-    const source = plainAddress(remoteAddress);
+    const source = unmapIpv4(remoteAddress);
     return source === host || source === this.reached.get(sid);
   }
 
   /** `socket` is connected to the configured address of `sid`. */
   recordReached(sid: number, { remoteAddress }: Socket): void {
-    if (remoteAddress !== undefined) this.reached.set(sid, plainAddress(remoteAddress));
+    if (remoteAddress !== undefined) this.reached.set(sid, unmapIpv4(remoteAddress));
   }
 
   /** Probes the configured address. `done` is called once, asynchronously, unless canceled. */
   verify(claim: Claim, address: NetAddress, done: (verdict: IdentityVerdict) => void): Cancel {
     const { network, timers } = this.options;
     const socket = network.connect(address);
-    let answer = '';
+    let response = '';
     let failure: IdentityVerdict = 'unreachable';
-    let isOver = false;
+    let isDone = false;
     const cancel = (): void => {
-      isOver = true;
+      isDone = true;
       cancelDeadline();
       socket.destroy();
     };
     const finish = (verdict: IdentityVerdict): void => {
-      if (isOver) return;
+      if (isDone) return;
       cancel();
       this.record(claim, verdict);
       done(verdict);
     };
     // First read any response that arrived while this process was paused.
-    const cancelDeadline = timers.after(PROBE_MS, () => {
+    const cancelDeadline = timers.after(PROBE_TIMEOUT_MS, () => {
       timers.afterIteration(() => finish(failure));
     });
     socket.on('error', () => undefined);
@@ -105,9 +105,9 @@ export class ElectionIdentity {
       else socket.write(encodeProbe());
     });
     socket.on('data', (chunk) => {
-      answer += chunk.toString('latin1');
-      if (answer.endsWith('\n')) finish(answer === `${claim.boot}\n` ? 'genuine' : 'duplicate');
-      else if (answer.length > ANSWER_CHARS_MAX) finish(failure);
+      response += chunk.toString('latin1');
+      if (response.endsWith('\n')) finish(response === `${claim.boot}\n` ? 'genuine' : 'duplicate');
+      else if (response.length > RESPONSE_CHARS_MAX) finish(failure);
     });
     return cancel;
   }
@@ -116,23 +116,23 @@ export class ElectionIdentity {
   record({ sid, from }: Pick<Claim, 'sid' | 'from'>, verdict: IdentityVerdict): void {
     const { peers, timers, log } = this.options;
     const address = peers.get(sid);
-    const known = this.conflicts.find((conflict) => conflict.sid === sid);
+    const existing = this.conflicts.find((conflict) => conflict.sid === sid);
     if (address === undefined || verdict === 'genuine') {
-      if (known?.from === from) this.seen.delete(sid);
+      if (existing?.from === from) this.recentConflicts.delete(sid);
       return;
     }
     const configured = formatAddress(address.host, address.port);
     const conflict = { sid, configured, from, isDuplicate: verdict === 'duplicate' };
-    this.seen.set(sid, { conflict, atMs: timers.nowMs() });
-    if (known?.isDuplicate !== conflict.isDuplicate) log.warn(idConflictText(conflict));
+    this.recentConflicts.set(sid, { conflict, atMs: timers.nowMs() });
+    if (existing?.isDuplicate !== conflict.isDuplicate) log.warn(formatIdConflict(conflict));
   }
 }
 
-export function probeResponse(boot: string): Buffer {
+export function encodeProbeResponse(boot: string): Buffer {
   return Buffer.from(`${boot}\n`, 'latin1');
 }
 
-export function idConflictText({ sid, configured, from, isDuplicate }: IdConflict): string {
+export function formatIdConflict({ sid, configured, from, isDuplicate }: IdConflict): string {
   if (isDuplicate) {
     return (
       `two servers have the id ${sid}: one at ${configured}, as in zoo.cfg, and one at ` +

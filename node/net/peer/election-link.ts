@@ -7,7 +7,7 @@
  */
 
 import type { Notification } from '../../core/zab/election/vote.ts';
-import { frameOf } from '../../formats/frames.ts';
+import { encodeLengthPrefixed } from '../../formats/frames.ts';
 import { JuteError } from '../../jute/errors.ts';
 import { FrameParser } from '../../jute/frame-parser.ts';
 import { decodeNotification, NOTIFICATION_BYTES_MAX, PING_BYTES } from '../../jute/notification.ts';
@@ -30,12 +30,12 @@ export class ElectionLink {
   lastVote: Notification | null = null;
   hasPonged = false;
   /** Calls of `check` since data was last received. */
-  private silentChecks = 0;
-  private hasAnswered = false;
+  private missedChecks = 0;
+  private hasResponded = false;
   private supportsPings = false;
   private readonly socket: Socket;
   private readonly parser = new FrameParser(NOTIFICATION_BYTES_MAX);
-  private waiting: Buffer | null = null;
+  private queued: Buffer | null = null;
   private isWriting = false;
   isOpen = true;
 
@@ -56,7 +56,7 @@ export class ElectionLink {
     socket.on('error', (error) => {
       reason = error.message;
     });
-    socket.on('close', () => this.goDown(reason));
+    socket.on('close', () => this.handleDisconnect(reason));
     socket.on('data', (chunk) => this.read(chunk));
     if (rest.length > 0) this.read(rest);
     socket.resume();
@@ -65,19 +65,19 @@ export class ElectionLink {
   /** `body` is an encoded notification; it replaces any that is still queued. */
   send(body: Buffer): void {
     if (!this.isOpen) return;
-    if (this.isWriting) this.waiting = body;
+    if (this.isWriting) this.queued = body;
     else this.write(body);
   }
 
   /** No-op unless the peer has shown on this connection that it supports pings. */
   ping(): void {
-    if (this.supportsPings) this.signal(PING);
+    if (this.supportsPings) this.sendControlFrame(PING);
   }
 
   /** Starts waiting for a response from the peer. */
-  expectAnswer(): void {
-    this.silentChecks = 0;
-    this.hasAnswered = false;
+  expectResponse(): void {
+    this.missedChecks = 0;
+    this.hasResponded = false;
   }
 
   /**
@@ -87,36 +87,36 @@ export class ElectionLink {
    */
   check(mayPing: boolean): number {
     if (mayPing && this.supportsPings) this.ping();
-    else if (this.hasAnswered && this.lastVote !== null) return 0;
-    this.silentChecks += 1;
-    return this.silentChecks;
+    else if (this.hasResponded && this.lastVote !== null) return 0;
+    this.missedChecks += 1;
+    return this.missedChecks;
   }
 
   /** No handler is called after this. */
   close(): void {
     this.isOpen = false;
-    this.waiting = null;
+    this.queued = null;
     this.socket.destroy();
   }
 
-  private signal(kind: number): void {
-    if (this.socket.writableLength === 0) this.socket.write(frameOf(Buffer.of(kind)));
+  private sendControlFrame(kind: number): void {
+    if (this.socket.writableLength === 0) this.socket.write(encodeLengthPrefixed(Buffer.of(kind)));
   }
 
   private write(body: Buffer): void {
     this.isWriting = true;
-    this.socket.write(frameOf(body), () => {
+    this.socket.write(encodeLengthPrefixed(body), () => {
       this.isWriting = false;
-      const { waiting } = this;
-      this.waiting = null;
-      if (waiting !== null && this.isOpen) this.write(waiting);
+      const { queued } = this;
+      this.queued = null;
+      if (queued !== null && this.isOpen) this.write(queued);
     });
   }
 
   private read(chunk: Buffer): void {
     if (!this.isOpen) return;
-    this.silentChecks = 0;
-    this.hasAnswered = true;
+    this.missedChecks = 0;
+    this.hasResponded = true;
     this.parser.push(chunk);
     while (this.isOpen) {
       const notification = this.parse();
@@ -132,18 +132,18 @@ export class ElectionLink {
       let frame = this.parser.next();
       for (; frame?.length === PING_BYTES; frame = this.parser.next()) {
         this.supportsPings = true;
-        if (frame[0] === PING) this.signal(PONG);
+        if (frame[0] === PING) this.sendControlFrame(PONG);
         else this.hasPonged = true;
       }
       return frame === null ? null : decodeNotification(frame);
     } catch (error) {
       if (!(error instanceof JuteError)) throw error;
-      this.goDown(`malformed notification: ${error.message}`);
+      this.handleDisconnect(`malformed notification: ${error.message}`);
       return null;
     }
   }
 
-  private goDown(reason: string): void {
+  private handleDisconnect(reason: string): void {
     if (!this.isOpen) return;
     this.close();
     this.handlers.onDown(this, reason);

@@ -19,20 +19,20 @@ import type { Cancel, Timers } from '../../core/clock.ts';
 import type { Log } from '../../core/log-sink.ts';
 import { MEMBER_SID_MAX } from '../../core/tree/sessions/session-id-generator.ts';
 import { NO_VOTE, type Notification } from '../../core/zab/election/vote.ts';
-import { frameOf } from '../../formats/frames.ts';
+import { encodeLengthPrefixed } from '../../formats/frames.ts';
 import { encodeInitialMessage, type InitialMessage, isProbe } from '../../jute/initial-message.ts';
 import { encodeNotification } from '../../jute/notification.ts';
-import { plainAddress } from '../java-address.ts';
+import { unmapIpv4 } from '../java-address.ts';
 import { Listener, type ListenPolicy } from '../listener.ts';
 import { LogBurst } from '../log-burst.ts';
 import { isLoopback, RESOLVE_INTERVAL_MS } from '../names.ts';
 import type { Network, Socket } from '../network.ts';
-import { formatAddress, type NetAddress, remoteOf, tune } from '../sockets.ts';
+import { formatAddress, type NetAddress, formatRemote, configureSocket } from '../sockets.ts';
 import { systemTimers } from '../system-clock.ts';
 import { systemNetwork } from '../system-network.ts';
 import { type Claimant, ElectionClaims } from './election-claims.ts';
 import { ElectionGate } from './election-gate.ts';
-import { ElectionIdentity, type IdConflict, probeResponse } from './election-identity.ts';
+import { ElectionIdentity, type IdConflict, encodeProbeResponse } from './election-identity.ts';
 import { ElectionLink, type ElectionLinkHandlers } from './election-link.ts';
 
 export interface ElectionHandlers {
@@ -46,7 +46,7 @@ export interface ElectionLimits {
   /** This server's heartbeat interval as leader; 0 disables pings. */
   readonly heartbeatMs: number;
   /** Timeout for a response to pings. */
-  readonly silenceMs: number;
+  readonly pingTimeoutMs: number;
   /** Timeout for a response to votes, for peers without ping support. */
   readonly syncLimitMs: number;
 }
@@ -72,8 +72,8 @@ export interface ElectionPortOptions {
   readonly network?: Network;
 }
 
-const DIAL_PAUSE_MIN_MS = 100;
-const DIAL_PAUSE_MAX_MS = 1000;
+const DIAL_BACKOFF_MIN_MS = 100;
+const DIAL_BACKOFF_MAX_MS = 1000;
 const PINGS_PER_LIMIT = 3;
 const ANONYMOUS_MAX = 64;
 const GUESTS_MAX = 64;
@@ -93,8 +93,8 @@ interface PeerSlot {
   hasTimedOut: boolean;
   /** Set while the peer on `link` does not respond at its configured address. */
   cancelRecheck: Cancel | null;
-  last: Buffer | null;
-  pauseMs: number;
+  lastNotification: Buffer | null;
+  backoffMs: number;
   nextDialAtMs: number;
   /** Until this time, the current connection may still be overtaken by the one it replaced. */
   mayCrossUntilMs: number;
@@ -115,9 +115,9 @@ export class ElectionPort {
   /** Connections that have sent their only message and are waiting for the peer to close. */
   private readonly halfClosed = new Set<Socket>();
   private nextAnonymousSid = -1;
-  private anonymous = 0;
+  private anonymousCount = 0;
   private voters: ReadonlySet<number> = new Set();
-  private cancelWatch: Cancel | null = null;
+  private cancelMonitor: Cancel | null = null;
   private isClosed = false;
 
   constructor(options: ElectionPortOptions) {
@@ -170,7 +170,7 @@ export class ElectionPort {
   /** Sends now or when connected. A newer notification replaces one that is still queued. */
   send(sid: number, notification: Notification): void {
     if (this.isClosed) return;
-    const slot = this.slotOf(sid);
+    const slot = this.getOrCreateSlot(sid);
     if (slot === null) {
       if (this.bursts.open(`to ${sid}`) === null) return;
       this.options.log.warn(
@@ -179,15 +179,15 @@ export class ElectionPort {
       return;
     }
     const { boot, limits } = this.options;
-    slot.last = encodeNotification({
+    slot.lastNotification = encodeNotification({
       ...notification,
       ...(boot === undefined ? {} : { boot }),
       ...(limits === undefined || limits.heartbeatMs === 0
         ? {}
         : { heartbeatMs: limits.heartbeatMs }),
     });
-    if (slot.link !== null) slot.link.send(slot.last);
-    else if (this.options.peers.has(sid)) this.dialSoon(slot);
+    if (slot.link !== null) slot.link.send(slot.lastNotification);
+    else if (this.options.peers.has(sid)) this.scheduleDial(slot);
   }
 
   /**
@@ -197,38 +197,38 @@ export class ElectionPort {
   redial(sids: Iterable<number>): void {
     for (const sid of sids) {
       const slot = this.slots.get(sid);
-      if (slot?.link === null) this.dialSoon(slot);
-      else if (slot !== undefined) void this.replaceIfStranded(slot);
+      if (slot?.link === null) this.scheduleDial(slot);
+      else if (slot !== undefined) void this.replaceIfAddressLost(slot);
     }
   }
 
   /** Starts monitoring the connections to the voters `sids` while this server is not serving. */
-  watch(sids: ReadonlySet<number>): void {
+  startMonitoring(sids: ReadonlySet<number>): void {
     this.voters = sids;
     const { limits } = this.options;
-    if (limits === undefined || this.cancelWatch !== null || this.isClosed) return;
+    if (limits === undefined || this.cancelMonitor !== null || this.isClosed) return;
     for (const slot of this.slots.values()) {
-      slot.link?.expectAnswer();
+      slot.link?.expectResponse();
       // Observers only get a new vote on request, and must not be sent the previous leader.
-      if (!sids.has(slot.sid)) slot.last = null;
+      if (!sids.has(slot.sid)) slot.lastNotification = null;
     }
-    const intervalMs = Math.min(limits.silenceMs / PINGS_PER_LIMIT, DIAL_PAUSE_MAX_MS);
-    const later = (): void => {
-      this.cancelWatch = this.timers.after(intervalMs, () => {
-        later();
+    const intervalMs = Math.min(limits.pingTimeoutMs / PINGS_PER_LIMIT, DIAL_BACKOFF_MAX_MS);
+    const scheduleCheck = (): void => {
+      this.cancelMonitor = this.timers.after(intervalMs, () => {
+        scheduleCheck();
         for (const sid of sids) {
           const slot = this.slots.get(sid);
           // The link-down handler may finish the election, which stops the monitoring.
-          if (slot !== undefined && this.cancelWatch !== null) this.check(slot, limits, intervalMs);
+          if (slot !== undefined && this.cancelMonitor !== null) this.check(slot, limits, intervalMs);
         }
       });
     };
-    later();
+    scheduleCheck();
   }
 
-  unwatch(): void {
-    this.cancelWatch?.();
-    this.cancelWatch = null;
+  stopMonitoring(): void {
+    this.cancelMonitor?.();
+    this.cancelMonitor = null;
   }
 
   /**
@@ -237,11 +237,11 @@ export class ElectionPort {
    */
   isDuplicate(sid: number, boot: string | undefined, remoteAddress: string): boolean {
     const slot = this.slots.get(sid);
-    const real = slot?.cancelRecheck === null ? slot.link?.lastVote?.boot : undefined;
-    if (real === undefined || boot === undefined || boot === real) return false;
+    const knownIncarnation = slot?.cancelRecheck === null ? slot.link?.lastVote?.boot : undefined;
+    if (knownIncarnation === undefined || boot === undefined || boot === knownIncarnation) return false;
     const port = this.options.peers.get(sid)?.port;
     if (port === undefined || this.identity.isExpected(sid, remoteAddress)) return false;
-    const from = formatAddress(plainAddress(remoteAddress), port);
+    const from = formatAddress(unmapIpv4(remoteAddress), port);
     this.identity.record({ sid, from }, 'duplicate');
     return true;
   }
@@ -254,7 +254,7 @@ export class ElectionPort {
   /** Closes all connections without calling any handler; resolves when the port is free. */
   async close(): Promise<void> {
     this.isClosed = true;
-    this.unwatch();
+    this.stopMonitoring();
     this.gate.close();
     this.claims.close();
     for (const slot of this.slots.values()) {
@@ -272,8 +272,8 @@ export class ElectionPort {
       const mayPing = limits.heartbeatMs > 0 && !slot.lacksPings;
       if (slot.link.hasPonged) slot.hasTimedOut = false;
       // The first response on a connection needs a round trip, which may be what timed out.
-      const silenceMs = slot.hasTimedOut ? 2 * limits.silenceMs : limits.silenceMs;
-      const limitMs = mayPing ? silenceMs : limits.syncLimitMs;
+      const pingTimeoutMs = slot.hasTimedOut ? 2 * limits.pingTimeoutMs : limits.pingTimeoutMs;
+      const limitMs = mayPing ? pingTimeoutMs : limits.syncLimitMs;
       if (slot.link.check(mayPing) <= Math.round(limitMs / intervalMs)) return;
       const text = `election connection to server ${slot.sid} timed out after ${limitMs} ms`;
       this.options.log[slot.hasTimedOut ? 'debug' : 'info'](`${text}; reconnecting`);
@@ -282,16 +282,16 @@ export class ElectionPort {
     }
     // The kernel retransmits a lost SYN with growing backoff, so dial again. Earlier dials
     // continue, since they may only be slow.
-    if (this.timers.nowMs() - slot.dialedAtMs >= DIAL_PAUSE_MAX_MS) this.dial(slot);
+    if (this.timers.nowMs() - slot.dialedAtMs >= DIAL_BACKOFF_MAX_MS) this.dial(slot);
   }
 
-  private async replaceIfStranded(slot: PeerSlot): Promise<void> {
+  private async replaceIfAddressLost(slot: PeerSlot): Promise<void> {
     const { link } = slot;
     const address = link?.localAddress;
-    if (address === undefined || (await this.network.isOwn(plainAddress(address)))) return;
+    if (address === undefined || (await this.network.isOwn(unmapIpv4(address)))) return;
     if (this.isClosed || slot.link !== link) return;
     this.dropLink(slot);
-    this.dialSoon(slot);
+    this.scheduleDial(slot);
   }
 
   /** Handles the initial message of an incoming connection. */
@@ -299,7 +299,7 @@ export class ElectionPort {
     const { sid, addresses } = message;
     const { sid: self, boot, peers } = this.options;
     if (boot !== undefined && isProbe(message)) {
-      socket.write(probeResponse(boot));
+      socket.write(encodeProbeResponse(boot));
       socket.once(
         'close',
         this.timers.after(this.options.cnxTimeoutMs, () => socket.destroy()),
@@ -316,7 +316,7 @@ export class ElectionPort {
       return;
     }
     const slot = this.options.peers.has(sid)
-      ? this.slotOf(sid)
+      ? this.getOrCreateSlot(sid)
       : this.admitGuest(sid, addresses[0], socket);
     if (slot === null) return;
     const address = peers.get(sid);
@@ -324,7 +324,7 @@ export class ElectionPort {
       const { remoteAddress = '' } = socket;
       const port = addresses[0]?.port ?? address.port;
       if (port !== address.port || !this.identity.isExpected(sid, remoteAddress)) {
-        const from = formatAddress(plainAddress(remoteAddress), port);
+        const from = formatAddress(unmapIpv4(remoteAddress), port);
         this.admitClaimant(slot, { from, address, socket, rest });
         return;
       }
@@ -343,51 +343,51 @@ export class ElectionPort {
   ): void {
     const { sid } = slot;
     const wantsCallback = sid < this.options.sid;
-    const before = slot.link;
+    const previousLink = slot.link;
     this.claims.add({
       ...claimant,
       sid,
       wantsCallback,
-      lastVote: () => slot.last,
+      lastVote: () => slot.lastNotification,
       onClosed: () => {
         if (wantsCallback) this.dialBack(slot);
       },
       onChecked: (link, vote, verdict) => {
         // An existing connection is replaced only if it predates the probe and its address is now
         // unreachable.
-        const isFree = slot.link === null || (verdict === 'unreachable' && slot.link === before);
+        const isFree = slot.link === null || (verdict === 'unreachable' && slot.link === previousLink);
         // A larger sid would have to dial the claimant, and so could never see or join a quorum
         // that includes it.
-        const isHidden = this.voters.has(sid) && sid < Math.max(...this.voters);
+        const isUnreachableByOthers = this.voters.has(sid) && sid < Math.max(...this.voters);
         const isAdmitted =
-          verdict === 'genuine' || (verdict !== 'duplicate' && isFree && !isHidden);
+          verdict === 'genuine' || (verdict !== 'duplicate' && isFree && !isUnreachableByOthers);
         if (wantsCallback || !isAdmitted || !link.isOpen) {
           link.close();
           if (wantsCallback && verdict === 'genuine') this.dialBack(slot);
           return;
         }
-        link.handlers = this.handlersOf(slot);
-        this.use(slot, link);
-        if (verdict !== 'genuine') this.recheckLater(slot, link, claimant);
+        link.handlers = this.createLinkHandlers(slot);
+        this.attachLink(slot, link);
+        if (verdict !== 'genuine') this.scheduleRecheck(slot, link, claimant);
         link.handlers.onNotification(link, vote);
       },
     });
   }
 
   /** The name may later resolve to a server that has moved, or the real server may return. */
-  private recheckLater(
+  private scheduleRecheck(
     slot: PeerSlot,
     link: ElectionLink,
     claimant: Pick<Claimant, 'from' | 'address'>,
-    pauseMs = DIAL_PAUSE_MAX_MS,
+    backoffMs = DIAL_BACKOFF_MAX_MS,
   ): void {
-    slot.cancelRecheck = this.timers.after(pauseMs, () => {
+    slot.cancelRecheck = this.timers.after(backoffMs, () => {
       const claim = { sid: slot.sid, from: claimant.from, boot: link.lastVote?.boot };
       slot.cancelRecheck = this.identity.verify(claim, claimant.address, (verdict) => {
         slot.cancelRecheck = null;
         // The server that now responds there reconnects, and its vote then counts in full.
         if (verdict === 'genuine' || verdict === 'duplicate') this.dropLink(slot);
-        else this.recheckLater(slot, link, claimant, Math.min(2 * pauseMs, RESOLVE_INTERVAL_MS));
+        else this.scheduleRecheck(slot, link, claimant, Math.min(2 * backoffMs, RESOLVE_INTERVAL_MS));
       });
     });
   }
@@ -395,7 +395,7 @@ export class ElectionPort {
   /** Handles a callback request from a smaller sid, whose end of the connection may be dead. */
   private dialBack(slot: PeerSlot): void {
     this.options.log.debug(`server ${slot.sid} requested a callback`);
-    if (slot.link !== null) slot.mayCrossUntilMs = this.timers.nowMs() + DIAL_PAUSE_MIN_MS;
+    if (slot.link !== null) slot.mayCrossUntilMs = this.timers.nowMs() + DIAL_BACKOFF_MIN_MS;
     this.dropLink(slot);
     // A dial that started while the peer was offline would never complete.
     cancelDials(slot);
@@ -408,17 +408,17 @@ export class ElectionPort {
     advertised: NetAddress | undefined,
     socket: Socket,
   ): PeerSlot | null {
-    let guests = 0;
+    let guestCount = 0;
     for (const slot of this.slots.values()) {
       if (!this.isGuest(slot.sid)) continue;
       if (slot.link === null && slot.dials.size === 0) this.slots.delete(slot.sid);
-      else if (slot.sid !== sid) guests += 1;
+      else if (slot.sid !== sid) guestCount += 1;
     }
     if (sid < 0 || sid > MEMBER_SID_MAX) {
       this.refuse(socket, `its server id is not between 0 and ${MEMBER_SID_MAX}; check its myid`);
       return null;
     }
-    if (guests >= GUESTS_MAX) {
+    if (guestCount >= GUESTS_MAX) {
       this.refuse(
         socket,
         `${GUESTS_MAX} servers that are not listed in zoo.cfg are already connected`,
@@ -433,16 +433,16 @@ export class ElectionPort {
 
   /** An observer without a sid cannot be dialed back, so its incoming connection is used. */
   private admitAnonymous(socket: Socket, rest: Buffer): void {
-    if (this.anonymous >= ANONYMOUS_MAX) {
+    if (this.anonymousCount >= ANONYMOUS_MAX) {
       this.refuse(socket, `${ANONYMOUS_MAX} observers without a server id are already connected`);
       return;
     }
-    this.anonymous += 1;
+    this.anonymousCount += 1;
     const slot = newSlot(this.nextAnonymousSid);
     this.nextAnonymousSid -= 1;
     this.slots.set(slot.sid, slot);
     socket.on('close', () => {
-      this.anonymous -= 1;
+      this.anonymousCount -= 1;
       this.slots.delete(slot.sid);
     });
     this.adopt(slot, socket, rest);
@@ -453,7 +453,7 @@ export class ElectionPort {
     socket.destroy();
   }
 
-  private dialSoon(slot: PeerSlot): void {
+  private scheduleDial(slot: PeerSlot): void {
     if (slot.dials.size > 0 || slot.cancelRetry !== null) return;
     const waitMs = slot.nextDialAtMs - this.timers.nowMs();
     if (waitMs <= 0) {
@@ -472,8 +472,8 @@ export class ElectionPort {
     slot.cancelRetry?.();
     slot.cancelRetry = null;
     slot.dialedAtMs = this.timers.nowMs();
-    slot.nextDialAtMs = this.timers.nowMs() + slot.pauseMs;
-    slot.pauseMs = Math.min(slot.pauseMs * 2, DIAL_PAUSE_MAX_MS);
+    slot.nextDialAtMs = this.timers.nowMs() + slot.backoffMs;
+    slot.backoffMs = Math.min(slot.backoffMs * 2, DIAL_BACKOFF_MAX_MS);
     const socket = this.network.connect({ host: address.host, port: address.port });
     slot.dials.add(socket);
     const cancelDeadline = this.timers.after(this.options.cnxTimeoutMs, () => {
@@ -492,11 +492,11 @@ export class ElectionPort {
       cancelDials(slot);
       slot.hasFailed = false;
       this.identity.recordReached(slot.sid, socket);
-      tune(socket);
+      configureSocket(socket);
       socket.write(encodeInitialMessage(this.options.sid, this.options.electionAddress));
       if (slot.sid > this.options.sid) {
         // The vote carries our incarnation, in case the peer must verify the source address.
-        if (this.options.boot !== undefined && slot.last !== null) socket.write(frameOf(slot.last));
+        if (this.options.boot !== undefined && slot.lastNotification !== null) socket.write(encodeLengthPrefixed(slot.lastNotification));
         this.halfClose(socket);
         return;
       }
@@ -516,12 +516,12 @@ export class ElectionPort {
 
   private adopt(slot: PeerSlot, socket: Socket, rest: Buffer): void {
     const cancelDeadline = this.isGuest(slot.sid) ? this.awaitVote(slot.sid, socket) : null;
-    const link = new ElectionLink(slot.sid, socket, this.handlersOf(slot, cancelDeadline));
-    this.use(slot, link);
+    const link = new ElectionLink(slot.sid, socket, this.createLinkHandlers(slot, cancelDeadline));
+    this.attachLink(slot, link);
     link.start(rest);
   }
 
-  private use(slot: PeerSlot, link: ElectionLink): void {
+  private attachLink(slot: PeerSlot, link: ElectionLink): void {
     // The new connection replaces the old one, so the peer is not reported as down.
     closeLink(slot);
     slot.cancelRetry?.();
@@ -532,21 +532,21 @@ export class ElectionPort {
     this.options.log[slot.hasTimedOut ? 'debug' : 'info'](
       `election connection to server ${slot.sid} is up`,
     );
-    if (slot.last !== null) link.send(slot.last);
+    if (slot.lastNotification !== null) link.send(slot.lastNotification);
     this.options.handlers.onLinkUp?.(slot.sid);
   }
 
-  private handlersOf(slot: PeerSlot, cancelDeadline: Cancel | null = null): ElectionLinkHandlers {
+  private createLinkHandlers(slot: PeerSlot, cancelDeadline: Cancel | null = null): ElectionLinkHandlers {
     return {
       onNotification: (_, vote) => {
         cancelDeadline?.();
-        slot.pauseMs = DIAL_PAUSE_MIN_MS;
+        slot.backoffMs = DIAL_BACKOFF_MIN_MS;
         slot.lacksPings = vote.heartbeatMs === undefined;
         if (slot.lacksPings) slot.hasTimedOut = false;
         // Followers could not dial such a leader. It can still vote for others and follow.
-        const isBarred = slot.cancelRecheck !== null && vote.leader === slot.sid;
-        const counted = isBarred ? { ...vote, leader: NO_VOTE.leader } : vote;
-        this.options.handlers.onNotification(slot.sid, counted);
+        const isIneligible = slot.cancelRecheck !== null && vote.leader === slot.sid;
+        const effectiveVote = isIneligible ? { ...vote, leader: NO_VOTE.leader } : vote;
+        this.options.handlers.onNotification(slot.sid, effectiveVote);
       },
       onDown: (_, reason) => {
         this.options.log.info(`election connection to server ${slot.sid} is down`, { reason });
@@ -587,7 +587,7 @@ export class ElectionPort {
     this.options.handlers.onLinkDown?.(slot.sid);
   }
 
-  private slotOf(sid: number): PeerSlot | null {
+  private getOrCreateSlot(sid: number): PeerSlot | null {
     let slot = this.slots.get(sid);
     if (slot === undefined) {
       if (sid === this.options.sid || !this.options.peers.has(sid)) return null;
@@ -601,15 +601,15 @@ export class ElectionPort {
     const { log } = this.options;
     const text = `cannot reach server ${slot.sid} at ${formatAddress(address.host, address.port)}`;
     // A guest gets a new slot with each request, so `hasFailed` alone would not limit the log.
-    const isKnown =
+    const isRepeat =
       slot.hasFailed || (this.isGuest(slot.sid) && this.bursts.open('guest') === null);
-    if (isKnown) log.debug(text, { error: error.message });
+    if (isRepeat) log.debug(text, { error: error.message });
     else log.warn(`${text}; retrying until a leader is found`, { error: error.message });
     slot.hasFailed = true;
   }
 
   private warnRefused(socket: Socket, reason: string): void {
-    const text = `refused an election connection from ${remoteOf(socket)}: ${reason}`;
+    const text = `refused an election connection from ${formatRemote(socket)}: ${reason}`;
     this.bursts.warn(this.options.log, `${socket.remoteAddress} ${reason}`, text);
   }
 }
@@ -619,7 +619,7 @@ function dialBackAddress(
   advertised: NetAddress,
   { remoteAddress = '', localAddress }: Socket,
 ): NetAddress {
-  const host = plainAddress(remoteAddress);
+  const host = unmapIpv4(remoteAddress);
   return isLoopback(host) || remoteAddress === localAddress
     ? advertised
     : { host, port: advertised.port };
@@ -646,8 +646,8 @@ function newSlot(sid: number): PeerSlot {
     lacksPings: false,
     hasTimedOut: false,
     cancelRecheck: null,
-    last: null,
-    pauseMs: DIAL_PAUSE_MIN_MS,
+    lastNotification: null,
+    backoffMs: DIAL_BACKOFF_MIN_MS,
     nextDialAtMs: 0,
     mayCrossUntilMs: Number.NEGATIVE_INFINITY,
     cancelRetry: null,

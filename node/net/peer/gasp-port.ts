@@ -10,7 +10,7 @@
  */
 
 import { createHmac, timingSafeEqual } from 'node:crypto';
-import { type ClusterKey, formsOf } from '../../core/boards/key-forms.ts';
+import { type ClusterKey, keyVariants } from '../../core/boards/key-forms.ts';
 import type { Cancel, Timers } from '../../core/clock.ts';
 import type { Log } from '../../core/log-sink.ts';
 import { decodeCbor, encodeCbor } from '../../formats/cbor.ts';
@@ -94,11 +94,11 @@ export class GaspPort {
   }
 
   /** Sends the gasp to all peers at cached addresses: a failing board has no time for DNS. */
-  announce(reason: string): void {
+  broadcast(reason: string): void {
     const { sid, boot, key, peers } = this.options;
     for (let count = 0; count < COPIES; count += 1) {
-      for (const form of formsOf(key)) {
-        const bytes = encodeGasp({ sid, boot, reason }, count, form);
+      for (const keyVariant of keyVariants(key)) {
+        const bytes = encodeGasp({ sid, boot, reason }, count, keyVariant);
         for (const to of peers.values()) this.port?.send(bytes, to);
       }
     }
@@ -140,7 +140,7 @@ export class GaspPort {
 export function encodeGasp(gasp: Gasp, count: number, key: Uint8Array): Uint8Array {
   const reason = gasp.reason.slice(0, REASON_CHARS_MAX);
   const body = encodeCbor([VERSION, gasp.sid, gasp.boot, count, reason]);
-  return Buffer.concat([body, macOf(body, key)]);
+  return Buffer.concat([body, computeMac(body, key)]);
 }
 
 /** Null unless the bytes are a well-formed gasp signed with this key. */
@@ -149,7 +149,7 @@ export function decodeGasp(bytes: Uint8Array, key: ClusterKey): Gasp | null {
   const body = bytes.subarray(0, bytes.length - MAC_BYTES);
   const mac = bytes.subarray(bytes.length - MAC_BYTES);
   // Authenticate before decoding anything.
-  if (!formsOf(key).some((form) => timingSafeEqual(macOf(body, form), mac))) return null;
+  if (!keyVariants(key).some((keyVariant) => timingSafeEqual(computeMac(body, keyVariant), mac))) return null;
   let item: unknown;
   try {
     item = decodeCbor(body);
@@ -163,6 +163,6 @@ export function decodeGasp(bytes: Uint8Array, key: ClusterKey): Gasp | null {
   return { sid, boot, reason };
 }
 
-function macOf(body: Uint8Array, key: Uint8Array): Buffer {
+function computeMac(body: Uint8Array, key: Uint8Array): Buffer {
   return createHmac('sha256', key).update(body).digest();
 }

@@ -4,7 +4,7 @@
  * queue is bounded: a peer that stops reading is disconnected.
  */
 import { InvariantError, invariant } from '../../core/invariant.ts';
-import { type TxnRecord, txnOf } from '../../core/zab/journal-record.ts';
+import { type TxnRecord, toTxnRecord } from '../../core/zab/journal-record.ts';
 import type { ZabMessage } from '../../core/zab/messages.ts';
 import type { Zxid } from '../../core/zxid.ts';
 import { encodeMessage } from '../../jute/quorum-packet.ts';
@@ -43,7 +43,7 @@ export interface QuorumLinkLimits {
 }
 
 /** A writer that has grown past this size is not reused. */
-const WRITER_BYTES_KEPT = 256 * 1024;
+const REUSED_WRITER_BYTES_MAX = 256 * 1024;
 
 export class QuorumLink {
   readonly id: number;
@@ -52,12 +52,12 @@ export class QuorumLink {
   private readonly handlers: QuorumLinkHandlers;
   private readonly stream: QuorumStream;
   private readonly counts = new LinkCounts();
-  private readonly sinceMs: number;
+  private readonly connectedAtMs: number;
   private writer = new JuteWriter();
   private snapshot: Generator<Buffer, void> | null = null;
   private isDirty = false;
   /** The first packet has arrived. Until then, a trickle of bytes must not keep the link open. */
-  private isIntroduced = false;
+  private hasFirstPacket = false;
   private oversizeBytes = 0;
   private isOpen = true;
   private downReason = 'the peer closed the connection';
@@ -74,14 +74,14 @@ export class QuorumLink {
     this.socket = socket;
     this.limits = limits;
     this.handlers = handlers;
-    this.sinceMs = handlers.nowMs();
+    this.connectedAtMs = handlers.nowMs();
     this.stream = new QuorumStream(stream);
     socket.on('error', (error) => {
       this.downReason = error.message;
     });
     socket.on('close', () => {
       if (this.closingSinceMs !== null) handlers.onClosed(handlers.nowMs() - this.closingSinceMs);
-      this.goDown(this.downReason);
+      this.handleDisconnect(this.downReason);
     });
     socket.on('data', (chunk) => this.read(chunk));
   }
@@ -103,7 +103,7 @@ export class QuorumLink {
   get stats(): LinkStats {
     return {
       remote: formatJavaAddress(this.socket.remoteAddress ?? '', this.socket.remotePort ?? 0),
-      ageMs: this.handlers.nowMs() - this.sinceMs,
+      ageMs: this.handlers.nowMs() - this.connectedAtMs,
       queuedBytes: this.outboundBytes,
       counts: this.counts,
     };
@@ -113,10 +113,10 @@ export class QuorumLink {
     if (!this.isUsable) return;
     invariant(message.type !== 'snap', 'a snapshot must be sent with sendSnapshot');
     this.counts.recordSent(message);
-    const before = this.writer.length;
+    const startLength = this.writer.length;
     encodeMessage(this.writer, message);
     const { outboundBytesMax, packetBytesMax } = this.limits;
-    const bytes = this.writer.length - before;
+    const bytes = this.writer.length - startLength;
     if (bytes > packetBytesMax) this.oversizeBytes += bytes;
     if (this.outboundBytes - this.oversizeBytes > outboundBytesMax) {
       this.fail(`slow peer: more than ${outboundBytesMax} bytes are unread`);
@@ -143,7 +143,7 @@ export class QuorumLink {
     this.isDirty = false;
     if (!this.isUsable || this.snapshot !== null || this.writer.length === 0) return;
     const bytes = this.writer.take();
-    if (this.writer.capacity > WRITER_BYTES_KEPT) this.writer = new JuteWriter();
+    if (this.writer.capacity > REUSED_WRITER_BYTES_MAX) this.writer = new JuteWriter();
     this.socket.write(bytes);
   }
 
@@ -192,12 +192,12 @@ export class QuorumLink {
     let batch: TxnRecord[] = [];
     for (let isFirst = true; this.isUsable; isFirst = false) {
       const message = this.parse();
-      if (message !== null) this.isIntroduced = true;
+      if (message !== null) this.hasFirstPacket = true;
       const isPartial = message === null && isFirst && this.isUsable;
-      if (isPartial && (this.isIntroduced || this.stream.isInSnapshot))
+      if (isPartial && (this.hasFirstPacket || this.stream.isInSnapshot))
         this.handlers.onActive(this);
       if (message?.type === 'proposal') {
-        batch.push(txnOf(message));
+        batch.push(toTxnRecord(message));
         continue;
       }
       if (batch.length > 0) this.deliver(batch);
@@ -228,7 +228,7 @@ export class QuorumLink {
     }
   }
 
-  private goDown(reason: string): void {
+  private handleDisconnect(reason: string): void {
     if (!this.isOpen) return;
     this.close();
     this.handlers.onDown(this, reason);

@@ -16,7 +16,7 @@ import type { SnapStreamSource } from '../../jute/snapshot-stream.ts';
 import { Listener, type ListenPolicy } from '../listener.ts';
 import { LogBurst } from '../log-burst.ts';
 import type { Network, Socket } from '../network.ts';
-import { formatAddress, type NetAddress, remoteOf, tune } from '../sockets.ts';
+import { formatAddress, type NetAddress, formatRemote, configureSocket } from '../sockets.ts';
 import { systemTimers } from '../system-clock.ts';
 import { systemNetwork } from '../system-network.ts';
 import type { LinkStats } from './link-stats.ts';
@@ -79,7 +79,7 @@ export class QuorumPort {
   /** The connection times of learners that have sent nothing yet, oldest first. */
   private readonly unidentified = new Map<number, number>();
   private readonly remotes = new Map<number, string>();
-  private isFlushDue = false;
+  private isFlushScheduled = false;
   private dirty: QuorumLink[] = [];
   private lastLink = 0;
   private isClosed = false;
@@ -135,8 +135,8 @@ export class QuorumPort {
     socket.once('connect', () => {
       cancelDeadline();
       if (this.links.get(link.id) !== link) return;
-      tune(socket);
-      this.remotes.set(link.id, remoteOf(socket));
+      configureSocket(socket);
+      this.remotes.set(link.id, formatRemote(socket));
       this.options.handlers.onUp(link.id);
     });
     return link.id;
@@ -173,9 +173,9 @@ export class QuorumPort {
    * if the learner has not identified itself, because then only this port knows its address.
    */
   close(link: number, reason?: string): void {
-    if (reason !== undefined && this.unidentified.has(link)) this.warnUnknown(link, reason);
+    if (reason !== undefined && this.unidentified.has(link)) this.warnUnidentified(link, reason);
     this.links.get(link)?.close();
-    this.forget(link);
+    this.removeLink(link);
   }
 
   /** Closes a link whose peer is overloading this server; `onDown` follows. */
@@ -208,16 +208,16 @@ export class QuorumPort {
       return;
     }
     if (this.learners.size >= this.options.learnersMax && !this.evictOldest()) {
-      const text = `refused a learner from ${remoteOf(socket)}`;
+      const text = `refused a learner from ${formatRemote(socket)}`;
       this.bursts.warn(this.options.log, 'full', `${text}: ${this.learners.size} are connected`);
       socket.destroy();
       return;
     }
-    tune(socket);
+    configureSocket(socket);
     const link = this.addLink(socket, 'learner');
     this.learners.add(link.id);
     this.unidentified.set(link.id, this.timers.nowMs());
-    this.remotes.set(link.id, remoteOf(socket));
+    this.remotes.set(link.id, formatRemote(socket));
     this.options.handlers.onAccept(link.id);
   }
 
@@ -246,9 +246,9 @@ export class QuorumPort {
         this.unidentified.delete(id);
         this.options.handlers.onMessage(id, message);
       },
-      onFail: ({ id }, reason) => this.failed(id, reason),
+      onFail: ({ id }, reason) => this.logFailure(id, reason),
       onDown: ({ id }, reason) => {
-        this.forget(id);
+        this.removeLink(id);
         this.options.handlers.onDown(id, reason);
       },
       onActive: ({ id }) => this.options.handlers.onActive?.(id),
@@ -261,7 +261,7 @@ export class QuorumPort {
     return link;
   }
 
-  private forget(link: number): void {
+  private removeLink(link: number): void {
     this.links.delete(link);
     this.learners.delete(link);
     this.unidentified.delete(link);
@@ -270,15 +270,15 @@ export class QuorumPort {
 
   private markDirty(link: QuorumLink): void {
     this.dirty.push(link);
-    if (this.isFlushDue) return;
-    this.isFlushDue = true;
+    if (this.isFlushScheduled) return;
+    this.isFlushScheduled = true;
     this.timers.afterIteration(() => {
-      this.isFlushDue = false;
+      this.isFlushScheduled = false;
       this.flush();
     });
   }
 
-  private warnUnknown(link: number, reason: string): void {
+  private warnUnidentified(link: number, reason: string): void {
     const text = `closed the link from ${this.remoteOf(link)}, which has not identified itself`;
     this.bursts.warn(
       this.options.log,
@@ -288,7 +288,7 @@ export class QuorumPort {
   }
 
   /** Logs why a link failed; the core only learns that it is down. */
-  private failed(link: number, reason: string): void {
+  private logFailure(link: number, reason: string): void {
     const remote = this.remotes.get(link);
     if (remote === undefined) return;
     // Learners are few, so each gets a line. Unidentified connections are grouped by reason.

@@ -21,20 +21,20 @@ import type { Role } from '../../core/zab/outputs.ts';
 import type { ZabPeer } from '../../core/zab/peer.ts';
 import type { Store } from '../../replica/store.ts';
 import type { BoardReports } from './board-reports.ts';
-import type { FaultCause, FaultMemory } from './fault-memory.ts';
+import type { FaultCause, FaultStore } from './fault-memory.ts';
 import {
   consecutiveHalts,
   pendingHalt,
   RejoinBackoff,
-  type RejoinTimes,
+  type RejoinTimeouts,
 } from './rejoin-backoff.ts';
 
 /** Keeps two warm boards from passing leadership back and forth. */
 const TRANSFER_INTERVAL_MS = 600_000;
 /** Boards with a common fault all report it within this time. */
 const COMMON_FAULT_MS = 3000;
-const NEEDED = 'it is not safe to take down';
-const HOLD = 'the board is hot or its voltage is low';
+const UNSAFE_REASON = 'it is not safe to take down';
+const SNAPSHOT_HOLD_REASON = 'the board is hot or its voltage is low';
 
 export interface BoardSource {
   poll(): Promise<BoardState>;
@@ -57,11 +57,11 @@ export interface BoardMonitorOptions {
   /** Null for a board without signals. */
   readonly source: BoardSource | null;
   /** Without a fault record store, the server skips the rejoin backoff. */
-  readonly faults?: FaultMemory | undefined;
-  readonly rejoinTimes: RejoinTimes;
+  readonly faults?: FaultStore | undefined;
+  readonly rejoinTimes: RejoinTimeouts;
   readonly server: MonitoredServer;
   readonly store: Pick<Store, 'holdSnapshots' | 'releaseSnapshots' | 'isLowOnSpace'>;
-  readonly boards: Pick<BoardReports, 'setLocalState' | 'isAnyBetter' | 'waitsFor'>;
+  readonly boards: Pick<BoardReports, 'setLocalState' | 'hasHealthyCandidate' | 'rejoinWait'>;
   readonly clock: Clock;
   readonly log: Log;
 }
@@ -72,22 +72,22 @@ export class BoardMonitor {
   private readonly actions = new Map<SignalName, FaultAction>();
   private backoff: RejoinBackoff | null = null;
   private isDegraded = false;
-  private asksToGo = false;
+  private requestsHalt = false;
   private degradedSinceMs = 0;
   /** The leader has denied this board's request to halt. */
-  private isNeeded = false;
+  private isHaltDenied = false;
   private haltSuppressedUntilMs = Number.NEGATIVE_INFINITY;
   private holdsSnapshots = false;
   private readonly transferredAtMs = new Map<SignalName, number>();
   private isStopped = false;
-  private cancel: Cancel | null = null;
+  private cancelPoll: Cancel | null = null;
 
   constructor(options: BoardMonitorOptions) {
     this.options = options;
   }
 
   /** Why the server has not joined the ensemble; null if it is not waiting for its board. */
-  get waitsFor(): string | null {
+  get waitReason(): string | null {
     if (this.backoff === null) return null;
     return this.backoff.wait?.reason ?? 'waiting for the first power supply readings';
   }
@@ -95,21 +95,21 @@ export class BoardMonitor {
   /** Joins the ensemble, immediately or once the board has recovered. */
   join(): void {
     const { config, source, faults, rejoinTimes: times, server, boards, clock, log } = this.options;
-    const stop = pendingHalt(faults, config.faults);
-    if (stop === null && source?.isClear !== false) return server.step({ type: 'start' });
-    const { cause = 'power', reason = '' } = stop?.fault ?? {};
+    const halt = pendingHalt(faults, config.faults);
+    if (halt === null && source?.isClear !== false) return server.step({ type: 'start' });
+    const { cause = 'power', reason = '' } = halt?.fault ?? {};
     if (cause !== 'power' && cause !== 'card') source?.resume(cause, reason);
     this.haltSuppressedUntilMs = Number.POSITIVE_INFINITY;
     server.step({ type: 'lookOn' });
     const onRejoin = (hasRecovered: boolean): void => {
       this.haltSuppressedUntilMs = clock.nowMs() + (hasRecovered ? 0 : times.relapseWindowMs);
       this.backoff = null;
-      boards.waitsFor = null;
+      boards.rejoinWait = null;
       server.step({ type: 'start' });
     };
-    const othersLead = (): boolean | null => server.peer.othersHaveLeader;
-    this.backoff = new RejoinBackoff({ stop, times, clock, log, othersLead, onRejoin });
-    boards.waitsFor = this.backoff.wait;
+    const othersHaveLeader = (): boolean | null => server.peer.othersHaveLeader;
+    this.backoff = new RejoinBackoff({ halt, times, clock, log, othersHaveLeader, onRejoin });
+    boards.rejoinWait = this.backoff.wait;
   }
 
   async start(): Promise<void> {
@@ -117,17 +117,17 @@ export class BoardMonitor {
     const state = source === null ? null : await source.poll();
     if (this.isStopped) return;
     this.state = state;
-    if (state !== null) this.act(state);
+    if (state !== null) this.applyFindings(state);
     this.backoff?.handlePoll(state);
-    boards.waitsFor = this.backoff?.wait ?? null;
+    boards.rejoinWait = this.backoff?.wait ?? null;
     if (this.isStopped) return;
-    this.cancel = clock.after(SENSOR_POLL_MS, () => void this.start());
+    this.cancelPoll = clock.after(SENSOR_POLL_MS, () => void this.start());
   }
 
   /** Stops polling. A poll in progress has no effect. */
   stop(): void {
     this.isStopped = true;
-    this.cancel?.();
+    this.cancelPoll?.();
   }
 
   /** Records the fault for the server's next start. */
@@ -148,14 +148,14 @@ export class BoardMonitor {
   }
 
   /** Handles the leader's response to a request to halt. */
-  handlePermission(mayGo: boolean): void {
-    const halt = this.state?.findings.find(wantsToHalt);
-    if (!this.asksToGo || halt === undefined || this.isStopped) return;
+  handlePermission(isGranted: boolean): void {
+    const halt = this.state?.findings.find(requiresHalt);
+    if (!this.requestsHalt || halt === undefined || this.isStopped) return;
     // Defer until the packet has been processed, or the dying gasp would wait behind it.
     const { clock, server } = this.options;
-    if (mayGo) return clock.afterIteration(() => server.failStop(halt.reason, halt.signal));
-    if (!this.isNeeded) this.options.log.warn(`this board keeps running: ${NEEDED}`);
-    this.isNeeded = true;
+    if (isGranted) return clock.afterIteration(() => server.failStop(halt.reason, halt.signal));
+    if (!this.isHaltDenied) this.options.log.warn(`this board keeps running: ${UNSAFE_REASON}`);
+    this.isHaltDenied = true;
   }
 
   /** Yields metrics, but only for signals that the board supports. */
@@ -163,38 +163,38 @@ export class BoardMonitor {
     const celsius = celsiusOf(this.state);
     if (celsius !== null) yield ['board_temperature_celsius', celsius];
     const signals = ['heat', 'voltage'] as const;
-    const isWatched = signals.some(
+    const isMonitored = signals.some(
       (signal) => (this.state?.readings.get(signal)?.state ?? 'unsupported') !== 'unsupported',
     );
-    if (isWatched) yield ['snapshots_held', this.holdsSnapshots ? 1 : 0];
+    if (isMonitored) yield ['snapshots_held', this.holdsSnapshots ? 1 : 0];
   }
 
-  private act(state: BoardState): void {
+  private applyFindings(state: BoardState): void {
     const { findings } = state;
     const { server, store, boards, clock } = this.options;
     this.logFindings(findings);
     const shouldHold = findings.some(({ holdsSnapshots }) => holdsSnapshots);
-    this.hold(shouldHold && !store.isLowOnSpace);
+    this.setSnapshotHold(shouldHold && !store.isLowOnSpace);
     // Check all findings: a more severe one that outlasted its cause must not hide a current one.
     const urgent = findings.find((it) => it.action === 'halt' && this.haltsImmediately(it));
     if (urgent !== undefined) return server.failStop(urgent.reason, urgent.signal);
-    const halt = findings.find(wantsToHalt);
+    const halt = findings.find(requiresHalt);
     const faults = findings.filter(({ action }) => action !== 'observe');
     const fault = halt ?? faults.find(({ isBadNow }) => isBadNow) ?? faults[0];
     const isDegraded = fault !== undefined;
-    this.isNeeded &&= halt !== undefined;
+    this.isHaltDenied &&= halt !== undefined;
     if (isDegraded !== this.isDegraded) {
       this.isDegraded = isDegraded;
       this.degradedSinceMs = clock.nowMs();
       server.step({ type: 'boardDegraded', isDegraded });
     }
-    this.asksToGo = halt !== undefined && clock.nowMs() >= this.haltSuppressedUntilMs;
+    this.requestsHalt = halt !== undefined && clock.nowMs() >= this.haltSuppressedUntilMs;
     boards.setLocalState({
       health: isDegraded ? 'degraded' : 'sound',
-      reason: [fault?.reason ?? '', ...(this.isNeeded ? [NEEDED] : [])].join('; '),
+      reason: [fault?.reason ?? '', ...(this.isHaltDenied ? [UNSAFE_REASON] : [])].join('; '),
       sinceMs: fault?.sinceMs ?? null,
       celsius: celsiusOf(state),
-      asksToGo: this.asksToGo,
+      asksToGo: this.requestsHalt,
     });
     if (fault !== undefined && server.role === 'leading') this.maybeTransferLeadership(fault);
   }
@@ -214,8 +214,8 @@ export class BoardMonitor {
       const { signal, action, reason } = finding;
       if (this.actions.get(signal) === action) continue;
       this.actions.set(signal, action);
-      const follows = this.backoff !== null ? 'keeps waiting' : formatAction(finding);
-      const text = `${reason}: this server ${follows}`;
+      const consequence = this.backoff !== null ? 'keeps waiting' : formatAction(finding);
+      const text = `${reason}: this server ${consequence}`;
       if (action === 'observe') log.info(text);
       else log.warn(text);
     }
@@ -226,27 +226,27 @@ export class BoardMonitor {
     }
   }
 
-  private hold(holdsSnapshots: boolean): void {
+  private setSnapshotHold(holdsSnapshots: boolean): void {
     if (holdsSnapshots === this.holdsSnapshots) return;
     this.holdsSnapshots = holdsSnapshots;
     const { store, log } = this.options;
-    if (holdsSnapshots) store.holdSnapshots(HOLD);
-    else store.releaseSnapshots(HOLD);
-    log.info(holdsSnapshots ? `snapshots are paused while ${HOLD}` : 'snapshots are resumed');
+    if (holdsSnapshots) store.holdSnapshots(SNAPSHOT_HOLD_REASON);
+    else store.releaseSnapshots(SNAPSHOT_HOLD_REASON);
+    log.info(holdsSnapshots ? `snapshots are paused while ${SNAPSHOT_HOLD_REASON}` : 'snapshots are resumed');
   }
 
   private maybeTransferLeadership({ signal, reason }: Finding): void {
     const nowMs = this.options.clock.nowMs();
     if (nowMs - this.degradedSinceMs < COMMON_FAULT_MS) return;
     const lastMs = this.transferredAtMs.get(signal) ?? Number.NEGATIVE_INFINITY;
-    if (nowMs - lastMs < TRANSFER_INTERVAL_MS || !this.options.boards.isAnyBetter()) return;
+    if (nowMs - lastMs < TRANSFER_INTERVAL_MS || !this.options.boards.hasHealthyCandidate()) return;
     this.transferredAtMs.set(signal, nowMs);
     this.options.server.transferLeadership(reason);
   }
 }
 
 /** Undervoltage is intermittent, so it also counts between bursts. Critical readings do not. */
-function wantsToHalt({ action, asksFirst, endsInMs }: Finding): boolean {
+function requiresHalt({ action, asksFirst, endsInMs }: Finding): boolean {
   return action === 'halt' && (asksFirst || endsInMs === undefined);
 }
 

@@ -17,7 +17,7 @@ import type {
   Health,
 } from '../../core/boards/board-report.ts';
 import { sharedDomainCount } from '../../core/boards/domains.ts';
-import { isQuorumWithout, mayFail } from '../../core/boards/spare.ts';
+import { isQuorumWithout, toleratedFailures } from '../../core/boards/spare.ts';
 import type { Cancel, Clock } from '../../core/clock.ts';
 import { type Notification, PeerState } from '../../core/zab/election/vote.ts';
 import type { Input } from '../../core/zab/inputs.ts';
@@ -61,7 +61,7 @@ const REPORT_INTERVAL_MS = 5000;
 const LOOKING_MS = 10_000;
 const ONLINE_ROLES: ReadonlySet<BoardRole> = new Set(['leading', 'following', 'observing']);
 /** The maximum assumed delay of a message. */
-const LATE_MS = 1000;
+const MESSAGE_DELAY_MS_MAX = 1000;
 /** Exceeds any count of shared domains: a degraded board leads only if all are degraded. */
 const DEGRADED_RANK = 1000;
 
@@ -89,9 +89,9 @@ interface HaltNotice {
 
 export class BoardReports {
   private readonly options: BoardReportsOptions;
-  private own = HEALTHY;
+  private localState = HEALTHY;
   /** Why this server has not joined yet; null once it has. */
-  waitsFor: RejoinWait | null = null;
+  rejoinWait: RejoinWait | null = null;
   private reportedAtMs = Number.NEGATIVE_INFINITY;
   /** As leader: the last report of each learner in this epoch. */
   private readonly received = new Map<number, ReceivedReport>();
@@ -100,14 +100,14 @@ export class BoardReports {
   /** Servers that are electing a leader or waiting, and the time of their last notification. */
   private readonly looking = new Map<number, { readonly role: BoardRole; readonly atMs: number }>();
   /** When each other board was last seen online. */
-  private readonly leftAtMs = new Map<number, number>();
+  private readonly lastOnlineMs = new Map<number, number>();
   private readonly permissions: HaltPermissions;
   /** As learner: the leader's latest message. */
-  private news: { readonly message: BoardsMessage; readonly atMs: number } | null = null;
+  private leaderView: { readonly message: BoardsMessage; readonly atMs: number } | null = null;
   /** The id of each server's latest known incarnation. */
   private readonly latestIncarnations: Map<number, string>;
-  private shown = '';
-  private shownFigures = '';
+  private publishedState = '';
+  private publishedMetrics = '';
   private cancel: Cancel | null = null;
 
   constructor(options: BoardReportsOptions) {
@@ -124,18 +124,18 @@ export class BoardReports {
     this.cancel?.();
   }
 
-  entered(role: Role): void {
+  handleRoleChange(role: Role): void {
     this.received.clear();
     this.permissions.clear();
-    this.news = null;
+    this.leaderView = null;
     this.reportedAtMs = Number.NEGATIVE_INFINITY;
     if (role !== 'looking') this.refresh();
   }
 
   /** Sets the local board's state. A change is reported immediately. */
-  setLocalState(own: LocalBoardState): void {
-    const isChanged = isChange(this.own, own);
-    this.own = own;
+  setLocalState(state: LocalBoardState): void {
+    const isChanged = hasChanged(this.localState, state);
+    this.localState = state;
     if (isChanged) this.reportedAtMs = Number.NEGATIVE_INFINITY;
     if (isChanged) this.refresh();
   }
@@ -147,7 +147,7 @@ export class BoardReports {
   }
 
   /** As leader: whether a healthy, synchronized voter could take over. */
-  isAnyBetter(): boolean {
+  hasHealthyCandidate(): boolean {
     const { verifier } = this.options.zab;
     return this.learners().some(
       ({ sid, isCounted }) => isCounted && verifier.weightOf(sid) > 0 && this.isHealthy(sid),
@@ -167,23 +167,23 @@ export class BoardReports {
   }
 
   /** As leader: handles a learner's health report. */
-  fromLearner(link: number, sid: number, message: ZabMessage): void {
+  handleLearnerMessage(link: number, sid: number, message: ZabMessage): void {
     if (message.type !== 'board') return;
     const { report } = message;
-    const behind = lag(this.options.lastZxid(), report.zxid);
-    const before = this.received.get(sid);
+    const behind = computeLag(this.options.lastZxid(), report.zxid);
+    const previous = this.received.get(sid);
     this.received.set(sid, { link, report, atMs: this.nowMs, behind });
     this.recordHalt(sid, report);
-    for (const end of report.ends) this.adoptHalt(end);
-    this.permissions.handleRequest(sid, link, report.asksToGo, this.present());
-    const isChanged = before?.link !== link || isChange(before.report, report) || report.asksToGo;
+    for (const halt of report.ends) this.adoptHalt(halt);
+    this.permissions.handleRequest(sid, link, report.asksToGo, this.onlineVoters());
+    const isChanged = previous?.link !== link || hasChanged(previous.report, report) || report.asksToGo;
     if (isChanged) this.reportedAtMs = Number.NEGATIVE_INFINITY;
     if (isChanged) this.refresh();
   }
 
   /** As learner: handles the leader's view of all boards. */
-  fromLeader(message: BoardsMessage): void {
-    this.news = { message, atMs: this.nowMs };
+  handleLeaderMessage(message: BoardsMessage): void {
+    this.leaderView = { message, atMs: this.nowMs };
     for (const board of message.news) {
       // A leader that missed the board's dying gasp reports no health for it.
       if (ONLINE_ROLES.has(board.role) || board.health !== null) this.recordHalt(board.sid, board);
@@ -192,20 +192,20 @@ export class BoardReports {
       }
       const isOffline = board.role === 'offline';
       if (!isOffline || board.forMs !== null) {
-        this.leftAtMs.set(board.sid, this.nowMs - (isOffline ? (board.forMs ?? 0) : 0));
+        this.lastOnlineMs.set(board.sid, this.nowMs - (isOffline ? (board.forMs ?? 0) : 0));
       }
     }
-    this.show();
+    this.publishView();
   }
 
   /** Call before passing the input to the core. */
   handleInput(input: Input): void {
-    if (input.type === 'notification') this.notified(input.from, input.notification);
-    else if (input.type === 'failStop') this.announced(input.sid, input.boot, input.reason);
+    if (input.type === 'notification') this.handleNotification(input.from, input.notification);
+    else if (input.type === 'failStop') this.handleDyingGasp(input.sid, input.boot, input.reason);
   }
 
   /** Handles a dying gasp from incarnation `boot` of a server. */
-  private announced(sid: number, boot: string, reason: string): void {
+  private handleDyingGasp(sid: number, boot: string, reason: string): void {
     const known = this.received.get(sid)?.report.boot;
     if (known !== undefined && known !== boot) return;
     this.haltNotices.set(sid, { reason, atMs: this.nowMs, link: this.linkOf(sid) });
@@ -215,7 +215,7 @@ export class BoardReports {
   }
 
   /** As leader: the reason is reported until the server joins. Returns whether it is new. */
-  refused(sid: number, reason: string): boolean {
+  recordRejection(sid: number, reason: string): boolean {
     if (this.haltNotices.get(sid)?.reason === reason) return false;
     this.haltNotices.set(sid, { reason, atMs: this.nowMs, link: undefined });
     this.looking.delete(sid);
@@ -223,11 +223,11 @@ export class BoardReports {
     return true;
   }
 
-  private notified(sid: number, { state, electionEpoch }: Notification): void {
+  private handleNotification(sid: number, { state, electionEpoch }: Notification): void {
     if (state !== PeerState.looking) return;
     // A notification sent before the dying gasp may arrive after it.
-    const endedMs = this.haltNotices.get(sid)?.atMs ?? Number.NEGATIVE_INFINITY;
-    if (this.nowMs - endedMs < LATE_MS) return;
+    const haltedMs = this.haltNotices.get(sid)?.atMs ?? Number.NEGATIVE_INFINITY;
+    if (this.nowMs - haltedMs < MESSAGE_DELAY_MS_MAX) return;
     const role = electionEpoch === 0 ? 'waiting' : 'looking';
     this.looking.set(sid, { role, atMs: this.nowMs });
   }
@@ -239,14 +239,14 @@ export class BoardReports {
 
   view(): EnsembleView {
     const { config, zab } = this.options;
-    const news = new Map(this.currentSummaries().map((board) => [board.sid, board]));
-    const atMs = zab.leading === null ? (this.news?.atMs ?? this.nowMs) : this.nowMs;
-    const servers = config.servers.length > 0 ? config.servers : [standalone(config)];
+    const summaries = new Map(this.currentSummaries().map((board) => [board.sid, board]));
+    const atMs = zab.leading === null ? (this.leaderView?.atMs ?? this.nowMs) : this.nowMs;
+    const servers = config.servers.length > 0 ? config.servers : [standaloneServer(config)];
     return {
       askedSid: config.sid,
       leaderSid: zab.isServing ? zab.leaderSid : null,
-      boards: servers.map((server) => this.viewOf(server, news.get(server.sid), atMs)),
-      mayFail: this.mayFailNow(),
+      boards: servers.map((server) => this.buildBoardView(server, summaries.get(server.sid), atMs)),
+      mayFail: this.currentTolerance(),
     };
   }
 
@@ -289,7 +289,7 @@ export class BoardReports {
   /** Sends a report if something changed or the last one is too old. */
   private refresh(): void {
     const { zab, toLeader, send } = this.options;
-    const isChanged = this.show();
+    const isChanged = this.publishView();
     // Only the leader can notify the learners that a board is missing.
     if (isChanged && zab.leading !== null) this.reportedAtMs = Number.NEGATIVE_INFINITY;
     if (!zab.isServing || this.nowMs - this.reportedAtMs < REPORT_INTERVAL_MS) return;
@@ -298,7 +298,7 @@ export class BoardReports {
     const message: BoardsMessage = {
       type: 'boards',
       news: this.currentSummaries(),
-      mayFail: this.mayFailNow() ?? -1,
+      mayFail: this.currentTolerance() ?? -1,
       mayGo: this.permissions.sids,
     };
     const links = new Set(this.learners().map(({ link }) => link));
@@ -307,11 +307,11 @@ export class BoardReports {
 
   private report(): BoardReport {
     const { config, boot, lastZxid, card, facts } = this.options;
-    const { health, reason, sinceMs, celsius, asksToGo } = this.own;
+    const { health, reason, sinceMs, celsius, asksToGo } = this.localState;
     const forMs = sinceMs === null ? 0 : Math.max(0, this.nowMs - sinceMs);
     const board = { card: card(), facts: facts(), zxid: lastZxid(), asksToGo };
-    const ends = Array.from(this.haltNotices, ([sid, end]) => {
-      return { sid, reason: end.reason, agoMs: Math.max(0, this.nowMs - end.atMs) };
+    const ends = Array.from(this.haltNotices, ([sid, halt]) => {
+      return { sid, reason: halt.reason, agoMs: Math.max(0, this.nowMs - halt.atMs) };
     });
     return { sid: config.sid, boot, health, reason, forMs, celsius, ...board, ends };
   }
@@ -319,10 +319,10 @@ export class BoardReports {
   /** Returns the leader's view, or a learner's copy of it; empty without a leader. */
   private currentSummaries(): readonly BoardSummary[] {
     if (this.options.zab.leading === null) {
-      const news = this.news?.message.news ?? [];
-      return news.map((board) =>
+      const summaries = this.leaderView?.message.news ?? [];
+      return summaries.map((board) =>
         this.haltNotices.has(board.sid)
-          ? { ...board, ...this.summaryOfMissing(board.sid, this.news?.atMs) }
+          ? { ...board, ...this.summarizeMissing(board.sid, this.leaderView?.atMs) }
           : board,
       );
     }
@@ -331,18 +331,18 @@ export class BoardReports {
       // The server has reconnected since it halted. Other versions may never send a health report.
       if (this.haltNotices.get(sid)?.link !== link) this.haltNotices.delete(sid);
     }
-    const present = this.present();
+    const onlineVoters = this.onlineVoters();
     return this.options.config.servers.map(({ sid }) => ({
-      ...this.summaryOf(sid, learners.get(sid)),
+      ...this.summarize(sid, learners.get(sid)),
       boot: this.latestIncarnations.get(sid) ?? null,
-      isSpare: isQuorumWithout(this.options.zab.verifier, present, sid),
+      isSpare: isQuorumWithout(this.options.zab.verifier, onlineVoters, sid),
     }));
   }
 
-  private summaryOf(sid: number, learner: LearnerHandler | undefined): ReportedSummary {
+  private summarize(sid: number, learner: LearnerHandler | undefined): ReportedSummary {
     if (sid === this.options.config.sid) return { ...this.ownSummary(), role: 'leading' };
     const isOnline = learner !== undefined && !this.haltNotices.has(sid);
-    return isOnline ? this.summaryOfLearner(learner) : this.summaryOfMissing(sid);
+    return isOnline ? this.summarizeLearner(learner) : this.summarizeMissing(sid);
   }
 
   private ownSummary(): Omit<ReportedSummary, 'role'> {
@@ -350,21 +350,21 @@ export class BoardReports {
     return { sid, health, reason, forMs, celsius, card, facts, behind: 0 };
   }
 
-  private summaryOfLearner({
+  private summarizeLearner({
     sid,
     isObserver,
     link,
     ackedZxid,
     boot,
   }: LearnerHandler): ReportedSummary {
-    this.leftAtMs.set(sid, this.nowMs);
+    this.lastOnlineMs.set(sid, this.nowMs);
     if (boot !== null) this.latestIncarnations.set(sid, boot);
     this.looking.delete(sid);
     const role: BoardRole = isObserver ? 'observing' : 'following';
     const received = this.received.get(sid);
-    const acked = lag(this.options.lastZxid(), ackedZxid);
+    const acked = computeLag(this.options.lastZxid(), ackedZxid);
     if (received === undefined || received.link !== link) {
-      const nothing = {
+      const unknownFields = {
         health: null,
         reason: '',
         forMs: null,
@@ -372,7 +372,7 @@ export class BoardReports {
         card: null,
         facts: {},
       };
-      return { sid, role, ...nothing, behind: isObserver ? null : acked };
+      return { sid, role, ...unknownFields, behind: isObserver ? null : acked };
     }
     const { health, reason, forMs, celsius, card, facts } = received.report;
     const lags = [received.behind, isObserver ? null : acked].filter((count) => count !== null);
@@ -382,15 +382,15 @@ export class BoardReports {
   }
 
   /** Durations are relative to `atMs`, like the rest of the message from that time. */
-  private summaryOfMissing(sid: number, atMs = this.nowMs): ReportedSummary {
+  private summarizeMissing(sid: number, atMs = this.nowMs): ReportedSummary {
     const entry = this.haltNotices.get(sid);
-    const leftAtMs = entry?.atMs ?? this.leftAtMs.get(sid);
+    const lastOnlineMs = entry?.atMs ?? this.lastOnlineMs.get(sid);
     return {
       sid,
       role: this.lookingRole(sid) ?? 'offline',
       health: entry === undefined ? null : 'failed',
       reason: entry?.reason ?? '',
-      forMs: leftAtMs === undefined ? null : atMs - leftAtMs,
+      forMs: lastOnlineMs === undefined ? null : atMs - lastOnlineMs,
       celsius: null,
       card: null,
       facts: {},
@@ -403,7 +403,7 @@ export class BoardReports {
     return entry === undefined || this.nowMs - entry.atMs > LOOKING_MS ? null : entry.role;
   }
 
-  private viewOf(server: ServerSpec, news: BoardSummary | undefined, atMs: number): BoardView {
+  private buildBoardView(server: ServerSpec, summary: BoardSummary | undefined, atMs: number): BoardView {
     const { config, clock } = this.options;
     const { sid, host, role: kind } = server;
     const identity = {
@@ -412,29 +412,29 @@ export class BoardReports {
       clientPort: server.clientPort ?? null,
       isObserver: kind === 'observer',
     };
-    const since = (forMs: number | null): number | null =>
+    const toWallClock = (forMs: number | null): number | null =>
       forMs === null ? null : Math.round(clock.wallMs() - (this.nowMs - atMs) - forMs);
     if (sid === config.sid) {
       const { health, reason, forMs, celsius, card, facts } = this.ownSummary();
-      const { waitsFor } = this;
-      const isSpare = news?.isSpare ?? null;
-      const own = { ...identity, celsius, card, facts, behind: news?.behind ?? null, isSpare };
-      if (waitsFor !== null) {
-        const sinceMs = since(this.nowMs - waitsFor.sinceMs);
-        const { reason, rejoinsAtMs: dueMs } = waitsFor;
-        const rejoinsAtMs = dueMs === null ? null : Math.round(clock.wallMs() + dueMs - this.nowMs);
-        return { ...own, role: 'waiting', health: 'failed', reason, sinceMs, rejoinsAtMs };
+      const { rejoinWait } = this;
+      const isSpare = summary?.isSpare ?? null;
+      const localView = { ...identity, celsius, card, facts, behind: summary?.behind ?? null, isSpare };
+      if (rejoinWait !== null) {
+        const sinceMs = toWallClock(this.nowMs - rejoinWait.sinceMs);
+        const { reason, rejoinsAtMs: rejoinMonotonicMs } = rejoinWait;
+        const rejoinsAtMs = rejoinMonotonicMs === null ? null : Math.round(clock.wallMs() + rejoinMonotonicMs - this.nowMs);
+        return { ...localView, role: 'waiting', health: 'failed', reason, sinceMs, rejoinsAtMs };
       }
-      const sinceMs = health === 'sound' ? null : since(forMs);
-      return { ...own, role: this.ownRole, health, reason, sinceMs };
+      const sinceMs = health === 'sound' ? null : toWallClock(forMs);
+      return { ...localView, role: this.ownRole, health, reason, sinceMs };
     }
-    if (news === undefined) {
-      const { forMs, ...known } = this.summaryOfMissing(sid, atMs);
+    if (summary === undefined) {
+      const { forMs, ...known } = this.summarizeMissing(sid, atMs);
       const role = this.lookingRole(sid);
-      return { ...identity, ...known, role, sinceMs: since(forMs), isSpare: null };
+      return { ...identity, ...known, role, sinceMs: toWallClock(forMs), isSpare: null };
     }
-    const { role, health, reason, forMs, celsius, card, facts, behind, isSpare } = news;
-    const sinceMs = health === 'sound' ? null : since(forMs);
+    const { role, health, reason, forMs, celsius, card, facts, behind, isSpare } = summary;
+    const sinceMs = health === 'sound' ? null : toWallClock(forMs);
     return { ...identity, role, health, reason, sinceMs, celsius, card, facts, behind, isSpare };
   }
 
@@ -456,37 +456,37 @@ export class BoardReports {
   }
 
   /** Synchronized voters without permission to halt, including this leader. */
-  private present(): Set<number> {
-    const present = new Set([this.options.config.sid]);
+  private onlineVoters(): Set<number> {
+    const onlineVoters = new Set([this.options.config.sid]);
     for (const { sid, isCounted } of this.learners()) {
-      if (isCounted && !this.permissions.has(sid)) present.add(sid);
+      if (isCounted && !this.permissions.has(sid)) onlineVoters.add(sid);
     }
-    return present;
+    return onlineVoters;
   }
 
-  private mayFailNow(): number | null {
+  private currentTolerance(): number | null {
     const { zab } = this.options;
     if (!zab.isServing) return null;
-    if (zab.leading === null) return this.news?.message.mayFail ?? null;
-    return mayFail(zab.verifier, this.present());
+    if (zab.leading === null) return this.leaderView?.message.mayFail ?? null;
+    return toleratedFailures(zab.verifier, this.onlineVoters());
   }
 
   /** Calls `onChange` on any change. Returns true if more than this board's metrics changed. */
-  private show(): boolean {
+  private publishView(): boolean {
     const view = this.view();
-    const { leaderSid, mayFail: more, boards } = view;
+    const { leaderSid, mayFail: tolerated, boards } = view;
     const states = boards.map(({ role, health, reason, isSpare }) => {
       return [role, health, reason, isSpare];
     });
     // A quick restart may change nothing but the incarnation, which the host agent must learn.
-    const shown = JSON.stringify([leaderSid, more, states, [...this.latestIncarnations]]);
+    const publishedState = JSON.stringify([leaderSid, tolerated, states, [...this.latestIncarnations]]);
     // The MQTT broker retains this board's metrics, so they must be republished when they change.
-    const celsius = Math.round(this.own.celsius ?? Number.NaN);
-    const figures = `${celsius} ${this.options.card()} ${this.waitsFor?.rejoinsAtMs}`;
-    const isChanged = shown !== this.shown;
-    if (!isChanged && figures === this.shownFigures) return false;
-    this.shown = shown;
-    this.shownFigures = figures;
+    const celsius = Math.round(this.localState.celsius ?? Number.NaN);
+    const metrics = `${celsius} ${this.options.card()} ${this.rejoinWait?.rejoinsAtMs}`;
+    const isChanged = publishedState !== this.publishedState;
+    if (!isChanged && metrics === this.publishedMetrics) return false;
+    this.publishedState = publishedState;
+    this.publishedMetrics = metrics;
     this.options.onChange(view);
     return isChanged;
   }
@@ -495,20 +495,20 @@ export class BoardReports {
 /** The leader's report on a board, without the fields derived from other state. */
 type ReportedSummary = Omit<BoardSummary, 'boot' | 'isSpare'>;
 
-type State = Pick<LocalBoardState, 'health' | 'reason' | 'asksToGo'>;
+type HealthState = Pick<LocalBoardState, 'health' | 'reason' | 'asksToGo'>;
 
-function isChange(before: State, now: State): boolean {
+function hasChanged(previous: HealthState, now: HealthState): boolean {
   const { health, reason, asksToGo } = now;
-  return before.health !== health || before.reason !== reason || before.asksToGo !== asksToGo;
+  return previous.health !== health || previous.reason !== reason || previous.asksToGo !== asksToGo;
 }
 
 /** How many transactions a tree lags; null across epochs, whose counters are not comparable. */
-function lag(last: Zxid, zxid: Zxid): number | null {
+function computeLag(last: Zxid, zxid: Zxid): number | null {
   if (zxid >= last) return 0;
   return epochOf(zxid) === epochOf(last) ? counterOf(last) - counterOf(zxid) : null;
 }
 
-function standalone({ sid, clientPort }: BoardReportsOptions['config']): ServerSpec {
+function standaloneServer({ sid, clientPort }: BoardReportsOptions['config']): ServerSpec {
   return {
     sid,
     host: 'localhost',

@@ -28,7 +28,7 @@ export interface Fault {
 }
 
 /** Stores the last fault between two incarnations of a server. */
-export interface FaultMemory {
+export interface FaultStore {
   read(): Fault | null;
   write(fault: Fault): void;
   clear(): void;
@@ -39,13 +39,13 @@ export interface FaultMemory {
 const TMPFS_MAGIC = 0x01021994;
 const RAMFS_MAGIC = 0x858458f6;
 
-const RECORD = /^fault-[0-9a-f]+\.json$/;
+const RECORD_NAME_PATTERN = /^fault-[0-9a-f]+\.json$/;
 
 /** Returns the last fault of each server on this board, as far as this user can read them. */
-export function faultsOfBoard(): Fault[] {
-  return candidates().flatMap((directory) => {
+export function readBoardFaults(): Fault[] {
+  return runtimeDirectories().flatMap((directory) => {
     try {
-      return recordFilesIn(directory).flatMap((file) => readRecord(file) ?? []);
+      return listRecordFiles(directory).flatMap((file) => readRecord(file) ?? []);
     } catch {
       return [];
     }
@@ -53,15 +53,15 @@ export function faultsOfBoard(): Fault[] {
 }
 
 /** Deletes and returns the faults, so that their servers rejoin. Throws without permission. */
-export function clearFaultsOfBoard(): Fault[] {
-  const files = candidates().flatMap(recordFilesIn);
+export function clearBoardFaults(): Fault[] {
+  const files = runtimeDirectories().flatMap(listRecordFiles);
   const faults = files.flatMap((file) => readRecord(file) ?? []);
   for (const file of files) fs.rmSync(file, { force: true });
   return faults;
 }
 
 /** `dataDir` identifies the server, because several may run on one board. */
-export class RunDirectory implements FaultMemory {
+export class RunDirectoryFaultStore implements FaultStore {
   private readonly name: string;
 
   constructor(dataDir: string) {
@@ -70,7 +70,7 @@ export class RunDirectory implements FaultMemory {
   }
 
   read(): Fault | null {
-    for (const directory of candidates()) {
+    for (const directory of runtimeDirectories()) {
       const fault = readRecord(path.join(directory, this.name));
       if (fault !== null) return fault;
     }
@@ -79,7 +79,7 @@ export class RunDirectory implements FaultMemory {
 
   /** Does nothing if there is no writable RAM file system. */
   write(fault: Fault): void {
-    for (const directory of candidates()) {
+    for (const directory of runtimeDirectories()) {
       try {
         fs.mkdirSync(directory, { recursive: true, mode: 0o755 });
         if (!isInMemory(directory)) continue;
@@ -94,7 +94,7 @@ export class RunDirectory implements FaultMemory {
   }
 
   clear(): void {
-    for (const directory of candidates())
+    for (const directory of runtimeDirectories())
       fs.rmSync(path.join(directory, this.name), { force: true });
   }
 
@@ -104,23 +104,23 @@ export class RunDirectory implements FaultMemory {
 }
 
 /** If systemd provides a runtime directory for the unit, only that one is used. */
-function candidates(): string[] {
+function runtimeDirectories(): string[] {
   const { RUNTIME_DIRECTORY } = process.env;
-  const own = RUNTIME_DIRECTORY?.split(':')[0];
+  const unitDirectory = RUNTIME_DIRECTORY?.split(':')[0];
   const uid = process.getuid?.() ?? 0;
   const shared = ['/run/picket', `/run/user/${uid}/picket`];
-  return own === undefined || own === '' ? shared : [own];
+  return unitDirectory === undefined || unitDirectory === '' ? shared : [unitDirectory];
 }
 
-function recordFilesIn(directory: string): string[] {
+function listRecordFiles(directory: string): string[] {
   const names = fs.existsSync(directory) ? fs.readdirSync(directory) : [];
-  return names.filter((name) => RECORD.test(name)).map((name) => path.join(directory, name));
+  return names.filter((name) => RECORD_NAME_PATTERN.test(name)).map((name) => path.join(directory, name));
 }
 
 /** Returns null if there is no valid record. */
 function readRecord(file: string): Fault | null {
   try {
-    const fault = parse(fs.readFileSync(file, 'utf8'));
+    const fault = parseFault(fs.readFileSync(file, 'utf8'));
     // A container may keep its /run across a reboot.
     return fault !== null && fault.atSeconds <= os.uptime() ? fault : null;
   } catch {
@@ -134,11 +134,11 @@ function isInMemory(directory: string): boolean {
 }
 
 /** Returns null if the file is not a fault record. */
-function parse(text: string): Fault | null {
+function parseFault(text: string): Fault | null {
   const item: unknown = JSON.parse(text);
   if (typeof item !== 'object' || item === null) return null;
   const fields: Partial<Record<keyof Fault, unknown>> = item;
-  const { cause, reason, isCritical, atSeconds, times, returnedAtSeconds: returned } = fields;
+  const { cause, reason, isCritical, atSeconds, times, returnedAtSeconds } = fields;
   if (typeof cause !== 'string' || !isCause(cause) || typeof reason !== 'string') return null;
   if (typeof atSeconds !== 'number' || typeof times !== 'number') return null;
   return {
@@ -147,7 +147,7 @@ function parse(text: string): Fault | null {
     ...(isCritical === true ? { isCritical: true } : {}),
     atSeconds,
     times,
-    returnedAtSeconds: typeof returned === 'number' ? returned : null,
+    returnedAtSeconds: typeof returnedAtSeconds === 'number' ? returnedAtSeconds : null,
   };
 }
 

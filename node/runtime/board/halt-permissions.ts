@@ -26,15 +26,15 @@ export class HaltPermissions {
     this.links.clear();
   }
 
-  /** `present` holds the synchronized voters without permission to halt. */
+  /** `onlineVoters` holds the synchronized voters without permission to halt. */
   handleRequest(
     sid: number,
     link: number,
-    wantsToHalt: boolean,
-    present: ReadonlySet<number>,
+    requestsHalt: boolean,
+    onlineVoters: ReadonlySet<number>,
   ): void {
-    if (this.links.get(sid) === link && wantsToHalt) return;
+    if (this.links.get(sid) === link && requestsHalt) return;
     this.links.delete(sid);
-    if (wantsToHalt && canHaltSafely(this.verifier, present, sid)) this.links.set(sid, link);
+    if (requestsHalt && canHaltSafely(this.verifier, onlineVoters, sid)) this.links.set(sid, link);
   }
 }

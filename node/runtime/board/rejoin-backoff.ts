@@ -16,9 +16,9 @@ import {
 } from '../../../firmware-host/signals/signal.ts';
 import type { Clock } from '../../core/clock.ts';
 import type { Log } from '../../core/log-sink.ts';
-import type { Fault, FaultCause, FaultMemory } from './fault-memory.ts';
+import type { Fault, FaultCause, FaultStore } from './fault-memory.ts';
 
-export interface RejoinTimes {
+export interface RejoinTimeouts {
   /** How long the cause must have been absent. Doubles after each relapse. */
   readonly stableMs: number;
   /** How long to wait if no sensor can tell whether the cause has cleared. */
@@ -29,25 +29,25 @@ export interface RejoinTimes {
   readonly relapseWindowMs: number;
 }
 
-export const REJOIN_TIMES: RejoinTimes = {
+export const REJOIN_TIMEOUTS: RejoinTimeouts = {
   stableMs: 60_000,
   noSensorWaitMs: 600_000,
   waitMaxMs: 3_600_000,
   relapseWindowMs: 3_600_000,
 };
 
-const REMIND_MS = 600_000;
+const REMINDER_INTERVAL_MS = 600_000;
 /** How long a starting server waits for the host agent's first report on the power supply. */
 const HOST_WAIT_MS = 5000;
 /** Sensors are polled, so the estimated time of rejoining jitters by up to this much. */
 const JITTER_MS = 3000;
-const WAITS = 'waiting for the board to recover';
+const WAIT_PREFIX = 'waiting for the board to recover';
 
 /** Returns the number of consecutive halts, including this one. */
 export function consecutiveHalts(
   last: Fault | null,
   upSeconds: number,
-  { relapseWindowMs }: RejoinTimes,
+  { relapseWindowMs }: RejoinTimeouts,
 ): number {
   if (last === null) return 1;
   const { returnedAtSeconds, times } = last;
@@ -56,25 +56,25 @@ export function consecutiveHalts(
 }
 
 /** How to make a server ignore a stuck sensor. */
-export function overrideText(cause: FaultCause): string {
+export function overrideHint(cause: FaultCause): string {
   return `set picket.fault.${cause}=degrade in zoo.cfg and restart the server`;
 }
 
 export interface RecordedHalt {
   readonly fault: Fault;
-  readonly memory: FaultMemory;
+  readonly store: FaultStore;
 }
 
 /** The halt from which the server has not rejoined, unless its signal is now overridden. */
 export function pendingHalt(
-  memory: FaultMemory | undefined,
+  store: FaultStore | undefined,
   rules: FaultRules,
 ): RecordedHalt | null {
-  const fault = memory?.read() ?? null;
-  if (memory === undefined || fault === null || fault.returnedAtSeconds !== null) return null;
+  const fault = store?.read() ?? null;
+  if (store === undefined || fault === null || fault.returnedAtSeconds !== null) return null;
   const { cause } = fault;
-  if (cause === 'power' || cause === 'card' || mayHalt(rules, cause)) return { fault, memory };
-  memory.clear();
+  if (cause === 'power' || cause === 'card' || mayHalt(rules, cause)) return { fault, store };
+  store.clear();
   return null;
 }
 
@@ -88,12 +88,12 @@ export interface RejoinWait {
 
 export interface RejoinBackoffOptions {
   /** Null if the server did not halt for a board fault and waits only for readings. */
-  readonly stop: RecordedHalt | null;
-  readonly times: RejoinTimes;
+  readonly halt: RecordedHalt | null;
+  readonly times: RejoinTimeouts;
   readonly clock: Clock;
   readonly log: Log;
   /** Whether the other servers have a leader; null if not known yet. */
-  readonly othersLead: () => boolean | null;
+  readonly othersHaveLeader: () => boolean | null;
   /**
    * `hasRecovered` is false if the server rejoins because it is needed or the wait has timed out.
    */
@@ -107,55 +107,55 @@ export class RejoinBackoff {
   private readonly startedAtMs: number;
   private stableSinceMs: number | null = null;
   /** The sensor that halted the server has responded since the restart. */
-  private isReread = false;
+  private hasFreshReading = false;
   private remindAtMs = 0;
   private hasRejoined = false;
 
   constructor(options: RejoinBackoffOptions) {
     this.options = options;
     this.startedAtMs = options.clock.nowMs();
-    if (options.stop !== null) this.waitFor(`${WAITS}: ${pastText(options.stop.fault)}`, null);
+    if (options.halt !== null) this.setWait(`${WAIT_PREFIX}: ${describePastFault(options.halt.fault)}`, null);
   }
 
   handlePoll(state: BoardState | null): void {
     if (this.hasRejoined) return;
-    const { stop, clock, times, othersLead } = this.options;
+    const { halt, clock, times, othersHaveLeader } = this.options;
     const critical = state?.critical ?? this.recordedCritical(state);
     if (critical !== undefined) {
       this.stableSinceMs = null;
-      const override = overrideText(critical.signal);
-      this.waitFor(`${WAITS}: ${critical.reason}. If the sensor is wrong, ${override}`, null);
-      return this.remind();
+      const override = overrideHint(critical.signal);
+      this.setWait(`${WAIT_PREFIX}: ${critical.reason}. If the sensor is wrong, ${override}`, null);
+      return this.logReminder();
     }
     if (state?.awaitsHost === true && clock.nowMs() - this.startedAtMs < HOST_WAIT_MS) return;
-    if (stop === null) return this.rejoin('no reading is critical', this.wait === null);
-    if (stop.memory.read() === null) return this.rejoin('its fault was cleared', true);
-    const { reason, recoveredInMs } = this.outlook(stop.fault, state);
+    if (halt === null) return this.rejoin('no reading is critical', this.wait === null);
+    if (halt.store.read() === null) return this.rejoin('its fault was cleared', true);
+    const { reason, recoveredInMs } = this.estimateRecovery(halt.fault, state);
     if (recoveredInMs <= 0) return this.rejoin('the board has recovered', true);
-    if (othersLead() === false)
+    if (othersHaveLeader() === false)
       return this.rejoin('the other servers have no leader without it', false);
-    const leftMs = times.waitMaxMs - this.agoMs;
-    if (leftMs <= 0) return this.rejoin('the maximum wait has elapsed', false);
-    this.waitFor(reason, clock.nowMs() + Math.min(recoveredInMs, leftMs));
-    if (othersLead() === true) this.remind();
+    const remainingMs = times.waitMaxMs - this.sinceHaltMs;
+    if (remainingMs <= 0) return this.rejoin('the maximum wait has elapsed', false);
+    this.setWait(reason, clock.nowMs() + Math.min(recoveredInMs, remainingMs));
+    if (othersHaveLeader() === true) this.logReminder();
   }
 
   /** The reading that halted the server, until a new one replaces it or it expires. */
   private recordedCritical(
     state: BoardState | null,
   ): Pick<Finding, 'signal' | 'reason'> | undefined {
-    const { stop } = this.options;
-    if (stop?.fault.isCritical !== true || this.agoMs >= READING_EXPIRES_MS) return undefined;
-    const { cause, reason } = stop.fault;
+    const { halt } = this.options;
+    if (halt?.fault.isCritical !== true || this.sinceHaltMs >= READING_EXPIRES_MS) return undefined;
+    const { cause, reason } = halt.fault;
     const signal = cause === 'heat' ? 'heat' : 'battery';
-    this.isReread ||=
+    this.hasFreshReading ||=
       state?.readings.get(cause === 'heat' ? 'heat' : 'mains')?.state === 'known' &&
       state.readings.get(signal)?.state !== 'unknown';
-    return this.isReread ? undefined : { signal, reason };
+    return this.hasFreshReading ? undefined : { signal, reason };
   }
 
   /** Returns the board's current state, and the time until it counts as healthy. */
-  private outlook(
+  private estimateRecovery(
     fault: Fault,
     state: BoardState | null,
   ): { reason: string; recoveredInMs: number } {
@@ -164,8 +164,8 @@ export class RejoinBackoff {
     const reading = signal === null ? undefined : state?.readings.get(signal);
     if (state === null || reading?.state !== 'known') {
       return {
-        reason: `${WAITS}: ${pastText(fault)}`,
-        recoveredInMs: times.noSensorWaitMs - this.agoMs,
+        reason: `${WAIT_PREFIX}: ${describePastFault(fault)}`,
+        recoveredInMs: times.noSensorWaitMs - this.sinceHaltMs,
       };
     }
     // Do not rejoin if another signal would halt the server again.
@@ -176,8 +176,8 @@ export class RejoinBackoff {
     const nowMs = clock.nowMs();
     this.stableSinceMs = isStable ? (this.stableSinceMs ?? nowMs) : null;
     const ongoing = findings.find((it) => it.endsInMs === undefined);
-    const bad = isLost ? 'mains power is lost' : ongoing?.reason;
-    if (bad !== undefined) return { reason: `${WAITS}: ${bad}`, recoveredInMs: Infinity };
+    const ongoingReason = isLost ? 'mains power is lost' : ongoing?.reason;
+    if (ongoingReason !== undefined) return { reason: `${WAIT_PREFIX}: ${ongoingReason}`, recoveredInMs: Infinity };
     const stableMs = Math.min(times.waitMaxMs, times.stableMs * 2 ** (fault.times - 1));
     const endsInMs = Math.max(0, ...findings.map((it) => it.endsInMs ?? 0));
     const recovered = isMains ? 'mains power is back' : `the signal "${signal}" has recovered`;
@@ -190,35 +190,35 @@ export class RejoinBackoff {
     };
   }
 
-  private waitFor(reason: string, atMs: number | null): void {
-    const before = this.wait?.rejoinsAtMs ?? null;
-    const isSame = before !== null && atMs !== null && Math.abs(atMs - before) < JITTER_MS;
-    const sinceMs = this.wait?.sinceMs ?? this.options.clock.nowMs() - this.agoMs;
-    this.wait = { reason, sinceMs, rejoinsAtMs: isSame ? before : atMs };
+  private setWait(reason: string, atMs: number | null): void {
+    const previousMs = this.wait?.rejoinsAtMs ?? null;
+    const isSame = previousMs !== null && atMs !== null && Math.abs(atMs - previousMs) < JITTER_MS;
+    const sinceMs = this.wait?.sinceMs ?? this.options.clock.nowMs() - this.sinceHaltMs;
+    this.wait = { reason, sinceMs, rejoinsAtMs: isSame ? previousMs : atMs };
   }
 
-  private remind(): void {
-    const { clock, log, stop } = this.options;
+  private logReminder(): void {
+    const { clock, log, halt } = this.options;
     if (clock.nowMs() < this.remindAtMs) return;
-    this.remindAtMs = clock.nowMs() + REMIND_MS;
+    this.remindAtMs = clock.nowMs() + REMINDER_INTERVAL_MS;
     log.warn(`this server is not joining the ensemble yet: ${this.wait?.reason}`, {
-      stopsInARow: stop?.fault.times ?? 0,
+      stopsInARow: halt?.fault.times ?? 0,
     });
   }
 
   /** The time since the server halted. */
-  private get agoMs(): number {
-    const { stop } = this.options;
-    return stop === null ? 0 : (stop.memory.upSeconds() - stop.fault.atSeconds) * 1000;
+  private get sinceHaltMs(): number {
+    const { halt } = this.options;
+    return halt === null ? 0 : (halt.store.upSeconds() - halt.fault.atSeconds) * 1000;
   }
 
-  private rejoin(why: string, hasRecovered: boolean): void {
-    const { stop, log, onRejoin } = this.options;
+  private rejoin(reason: string, hasRecovered: boolean): void {
+    const { halt, log, onRejoin } = this.options;
     this.hasRejoined = true;
-    if (stop !== null && stop.memory.read() !== null) {
-      stop.memory.write({ ...stop.fault, returnedAtSeconds: stop.memory.upSeconds() });
+    if (halt !== null && halt.store.read() !== null) {
+      halt.store.write({ ...halt.fault, returnedAtSeconds: halt.store.upSeconds() });
     }
-    if (this.wait !== null) log.info(`this server is rejoining the ensemble: ${why}`);
+    if (this.wait !== null) log.info(`this server is rejoining the ensemble: ${reason}`);
     onRejoin(hasRecovered);
   }
 }
@@ -230,7 +230,7 @@ function signalOf(cause: FaultCause): SignalName | null {
 }
 
 /** Describes a cause that no sensor currently reports. */
-function pastText({ cause, reason }: Fault): string {
+function describePastFault({ cause, reason }: Fault): string {
   if (cause === 'power') return 'SIGPWR halted the server, and no sensor reports mains power';
   if (cause === 'battery') return 'the UPS was nearly empty, and no sensor reports mains power';
   return `there is no current reading; when the server halted, ${reason}`;

@@ -7,7 +7,7 @@ import type { PeerConfig } from '../../config/peer-config.ts';
 import type { Cancel } from '../../core/clock.ts';
 import type { Input } from '../../core/zab/inputs.ts';
 import type { PeerRuntimeOptions } from '../peer-options.ts';
-import { type WaitingPeer, waitReason } from './wait-reason.ts';
+import { type WaitingPeer, explainWait } from './wait-reason.ts';
 
 export interface WaitMonitorOptions extends Pick<PeerRuntimeOptions, 'clock' | 'log'> {
   readonly config: Pick<
@@ -24,7 +24,7 @@ export interface WaitMonitorOptions extends Pick<PeerRuntimeOptions, 'clock' | '
 
 const POLL_MS = 1000;
 /** Most elections finish within this time, so nothing is logged before it. */
-const QUIET_MS = 3000;
+const INITIAL_DELAY_MS = 3000;
 const REMINDER_MS = 600_000;
 
 export class WaitMonitor {
@@ -32,12 +32,12 @@ export class WaitMonitor {
   private readonly lastVotes = new Map<number, { readonly zxid: number; readonly atMs: number }>();
   /** Null while the server is serving. */
   private sinceMs: number | null = null;
-  private logged = '';
+  private lastLoggedText = '';
   private loggedAtMs = 0;
   /**
    * The delay before a changed reason is logged. It doubles, to limit the log for flapping links.
    */
-  private pauseMs = QUIET_MS;
+  private backoffMs = INITIAL_DELAY_MS;
   private nextLogAtMs = 0;
   private cancel: Cancel = () => undefined;
 
@@ -49,10 +49,10 @@ export class WaitMonitor {
     const { config, clock, peer, blockedBy } = this.options;
     if (this.sinceMs === null) return null;
     // A TCP connection survives an unplugged cable for minutes; only a recent vote proves liveness.
-    const silenceMs = config.maxNotificationIntervalMs + config.initLimitTicks * config.tickTimeMs;
-    const recentMs = Math.max(this.sinceMs - POLL_MS, clock.nowMs() - silenceMs);
-    const recent = [...this.lastVotes].filter(([, { atMs }]) => atMs >= recentMs);
-    return blockedBy() ?? waitReason(config, peer, new Map(recent));
+    const voteTimeoutMs = config.maxNotificationIntervalMs + config.initLimitTicks * config.tickTimeMs;
+    const cutoffMs = Math.max(this.sinceMs - POLL_MS, clock.nowMs() - voteTimeoutMs);
+    const recentVotes = [...this.lastVotes].filter(([, { atMs }]) => atMs >= cutoffMs);
+    return blockedBy() ?? explainWait(config, peer, new Map(recentVotes));
   }
 
   onInput(input: Input): void {
@@ -63,21 +63,21 @@ export class WaitMonitor {
   }
 
   /** Call when the server stops serving. Idempotent. */
-  begin(): void {
+  start(): void {
     const { clock } = this.options;
     if (this.sinceMs !== null) return;
     this.sinceMs = clock.nowMs();
-    this.logged = '';
+    this.lastLoggedText = '';
     this.loggedAtMs = this.sinceMs;
-    this.pauseMs = QUIET_MS;
-    this.nextLogAtMs = this.sinceMs + QUIET_MS;
+    this.backoffMs = INITIAL_DELAY_MS;
+    this.nextLogAtMs = this.sinceMs + INITIAL_DELAY_MS;
     this.schedulePoll(this.sinceMs);
   }
 
   /** Call when the server starts serving. */
   end(): void {
     const { clock, log } = this.options;
-    if (this.sinceMs !== null && this.logged !== '') {
+    if (this.sinceMs !== null && this.lastLoggedText !== '') {
       log.info(`serving after waiting ${Math.round((clock.nowMs() - this.sinceMs) / 1000)} s`);
     }
     this.stop();
@@ -93,7 +93,7 @@ export class WaitMonitor {
     this.cancel = clock.after(POLL_MS, () => {
       this.schedulePoll(sinceMs);
       this.logIfDue();
-      if (clock.nowMs() - sinceMs >= QUIET_MS) redial();
+      if (clock.nowMs() - sinceMs >= INITIAL_DELAY_MS) redial();
       onPolled();
     });
   }
@@ -102,12 +102,12 @@ export class WaitMonitor {
     const { clock, log } = this.options;
     const nowMs = clock.nowMs();
     const text = `not serving: ${this.reason}`;
-    const hasChanged = text !== this.logged && nowMs >= this.nextLogAtMs;
+    const hasChanged = text !== this.lastLoggedText && nowMs >= this.nextLogAtMs;
     if (!hasChanged && nowMs - this.loggedAtMs < REMINDER_MS) return;
     log.warn(text);
-    this.logged = text;
+    this.lastLoggedText = text;
     this.loggedAtMs = nowMs;
-    this.pauseMs = Math.min(2 * this.pauseMs, REMINDER_MS);
-    this.nextLogAtMs = nowMs + this.pauseMs;
+    this.backoffMs = Math.min(2 * this.backoffMs, REMINDER_MS);
+    this.nextLogAtMs = nowMs + this.backoffMs;
   }
 }

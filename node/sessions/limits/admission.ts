@@ -47,7 +47,7 @@ export class Admission {
   private readonly inFlight: InFlight;
   private readonly gate: RequestGate<AdmittedSession>;
   private readonly paused = new Set<AdmittedSession>();
-  private isPumpDue = false;
+  private isPumpScheduled = false;
   private isPaused = false;
   private cancelStall: Cancel | null = null;
 
@@ -74,17 +74,17 @@ export class Admission {
     }
     this.options.metrics.counters.request_throttle_wait_count += 1;
     this.enqueued(session);
-    this.armStall();
+    this.scheduleStallCheck();
   }
 
   /** Records a write that was sent upstream. Call `writeDone` when it is applied. */
   writeStarted(bytes: number): void {
-    this.inFlight.started(bytes);
+    this.inFlight.recordStart(bytes);
   }
 
   writeDone(bytes: number): void {
     this.inFlight.done(bytes);
-    this.released();
+    this.onCapacityFreed();
   }
 
   /** Records a write whose client disconnected before it started. */
@@ -95,7 +95,7 @@ export class Admission {
   /** Records an applied transaction; true if it was a write of a disconnected client. */
   applied(session: SessionId, cxid: number): boolean {
     const isOrphan = this.inFlight.applied(session, cxid);
-    if (isOrphan) this.released();
+    if (isOrphan) this.onCapacityFreed();
     return isOrphan;
   }
 
@@ -107,8 +107,8 @@ export class Admission {
   /** Resumes requests. Writes of disconnected clients are lost unless already applied. */
   resume(): void {
     this.isPaused = false;
-    this.inFlight.forgetOrphans();
-    this.released();
+    this.inFlight.dropOrphans();
+    this.onCapacityFreed();
   }
 
   /**
@@ -136,7 +136,7 @@ export class Admission {
     session.throttle(true);
   }
 
-  released(): void {
+  onCapacityFreed(): void {
     this.schedulePump();
     this.resumeReading();
   }
@@ -146,7 +146,7 @@ export class Admission {
     const writes = [...session.pendingWrites()];
     this.inFlight.orphan(session.id, writes);
     this.options.metrics.counters.stale_replies += writes.length;
-    this.released();
+    this.onCapacityFreed();
   }
 
   clear(): void {
@@ -164,7 +164,7 @@ export class Admission {
   }
 
   private get bytes(): number {
-    return this.inFlight.bytes + this.gate.waitingBytes;
+    return this.inFlight.bytes + this.gate.queuedBytes;
   }
 
   private get load() {
@@ -186,10 +186,10 @@ export class Admission {
 
   /** Deferred, because the next request may depend on the outcome of the current core step. */
   private schedulePump(): void {
-    if (this.isPumpDue || this.gate.length === 0) return;
-    this.isPumpDue = true;
+    if (this.isPumpScheduled || this.gate.length === 0) return;
+    this.isPumpScheduled = true;
     this.options.clock.afterIteration(() => {
-      this.isPumpDue = false;
+      this.isPumpScheduled = false;
       this.pump();
     });
   }
@@ -201,7 +201,7 @@ export class Admission {
       this.execute(decision);
     }
     this.resumeReading();
-    this.armStall();
+    this.scheduleStallCheck();
   }
 
   private execute({
@@ -228,7 +228,7 @@ export class Admission {
   }
 
   /** Schedules a recheck: a queued request can become stale without any other event. */
-  private armStall(): void {
+  private scheduleStallCheck(): void {
     if (this.cancelStall !== null || this.gate.length === 0) return;
     this.cancelStall = this.options.clock.after(this.options.throttle.stallTimeMs, () => {
       this.cancelStall = null;
@@ -244,8 +244,8 @@ export class Admission {
   private admitLarge({ connection }: AdmittedSession, frame: Buffer): boolean {
     if (!this.isLarge(frame.length)) return true;
     const { bytesMax } = this.options.largeRequests;
-    const waiting = this.gate.bytesWhere((bytes) => this.isLarge(bytes));
-    if (this.inFlight.largeBytes + waiting + frame.length <= bytesMax) return true;
+    const queuedBytes = this.gate.sumBytes((bytes) => this.isLarge(bytes));
+    if (this.inFlight.largeBytes + queuedBytes + frame.length <= bytesMax) return true;
     this.options.metrics.counters.large_requests_rejected += 1;
     const reason = `pending large requests exceed ${bytesMax} bytes`;
     const text = `closed the connection from ${connection.remote}: ${reason}`;

@@ -14,7 +14,7 @@ export class ConnectionThrottle {
   private tokens: number;
   private filledAtMs: number;
   private frozenAtMs: number;
-  private drop = 0;
+  private dropProbability = 0;
 
   /** `random` returns a number in [0, 1). */
   constructor(rules: ConnectionThrottleRules, nowMs: number, random: () => number) {
@@ -32,7 +32,7 @@ export class ConnectionThrottle {
 
   /** The probability that a handshake is randomly rejected. */
   get dropChance(): number {
-    return this.drop;
+    return this.dropProbability;
   }
 
   /** Whether a handshake of this kind may proceed. If so, its tokens are consumed. */
@@ -41,12 +41,12 @@ export class ConnectionThrottle {
     if (tokens === 0) return true;
     this.refill(nowMs);
     if (freezeTimeMs !== -1 && !this.passesBlue(nowMs)) return false;
-    const needed = weights?.[kind] ?? 1;
-    if (this.tokens < needed) {
+    const cost = weights?.[kind] ?? 1;
+    if (this.tokens < cost) {
       this.frozenAtMs = nowMs;
       return false;
     }
-    this.tokens -= needed;
+    this.tokens -= cost;
     return true;
   }
 
@@ -62,13 +62,13 @@ export class ConnectionThrottle {
   private passesBlue(nowMs: number): boolean {
     const { tokens, freezeTimeMs, dropIncrease, dropDecrease, decreaseRatio } = this.rules;
     if (nowMs - this.frozenAtMs > freezeTimeMs) {
-      if (this.deficit === tokens && this.drop < 1) {
-        this.drop = Math.min(this.drop + dropIncrease, 1);
-      } else if (this.deficit <= Math.round(tokens * decreaseRatio) && this.drop > 0) {
-        this.drop = Math.max(this.drop - dropDecrease, 0);
+      if (this.deficit === tokens && this.dropProbability < 1) {
+        this.dropProbability = Math.min(this.dropProbability + dropIncrease, 1);
+      } else if (this.deficit <= Math.round(tokens * decreaseRatio) && this.dropProbability > 0) {
+        this.dropProbability = Math.max(this.dropProbability - dropDecrease, 0);
       }
       this.frozenAtMs = nowMs;
     }
-    return this.random() >= this.drop;
+    return this.random() >= this.dropProbability;
   }
 }

@@ -32,19 +32,19 @@ export class ReadLimits {
   }
 
   /** `bytes` is null if an error was sent instead of the reply. */
-  largeReply({ remote }: ClientConnection, request: ReadRequest, bytes: number | null): void {
-    const what = nameOf(request);
+  logLargeReply({ remote }: ClientConnection, request: ReadRequest, bytes: number | null): void {
+    const subject = describeRequest(request);
     // A rejection is logged even if the same read was just logged for its size.
-    const hidden = this.bursts.open(`${what} ${bytes === null}`);
+    const hidden = this.bursts.open(`${subject} ${bytes === null}`);
     if (hidden === null) return;
     const { frameBytesMax, limits } = this.options;
     const facts = 'path' in request ? { path: request.path, hidden } : { hidden };
     if (bytes === null) {
-      const text = `the reply to ${what} for ${remote} exceeds ${limits.replyBytesMax} bytes`;
+      const text = `the reply to ${subject} for ${remote} exceeds ${limits.replyBytesMax} bytes`;
       this.log.error(`${text}, so an error was sent instead; ${REMEDY}`, facts);
       return;
     }
-    const text = `the reply to ${what} for ${remote} is ${bytes} bytes, more than jute.maxbuffer`;
+    const text = `the reply to ${subject} for ${remote} is ${bytes} bytes, more than jute.maxbuffer`;
     this.log.warn(
       `${text} (${frameBytesMax}), which makes many clients disconnect; ${REMEDY}`,
       facts,
@@ -56,21 +56,21 @@ export class ReadLimits {
    * reconnect ignores errors and would never get the events, so it is disconnected to make it try
    * another server.
    */
-  watchesFull(connection: ClientConnection, request: ReadRequest): void {
-    const isSetAgain = request.type === OpCode.setWatches || request.type === OpCode.setWatches2;
-    const hidden = this.bursts.open(`watches ${isSetAgain}`);
+  onWatchLimit(connection: ClientConnection, request: ReadRequest): void {
+    const isRestore = request.type === OpCode.setWatches || request.type === OpCode.setWatches2;
+    const hidden = this.bursts.open(`watches ${isRestore}`);
     if (hidden !== null) {
       const { connectionWatchBytesMax, watchBytesMax } = this.options.limits;
-      const what = isSetAgain ? 'closed the connection from' : 'refused a watch from';
+      const subject = isRestore ? 'closed the connection from' : 'refused a watch from';
       const limitsText = `${connectionWatchBytesMax} bytes per client, ${watchBytesMax} in total`;
-      const why = `watches use too much memory (${limitsText}; raise picket.watches.bytesMax)`;
-      const or = `or a path is longer than ${PATH_LENGTH_MAX} characters`;
-      this.log.warn(`${what} ${connection.remote}: ${why} ${or}`, {
-        request: nameOf(request).slice(0, TEXT_MAX),
+      const reason = `watches use too much memory (${limitsText}; raise picket.watches.bytesMax)`;
+      const alternative = `or a path is longer than ${PATH_LENGTH_MAX} characters`;
+      this.log.warn(`${subject} ${connection.remote}: ${reason} ${alternative}`, {
+        request: describeRequest(request).slice(0, TEXT_MAX),
         hidden,
       });
     }
-    if (isSetAgain) connection.close('its watches exceed the memory limit');
+    if (isRestore) connection.close('its watches exceed the memory limit');
   }
 }
 
@@ -81,7 +81,7 @@ export function opNameOf(opCode: number): string {
   return Object.entries(OpCode).find(([, code]) => code === opCode)?.[0] ?? 'request';
 }
 
-function nameOf(request: ReadRequest): string {
+function describeRequest(request: ReadRequest): string {
   const name = opNameOf(request.type);
   if (request.type === OpCode.multiRead) return `${name} of ${request.ops.length} operations`;
   return 'path' in request ? `${name} of ${request.path}` : name;

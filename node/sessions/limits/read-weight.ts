@@ -8,12 +8,12 @@ import { LIMITS } from '../../core/limits.ts';
 import { OpCode } from '../../core/request/op-code.ts';
 import type { ReadRequest } from '../../core/request/requests.ts';
 import type { DataTree } from '../../core/tree/data-tree.ts';
-import { pathToRead } from '../../core/tree/path.ts';
+import { normalizeReadPath } from '../../core/tree/path.ts';
 
-/** A read weighs one request, plus one for every `BYTES_EACH` bytes of its reply. */
-const BYTES_EACH = 512;
+/** A read weighs one request, plus one for every `BYTES_PER_WEIGHT` bytes of its reply. */
+const BYTES_PER_WEIGHT = 512;
 /** Heavy enough to pause reading from the client until the list is sent. */
-const LONG_LIST_BYTES = BYTES_EACH * (LIMITS.connectionPendingMax + 1);
+const LONG_LIST_BYTES = BYTES_PER_WEIGHT * (LIMITS.connectionPendingMax + 1);
 /** The length prefix of each child name. */
 const LENGTH_BYTES = 4;
 
@@ -22,7 +22,7 @@ const LENGTH_BYTES = 4;
  * data is not in the tree yet but may be returned by the read.
  */
 export function readWeight(tree: DataTree, request: ReadRequest, writeBytes: number): number {
-  return 1 + Math.floor(replyBytes(tree, request, writeBytes) / BYTES_EACH);
+  return 1 + Math.floor(replyBytes(tree, request, writeBytes) / BYTES_PER_WEIGHT);
 }
 
 function replyBytes(tree: DataTree, request: ReadRequest, writeBytes: number): number {
@@ -42,7 +42,7 @@ function replyBytes(tree: DataTree, request: ReadRequest, writeBytes: number): n
 }
 
 function nodeBytes(tree: DataTree, opCode: number, path: string, writeBytes: number): number {
-  const node = tree.get(pathToRead(path));
+  const node = tree.get(normalizeReadPath(path));
   if (node === undefined) return writeBytes;
   // Summing the lengths of this many names would take too long.
   if (opCode !== OpCode.getData && node.numChildren > LIMITS.iterationUnitsMax)

@@ -26,7 +26,7 @@ export interface Requester {
   readonly timeoutMs: number;
 }
 
-export interface WaitingRequest<C> {
+export interface GatedRequest<C> {
   readonly client: C;
   readonly opCode: number;
   readonly frame: Buffer;
@@ -44,7 +44,7 @@ export interface Load {
 /** Start the request, reject it with ThrottledOp, or drop it and close the connection. */
 export type GateVerdict = 'begin' | 'throttle' | 'drop';
 
-export interface Decision<C> extends WaitingRequest<C> {
+export interface Decision<C> extends GatedRequest<C> {
   readonly verdict: GateVerdict;
   readonly isStale: boolean;
   readonly waitedMs: number;
@@ -53,8 +53,8 @@ export interface Decision<C> extends WaitingRequest<C> {
 export class RequestGate<C extends Requester> {
   private readonly rules: ThrottleRules;
   private readonly bytesMax: number;
-  private waiting = new PendingQueue<WaitingRequest<C>>();
-  private readonly waitingOf = new Map<C, number>();
+  private queue = new PendingQueue<GatedRequest<C>>();
+  private readonly queuedByClient = new Map<C, number>();
   private bytes = 0;
 
   constructor(rules: ThrottleRules, bytesMax: number) {
@@ -63,33 +63,33 @@ export class RequestGate<C extends Requester> {
   }
 
   get length(): number {
-    return this.waiting.length;
+    return this.queue.length;
   }
 
-  get waitingBytes(): number {
+  get queuedBytes(): number {
     return this.bytes;
   }
 
   /** The total size of the queued requests whose length satisfies `isCounted`. */
-  bytesWhere(isCounted: (bytes: number) => boolean): number {
+  sumBytes(isCounted: (bytes: number) => boolean): number {
     let sum = 0;
-    for (const { frame } of this.waiting.items()) if (isCounted(frame.length)) sum += frame.length;
+    for (const { frame } of this.queue.items()) if (isCounted(frame.length)) sum += frame.length;
     return sum;
   }
 
   /** True if the request can start now; otherwise it is queued and `next` returns it later. */
-  admit(request: WaitingRequest<C>, load: Load): boolean {
+  admit(request: GatedRequest<C>, load: Load): boolean {
     const { client, frame } = request;
-    if (!this.waitingOf.has(client) && this.mayStart(request, load)) return true;
-    this.waiting.push(request);
-    this.waitingOf.set(client, (this.waitingOf.get(client) ?? 0) + 1);
+    if (!this.queuedByClient.has(client) && this.mayStart(request, load)) return true;
+    this.queue.push(request);
+    this.queuedByClient.set(client, (this.queuedByClient.get(client) ?? 0) + 1);
     this.bytes += frame.length;
     return false;
   }
 
   /** The decision for the oldest queued request; null if it must keep waiting or there is none. */
   next(load: Load, nowMs: number): Decision<C> | null {
-    const { head } = this.waiting;
+    const { head } = this.queue;
     if (head === undefined) return null;
     const isStale = this.isStale(head, nowMs);
     const waitedMs = nowMs - head.sinceMs;
@@ -108,34 +108,34 @@ export class RequestGate<C extends Requester> {
    * later ones must not run.
    */
   drop(client: C): void {
-    if (!this.waitingOf.has(client)) return;
-    const rest = new PendingQueue<WaitingRequest<C>>();
+    if (!this.queuedByClient.has(client)) return;
+    const remaining = new PendingQueue<GatedRequest<C>>();
     let kept = 0;
-    for (const request of this.waiting.items()) {
+    for (const request of this.queue.items()) {
       const isClose = request.client === client && request.opCode === OpCode.closeSession;
       if (isClose) kept += 1;
-      if (isClose || request.client !== client) rest.push(request);
+      if (isClose || request.client !== client) remaining.push(request);
       else this.bytes -= request.frame.length;
     }
-    this.waiting = rest;
-    if (kept > 0) this.waitingOf.set(client, kept);
-    else this.waitingOf.delete(client);
+    this.queue = remaining;
+    if (kept > 0) this.queuedByClient.set(client, kept);
+    else this.queuedByClient.delete(client);
   }
 
   clear(): void {
-    this.waiting = new PendingQueue();
-    this.waitingOf.clear();
+    this.queue = new PendingQueue();
+    this.queuedByClient.clear();
     this.bytes = 0;
   }
 
-  private mayStart({ opCode }: WaitingRequest<C>, load: Load): boolean {
+  private mayStart({ opCode }: GatedRequest<C>, load: Load): boolean {
     const { maxRequests } = this.rules;
     if (load.isPaused === true) return false;
     if (maxRequests > 0 && load.requests >= maxRequests) return false;
     return load.bytes < this.bytesMax || !isWrite(opCode);
   }
 
-  private isStale({ client, opCode, sinceMs }: WaitingRequest<C>, nowMs: number): boolean {
+  private isStale({ client, opCode, sinceMs }: GatedRequest<C>, nowMs: number): boolean {
     // closeSession must run even after its connection has closed.
     if (opCode === OpCode.closeSession) return false;
     if (this.rules.checksConnection && client.isDisconnected) return true;
@@ -144,11 +144,11 @@ export class RequestGate<C extends Requester> {
 
   private take(decision: Decision<C>): Decision<C> {
     const { client, frame } = decision;
-    this.waiting.shift();
+    this.queue.shift();
     this.bytes -= frame.length;
-    const left = (this.waitingOf.get(client) ?? 1) - 1;
-    if (left > 0) this.waitingOf.set(client, left);
-    else this.waitingOf.delete(client);
+    const remainingCount = (this.queuedByClient.get(client) ?? 1) - 1;
+    if (remainingCount > 0) this.queuedByClient.set(client, remainingCount);
+    else this.queuedByClient.delete(client);
     return decision;
   }
 }

@@ -27,7 +27,7 @@ export class ReadOnlyMode {
   }
 
   /** Call after every core step. */
-  stepped(isLooking: boolean): void {
+  onStep(isLooking: boolean): void {
     if (!isLooking) return this.leave();
     if (this.state !== 'off') return;
     const { clock, tickTimeMs } = this.options;

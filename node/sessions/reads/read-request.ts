@@ -24,7 +24,7 @@ import {
 import type { SessionId } from '../../core/session-id.ts';
 import { checkAcl, maskDigest } from '../../core/tree/acl/access.ts';
 import { type AclList, type Id, Perms } from '../../core/tree/acl/acl.ts';
-import { pathToRead } from '../../core/tree/path.ts';
+import { normalizeReadPath } from '../../core/tree/path.ts';
 import { type ChildNames, statOf, type Znode } from '../../core/tree/table/znode.ts';
 import type { Watcher } from '../../core/tree/watches/watches.ts';
 import {
@@ -81,21 +81,21 @@ export function serveRead(
       return writeMultiReadReply(writer, xid, tree.lastZxid, readAll(reader, request.ops));
     }
     case OpCode.getEphemerals: {
-      const paths = ephemeralsBelow(reader, request.prefix);
+      const paths = findEphemerals(reader, request.prefix);
       return writePathsReply(writer, xid, tree.lastZxid, paths);
     }
     case OpCode.getAllChildrenNumber: {
-      const node = tree.get(pathToRead(request.path));
-      const err = errorOf(reader, node);
+      const node = tree.get(normalizeReadPath(request.path));
+      const err = checkReadable(reader, node);
       if (node === undefined || err !== ErrorCode.ok) {
         return writeHeaderReply(writer, xid, tree.lastZxid, err);
       }
       // As in ZooKeeper, the count includes the root itself when it is addressed as ''.
-      const own = request.path === '' ? 1 : 0;
-      return writeIntReply(writer, xid, tree.lastZxid, own + node.descendants);
+      const rootCount = request.path === '' ? 1 : 0;
+      return writeIntReply(writer, xid, tree.lastZxid, rootCount + node.descendants);
     }
     case OpCode.whoAmI:
-      return writeWhoAmIReply(writer, xid, tree.lastZxid, reader.ids.map(userOf));
+      return writeWhoAmIReply(writer, xid, tree.lastZxid, reader.ids.map(stripSecret));
     case OpCode.addWatch:
     case OpCode.removeWatches:
     case OpCode.checkWatches:
@@ -120,7 +120,7 @@ function serveExists(
   if (request.path.includes('\0')) {
     return writeHeaderReply(writer, xid, zxid, ErrorCode.badArguments);
   }
-  const node = replica.tree.get(pathToRead(request.path));
+  const node = replica.tree.get(normalizeReadPath(request.path));
   if (node !== undefined && !isPermitted(reader, node.acl, Perms.read)) {
     return writeHeaderReply(writer, xid, zxid, ErrorCode.noAuth);
   }
@@ -140,8 +140,8 @@ function serveNode(
 ): void {
   const { replica, watcher } = reader;
   const zxid = replica.tree.lastZxid;
-  const node = replica.tree.get(pathToRead(request.path));
-  const err = errorOf(reader, node);
+  const node = replica.tree.get(normalizeReadPath(request.path));
+  const err = checkReadable(reader, node);
   if (node === undefined || err !== ErrorCode.ok) return writeHeaderReply(writer, xid, zxid, err);
   if (request.type === OpCode.getData) {
     if (request.watch && !replica.watches.addData(request.path, watcher)) {
@@ -180,8 +180,8 @@ function* readAll(
  */
 export function readOne(reader: Reader, op: MultiReadOp): ReadResult<ChildNames> {
   const { tree, metrics } = reader.replica;
-  const node = tree.get(pathToRead(op.path));
-  const err = errorOf(reader, node);
+  const node = tree.get(normalizeReadPath(op.path));
+  const err = checkReadable(reader, node);
   if (node === undefined || err !== ErrorCode.ok) return { type: OpCode.error, err };
   if (op.type === OpCode.getData) {
     metrics.recordRead(op.path, node.data?.length ?? 0);
@@ -192,7 +192,7 @@ export function readOne(reader: Reader, op: MultiReadOp): ReadResult<ChildNames>
 }
 
 /** `ok` if the znode exists and is readable. */
-export function errorOf(reader: Reader, node: Znode | undefined): ErrorCode {
+export function checkReadable(reader: Reader, node: Znode | undefined): ErrorCode {
   if (node === undefined) return ErrorCode.noNode;
   return isPermitted(reader, node.acl, Perms.read) ? ErrorCode.ok : ErrorCode.noAuth;
 }
@@ -240,9 +240,9 @@ function isWatcherType(value: number): boolean {
 }
 
 /** ZooKeeper compares string prefixes, not path segments. */
-function ephemeralsBelow(reader: Reader, prefix: string): readonly string[] {
-  const all = reader.replica.tree.ephemeralsOf(reader.session);
-  return isAllEphemerals(prefix) ? all : all.filter((path) => path.startsWith(prefix));
+function findEphemerals(reader: Reader, prefix: string): readonly string[] {
+  const paths = reader.replica.tree.ephemeralsOf(reader.session);
+  return isAllEphemerals(prefix) ? paths : paths.filter((path) => path.startsWith(prefix));
 }
 
 /** True for `/` and the empty prefix, which match every path. Whitespace is ignored. */
@@ -251,14 +251,14 @@ export function isAllEphemerals(prefix: string): boolean {
 }
 
 /** The id without its secret: a digest id is reduced to the user name. */
-function userOf({ scheme, id }: Id): Id {
+function stripSecret({ scheme, id }: Id): Id {
   return { scheme, id: scheme === 'digest' ? (id.split(':', 1)[0] ?? '') : id };
 }
 
 /** Password hashes are masked unless the client has admin permission on the znode. */
 function serveAcl(reader: Reader, xid: number, request: GetAclRequest, writer: JuteWriter): void {
   const { tree } = reader.replica;
-  const node = tree.get(pathToRead(request.path));
+  const node = tree.get(normalizeReadPath(request.path));
   if (node === undefined) return writeHeaderReply(writer, xid, tree.lastZxid, ErrorCode.noNode);
   const isAdmin = isPermitted(reader, node.acl, Perms.admin);
   if (!isAdmin && !isPermitted(reader, node.acl, Perms.read)) {

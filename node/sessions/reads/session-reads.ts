@@ -9,7 +9,7 @@ import type { HostedSession, SessionHost } from '../session-host.ts';
 import type { SessionQueue } from '../session-queue.ts';
 import type { ReplyContent, SessionReplies } from '../session-replies.ts';
 import { type Reader, serveRead } from './read-request.ts';
-import { sizeOfRead } from './sliced-read.ts';
+import { estimateReadCost } from './sliced-read.ts';
 import { SlicedReadJob } from './sliced-read-job.ts';
 
 export interface SessionReadsOptions {
@@ -58,7 +58,7 @@ export class SessionReads {
     const { xid, request } = item;
     const { slices, names, replica } = host;
     if (pending.hasWrites) return false;
-    const size = sizeOfRead(replica.tree, session.id, request, slices.unitsPerIteration);
+    const size = estimateReadCost(replica.tree, session.id, request, slices.unitsPerIteration);
     if (size <= slices.unitsPerIteration) return false;
     const job = new SlicedReadJob({
       reader: this.newReader(() => undefined),
@@ -111,11 +111,11 @@ export class SessionReads {
       isFull = true;
     });
     const bytes = replies.send(request.type, xid, zxid, startMs, buildReply(reader));
-    pending.readDone(dequeuedAtMs - startMs, replies.lastAtMs - dequeuedAtMs);
+    pending.recordRead(dequeuedAtMs - startMs, replies.lastAtMs - dequeuedAtMs);
     if (bytes === null || bytes > host.frameBytesMax) {
-      host.readLimits.largeReply(session.connection, request, bytes);
+      host.readLimits.logLargeReply(session.connection, request, bytes);
     }
-    if (isFull) host.readLimits.watchesFull(session.connection, request);
+    if (isFull) host.readLimits.onWatchLimit(session.connection, request);
   }
 
   private newReader(onWatchesFull: () => void): Reader {

@@ -12,7 +12,7 @@ const INITIAL_BYTES = 64 * 1024;
 
 export class EncodedNames {
   readonly count: number;
-  users = 0;
+  refCount = 0;
   private readonly walk: NameWalk;
   private readonly writer = new JuteWriter(INITIAL_BYTES);
   private failure: WriterFullError | null = null;
@@ -54,33 +54,33 @@ export class EncodedNames {
 
 export class SharedNames {
   private readonly bytesMax: number;
-  private last: { readonly of: string; readonly names: EncodedNames } | null = null;
+  private cached: { readonly acquire: string; readonly names: EncodedNames } | null = null;
 
   constructor(bytesMax: number) {
     this.bytesMax = bytesMax;
   }
 
   /** Reuses the latest list if it is for this znode and the children are unchanged. */
-  of(tree: DataTree, node: Znode): EncodedNames {
+  acquire(tree: DataTree, node: Znode): EncodedNames {
     // A recreated znode has a different czxid.
     const of = [node.row, node.czxid, node.pzxid, node.numChildren].join();
-    if (this.last?.of !== of) {
-      this.last = { of, names: new EncodedNames(tree, node, this.bytesMax) };
+    if (this.cached?.acquire !== of) {
+      this.cached = { acquire: of, names: new EncodedNames(tree, node, this.bytesMax) };
     }
-    this.last.names.users += 1;
-    return this.last.names;
+    this.cached.names.refCount += 1;
+    return this.cached.names;
   }
 
   /** Called when a read no longer needs the list. */
   release(names: EncodedNames): void {
-    names.users -= 1;
-    if (names.users > 0 || names.remaining === 0) return;
+    names.refCount -= 1;
+    if (names.refCount > 0 || names.remaining === 0) return;
     names.close();
-    if (this.last?.names === names) this.last = null;
+    if (this.cached?.names === names) this.cached = null;
   }
 
   /** Drops the cached list when no read is in progress. */
   clear(): void {
-    this.last = null;
+    this.cached = null;
   }
 }

@@ -60,16 +60,16 @@ export class SlicedReadJob implements SlicedJob {
     const { read } = this;
     if (read === null) {
       // The read fails; `serveRead` builds the error reply.
-      options.onDone(reader.replica.tree.lastZxid, (own) => {
+      options.onDone(reader.replica.tree.lastZxid, (replyReader) => {
         const writer = new JuteWriter();
-        serveRead(own, xid, request, writer);
+        serveRead(replyReader, xid, request, writer);
         return [writer.take()];
       });
       return true;
     }
     const fits = runSlice(read, units);
     if (fits && read.remaining > 0) return false;
-    options.onDone(read.zxid, (own) => (fits ? read.reply(own, xid) : null));
+    options.onDone(read.zxid, (replyReader) => (fits ? read.reply(replyReader, xid) : null));
     read.close();
     return true;
   }

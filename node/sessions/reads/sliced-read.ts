@@ -15,16 +15,16 @@ import type {
 import type { SessionId } from '../../core/session-id.ts';
 import type { DataTree } from '../../core/tree/data-tree.ts';
 import type { NameWalk } from '../../core/tree/name-walk.ts';
-import { pathToRead } from '../../core/tree/path.ts';
+import { normalizeReadPath } from '../../core/tree/path.ts';
 import type { Stat } from '../../core/tree/stat.ts';
 import { statOf, type Znode } from '../../core/tree/table/znode.ts';
 import type { NameSink } from '../../core/tree/table/znode-table.ts';
 import type { Zxid } from '../../core/zxid.ts';
 import { writeStat } from '../../jute/records.ts';
-import { replyHead, writeHeaderReply, writeMultiEnd, writeReadResult } from '../../jute/replies.ts';
+import { encodeReplyHeader, writeHeaderReply, writeMultiEnd, writeReadResult } from '../../jute/replies.ts';
 import { JuteWriter } from '../../jute/writer.ts';
 import { WorkUnits } from '../sliced-work.ts';
-import { errorOf, isAllEphemerals, type Reader, readOne, refuseWatch } from './read-request.ts';
+import { checkReadable, isAllEphemerals, type Reader, readOne, refuseWatch } from './read-request.ts';
 import type { EncodedNames, SharedNames } from './shared-names.ts';
 
 /** The length prefix of a string or a list. */
@@ -45,24 +45,24 @@ export interface SlicedRead {
   close(): void;
 }
 
-/** The cost of a read in work units. Counting stops once it exceeds `enough`. */
-export function sizeOfRead(
+/** The cost of a read in work units. Counting stops once it exceeds `limit`. */
+export function estimateReadCost(
   tree: DataTree,
   session: SessionId,
   request: ReadRequest,
-  enough: number,
+  limit: number,
 ): number {
   switch (request.type) {
     case OpCode.getChildren:
     case OpCode.getChildren2:
-      return (tree.get(pathToRead(request.path))?.numChildren ?? 0) * WorkUnits.name;
+      return (tree.get(normalizeReadPath(request.path))?.numChildren ?? 0) * WorkUnits.name;
     case OpCode.getEphemerals:
       return tree.ephemeralsCountOf(session) * WorkUnits.path;
     case OpCode.multiRead: {
       let size = request.ops.length * WorkUnits.znode;
       for (const { type, path } of request.ops) {
-        if (size > enough) break;
-        if (type === OpCode.getChildren) size += tree.get(pathToRead(path))?.numChildren ?? 0;
+        if (size > limit) break;
+        if (type === OpCode.getChildren) size += tree.get(normalizeReadPath(path))?.numChildren ?? 0;
       }
       return size;
     }
@@ -85,8 +85,8 @@ export function beginSlicedRead(
     case OpCode.getChildren:
     case OpCode.getChildren2: {
       const { tree, watches } = reader.replica;
-      const node = tree.get(pathToRead(request.path));
-      if (node === undefined || errorOf(reader, node) !== ErrorCode.ok) return null;
+      const node = tree.get(normalizeReadPath(request.path));
+      if (node === undefined || checkReadable(reader, node) !== ErrorCode.ok) return null;
       if (request.watch && !watches.addChild(request.path, reader.watcher)) return null;
       return new ListRead(reader, request, node, names);
     }
@@ -96,7 +96,7 @@ export function beginSlicedRead(
       return new MultiRead(reader, request, bytesMax);
     case OpCode.setWatches:
     case OpCode.setWatches2:
-      return new WatchSetting(reader, request);
+      return new SetWatchesRead(reader, request);
     default:
       return null;
   }
@@ -116,7 +116,7 @@ class ListRead implements SlicedRead {
     this.zxid = tree.lastZxid;
     this.stat = request.type === OpCode.getChildren2 ? statOf(node) : null;
     this.shared = shared;
-    this.names = shared.of(tree, node);
+    this.names = shared.acquire(tree, node);
   }
 
   get remaining(): number {
@@ -132,7 +132,7 @@ class ListRead implements SlicedRead {
     reader.replica.metrics.recordRead(this.path, bytes.length - LENGTH_BYTES * (count + 1));
     const stat = new JuteWriter();
     if (this.stat !== null) writeStat(stat, this.stat);
-    return frameOf(xid, this.zxid, bytes, stat.take());
+    return buildReplyFrame(xid, this.zxid, bytes, stat.take());
   }
 
   close(): void {
@@ -176,7 +176,7 @@ class EphemeralsRead implements SlicedRead, NameSink {
   }
 
   reply(_reader: Reader, xid: number): readonly Uint8Array[] {
-    return frameOf(xid, this.zxid, this.record.patchInt(0, this.count).take());
+    return buildReplyFrame(xid, this.zxid, this.record.patchInt(0, this.count).take());
   }
 
   close(): void {
@@ -208,28 +208,28 @@ class MultiRead implements SlicedRead {
 
   run(units: number): void {
     const { ops } = this.request;
-    for (let left = units; left > 0; ) {
+    for (let remainingUnits = units; remainingUnits > 0; ) {
       const op = ops[this.done];
       if (op === undefined) return;
       this.done += 1;
       const result = readOne(this.reader, op);
       writeReadResult(this.record, result);
-      left -= WorkUnits.znode;
-      if (result.type === OpCode.getChildren) left -= result.children.numChildren;
+      remainingUnits -= WorkUnits.znode;
+      if (result.type === OpCode.getChildren) remainingUnits -= result.children.numChildren;
     }
   }
 
   reply(_reader: Reader, xid: number): readonly Uint8Array[] {
     const end = new JuteWriter();
     writeMultiEnd(end);
-    return frameOf(xid, this.zxid, this.record.take(), end.take());
+    return buildReplyFrame(xid, this.zxid, this.record.take(), end.take());
   }
 
   close(): void {}
 }
 
 /** setWatches. Events for missed changes are sent before the reply. */
-class WatchSetting implements SlicedRead {
+class SetWatchesRead implements SlicedRead {
   readonly isBoundToState = false;
   private readonly reader: Reader;
   private readonly request: SetWatchesRequest;
@@ -255,7 +255,7 @@ class WatchSetting implements SlicedRead {
     const { tree, watches } = this.reader.replica;
     const from = this.done;
     this.done = Math.min(this.count, from + Math.ceil(units / WorkUnits.watch));
-    const part = partOf(this.request, from, this.done);
+    const part = sliceRequest(this.request, from, this.done);
     this.isSet = watches.setWatches(part, tree, this.reader.watcher) && this.isSet;
   }
 
@@ -282,19 +282,19 @@ function watchCount(request: SetWatchesRequest): number {
 }
 
 /** The request restricted to the paths from `from` to `to`, indexed across all its lists. */
-function partOf(request: SetWatchesRequest, from: number, to: number): SetWatchesRequest {
-  let before = 0;
+function sliceRequest(request: SetWatchesRequest, from: number, to: number): SetWatchesRequest {
+  let offset = 0;
   const parts = WATCH_LISTS.map((list) => {
-    const paths = request[list].slice(Math.max(0, from - before), Math.max(0, to - before));
-    before += request[list].length;
+    const paths = request[list].slice(Math.max(0, from - offset), Math.max(0, to - offset));
+    offset += request[list].length;
     return [list, paths] as const;
   });
   return { ...request, ...Object.fromEntries(parts) };
 }
 
-function frameOf(xid: number, zxid: Zxid, ...record: readonly Uint8Array[]): Uint8Array[] {
+function buildReplyFrame(xid: number, zxid: Zxid, ...record: readonly Uint8Array[]): Uint8Array[] {
   const bytes = record.reduce((sum, { length }) => sum + length, 0);
-  return [replyHead(xid, zxid, bytes), ...record];
+  return [encodeReplyHeader(xid, zxid, bytes), ...record];
 }
 
 function newRecord(bytesMax: number): JuteWriter {

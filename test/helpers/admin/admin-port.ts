@@ -1,7 +1,7 @@
 /** An HTTP client for the servers' ports. It allows any headers and adds no browser headers. */
 import http from 'node:http';
 import { buffer } from 'node:stream/consumers';
-import { digestOf } from '../../../node/sessions/authentication.ts';
+import { computeAuthDigest } from '../../../node/sessions/authentication.ts';
 import type { PicketEnsemble } from '../servers/picket.ts';
 import { until } from '../system/processes.ts';
 
@@ -11,7 +11,7 @@ export const SUPER_LOGIN = 'super:open sesame';
 export const ADMIN_CONFIG = [
   'admin.enableServer=true',
   'admin.serverPort=0',
-  `DigestAuthenticationProvider.superDigest=${digestOf(SUPER_LOGIN, 'sha1')}`,
+  `DigestAuthenticationProvider.superDigest=${computeAuthDigest(SUPER_LOGIN, 'sha1')}`,
 ];
 
 export interface HttpCall {
@@ -28,7 +28,7 @@ export interface HttpResponse {
 }
 
 /** The admin port that the server logged at its last start. */
-export function adminPortOf(ensemble: PicketEnsemble, sid: number): Promise<number> {
+export function awaitAdminPort(ensemble: PicketEnsemble, sid: number): Promise<number> {
   return until(`the admin port of server ${sid}`, 30_000, () => {
     const port = [...ensemble.log(sid, 10_000).matchAll(/"adminPort":(\d+)/g)].at(-1)?.[1];
     return port === undefined ? undefined : Number(port);
@@ -36,7 +36,7 @@ export function adminPortOf(ensemble: PicketEnsemble, sid: number): Promise<numb
 }
 
 /** Resolves when the headers arrive, without consuming the body. */
-export function open(
+export function openRequest(
   port: number,
   path: string,
   call: HttpCall = {},
@@ -52,12 +52,12 @@ export async function httpRequest(
   path: string,
   call: HttpCall = {},
 ): Promise<HttpResponse> {
-  const response = await open(port, path, call);
+  const response = await openRequest(port, path, call);
   const text = String(await buffer(response));
   return { status: response.statusCode ?? 0, headers: response.headers, text };
 }
 
-export function loggedIn(login: string, headers: http.OutgoingHttpHeaders = {}): HttpCall {
+export function withLogin(login: string, headers: http.OutgoingHttpHeaders = {}): HttpCall {
   const authorization = `Basic ${Buffer.from(login).toString('base64')}`;
   return { headers: { authorization, ...headers } };
 }

@@ -13,7 +13,7 @@ export function setUp() {
   return { metrics, clock, advance, peerMetrics: new PeerMetrics(metrics, clock) };
 }
 
-export function sumOf({ count, sum }: Summary): [count: number, sum: number] {
+export function countAndSum({ count, sum }: Summary): [count: number, sum: number] {
   return [count, sum];
 }
 
@@ -26,6 +26,6 @@ export function message(message: Extract<Input, { type: 'message' }>['message'])
 }
 
 /** The non-zero counters. */
-export function counted({ counters }: MetricsRegistry): Record<string, number> {
+export function nonZeroCounters({ counters }: MetricsRegistry): Record<string, number> {
   return Object.fromEntries(Object.entries(counters).filter(([, value]) => value !== 0));
 }

@@ -71,11 +71,11 @@ export async function startRegistries(count: number, options: PicketOptions = {}
       ...(options.configOf?.(sid) ?? []),
     ],
   });
-  await listed(registryOf(firstSid), count);
-  return { ensemble, at: registryOf };
+  await awaitSelfRegistrations(registryOf(firstSid), count);
+  return { ensemble, registryOf };
 }
 
-export async function listed(registry: RegistryCaller, count: number): Promise<void> {
+export async function awaitSelfRegistrations(registry: RegistryCaller, count: number): Promise<void> {
   await until('the registries to list themselves', 60_000, async () => {
     return (await registry.ids(OWN_SERVICE).catch(() => undefined))?.length === count;
   });

@@ -11,7 +11,7 @@ import type {
 } from '../../../node/admin/view/view-types.ts';
 import { OpCode } from '../../../node/core/request/op-code.ts';
 import { SessionId } from '../../../node/core/session-id.ts';
-import type { DigestAt } from '../../../node/core/tree/digest/digest-log.ts';
+import type { DigestEntry } from '../../../node/core/tree/digest/digest-log.ts';
 
 // biome-ignore lint/suspicious/noTemplateCurlyInString: Debian's build left the variable in
 export const APACHE_VERSION = '3.8.0-${mvngit.commit.id}, built on 2024-12-29 17:54 UTC';
@@ -36,7 +36,7 @@ export class RecordingControl implements ServerControl {
     this.calls.push('resetStatistics');
   }
 
-  digests(): readonly DigestAt[] {
+  digests(): readonly DigestEntry[] {
     this.calls.push('digests');
     return [
       { zxid: 0x100000080, digest: 'fffffffffffffffb' },
@@ -68,10 +68,10 @@ export function fourLetterConnection(remotePort: number): ConnectionView {
 export function client(
   remotePort: number,
   requests: number,
-  more: Partial<ConnectionView>,
+  overrides: Partial<ConnectionView>,
 ): ConnectionView {
   const counts = { queued: 0, received: requests, sent: requests };
-  return { ...fourLetterConnection(remotePort), ...counts, isReading: true, ...more };
+  return { ...fourLetterConnection(remotePort), ...counts, isReading: true, ...overrides };
 }
 
 export const LEADER_SESSION: ConnectionSessionView = {

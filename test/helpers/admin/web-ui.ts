@@ -1,19 +1,19 @@
 /** Web UI test fixtures: server configuration, a user named Ana, and an API client. */
 import { ZooKeeperClient } from '../../../node/client/zookeeper-client.ts';
 import { type AclList, Perms } from '../../../node/core/tree/acl/acl.ts';
-import { digestOf } from '../../../node/sessions/authentication.ts';
+import { computeAuthDigest } from '../../../node/sessions/authentication.ts';
 import { type Ensemble, hostPort } from '../servers/ensemble.ts';
-import { ADMIN_CONFIG, type HttpCall, httpRequest, open } from './admin-port.ts';
+import { ADMIN_CONFIG, type HttpCall, httpRequest, openRequest } from './admin-port.ts';
 
 export const WEB_UI_CONFIG = [...ADMIN_CONFIG, 'picket.page=write', 'picket.http.names=board.test'];
 export const ANAS_PASSWORD = 'grüne Tür';
 export const ANA = `ana:${ANAS_PASSWORD}`;
 export const ONLY_ANA: AclList = [
-  { perms: Perms.all, id: { scheme: 'digest', id: digestOf(ANA, 'sha1') } },
+  { perms: Perms.all, id: { scheme: 'digest', id: computeAuthDigest(ANA, 'sha1') } },
 ];
 
 /** Ana's client on server 1. The ACL of /ana makes her login valid. */
-export async function anasClient(ensemble: Ensemble): Promise<ZooKeeperClient> {
+export async function connectAsAna(ensemble: Ensemble): Promise<ZooKeeperClient> {
   const client = new ZooKeeperClient({ connectString: hostPort(ensemble.server(1)) });
   await client.connect();
   await client.addAuth('digest', ANA);
@@ -21,7 +21,7 @@ export async function anasClient(ensemble: Ensemble): Promise<ZooKeeperClient> {
   return client;
 }
 
-export async function textAt(client: ZooKeeperClient, path: string): Promise<string> {
+export async function readText(client: ZooKeeperClient, path: string): Promise<string> {
   return String(Buffer.from((await client.getData(path)).data ?? []));
 }
 
@@ -36,11 +36,11 @@ export class WebUiClient {
 
   /** Returns the response fields and `status`. */
   async call(method: string, call: string, body?: unknown) {
-    const sent = body === undefined ? {} : { body: JSON.stringify(body) };
+    const bodyOption = body === undefined ? {} : { body: JSON.stringify(body) };
     const { status, text } = await httpRequest(this.port, `/api/${call}`, {
       ...this.options,
       method,
-      ...sent,
+      ...bodyOption,
     });
     return { status, ...JSON.parse(text) };
   }
@@ -55,7 +55,7 @@ export class WebUiClient {
 
   /** Opens a stream. `text` accumulates its output. */
   async live(path: string): Promise<{ text: string; close(): void }> {
-    const response = await open(this.port, `/api/live?path=${path}`, this.options);
+    const response = await openRequest(this.port, `/api/live?path=${path}`, this.options);
     if (response.statusCode !== 200) throw new Error(`the stream got ${response.statusCode}`);
     const stream = { text: '', close: () => response.destroy() };
     response.on('data', (chunk) => (stream.text += chunk)).on('error', () => undefined);

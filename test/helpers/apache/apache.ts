@@ -1,6 +1,6 @@
 /**
  * An ensemble of real Apache ZooKeeper servers (Debian's `zookeeper` package) on loopback: the
- * reference that the interop tests compare Picket with. Tests should first call `apacheMissing()`,
+ * reference that the interop tests compare Picket with. Tests should first call `apacheUnavailableReason()`,
  * and skip with its message.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
@@ -8,7 +8,7 @@ import fs from 'node:fs';
 import net from 'node:net';
 import os from 'node:os';
 import path from 'node:path';
-import { apacheMissing, JARS, SMALL_JVM } from '../../../node/lab/boards/local/apache-server.ts';
+import { apacheUnavailableReason, JARS, SMALL_JVM } from '../../../node/lab/boards/local/apache-server.ts';
 import { fourLetter } from '../admin/four-letter.ts';
 import {
   type EnsembleServer,
@@ -16,7 +16,7 @@ import {
   type ProcessEnsembleOptions,
 } from '../servers/ensemble.ts';
 
-export { apacheMissing };
+export { apacheUnavailableReason };
 
 export interface ApacheOptions extends ProcessEnsembleOptions {
   /** Added to the class path. */

@@ -31,20 +31,20 @@ export class MixedEnsemble implements Ensemble {
   private readonly picket: PicketEnsemble;
 
   static async start(plan: MixedPlan): Promise<MixedEnsemble> {
-    const peers = await claimMembers(plan.picket, plan.apache + 1, plan.picketObservers ?? 0);
+    const members = await claimMembers(plan.picket, plan.apache + 1, plan.picketObservers ?? 0);
     const apache = await ApacheEnsemble.start(plan.apache, {
       observers: plan.apacheObservers ?? 0,
-      foreign: peers,
+      foreign: members,
       config: plan.apacheConfig ?? [],
       wait: false,
     });
     let picket: PicketEnsemble | undefined;
     try {
       const sids = apache.servers.map((server) => server.sid);
-      if (plan.first === 'apache') await apache.serving();
+      if (plan.first === 'apache') await apache.awaitServing();
       else await Promise.all(sids.map((sid) => apache.kill(sid)));
-      picket = await PicketEnsemble.start(peers.length, {
-        members: peers,
+      picket = await PicketEnsemble.start(members.length, {
+        members,
         foreign: apache.servers,
         config: plan.picketConfig ?? [],
         clientAddresses: plan.clientAddresses ?? false,
@@ -52,7 +52,7 @@ export class MixedEnsemble implements Ensemble {
       });
       if (plan.first === 'picket') {
         for (const sid of sids) await apache.restart(sid, false);
-        await apache.serving();
+        await apache.awaitServing();
       }
       return new MixedEnsemble(apache, picket);
     } catch (error) {
@@ -76,42 +76,42 @@ export class MixedEnsemble implements Ensemble {
   }
 
   server(sid: number): EnsembleServer {
-    return this.homeOf(sid).server(sid);
+    return this.ensembleFor(sid).server(sid);
   }
 
   pid(sid: number): number | undefined {
-    return this.homeOf(sid).pid(sid);
+    return this.ensembleFor(sid).pid(sid);
   }
 
   kill(sid: number, signal?: NodeJS.Signals): Promise<void> {
-    return this.homeOf(sid).kill(sid, signal);
+    return this.ensembleFor(sid).kill(sid, signal);
   }
 
   restart(sid: number, wait?: boolean): Promise<void> {
-    return this.homeOf(sid).restart(sid, wait);
+    return this.ensembleFor(sid).restart(sid, wait);
   }
 
   mode(sid: number): Promise<string | undefined> {
-    return this.homeOf(sid).mode(sid);
+    return this.ensembleFor(sid).mode(sid);
   }
 
   async leader(): Promise<number | undefined> {
     return (await this.apache.leader()) ?? (await this.picket.leader());
   }
 
-  async serving(sids = this.servers.map((server) => server.sid)): Promise<void> {
-    for (const sid of sids) await this.homeOf(sid).serving([sid]);
+  async awaitServing(sids = this.servers.map((server) => server.sid)): Promise<void> {
+    for (const sid of sids) await this.ensembleFor(sid).awaitServing([sid]);
   }
 
   log(sid: number, lines?: number): string {
-    return this.homeOf(sid).log(sid, lines);
+    return this.ensembleFor(sid).log(sid, lines);
   }
 
   async stop(): Promise<void> {
     await Promise.all([this.apache.stop(), this.picket.stop()]);
   }
 
-  private homeOf(sid: number): ApacheEnsemble | PicketEnsemble {
+  private ensembleFor(sid: number): ApacheEnsemble | PicketEnsemble {
     return this.kindOf(sid) === 'apache' ? this.apache : this.picket;
   }
 }

@@ -19,19 +19,19 @@ export const RELEASES: readonly Release[] = [
 ];
 
 /** Why the release cannot be built here, or undefined. */
-export function releasedMissing({ commit }: Release): string | undefined {
+export function releaseSkipReason({ commit }: Release): string | undefined {
   const { status } = spawnSync('git', ['cat-file', '-e', `${commit}^{tree}`], { cwd: REPO_DIR });
   return status === 0 ? undefined : `this clone does not have the commit ${commit}`;
 }
 
 /** A built checkout. It is shared: do not write to it. */
-export interface Released {
+export interface ReleaseBuild {
   readonly directory: string;
   readonly main: string;
 }
 
 /** Builds the release synchronously, unless it is cached. */
-export function buildReleased({ commit }: Release): Released {
+export function buildReleased({ commit }: Release): ReleaseBuild {
   const directory = path.join(REPO_DIR, 'node_modules/.cache/picket', `release-${commit}`);
   if (!fs.existsSync(directory)) buildInto(directory, commit);
   return { directory, main: path.join(directory, 'dist/node/cli/main.js') };

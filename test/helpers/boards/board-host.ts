@@ -5,7 +5,7 @@ import process from 'node:process';
 import type { Ensemble } from '../servers/ensemble.ts';
 import { MAIN } from '../servers/server-home.ts';
 import { claimPorts, Program, SOURCE_MAPS } from '../system/processes.ts';
-import { FORGETS_FAULTS } from './forgets-faults.ts';
+import { NO_FAULT_STORE_ENV } from './forgets-faults.ts';
 import { assertNoPoweroff } from './no-poweroff.ts';
 
 export function startHost(
@@ -15,7 +15,7 @@ export function startHost(
 ): Program {
   assertNoPoweroff(file);
   const args = [...SOURCE_MAPS, MAIN, 'host', ...options, file];
-  return new Program(process.execPath, args, { env: { ...FORGETS_FAULTS, ...env } });
+  return new Program(process.execPath, args, { env: { ...NO_FAULT_STORE_ENV, ...env } });
 }
 
 /** Starts a watch-only host agent for each running server. Returns them by sid. */

@@ -8,12 +8,12 @@ import path from 'node:path';
 
 /** How each version of gpiomon prints an edge with `--format=%e`. */
 const EDGES = { 1: { rising: '1', falling: '0' }, 2: { rising: '1', falling: '2' } } as const;
-const NAMES = { 1: 'v1.6.3', 2: 'v2.1.2' } as const;
-const MONITOR = {
+const VERSIONS = { 1: 'v1.6.3', 2: 'v2.1.2' } as const;
+const GPIOMON_ARGS = {
   1: '--line-buffered --format=%e gpiochip4 6',
   2: '--format=%e --chip gpiochip4 6',
 } as const;
-const GET = { 1: 'gpiochip4 6', 2: '--numeric --chip gpiochip4 6' } as const;
+const GPIOGET_ARGS = { 1: 'gpiochip4 6', 2: '--numeric --chip gpiochip4 6' } as const;
 
 const { PATH = '' } = process.env;
 
@@ -27,11 +27,11 @@ export class BoardPrograms {
 
   constructor(gpiod: 1 | 2 = 2) {
     this.gpiod = gpiod;
-    this.firmware({});
+    this.setFirmware({});
     this.put('level', '0\n');
     this.put('edges', '');
     this.put('starts', '');
-    this.program('vcgencmd', [
+    this.writeProgram('vcgencmd', [
       `[ -e "$here/hangs" ] && echo $$ > "$here/hangs" && exec sleep 600`,
       `case "$*" in`,
       `  get_throttled) cat "$here/throttled" ;;`,
@@ -39,14 +39,14 @@ export class BoardPrograms {
       `  *) echo 'error=1 error_msg="Command not registered"' ;;`,
       'esac',
     ]);
-    this.program('gpiodetect', [
+    this.writeProgram('gpiodetect', [
       `echo 'gpiochip0 [raspberrypi-exp-gpio] (8 lines)'`,
       `echo 'gpiochip4 [pinctrl-rp1] (54 lines)'`,
     ]);
-    this.program('gpioget', [`[ "$*" = '${GET[gpiod]}' ] || exit 1`, `cat "$here/level"`]);
-    this.program('gpiomon', [
-      `[ "$*" = --version ] && echo 'gpiomon (libgpiod) ${NAMES[gpiod]}' && exit`,
-      `[ "$*" = '${MONITOR[gpiod]}' ] || exit 1`,
+    this.writeProgram('gpioget', [`[ "$*" = '${GPIOGET_ARGS[gpiod]}' ] || exit 1`, `cat "$here/level"`]);
+    this.writeProgram('gpiomon', [
+      `[ "$*" = --version ] && echo 'gpiomon (libgpiod) ${VERSIONS[gpiod]}' && exit`,
+      `[ "$*" = '${GPIOMON_ARGS[gpiod]}' ] || exit 1`,
       `echo $$ >> "$here/starts"`,
       `: > "$here/edges"`,
       `exec tail -n +1 -f "$here/edges"`,
@@ -54,11 +54,11 @@ export class BoardPrograms {
   }
 
   /** Puts the fakes first in this process's PATH. */
-  use(): void {
+  install(): void {
     setPath(`${this.directory}:${PATH}`);
   }
 
-  firmware({ volts = 5.1, throttled = 0 }): void {
+  setFirmware({ volts = 5.1, throttled = 0 }): void {
     this.put('throttled', `throttled=0x${throttled.toString(16)}\n`);
     this.put('volts', `     EXT5V_V volt(24)=${volts.toFixed(8)}V\n`);
   }
@@ -69,22 +69,22 @@ export class BoardPrograms {
   }
 
   /** The pid of the last vcgencmd that hung. */
-  get hung(): number {
+  get hungPid(): number {
     return Number(fs.readFileSync(path.join(this.directory, 'hangs'), 'utf8'));
   }
 
   /** Sets the line's level without an edge. */
-  level(isHigh: boolean): void {
+  setLevel(isHigh: boolean): void {
     this.put('level', isHigh ? '1\n' : '0\n');
   }
 
-  edge(kind: 'rising' | 'falling'): void {
-    this.level(kind === 'rising');
+  emitEdge(kind: 'rising' | 'falling'): void {
+    this.setLevel(kind === 'rising');
     fs.appendFileSync(path.join(this.directory, 'edges'), `${EDGES[this.gpiod][kind]}\n`);
   }
 
   /** The pids of all gpiomon processes so far. */
-  get monitors(): number[] {
+  get monitorPids(): number[] {
     const text = fs.readFileSync(path.join(this.directory, 'starts'), 'utf8');
     return text.split('\n').slice(0, -1).map(Number);
   }
@@ -98,7 +98,7 @@ export class BoardPrograms {
     fs.writeFileSync(path.join(this.directory, name), text);
   }
 
-  private program(name: string, lines: readonly string[]): void {
+  private writeProgram(name: string, lines: readonly string[]): void {
     const text = ['#!/bin/sh', `here='${this.directory}'`, ...lines, ''].join('\n');
     fs.writeFileSync(path.join(this.directory, name), text, { mode: 0o755 });
   }

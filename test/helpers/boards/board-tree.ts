@@ -17,7 +17,7 @@ export const CARD_DEVICE = (179 << 8) + 2;
 /** The device number of an in-memory or overlay file system, which has no block device. */
 export const NO_BLOCK_DEVICE = 40;
 
-const HOT = 'sys/class/thermal/thermal_zone0/temp';
+const TEMPERATURE_FILE = 'sys/class/thermal/thermal_zone0/temp';
 export class BoardTree {
   readonly kind: BoardKind;
   readonly root: string;
@@ -35,10 +35,10 @@ export class BoardTree {
   /** Writes a file, adding the trailing newline that the kernel prints. */
   put(name: string, text: string): void {
     const [file = '', target] = name.split(' -> ');
-    const place = path.join(this.root, file);
-    fs.mkdirSync(path.dirname(place), { recursive: true });
-    if (target === undefined) fs.writeFileSync(place, text.endsWith('\0') ? text : `${text}\n`);
-    else fs.symlinkSync(path.relative(path.dirname(place), path.join(this.root, target)), place);
+    const fullPath = path.join(this.root, file);
+    fs.mkdirSync(path.dirname(fullPath), { recursive: true });
+    if (target === undefined) fs.writeFileSync(fullPath, text.endsWith('\0') ? text : `${text}\n`);
+    else fs.symlinkSync(path.relative(path.dirname(fullPath), path.join(this.root, target)), fullPath);
   }
 
   putAll(files: Files): void {
@@ -46,23 +46,23 @@ export class BoardTree {
   }
 
   /** Maps this directory's real device to the fake journal disk. */
-  journalOn(directory: string): void {
+  mapJournalDisk(directory: string): void {
     const { dev } = fs.statSync(directory);
     const number = `${(dev >>> 8) & 0xfff}:${(dev & 0xff) | ((dev >>> 12) & 0xfff00)}`;
     const card = fs.realpathSync(path.join(this.root, 'sys/dev/block/179:2'));
     this.put(`sys/dev/block/${number} -> ${path.relative(this.root, card)}`, '');
   }
 
-  heat(celsius: number): void {
-    this.put(HOT, String(Math.round(celsius * 1000)));
+  setTemperature(celsius: number): void {
+    this.put(TEMPERATURE_FILE, String(Math.round(celsius * 1000)));
   }
 
-  lowVoltage(isLow: boolean): void {
+  setLowVoltage(isLow: boolean): void {
     const monitor = this.kind === 'pi5' ? 'hwmon3' : 'hwmon1';
     this.put(`sys/class/hwmon/${monitor}/in0_lcrit_alarm`, isLow ? '1' : '0');
   }
 
-  take(name: string): void {
+  removeFile(name: string): void {
     fs.rmSync(path.join(this.root, name));
   }
 
@@ -72,9 +72,9 @@ export class BoardTree {
 }
 
 /** A device directory and its symlink in `sys/class`. */
-function device(directory: string, found: string, files: Files): Files {
-  const own = Object.entries(files).map(([name, text]) => [`${directory}/${name}`, text]);
-  return { ...Object.fromEntries(own), [`sys/class/${found} -> ${directory}`]: '' };
+function device(directory: string, classPath: string, files: Files): Files {
+  const entries = Object.entries(files).map(([name, text]) => [`${directory}/${name}`, text]);
+  return { ...Object.fromEntries(entries), [`sys/class/${classPath} -> ${directory}`]: '' };
 }
 
 function zone(number: number, kind: string, celsius: number, trips: readonly string[]): Files {
@@ -96,24 +96,24 @@ function monitor(number: number, name: string, files: Files = {}): Files {
 function card(name: string, operstate: string): Files {
   const directory = `sys/devices/platform/${name}-controller`;
   const files = { uevent: 'DRIVER=net', [`net/${name}/operstate`]: operstate };
-  const own = Object.entries(files).map(([file, text]) => [`${directory}/${file}`, text]);
+  const entries = Object.entries(files).map(([file, text]) => [`${directory}/${file}`, text]);
   return {
-    ...Object.fromEntries(own),
+    ...Object.fromEntries(entries),
     [`${directory}/net/${name}/device -> ${directory}`]: '',
     [`sys/class/net/${name} -> ${directory}/net/${name}`]: '',
   };
 }
 
-function virtualCard(name: string, operstate: string): Files {
+function virtualInterface(name: string, operstate: string): Files {
   return device(`sys/devices/virtual/net/${name}`, `net/${name}`, { operstate });
 }
 
 /** The journal's disk: ext4 on the second partition of a device. */
-function medium(name: string, partition: string, files: Files): Files {
+function diskFiles(name: string, partition: string, files: Files): Files {
   const disk = `sys/devices/platform/${name}-host/block/${name}`;
-  const own = Object.entries(files).map(([file, text]) => [`${disk}/${file}`, text]);
+  const entries = Object.entries(files).map(([file, text]) => [`${disk}/${file}`, text]);
   return {
-    ...Object.fromEntries(own),
+    ...Object.fromEntries(entries),
     [`${disk}/size`]: '62333952',
     [`${disk}/stat`]: '  48 18 2543 16 1287 191 4000 331 0 154 492 54 56 313 34 397 110',
     [`${disk}/${partition}/partition`]: '2',
@@ -126,15 +126,15 @@ function medium(name: string, partition: string, files: Files): Files {
   };
 }
 
-const SD_CARD = medium('mmcblk0', 'mmcblk0p2', { 'device/type': 'SD' });
-const EMMC = medium('mmcblk0', 'mmcblk0p2', {
+const SD_CARD = diskFiles('mmcblk0', 'mmcblk0p2', { 'device/type': 'SD' });
+const EMMC = diskFiles('mmcblk0', 'mmcblk0p2', {
   'device/type': 'MMC',
   'device/life_time': '0x01 0x03',
   'device/pre_eol_info': '0x01',
 });
-const NVME = medium('nvme0n1', 'nvme0n1p2', { 'device/model': 'a disk' });
+const NVME = diskFiles('nvme0n1', 'nvme0n1p2', { 'device/model': 'a disk' });
 
-const LOOPBACK = virtualCard('lo', 'unknown');
+const LOOPBACK = virtualInterface('lo', 'unknown');
 const UPTIME = { 'proc/uptime': '86400.25 340000.00' };
 export const PRESSURE: Files = {
   'proc/pressure/memory':
@@ -207,7 +207,7 @@ const BOARDS: Readonly<Record<BoardKind, Files>> = {
     ...zone(1, 'x86_pkg_temp', 61, ['passive 0']),
     ...monitor(0, 'nvme', { temp1_input: '39850' }),
     ...card('enp3s0', 'up'),
-    ...virtualCard('docker0', 'down'),
+    ...virtualInterface('docker0', 'down'),
     ...device('sys/devices/hid/power_supply/mouse', 'power_supply/mouse', {
       type: 'Battery',
       scope: 'Device',
@@ -222,7 +222,7 @@ const BOARDS: Readonly<Record<BoardKind, Files>> = {
     ...LOOPBACK,
     ...zone(0, 'cpu-thermal', 48, CRITICAL),
     ...LOW_VOLTAGE,
-    ...virtualCard('eth0', 'up'),
+    ...virtualInterface('eth0', 'up'),
     ...SD_CARD,
   },
 };

@@ -9,8 +9,8 @@ import { systemClock } from '../../../node/net/system-clock.ts';
 import { FOLLOWER, RecordingControl } from '../admin/server-view.ts';
 import { CLIENT_BOUNDS, RecordingLog } from '../net/ports.ts';
 
-/** A healthy follower, unless `more` overrides it. */
-export function board(sid: number, more: Partial<BoardView> = {}): BoardView {
+/** A healthy follower, unless `overrides` overrides it. */
+export function board(sid: number, overrides: Partial<BoardView> = {}): BoardView {
   return {
     sid,
     host: '127.0.0.1',
@@ -25,17 +25,17 @@ export function board(sid: number, more: Partial<BoardView> = {}): BoardView {
     facts: {},
     behind: 0,
     isSpare: true,
-    ...more,
+    ...overrides,
   };
 }
 
 /** Three healthy boards as seen by server 1, with server 2 as the leader. */
-export function ensemble(more: Partial<EnsembleView> = {}): EnsembleView {
+export function ensemble(overrides: Partial<EnsembleView> = {}): EnsembleView {
   const boards = [board(1), board(2, { role: 'leading' }), board(3)];
-  return { askedSid: 1, leaderSid: 2, boards, mayFail: 1, ...more };
+  return { askedSid: 1, leaderSid: 2, boards, mayFail: 1, ...overrides };
 }
 
-export function boardsView(view: EnsembleView, more: Partial<BoardsView> = {}): BoardsView {
+export function boardsView(view: EnsembleView, overrides: Partial<BoardsView> = {}): BoardsView {
   const domains = { lethal: [], shared: [] };
   const voters = { own: '1:2:3', others: [], remembered: ['1:2:3'] };
   return {
@@ -45,7 +45,7 @@ export function boardsView(view: EnsembleView, more: Partial<BoardsView> = {}): 
     hasVote: true,
     domains,
     voters,
-    ...more,
+    ...overrides,
   };
 }
 
@@ -56,13 +56,13 @@ export class FourLetterStub {
   private readonly port: ClientPort;
 
   /** Without `brds`, it behaves like ZooKeeper or an earlier Picket. */
-  static async start(view: Partial<ServerView>, knowsBoards = true): Promise<FourLetterStub> {
-    const server = new FourLetterStub({ ...FOLLOWER, ...view }, knowsBoards);
+  static async start(view: Partial<ServerView>, supportsBrds = true): Promise<FourLetterStub> {
+    const server = new FourLetterStub({ ...FOLLOWER, ...view }, supportsBrds);
     await server.port.start();
     return server;
   }
 
-  private constructor(view: ServerView, knowsBoards: boolean) {
+  private constructor(view: ServerView, supportsBrds: boolean) {
     this.view = view;
     const whitelist = fourLetterWhitelist([]);
     const control = new RecordingControl();
@@ -74,13 +74,13 @@ export class FourLetterStub {
       frameBytesMax: 1000,
       ...CLIENT_BOUNDS,
       handshakeTimeoutMs: 60_000,
-      fourLetterWords: new Set(knowsBoards ? ['srvr', 'brds'] : ['srvr']),
+      fourLetterWords: new Set(supportsBrds ? ['srvr', 'brds'] : ['srvr']),
       handlers: {
         onFrame: () => undefined,
         onFourLetterWord: (connection, word, argument) => {
           const server = { view: () => this.view, control, whitelist };
-          const answer = runFourLetterWord(word, argument, server);
-          if (typeof answer === 'string') connection.answer(answer);
+          const response = runFourLetterWord(word, argument, server);
+          if (typeof response === 'string') connection.respond(response);
         },
         onClose: () => undefined,
       },

@@ -6,7 +6,7 @@ import type {
   SignalName,
 } from '../../../firmware-host/signals/signal.ts';
 import type { BoardSource } from '../../../node/runtime/board/board-monitor.ts';
-import type { Fault, FaultMemory } from '../../../node/runtime/board/fault-memory.ts';
+import type { Fault, FaultStore } from '../../../node/runtime/board/fault-memory.ts';
 
 export class FakeBoardSource implements BoardSource {
   readonly readings = new Map<SignalName, Reading>();
@@ -22,17 +22,17 @@ export class FakeBoardSource implements BoardSource {
 
   resume(_signal: SignalName, _reason: string): void {}
 
-  reads(signal: SignalName, value: number, text = String(value)): void {
+  setReading(signal: SignalName, value: number, text = String(value)): void {
     this.readings.set(signal, { state: 'known', value, text });
   }
 
   /** Sets the only finding; null makes the board healthy. */
-  finds(finding: Partial<Finding> | null): void {
-    this.findings = finding === null ? [] : [findingOf(finding)];
+  setFinding(finding: Partial<Finding> | null): void {
+    this.findings = finding === null ? [] : [createFinding(finding)];
   }
 }
 
-export function findingOf(given: Partial<Finding> = {}): Finding {
+export function createFinding(overrides: Partial<Finding> = {}): Finding {
   return {
     signal: 'heat',
     action: 'degrade',
@@ -41,11 +41,11 @@ export function findingOf(given: Partial<Finding> = {}): Finding {
     reason: 'the processor is hot',
     sinceMs: 0,
     isBadNow: true,
-    ...given,
+    ...overrides,
   };
 }
 
-export class FakeFaultMemory implements FaultMemory {
+export class FakeFaultStore implements FaultStore {
   fault: Fault | null = null;
   seconds: () => number;
 

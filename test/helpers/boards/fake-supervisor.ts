@@ -7,13 +7,13 @@ import { decodeItems, encodeItems } from '../../../firmware-host/serial/messages
 import type { SerialCable } from './serial-cable.ts';
 
 const POWERED = 1;
-const FALLEN = 2;
+const POWER_LOST = 2;
 const OFF = 3;
 
 export class FakeSupervisor {
   boot = 1000;
   /** Ignores all input and sends no responses. */
-  isSilent = false;
+  isUnresponsive = false;
   /** The number of commands that it will ignore. */
   commandsToIgnore = 0;
   readonly states = [POWERED, POWERED, POWERED, POWERED, POWERED, 4];
@@ -32,7 +32,7 @@ export class FakeSupervisor {
     this.cable = cable;
     const reader = new FrameReader((bytes) => {
       const items = decodeItems(bytes);
-      if (items !== null && !this.isSilent) this.handleMessage(items);
+      if (items !== null && !this.isUnresponsive) this.handleMessage(items);
       return items !== null;
     });
     cable.onData = (bytes) => reader.push(bytes);
@@ -49,12 +49,12 @@ export class FakeSupervisor {
     this.states.fill(POWERED, 0, 5);
   }
 
-  fell(board: number, now = this.now, boot = this.boot): void {
-    this.states[board - 1] = FALLEN;
+  reportPowerLoss(board: number, now = this.now, boot = this.boot): void {
+    this.states[board - 1] = POWER_LOST;
     for (const count of [0, 1, 2]) this.send([1, 17, boot, count, board, now]);
   }
 
-  status(to = 0, seq = 0): void {
+  sendStatus(to = 0, seq = 0): void {
     const boards = this.states.flatMap((state) => [state, state === POWERED ? 5000 : 0, 0]);
     this.send([1, 16, to, seq, this.boot, this.now, 0, ...boards]);
   }
@@ -70,7 +70,7 @@ export class FakeSupervisor {
   private handleMessage([, kind, from = 0, seq = 0, ...rest]: readonly number[]): void {
     if (kind === 1) {
       this.helloTimesMs.push(performance.now());
-      this.status(from, seq);
+      this.sendStatus(from, seq);
     }
     if (kind !== 2) return;
     this.commands.push([seq, ...rest]);
@@ -78,16 +78,16 @@ export class FakeSupervisor {
       this.commandsToIgnore -= 1;
       return;
     }
-    const [boot, until = 0, board = 0, isOff = 0, back = 0] = rest;
-    const reason = boot !== this.boot ? 1 : until < this.now ? 2 : 0;
+    const [boot, expiresAt = 0, board = 0, isOff = 0, restoreAt = 0] = rest;
+    const reason = boot !== this.boot ? 1 : expiresAt < this.now ? 2 : 0;
     if (reason !== 0) return this.send([1, 18, from, seq, this.boot, this.now, reason]);
     this.states[board - 1] = isOff === 1 ? OFF : POWERED;
     if (seq !== this.lastSeq) this.switched.push([board, isOff]);
     this.lastSeq = seq;
     clearTimeout(this.timers[board]);
     if (isOff === 1)
-      this.timers[board] = setTimeout(() => this.restorePower(board), back - this.now);
+      this.timers[board] = setTimeout(() => this.restorePower(board), restoreAt - this.now);
     this.timers[board]?.unref();
-    this.status(from, seq);
+    this.sendStatus(from, seq);
   }
 }

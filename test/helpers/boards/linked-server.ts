@@ -6,37 +6,37 @@ import net from 'node:net';
 import process from 'node:process';
 import type { LocalServer } from '../../../firmware-host/host/component.ts';
 import {
-  decodeFromPeer,
+  decodeServerMessage,
   encodeHostMessage,
   type FactsMessage,
-  PEER_SOCKET,
-  type PeerStateMessage,
+  SERVER_SOCKET,
+  type ServerStateMessage,
   type ReadingsMessage,
 } from '../../../node/net/local/host-messages.ts';
 import { LocalLink, localAddress } from '../../../node/net/local/local-link.ts';
 
 export class LinkedServer implements LocalServer {
-  word: PeerStateMessage | null = null;
+  message: ServerStateMessage | null = null;
   private readonly link: LocalLink;
 
   constructor(dataDir: string) {
-    const socket = net.connect(localAddress(dataDir, PEER_SOCKET));
+    const socket = net.connect(localAddress(dataDir, SERVER_SOCKET));
     this.link = new LocalLink(socket, (fields) => {
-      const word = decodeFromPeer(fields);
-      if (word?.type === 'peer') this.word = word;
+      const message = decodeServerMessage(fields);
+      if (message?.type === 'peer') this.message = message;
     });
   }
 
-  send(word: ReadingsMessage | FactsMessage): void {
-    this.link.send(encodeHostMessage(word));
+  send(message: ReadingsMessage | FactsMessage): void {
+    this.link.send(encodeHostMessage(message));
   }
 
-  powerFails(): void {
-    if (this.word !== null) process.kill(this.word.pid, 'SIGPWR');
+  notifyPowerFailure(): void {
+    if (this.message !== null) process.kill(this.message.pid, 'SIGPWR');
   }
 
   async stop(): Promise<void> {
-    if (this.word !== null) process.kill(this.word.pid, 'SIGTERM');
+    if (this.message !== null) process.kill(this.message.pid, 'SIGTERM');
   }
 
   restart(): boolean {

@@ -8,7 +8,7 @@ import path from 'node:path';
 import { type BoardKind, BoardTree } from './board-tree.ts';
 
 /** In memory, like `/run`. */
-const MEMORY = '/dev/shm';
+const TMPFS_DIR = '/dev/shm';
 
 /** The process needs the rest of `/proc` unchanged. */
 const MOUNTS = [
@@ -22,7 +22,7 @@ const MOUNTS = [
 ].join('\n');
 
 /** Returns the reason why fake boards are unavailable on this machine, or undefined. */
-export function mountedBoardsMissing(): string | undefined {
+export function mountedBoardsSkipReason(): string | undefined {
   const { status } = spawnSync('unshare', ['-m', 'mount', '--make-rprivate', '/']);
   return status === 0 ? undefined : 'needs root, to mount files over /sys';
 }
@@ -34,16 +34,16 @@ export class MountedBoard {
   readonly env: { readonly RUNTIME_DIRECTORY: string };
 
   constructor(kind: BoardKind = 'pi4') {
-    this.tree = new BoardTree(kind, MEMORY);
+    this.tree = new BoardTree(kind, TMPFS_DIR);
     this.env = { RUNTIME_DIRECTORY: path.join(this.tree.root, 'run') };
   }
 
-  heat(celsius: number): void {
-    this.tree.heat(celsius);
+  setTemperature(celsius: number): void {
+    this.tree.setTemperature(celsius);
   }
 
   /** The command prefix that runs a program on this board. */
-  get within(): readonly string[] {
+  get commandPrefix(): readonly string[] {
     return ['unshare', '-m', 'sh', '-c', MOUNTS, 'sh', this.tree.root];
   }
 

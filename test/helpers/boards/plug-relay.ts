@@ -6,7 +6,7 @@ import type { Relay } from '../../../firmware-host/relays/relay.ts';
 
 /** The load connected to the relay. */
 export interface Plug {
-  pull(): Promise<void>;
+  unplug(): Promise<void>;
   plugIn(): Promise<void>;
 }
 
@@ -59,6 +59,6 @@ export class PlugRelay implements Relay {
     if (isClosed === this.isClosed) return;
     this.isClosed = isClosed;
     const hasPower = isClosed !== this.isInverted;
-    await (hasPower ? this.plug.plugIn() : this.plug.pull());
+    await (hasPower ? this.plug.plugIn() : this.plug.unplug());
   }
 }

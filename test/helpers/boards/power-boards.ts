@@ -30,12 +30,12 @@ export const KEY = Buffer.from('a key that only these boards have');
 export const TEST_TIMEOUTS: Partial<PowerTimeouts> = {
   pollMs: 50,
   haltMs: 100,
-  downMsMax: 4000,
-  seenMsMax: 4000,
+  shutdownMsMax: 4000,
+  detectionMsMax: 4000,
   startMsMax: 20_000,
 };
 
-export interface HostPlan {
+export interface HostOptions {
   readonly relays?: ReadonlyMap<number, Relay>;
   readonly key?: Uint8Array | undefined;
   readonly timeouts?: Partial<PowerTimeouts>;
@@ -45,93 +45,93 @@ export interface HostPlan {
 }
 
 /** For tests that spend nearly all of their time waiting for timers. */
-export const QUICK_CLOCK: Clock = {
+export const FAST_CLOCK: Clock = {
   ...systemClock,
-  nowMs: () => QUICKER * systemClock.nowMs(),
-  after: (delayMs, action) => systemClock.after(delayMs / QUICKER, action),
+  nowMs: () => SPEEDUP * systemClock.nowMs(),
+  after: (delayMs, action) => systemClock.after(delayMs / SPEEDUP, action),
 };
-const QUICKER = 5;
+const SPEEDUP = 5;
 
 export class PowerBoards {
-  readonly peers: PicketEnsemble;
+  readonly ensemble: PicketEnsemble;
   readonly log = new RecordingLog();
   private readonly port: number;
-  private readonly parts = new Map<number, PowerControl>();
+  private readonly controls = new Map<number, PowerControl>();
 
   static async start(): Promise<PowerBoards> {
     const config = ['picket.trial=true'];
-    const peers = await PicketEnsemble.start(3, { clientAddresses: true, config });
+    const ensemble = await PicketEnsemble.start(3, { clientAddresses: true, config });
     const [port = 0] = await claimPorts(1);
-    return new PowerBoards(peers, port);
+    return new PowerBoards(ensemble, port);
   }
 
-  private constructor(peers: PicketEnsemble, port: number) {
-    this.peers = peers;
+  private constructor(ensemble: PicketEnsemble, port: number) {
+    this.ensemble = ensemble;
     this.port = port;
-    for (const { sid, dir } of peers.servers) {
+    for (const { sid, dir } of ensemble.servers) {
       const text = fs.readFileSync(path.join(dir, 'zoo.cfg'), 'utf8');
-      const moved = text.replace(/^(server\.(\d)=)127\.0\.0\.1/gm, '$1127.0.0.$2');
-      const own = [`picket.host.port=${port}`, `picket.host.poweroff=rm ${this.kernelOf(sid)}`];
-      fs.writeFileSync(this.configOf(sid), `${moved}${own.join('\n')}\n`);
-      fs.writeFileSync(this.kernelOf(sid), '');
+      const rewritten = text.replace(/^(server\.(\d)=)127\.0\.0\.1/gm, '$1127.0.0.$2');
+      const own = [`picket.host.port=${port}`, `picket.host.poweroff=rm ${this.kernelFileOf(sid)}`];
+      fs.writeFileSync(this.configOf(sid), `${rewritten}${own.join('\n')}\n`);
+      fs.writeFileSync(this.kernelFileOf(sid), '');
     }
   }
 
   configOf(sid: number): string {
-    return path.join(this.peers.server(sid).dir, 'host.cfg');
+    return path.join(this.ensemble.server(sid).dir, 'host.cfg');
   }
 
   /** The file that exists while the board runs. */
-  kernelOf(sid: number): string {
-    return path.join(this.peers.server(sid).dir, 'runs');
+  kernelFileOf(sid: number): string {
+    return path.join(this.ensemble.server(sid).dir, 'runs');
   }
 
   /** The load on a board's relay: its kernel and its server. */
   plugOf(sid: number): Plug {
     return {
-      pull: async () => {
-        fs.rmSync(this.kernelOf(sid), { force: true });
-        await this.peers.kill(sid);
+      unplug: async () => {
+        fs.rmSync(this.kernelFileOf(sid), { force: true });
+        await this.ensemble.kill(sid);
       },
       plugIn: async () => {
-        fs.writeFileSync(this.kernelOf(sid), '');
-        if (this.peers.pid(sid) === undefined) await this.peers.restart(sid, false);
+        fs.writeFileSync(this.kernelFileOf(sid), '');
+        if (this.ensemble.pid(sid) === undefined) await this.ensemble.restart(sid, false);
       },
     };
   }
 
-  async startHost(sid: number, plan: HostPlan = {}): Promise<PowerControl> {
-    const { config: own } = loadConfigFile(this.configOf(sid));
-    const config = plan.keepsRunning ? { ...own, host: { ...own.host, poweroff: ['true'] } } : own;
+  async startHost(sid: number, options: HostOptions = {}): Promise<PowerControl> {
+    const { config: baseConfig } = loadConfigFile(this.configOf(sid));
+    const config = options.keepsRunning ? { ...baseConfig, host: { ...baseConfig.host, poweroff: ['true'] } } : baseConfig;
     const relays: RelayOpeners = new Map(
-      [...(plan.relays ?? [])].map(([board, relay]) => [board, async () => relay]),
+      [...(options.relays ?? [])].map(([board, relay]) => [board, async () => relay]),
     );
-    const peer: LocalServer = {
-      word: null,
+    const server: LocalServer = {
+      message: null,
       send: () => undefined,
-      powerFails: () => undefined,
-      stop: () => this.peers.kill(sid, 'SIGTERM'),
+      notifyPowerFailure: () => undefined,
+      stop: () => this.ensemble.kill(sid, 'SIGTERM'),
       restart: () => false,
     };
-    const clusterKey = 'key' in plan ? plan.key : KEY;
-    const clock = plan.clock ?? systemClock;
-    const context: HostContext = { config, clock, log: this.log, clusterKey, peer };
-    const part = new PowerControl(context, {
+    const clusterKey = 'key' in options ? options.key : KEY;
+    const clock = options.clock ?? systemClock;
+    const context: HostContext = { config, clock, log: this.log, clusterKey, server };
+    const control = new PowerControl(context, {
       relays,
       ensemble: createEnsembleProbe(config),
       createLivenessProbe: async (board) => ({
-        isReachable: async () => fs.existsSync(this.kernelOf(board)),
+        isReachable: async () => fs.existsSync(this.kernelFileOf(board)),
       }),
-      timeouts: { ...TEST_TIMEOUTS, ...plan.timeouts },
+      timeouts: { ...TEST_TIMEOUTS, ...options.timeouts },
     });
-    await part.start();
-    this.parts.set(sid, part);
-    return part;
+    await control.start();
+    this.controls.set(sid, control);
+    return control;
   }
 
   /** Runs `picket power …` as a separate process on the board of server `sid`. */
   async runCli(sid: number, ...args: readonly (string | number)[]): Promise<StatusOutput> {
-    return await picketPower(this.configOf(sid), ...args);
+    return await runPicketPower(this.configOf(sid), ...args);
   }
 
   /** Like `runCli`, but in-process, which saves the startup time. */
@@ -142,22 +142,22 @@ export class PowerBoards {
     options: Partial<PowerCommandOptions> = {},
   ): Promise<StatusOutput> {
     let text = '';
-    const print = (more: string): void => {
-      text += more;
+    const print = (chunk: string): void => {
+      text += chunk;
     };
-    const all = { config: this.configOf(sid), now: false, json: false, ...options };
-    const code = await runPower(action, board?.toString(), all, { print, printError: print });
+    const commandOptions = { config: this.configOf(sid), now: false, json: false, ...options };
+    const code = await runPower(action, board?.toString(), commandOptions, { print, printError: print });
     return { code, text };
   }
 
   async stopHosts(): Promise<void> {
-    for (const part of this.parts.values()) await part.stop();
-    this.parts.clear();
+    for (const control of this.controls.values()) await control.stop();
+    this.controls.clear();
   }
 
   async stop(): Promise<void> {
     await this.stopHosts();
-    await this.peers.stop();
+    await this.ensemble.stop();
   }
 
   get hostPort(): number {
@@ -165,7 +165,7 @@ export class PowerBoards {
   }
 }
 
-export async function picketPower(
+export async function runPicketPower(
   config: string,
   ...args: readonly (string | number)[]
 ): Promise<StatusOutput> {
@@ -177,6 +177,6 @@ export async function picketPower(
     '--config',
     config,
   ]);
-  const { code } = await program.ended;
+  const { code } = await program.exited;
   return { code, text: program.output };
 }

@@ -23,17 +23,17 @@ const relay: Relay = {
   close: async () => undefined,
 };
 const print = (message: string): unknown => process.stdout.write(`${message}\n`);
-const part = new PowerControl(
+const control = new PowerControl(
   {
     config,
     clock: systemClock,
     log: { debug: print, info: print, warn: print, error: print },
     clusterKey: Buffer.from('the key of the power host program'),
-    peer: {
-      word: null,
+    server: {
+      message: null,
       send: () => undefined,
       restart: () => true,
-      powerFails: () => undefined,
+      notifyPowerFailure: () => undefined,
       stop: async () => undefined,
     },
   },
@@ -43,5 +43,5 @@ const part = new PowerControl(
     timeouts: TEST_TIMEOUTS,
   },
 );
-await part.start();
+await control.start();
 print('the host agent is up');

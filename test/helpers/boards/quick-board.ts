@@ -9,18 +9,18 @@ import { systemClock } from '../../../node/net/system-clock.ts';
 import { createLogger } from '../../../node/runtime/logger.ts';
 import { serve } from '../../../node/server/serve.ts';
 
-const TIMES_FASTER = 20;
+const SPEEDUP = 20;
 
 const startMs = performance.now();
-const aheadMs = (): number => (performance.now() - startMs) * (TIMES_FASTER - 1);
-const nowMs = (): number => performance.now() + aheadMs();
+const offsetMs = (): number => (performance.now() - startMs) * (SPEEDUP - 1);
+const nowMs = (): number => performance.now() + offsetMs();
 
 const boardClock: Clock = {
   nowMs,
   monotonicMs: nowMs,
   // Changes to the system time apply here too.
-  wallMs: () => Date.now() + aheadMs(),
-  after: (delayMs, action) => systemClock.after(delayMs / TIMES_FASTER, action),
+  wallMs: () => Date.now() + offsetMs(),
+  after: (delayMs, action) => systemClock.after(delayMs / SPEEDUP, action),
   afterIteration: systemClock.afterIteration,
 };
 

@@ -19,13 +19,13 @@ export class SerialCable {
   readonly path: string;
   /** Set by the device at this end. */
   onData: (bytes: Buffer) => void = () => undefined;
-  private readonly folder = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-cable-'));
+  private readonly directory = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-cable-'));
   private readonly otherEnd: string;
   private socat: ChildProcessByStdio<Writable, Readable, null> | undefined;
 
   constructor(otherPort?: string) {
     this.otherEnd = otherPort === undefined ? '-' : `${otherPort},raw,echo=0`;
-    this.path = path.join(this.folder, 'tty');
+    this.path = path.join(this.directory, 'tty');
   }
 
   async plug(): Promise<void> {
@@ -43,18 +43,18 @@ export class SerialCable {
   }
 
   /** Unplugs immediately, dropping any bytes in transit. */
-  async pull(): Promise<void> {
+  async unplug(): Promise<void> {
     const { socat } = this;
     if (socat === undefined) return;
     this.socat = undefined;
-    const ended = new Promise((resolve) => socat.once('close', resolve));
+    const closed = new Promise((resolve) => socat.once('close', resolve));
     socat.kill('SIGKILL');
-    await ended;
+    await closed;
     fs.rmSync(this.path, { force: true });
   }
 
   async dispose(): Promise<void> {
-    await this.pull();
-    fs.rmSync(this.folder, { recursive: true, force: true });
+    await this.unplug();
+    fs.rmSync(this.directory, { recursive: true, force: true });
   }
 }

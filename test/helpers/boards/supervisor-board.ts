@@ -9,7 +9,7 @@ import path from 'node:path';
 import readline from 'node:readline';
 import { REPO_DIR } from '../servers/picket.ts';
 import { killOnExit } from '../system/processes.ts';
-import { built } from './supervisor-programs.ts';
+import { buildProgram } from './supervisor-programs.ts';
 
 const BOARDS = [1, 2, 3, 4, 5, 6];
 const SUPPLY_MV = 5100;
@@ -21,7 +21,7 @@ export interface BoardOptions {
   /**
    * No measuring pin is connected. A pin that is disconnected later keeps its charge for a while.
    */
-  readonly isBare?: boolean;
+  readonly hasNoPins?: boolean;
   /** A firmware file, by default the one that users flash. Null leaves the chip empty. */
   readonly firmware?: string | null;
 }
@@ -56,12 +56,12 @@ export class SupervisorBoard extends EventEmitter<Events> {
   private constructor(options: BoardOptions) {
     super();
     const { firmware = path.join(REPO_DIR, 'hw/firmware/supervisor.hex') } = options;
-    const how = options.isStopped === true ? ['--stopped'] : [];
-    this.chip = spawn(built('board'), [...how, ...(firmware === null ? [] : [firmware])]);
+    const modeArgs = options.isStopped === true ? ['--stopped'] : [];
+    this.chip = spawn(buildProgram('board'), [...modeArgs, ...(firmware === null ? [] : [firmware])]);
     killOnExit(this.chip);
     this.chip.stderr.pipe(process.stderr);
     this.chip.stdin.on('error', () => undefined);
-    readline.createInterface(this.chip.stdout).on('line', (line) => this.take(line.split(' ')));
+    readline.createInterface(this.chip.stdout).on('line', (line) => this.handleLine(line.split(' ')));
   }
 
   /**
@@ -70,19 +70,19 @@ export class SupervisorBoard extends EventEmitter<Events> {
    */
   static async start(options: BoardOptions = {}): Promise<SupervisorBoard> {
     const board = new SupervisorBoard(options);
-    const ended = once(board.chip, 'exit').then(() => {
+    const exited = once(board.chip, 'exit').then(() => {
       throw new Error('the simulated chip has exited');
     });
-    await Promise.race([once(board, 'ready'), ended]);
-    ended.catch(() => undefined);
-    if (options.isBare === true) for (const each of BOARDS) board.barePin(each);
-    for (const each of BOARDS) board.volts(each, SUPPLY_MV);
+    await Promise.race([once(board, 'ready'), exited]);
+    exited.catch(() => undefined);
+    if (options.hasNoPins === true) for (const each of BOARDS) board.disconnectPin(each);
+    for (const each of BOARDS) board.setVoltage(each, SUPPLY_MV);
     if (options.isStopped !== true) await board.run(SETTLE_MS);
     return board;
   }
 
   /** Sets the voltage of the board's supply. Its relay may still disconnect it. */
-  volts(board: number, millivolts: number): void {
+  setVoltage(board: number, millivolts: number): void {
     this.command(`volts ${board} ${millivolts}`);
   }
 
@@ -91,7 +91,7 @@ export class SupervisorBoard extends EventEmitter<Events> {
   }
 
   /** Disconnects everything from the pin that measures this board. */
-  barePin(board: number): void {
+  disconnectPin(board: number): void {
     this.command(`wire ${board} bare`);
   }
 
@@ -99,11 +99,11 @@ export class SupervisorBoard extends EventEmitter<Events> {
    * Disconnects all ground wires between a running board and the supervisor. The parameters are the
    * capacitance between their supplies and the mains leakage current through it.
    */
-  loseGround(board: number, picofarad: number, microampere: number): void {
+  disconnectGround(board: number, picofarad: number, microampere: number): void {
     this.command(`ground ${board} off ${picofarad} ${microampere}`);
   }
 
-  joinGround(board: number): void {
+  connectGround(board: number): void {
     this.command(`ground ${board} on`);
   }
 
@@ -119,7 +119,7 @@ export class SupervisorBoard extends EventEmitter<Events> {
    * A host agent may see a switch before `relayOf` does, so this first drains the simulator's
    * output.
    */
-  async relaysNow(...boards: readonly number[]): Promise<('on' | 'off')[]> {
+  async readRelays(...boards: readonly number[]): Promise<('on' | 'off')[]> {
     await this.run(0);
     return boards.map((board) => this.relayOf(board));
   }
@@ -144,10 +144,10 @@ export class SupervisorBoard extends EventEmitter<Events> {
 
   /** Advances the chip's time, and resolves to the messages sent meanwhile. */
   async run(ms: number): Promise<readonly SupervisorOutput[]> {
-    const before = this.messages.length;
+    const startIndex = this.messages.length;
     this.command(`run ${ms}`);
     await once(this, 'ran');
-    return this.messages.slice(before);
+    return this.messages.slice(startIndex);
   }
 
   async stop(): Promise<void> {
@@ -160,25 +160,25 @@ export class SupervisorBoard extends EventEmitter<Events> {
     this.chip.stdin.write(`${line}\n`);
   }
 
-  private take([first = '', what = '', ...rest]: readonly string[]): void {
-    if (first === 'ready') {
-      this.ports.push(what, ...rest);
+  private handleLine([timeField = '', event = '', ...rest]: readonly string[]): void {
+    if (timeField === 'ready') {
+      this.ports.push(event, ...rest);
       this.emit('ready');
       return;
     }
-    const atUs = Number(first);
-    if (what === 'relay') {
+    const atUs = Number(timeField);
+    if (event === 'relay') {
       const board = Number(rest[0]);
       if (rest[1] === 'off') this.switchedOff.add(board);
       else this.switchedOff.delete(board);
       this.emit('relay', board, rest[1] === 'on', atUs);
-    } else if (what === 'said') {
+    } else if (event === 'said') {
       const [toUs = 0, ...items] = rest.map(Number);
       this.messages.push({ fromUs: atUs, toUs, items });
       this.emit('said', { fromUs: atUs, toUs, items });
-    } else if (what === 'reset') {
+    } else if (event === 'reset') {
       this.emit('reset', atUs);
-    } else if (what === 'ran') {
+    } else if (event === 'ran') {
       this.nowUs = atUs;
       this.emit('ran', atUs);
     }

@@ -1,6 +1,6 @@
 /**
  * Builds the programs in `hw/` on demand, in a directory that is removed when the test process
- * exits. `missing` lists the Debian packages that they need.
+ * exits. `supervisorSkipReason` lists the Debian packages that they need.
  */
 import { spawnSync } from 'node:child_process';
 import fs from 'node:fs';
@@ -9,28 +9,28 @@ import path from 'node:path';
 import { REPO_DIR } from '../servers/picket.ts';
 
 /** The required programs and files, each with its Debian package. */
-const NEEDED = {
+const REQUIREMENTS = {
   codec: { make: 'make', gcc: 'gcc' },
   board: { make: 'make', gcc: 'gcc', '/usr/include/simavr/sim_avr.h': 'libsimavr-dev' },
   firmware: { make: 'make', 'avr-gcc': 'gcc-avr', '/usr/lib/avr/include/avr/io.h': 'avr-libc' },
 } as const;
 
-export type SupervisorProgram = keyof typeof NEEDED;
+export type SupervisorProgram = keyof typeof REQUIREMENTS;
 
-let folder: string | undefined;
+let directory: string | undefined;
 
 /** Returns why the programs cannot be built, or false: a value for a test's `skip` option. */
-export function missing(...programs: readonly SupervisorProgram[]): string | false {
-  const needed = programs.flatMap((program) => Object.entries(NEEDED[program]));
+export function supervisorSkipReason(...programs: readonly SupervisorProgram[]): string | false {
+  const needed = programs.flatMap((program) => Object.entries(REQUIREMENTS[program]));
   const packages = needed.filter(([file]) => !exists(file)).map(([, name]) => name);
   return packages.length > 0 && `apt-get install ${[...new Set(packages)].join(' ')}`;
 }
 
 /** Builds a program if necessary and returns its path. `settings` are Makefile variables. */
-export function built(program: SupervisorProgram, settings: readonly string[] = []): string {
-  folder ??= temporaryFolder();
+export function buildProgram(program: SupervisorProgram, settings: readonly string[] = []): string {
+  directory ??= createTempDirectory();
   const source = path.join(REPO_DIR, 'hw', program === 'firmware' ? 'firmware' : 'simulator');
-  const out = path.join(folder, [program, ...settings].join('-').replace(/[^\w-]/g, '_'));
+  const out = path.join(directory, [program, ...settings].join('-').replace(/[^\w-]/g, '_'));
   const file = path.join(out, program === 'firmware' ? 'supervisor.hex' : program);
   const { status, error, stderr } = spawnSync(
     'make',
@@ -46,8 +46,8 @@ function exists(file: string): boolean {
   return spawnSync(file, ['--version']).error === undefined;
 }
 
-function temporaryFolder(): string {
-  const made = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-supervisor-'));
-  process.once('exit', () => fs.rmSync(made, { recursive: true, force: true }));
-  return made;
+function createTempDirectory(): string {
+  const created = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-supervisor-'));
+  process.once('exit', () => fs.rmSync(created, { recursive: true, force: true }));
+  return created;
 }

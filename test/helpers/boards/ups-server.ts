@@ -41,15 +41,15 @@ export class UpsServer {
     this.connections += 1;
     this.sockets.add(socket);
     socket.on('close', () => this.sockets.delete(socket)).on('error', () => undefined);
-    let rest = '';
+    let partialLine = '';
     socket.setEncoding('latin1').on('data', (chunk: string) => {
-      const lines = `${rest}${chunk}`.split('\n');
-      rest = lines.pop() ?? '';
-      for (const line of lines) socket.write(this.fixedResponse ?? `${this.answer(line)}\n`);
+      const lines = `${partialLine}${chunk}`.split('\n');
+      partialLine = lines.pop() ?? '';
+      for (const line of lines) socket.write(this.fixedResponse ?? `${this.respondTo(line)}\n`);
     });
   }
 
-  private answer(line: string): string {
+  private respondTo(line: string): string {
     const [, ups = '', variable = ''] = /^GET VAR (\S+) (\S+)$/.exec(line) ?? [];
     if (ups === '') return 'ERR UNKNOWN-COMMAND';
     if (ups !== 'board') return 'ERR UNKNOWN-UPS';

@@ -87,7 +87,7 @@ const LENGTHS: readonly (readonly [string, Field])[] = [
   ['of more than there is', ['raw', '00000400']],
 ];
 const NULL_TEXT: readonly [string, Field] = ['null', ['text', null]];
-const NO_UTF8: readonly [string, Field] = ['no UTF-8', ['bytes', '2f742fff']];
+const INVALID_UTF8: readonly [string, Field] = ['no UTF-8', ['bytes', '2f742fff']];
 const codeUnits = [0, 1, 0x1f, 0x7f, 0x9f, 0xe000, 0xf8ff, 0xfff0, 0xffff];
 const PATHS: readonly (readonly [string, Field])[] = [
   ...['', 't', '/t/', '//t', '/t//c', '/t/.', '/./t', '/t/..', '/../t'].map(
@@ -100,8 +100,8 @@ const PATHS: readonly (readonly [string, Field])[] = [
 ];
 
 const VARIANTS: Readonly<Record<Kind, readonly (readonly [what: string, field: Field])[]>> = {
-  path: [NULL_TEXT, NO_UTF8, ...LENGTHS, ...PATHS],
-  text: [NULL_TEXT, NO_UTF8, ...LENGTHS],
+  path: [NULL_TEXT, INVALID_UTF8, ...LENGTHS, ...PATHS],
+  text: [NULL_TEXT, INVALID_UTF8, ...LENGTHS],
   bytes: [['null', ['bytes', null]], ...LENGTHS],
   int: [2 ** 31 - 1, -(2 ** 31), -2].map((it) => [String(it), ['int', it]]),
   long: [2n ** 63n - 1n, -(2n ** 63n), -2n].map((it) => [String(it), ['long', it]]),
@@ -130,16 +130,16 @@ export function* badRecords(): IterableIterator<BadRecord> {
   for (const op of UNKNOWN) {
     yield { place: 'unknown op codes', what: String(op), request: { op, fields: [] } };
   }
-  for (const [op, named] of RECORDS) {
-    const fields = named.map(([, , value]) => value);
+  for (const [op, namedFields] of RECORDS) {
+    const fields = namedFields.map(([, , value]) => value);
     const first = fields[0];
     const isMulti = op === Op.multi || op === Op.multiRead;
-    const inner =
+    const subOpSuffix =
       isMulti && first?.[0] === 'int'
         ? ` of ${first[1] === Op.check ? 'check' : opName(first[1])}`
         : '';
-    const name = `${opName(op)}${inner}`;
-    for (const [at, [field, kind]] of named.entries()) {
+    const name = `${opName(op)}${subOpSuffix}`;
+    for (const [at, [field, kind]] of namedFields.entries()) {
       for (const [what, value] of VARIANTS[kind]) {
         const request = { op, fields: fields.map((it, i) => (i === at ? value : it)) };
         yield { place: `${name} ${field}`, what, request };
@@ -165,13 +165,13 @@ export class BadClient {
     this.port = port;
   }
 
-  /** The response's error code, and `closed` if the server closed the connection. */
+  /** The response's error code, and `awaitClosed` if the server closed the connection. */
   async outcome({ request }: BadRecord): Promise<string> {
     // Use a new session so that watches do not carry over to the next operation.
     if (request.op !== this.op) await this.close();
     this.op = request.op;
     const client = this.client ?? (await this.open());
-    const err = await this.errOf(client, request);
+    const err = await this.sendForErrorCode(client, request);
     // ZooKeeper closes the connection some time after it returns Unimplemented.
     const pings = err === UNIMPLEMENTED ? PINGS_MAX : 1;
     if (err !== null && (await this.isOpenAfter(client, pings))) return String(err);
@@ -184,13 +184,13 @@ export class BadClient {
     const { client } = this;
     if (client === null) return;
     this.client = null;
-    await this.errOf(client, { op: Op.closeSession, fields: [] });
-    await client.closed();
+    await this.sendForErrorCode(client, { op: Op.closeSession, fields: [] });
+    await client.awaitClosed();
   }
 
   private async open(): Promise<WireClient> {
     const client = await WireClient.open(this.port);
-    if (((await client.hello({ timeoutMs: 60_000 }))?.timeoutMs ?? 0) === 0) {
+    if (((await client.handshake({ timeoutMs: 60_000 }))?.timeoutMs ?? 0) === 0) {
       throw new Error('no new session');
     }
     this.client = client;
@@ -199,12 +199,12 @@ export class BadClient {
 
   private async isOpenAfter(client: WireClient, pings: number): Promise<boolean> {
     for (let i = 0; i < pings; i += 1) {
-      if ((await this.errOf(client, { op: Op.ping, fields: [] })) === null) return false;
+      if ((await this.sendForErrorCode(client, { op: Op.ping, fields: [] })) === null) return false;
     }
     return true;
   }
 
-  private async errOf(client: WireClient, request: Request): Promise<number | null> {
+  private async sendForErrorCode(client: WireClient, request: Request): Promise<number | null> {
     this.xid += 1;
     client.sendRaw(encodeFrame(fixedXid(request.op) ?? this.xid, request, 0n));
     for (;;) {
@@ -234,7 +234,7 @@ export function summarize(
   }
   const lines = [...places].map(([place, byOutcome]) => {
     const sorted = [...byOutcome].sort(([, a], [, b]) => b.length - a.length);
-    const rest = sorted.slice(1).map(([outcome, whats]) => `; ${outcome}: ${whats.join(', ')}`);
+    const rest = sorted.slice(1).map(([outcome, defects]) => `; ${outcome}: ${defects.join(', ')}`);
     return [place, `${sorted[0]?.[0]}${rest.join('')}`] as const;
   });
   return Object.fromEntries(lines);

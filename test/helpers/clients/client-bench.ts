@@ -30,7 +30,7 @@ import { ReadScheduler } from '../../../node/net/client/read-scheduler.ts';
 import type { Socket } from '../../../node/net/network.ts';
 import { Replica } from '../../../node/replica/replica.ts';
 import { ClientService } from '../../../node/sessions/client-service.ts';
-import { clientOptionsOf } from '../../../node/sessions/client-service-options.ts';
+import { buildClientOptions } from '../../../node/sessions/client-service-options.ts';
 import type { Upstream } from '../../../node/sessions/upstream.ts';
 import { quietLog } from '../mqtt/mqtt.ts';
 import { VirtualClock } from '../sim/virtual-time.ts';
@@ -66,14 +66,14 @@ export class FakeSocket extends EventEmitter implements Socket {
 }
 
 /** One client on its own connection. */
-export class Caller {
+export class TestClient {
   readonly socket = new FakeSocket();
   readonly connection: ClientConnection;
   session: SessionId = NO_SESSION;
   password: Uint8Array = new Uint8Array(PASSWORD_BYTES);
-  private readonly bench: ClientBench;
+  private readonly bench: ClientServiceHarness;
 
-  constructor(bench: ClientBench, id: number, isInProcess: boolean) {
+  constructor(bench: ClientServiceHarness, id: number, isInProcess: boolean) {
     this.bench = bench;
     const { clients, clock } = bench;
     this.connection = new ClientConnection({
@@ -91,28 +91,28 @@ export class Caller {
       readScheduler: new ReadScheduler(clock),
       handshakeTimeoutMs: 60_000,
       handlers: {
-        onFrame: (connection, frame) => clients.frame(connection, frame),
+        onFrame: (connection, frame) => clients.onFrame(connection, frame),
         onFourLetterWord: () => undefined,
-        onClose: (connection) => clients.closed(connection),
+        onClose: (connection) => clients.onClose(connection),
         onMisbehavior: () => undefined,
         onDirty: () => undefined,
       },
       timers: clock,
     });
-    clients.opened(this.connection);
+    clients.onOpen(this.connection);
   }
 
   get isOpen(): boolean {
     return !this.socket.destroyed;
   }
 
-  hello(readOnly = false, before?: Caller): void {
+  sendConnectRequest(readOnly = false, previous?: TestClient): void {
     const request = encodeConnectRequest({
       protocolVersion: 0,
       lastZxidSeen: 0,
       timeoutMs: TIMEOUT_MS,
-      session: before?.session ?? NO_SESSION,
-      password: before?.password ?? new Uint8Array(PASSWORD_BYTES),
+      session: previous?.session ?? NO_SESSION,
+      password: previous?.password ?? new Uint8Array(PASSWORD_BYTES),
       readOnly,
       hasReadOnly: true,
     });
@@ -138,16 +138,16 @@ export class Caller {
   /** `xid@counter of the zxid` of each reply since the last call. */
   replies(): string[] {
     this.connection.flush();
-    const out: string[] = [];
-    for (let at = this.socket.parser.next(); at !== null; at = this.socket.parser.next()) {
-      const { xid, zxid } = decodeReplyHeader(new JuteReader(Buffer.from(at)));
-      out.push(`${xid}@${zxid % 2 ** 32}`);
+    const replies: string[] = [];
+    for (let frame = this.socket.parser.next(); frame !== null; frame = this.socket.parser.next()) {
+      const { xid, zxid } = decodeReplyHeader(new JuteReader(Buffer.from(frame)));
+      replies.push(`${xid}@${zxid % 2 ** 32}`);
     }
-    return out;
+    return replies;
   }
 }
 
-export class ClientBench {
+export class ClientServiceHarness {
   readonly clock = new VirtualClock(1_000_000);
   readonly clients: ClientService;
   readonly replica = new Replica(new DataTree(), null);
@@ -159,7 +159,7 @@ export class ClientBench {
   /** The last zxid that this server has logged, possibly not yet applied. */
   lastLogged = 0;
   private zxid = 0x100000000;
-  private callers = 0;
+  private clientCount = 0;
   readonly upstream: Upstream = {
     request: (session, cxid, opCode) => {
       this.forwarded.push(`${cxid}:${opCode}`);
@@ -182,7 +182,7 @@ export class ClientBench {
       hostNames: [],
     });
     this.clients = new ClientService({
-      ...clientOptionsOf(config, 3),
+      ...buildClientOptions(config, 3),
       limits: LIMITS,
       replica: this.replica,
       lastLogged: () => this.lastLogged,
@@ -200,42 +200,42 @@ export class ClientBench {
     });
   }
 
-  connect(isInProcess = false): Caller {
-    this.callers += 1;
-    return new Caller(this, this.callers, isInProcess);
+  connect(isInProcess = false): TestClient {
+    this.clientCount += 1;
+    return new TestClient(this, this.clientCount, isInProcess);
   }
 
   /** An in-process client, which gets its session immediately. */
-  inProcessCaller(): Caller {
-    const caller = this.connect(true);
-    caller.hello();
-    caller.readConnectResponse();
+  inProcessClient(): TestClient {
+    const client = this.connect(true);
+    client.sendConnectRequest();
+    client.readConnectResponse();
     this.clock.time.runFor(0);
-    return caller;
+    return client;
   }
 
   /** An idle client with a session. */
-  caller(): Caller {
-    const caller = this.connect();
-    caller.hello();
-    this.sessionMade();
-    caller.readConnectResponse();
+  client(): TestClient {
+    const client = this.connect();
+    client.sendConnectRequest();
+    this.commitSession();
+    client.readConnectResponse();
     this.clock.time.runFor(0);
     this.forwarded = [];
-    return caller;
+    return client;
   }
 
-  /** The session of `before`, on a new connection. */
-  resume(before: Caller, lastZxid?: Zxid): Caller {
-    const caller = this.connect();
-    caller.hello(false, before);
-    this.clients.revalidated(before.session, true, lastZxid);
-    caller.readConnectResponse();
+  /** The session of `previous`, on a new connection. */
+  resume(previous: TestClient, lastZxid?: Zxid): TestClient {
+    const client = this.connect();
+    client.sendConnectRequest(false, previous);
+    this.clients.revalidated(previous.session, true, lastZxid);
+    client.readConnectResponse();
     this.clock.time.runFor(0);
-    return caller;
+    return client;
   }
 
-  sessionMade(): void {
+  commitSession(): void {
     const session = this.sessions.at(-1);
     assert.ok(session !== undefined, 'a session was requested');
     this.apply(session, 0, { type: OpCode.createSession, timeoutMs: TIMEOUT_MS });
@@ -245,21 +245,21 @@ export class ClientBench {
     this.zxid += 1;
     const header = { session, cxid, zxid: this.zxid, timeMs: 0 };
     const bytes = encodeTxn(new JuteWriter(), header, txn);
-    this.clients.applying(bytes);
+    this.clients.beforeApply(bytes);
     this.clients.applied(this.replica.apply({ zxid: this.zxid, txn: bytes }));
   }
 
-  found({ session }: Caller, cxid: number, version: number): void {
+  commitSetData({ session }: TestClient, cxid: number, version: number): void {
     this.apply(session, cxid, { type: OpCode.setData, path: '/a', data: null, version });
   }
 
-  lose(): void {
+  loseLeader(): void {
     this.clients.suspend();
     this.forwarded = [];
   }
 
   /** Connects to a leader: one of a new epoch, or the same one over a new link. */
-  gain(isNew = true, isOldLinkClosed = true): void {
+  connectLeader(isNew = true, isOldLinkClosed = true): void {
     if (isNew) this.epoch += 1;
     this.clients.begin(this.upstream, this.epoch, isOldLinkClosed);
     this.clock.time.runFor(0);

@@ -13,7 +13,7 @@ import { until } from '../system/processes.ts';
 const WAIT_MS = 30_000;
 
 /** A fresh standalone server. */
-export interface OneServer {
+export interface StandaloneServer {
   readonly connectString: string;
   /** Defaults to TCP. */
   readonly dial?: Dial;
@@ -36,13 +36,13 @@ class EventRecorder {
   }
 }
 
-async function open({ connectString, dial = dialTcp }: OneServer): Promise<ZooKeeperClient> {
+async function open({ connectString, dial = dialTcp }: StandaloneServer): Promise<ZooKeeperClient> {
   const client = new ZooKeeperClient({ connectString, dial, sessionTimeoutMs: 10_000 });
   await client.connect();
   return client;
 }
 
-export async function extendedReads(server: OneServer): Promise<void> {
+export async function checkExtendedReads(server: StandaloneServer): Promise<void> {
   const root = await open(server);
   await root.create('/app', 'top');
   const client = await open({ ...server, connectString: `${server.connectString}/app` });
@@ -87,32 +87,32 @@ export async function extendedReads(server: OneServer): Promise<void> {
 }
 
 /** Each watch uses its own path: ZooKeeper 3.8 keeps one mode per path and connection. */
-export async function persistentWatches(server: OneServer): Promise<void> {
+export async function checkPersistentWatches(server: StandaloneServer): Promise<void> {
   const client = await open(server);
   const other = await open(server);
-  const [here, below] = [new EventRecorder(), new EventRecorder()];
+  const [persistent, recursive] = [new EventRecorder(), new EventRecorder()];
   try {
     for (const path of ['/p', '/r', '/o']) await client.create(path, '');
-    await client.addWatch('/p', 'persistent', here.watcher);
-    await client.addWatch('/r', 'recursive', below.watcher);
-    await change(other, 'first');
-    await here.expect('NodeDataChanged /p', 'NodeChildrenChanged /p');
-    await below.expect('NodeDataChanged /r', 'NodeCreated /r/first', 'NodeDataChanged /r/first');
+    await client.addWatch('/p', 'persistent', persistent.watcher);
+    await client.addWatch('/r', 'recursive', recursive.watcher);
+    await modifyZnodes(other, 'first');
+    await persistent.expect('NodeDataChanged /p', 'NodeChildrenChanged /p');
+    await recursive.expect('NodeDataChanged /r', 'NodeCreated /r/first', 'NodeDataChanged /r/first');
     await server.kill(1);
     await server.restart(1);
     // The response confirms that the watches have been restored.
     await client.getData('/p');
-    await change(other, 'second');
-    await here.expect('NodeDataChanged /p', 'NodeChildrenChanged /p');
-    await below.expect('NodeDataChanged /r', 'NodeCreated /r/second', 'NodeDataChanged /r/second');
-    await removals(client, here, below);
+    await modifyZnodes(other, 'second');
+    await persistent.expect('NodeDataChanged /p', 'NodeChildrenChanged /p');
+    await recursive.expect('NodeDataChanged /r', 'NodeCreated /r/second', 'NodeDataChanged /r/second');
+    await checkRemovals(client, persistent, recursive);
   } finally {
     await client.close();
     await other.close();
   }
 }
 
-async function change(client: ZooKeeperClient, name: string): Promise<void> {
+async function modifyZnodes(client: ZooKeeperClient, name: string): Promise<void> {
   for (const path of ['/p', '/r']) {
     await client.setData(path, name);
     await client.create(`${path}/${name}`, '');
@@ -120,10 +120,10 @@ async function change(client: ZooKeeperClient, name: string): Promise<void> {
   }
 }
 
-async function removals(
+async function checkRemovals(
   client: ZooKeeperClient,
-  here: EventRecorder,
-  below: EventRecorder,
+  persistent: EventRecorder,
+  recursive: EventRecorder,
 ): Promise<void> {
   const once = new EventRecorder();
   await client.getData('/o', once.watcher);
@@ -141,14 +141,14 @@ async function removals(
   await client.removeWatches('/o');
   await once.expect('ChildWatchRemoved /o');
   await client.removeWatches('/p');
-  await here.expect('PersistentWatchRemoved /p');
-  await client.removeWatches('/r', 'any', { watcher: below.watcher });
-  await below.expect('PersistentWatchRemoved /r');
+  await persistent.expect('PersistentWatchRemoved /p');
+  await client.removeWatches('/r', 'any', { watcher: recursive.watcher });
+  await recursive.expect('PersistentWatchRemoved /r');
   assert.deepEqual(
     [await client.checkWatches('/p'), await client.checkWatches('/o')],
     [false, false],
   );
-  await change(client, 'third');
+  await modifyZnodes(client, 'third');
   await client.sync('/');
-  assert.deepEqual([...here.events, ...below.events, ...once.events], []);
+  assert.deepEqual([...persistent.events, ...recursive.events, ...once.events], []);
 }

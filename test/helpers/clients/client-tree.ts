@@ -14,10 +14,10 @@ export type ClientTree = ReadonlyMap<string, ZnodeRecord>;
 /** Maximum number of reads in flight. */
 const WINDOW = 1000;
 /** Each server writes this znode locally at startup, so its Stat differs. */
-const OWN_STAT = '/zookeeper/config';
+const CONFIG_PATH = '/zookeeper/config';
 
 /** Connects a client to the given servers, trying them in order. */
-export async function clientOf(
+export async function connectClient(
   ensemble: Ensemble,
   sids: readonly number[],
   sessionTimeoutMs = 30_000,
@@ -36,17 +36,17 @@ export async function readTree(client: ZooKeeperClient, root = '/'): Promise<Cli
   await client.sync(root);
   const tree = new Map<string, ZnodeRecord>();
   for (let level = [root]; level.length > 0; ) {
-    const below: string[] = [];
-    for (let at = 0; at < level.length; at += WINDOW) {
-      const nodes = level.slice(at, at + WINDOW).map((path) => readNode(client, path));
+    const nextLevel: string[] = [];
+    for (let offset = 0; offset < level.length; offset += WINDOW) {
+      const nodes = level.slice(offset, offset + WINDOW).map((path) => readNode(client, path));
       for (const { record, children } of await Promise.all(nodes)) {
-        if (record.path !== OWN_STAT) tree.set(record.path, record);
+        if (record.path !== CONFIG_PATH) tree.set(record.path, record);
         for (const name of children) {
-          below.push(record.path === '/' ? `/${name}` : `${record.path}/${name}`);
+          nextLevel.push(record.path === '/' ? `/${name}` : `${record.path}/${name}`);
         }
       }
     }
-    level = below;
+    level = nextLevel;
   }
   return tree;
 }
@@ -66,7 +66,7 @@ async function readNode(
 }
 
 /** ZooKeeper's digest of the tree, version 2. */
-export function digestOf(tree: ClientTree): bigint {
+export function computeTreeDigest(tree: ClientTree): bigint {
   let total = 0n;
   for (const record of tree.values()) total += BigInt(znodeDigest(record));
   return BigInt.asUintN(64, total);
@@ -80,7 +80,7 @@ export async function assertEqualTrees(
   ensemble: Ensemble,
   sids: readonly number[] = ensemble.servers.map((server) => server.sid),
 ): Promise<ClientTree> {
-  const trees = await Promise.all(sids.map((sid) => treeOf(ensemble, sid)));
+  const trees = await Promise.all(sids.map((sid) => readServerTree(ensemble, sid)));
   return assertSameTrees(trees, sids);
 }
 
@@ -88,17 +88,17 @@ export async function assertEqualTrees(
 export function assertSameTrees(trees: readonly ClientTree[], sids: readonly number[]): ClientTree {
   const [first = new Map<string, ZnodeRecord>(), ...others] = trees;
   others.forEach((tree, i) => {
-    const peers = `servers ${sids[0]} and ${sids[i + 1]}`;
+    const label = `servers ${sids[0]} and ${sids[i + 1]}`;
     for (const path of new Set([...first.keys(), ...tree.keys()])) {
-      assert.deepEqual(describe(tree.get(path)), describe(first.get(path)), `${path} on ${peers}`);
+      assert.deepEqual(describe(tree.get(path)), describe(first.get(path)), `${path} on ${label}`);
     }
-    assert.equal(digestOf(tree), digestOf(first), `the digests of ${peers}`);
+    assert.equal(computeTreeDigest(tree), computeTreeDigest(first), `the digests of ${label}`);
   });
   return first;
 }
 
-async function treeOf(ensemble: Ensemble, sid: number): Promise<ClientTree> {
-  const client = await clientOf(ensemble, [sid]);
+async function readServerTree(ensemble: Ensemble, sid: number): Promise<ClientTree> {
+  const client = await connectClient(ensemble, [sid]);
   try {
     return await readTree(client);
   } finally {

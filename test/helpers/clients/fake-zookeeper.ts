@@ -25,7 +25,7 @@ export interface Received {
 /** One client connection, from the server's side. */
 export class FakeConnection {
   readonly received: Received[] = [];
-  hello: ConnectRequest | undefined;
+  connectRequest: ConnectRequest | undefined;
   private readonly socket: net.Socket;
   private readonly parser = new FrameParser(1 << 20);
   private wake: () => void = () => undefined;
@@ -51,7 +51,7 @@ export class FakeConnection {
     }
   }
 
-  async closed(): Promise<void> {
+  async awaitClosed(): Promise<void> {
     while (!this.isClosed) {
       await new Promise<void>((resolve) => {
         this.wake = resolve;
@@ -59,10 +59,10 @@ export class FakeConnection {
     }
   }
 
-  async greeting(): Promise<ConnectRequest> {
-    await this.until(() => this.hello !== undefined);
-    if (this.hello === undefined) throw new Error('unreachable');
-    return this.hello;
+  async awaitConnectRequest(): Promise<ConnectRequest> {
+    await this.until(() => this.connectRequest !== undefined);
+    if (this.connectRequest === undefined) throw new Error('unreachable');
+    return this.connectRequest;
   }
 
   /** Consumes the next request. */
@@ -107,7 +107,7 @@ export class FakeConnection {
   read(chunk: Buffer): void {
     this.parser.push(chunk);
     for (let frame = this.parser.next(); frame !== null; frame = this.parser.next()) {
-      if (this.hello === undefined) this.hello = decodeConnectRequest(frame);
+      if (this.connectRequest === undefined) this.connectRequest = decodeConnectRequest(frame);
       else {
         const reader = new JuteReader(frame);
         const { xid, type } = decodeRequestHeader(reader);
@@ -122,8 +122,8 @@ export class FakeZooKeeper {
   /** The response to `isro`. */
   isro = 'rw';
   private readonly server: net.Server;
-  private readonly fresh: FakeConnection[] = [];
-  private readonly all: FakeConnection[] = [];
+  private readonly unclaimed: FakeConnection[] = [];
+  private readonly connections: FakeConnection[] = [];
   private wake: () => void = () => undefined;
 
   static async start(): Promise<FakeZooKeeper> {
@@ -137,7 +137,7 @@ export class FakeZooKeeper {
       socket.once('end', () => socket.end());
       socket.once('data', (chunk) => {
         if (chunk.toString('latin1') === 'isro') socket.end(this.isro);
-        else this.take(socket, chunk);
+        else this.addConnection(socket, chunk);
       });
       socket.on('error', () => undefined);
     });
@@ -152,7 +152,7 @@ export class FakeZooKeeper {
   /** The next connection that a client makes. */
   async connection(): Promise<FakeConnection> {
     for (;;) {
-      const connection = this.fresh.shift();
+      const connection = this.unclaimed.shift();
       if (connection !== undefined) return connection;
       await new Promise<void>((resolve) => {
         this.wake = resolve;
@@ -160,16 +160,16 @@ export class FakeZooKeeper {
     }
   }
 
-  private take(socket: net.Socket, firstChunk: Buffer): void {
+  private addConnection(socket: net.Socket, firstChunk: Buffer): void {
     const connection = new FakeConnection(socket);
     connection.read(firstChunk);
-    this.all.push(connection);
-    this.fresh.push(connection);
+    this.connections.push(connection);
+    this.unclaimed.push(connection);
     this.wake();
   }
 
   async stop(): Promise<void> {
-    for (const connection of this.all) connection.drop();
+    for (const connection of this.connections) connection.drop();
     await new Promise((resolve) => this.server.close(resolve));
   }
 }

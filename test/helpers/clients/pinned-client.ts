@@ -10,14 +10,14 @@ import { decodeGetChildrenReply, decodeWatcherEvent } from '../../../node/jute/r
 import { Xid } from '../../../node/jute/xids.ts';
 import { awaitLeader, type Ensemble } from '../servers/ensemble.ts';
 import { until } from '../system/processes.ts';
-import { createOf, newSession } from './session-scenario.ts';
+import { buildCreate, newSession } from './session-scenario.ts';
 import type { WireClient } from './wire-client.ts';
 
 const WINDOW = 16;
 const TIMEOUT_MS = 20_000;
 const WAIT_MS = 60_000;
 /** Number of responses after which a client counts as making progress. */
-const BUSY = 200;
+const PROGRESS_RESPONSES = 200;
 
 export class PinnedClient {
   readonly name: string;
@@ -27,9 +27,9 @@ export class PinnedClient {
   answered = 0;
   private readonly connection: WireClient;
   private readonly parent: string;
-  private readonly due: number[] = [];
+  private readonly pendingXids: number[] = [];
   private xid = 0;
-  private isOver = false;
+  private isStopping = false;
   private readonly running: Promise<void>;
 
   static async start(ensemble: Ensemble, sid: number, parent: string, name: string) {
@@ -51,30 +51,30 @@ export class PinnedClient {
   }
 
   /** Waits for `count` more responses, or until the client fails. */
-  async awaitProgress(count = BUSY): Promise<void> {
-    const goal = this.answered + count;
-    const reached = until(`${this.name} to make progress`, WAIT_MS, () => this.answered >= goal);
+  async awaitProgress(count = PROGRESS_RESPONSES): Promise<void> {
+    const target = this.answered + count;
+    const reached = until(`${this.name} to make progress`, WAIT_MS, () => this.answered >= target);
     await Promise.race([reached, this.running.then(() => reached)]);
   }
 
   /** Stops sending; resolves when all responses have arrived. */
   async end(): Promise<void> {
-    this.isOver = true;
+    this.isStopping = true;
     await this.running;
     this.connection.drop();
   }
 
   private async run(): Promise<void> {
     for (;;) {
-      while (!this.isOver && this.due.length < WINDOW) this.send(this.next());
-      if (this.due.length === 0) return;
+      while (!this.isStopping && this.pendingXids.length < WINDOW) this.send(this.next());
+      if (this.pendingXids.length === 0) return;
       const reply = await this.connection.reply();
       assert.ok(reply !== null, `${this.name} lost its connection`);
       if (reply.xid === Xid.notification) {
         this.events.push(decodeWatcherEvent(reply.body).path);
         continue;
       }
-      assert.equal(reply.xid, this.due.shift(), `${this.name}: responses arrive in order`);
+      assert.equal(reply.xid, this.pendingXids.shift(), `${this.name}: responses arrive in order`);
       // The watched path does not exist.
       assert.ok(reply.err === 0 || reply.err === -101, `${this.name}: error ${reply.err}`);
       this.answered += 1;
@@ -86,12 +86,12 @@ export class PinnedClient {
     if (kind === 6) return { type: OpCode.sync, path: this.parent };
     if (kind === 7) return { type: OpCode.getData, path: this.parent, watch: false };
     this.created += 1;
-    return createOf(`${this.parent}/${this.name}-`, CreateMode.persistentSequential);
+    return buildCreate(`${this.parent}/${this.name}-`, CreateMode.persistentSequential);
   }
 
   private send(request: Request): void {
     this.xid += 1;
-    this.due.push(this.xid);
+    this.pendingXids.push(this.xid);
     this.connection.send(this.xid, request);
   }
 }
@@ -101,7 +101,7 @@ export class PinnedClient {
  * their watches must fire, and each write must be applied exactly once. Then restarts the killed
  * server.
  */
-export async function killLeaderUnder(
+export async function killLeaderUnderLoad(
   ensemble: Ensemble,
   sids: readonly number[],
   round: number,
@@ -110,31 +110,31 @@ export async function killLeaderUnder(
   const parent = `/outlive-${round}`;
   const [first = 0] = sids;
   const admin = (await newSession(ensemble, first, TIMEOUT_MS)).connection;
-  assert.equal((await admin.call(1, createOf(parent)))?.err, 0);
+  assert.equal((await admin.call(1, buildCreate(parent)))?.err, 0);
   const starts = sids.flatMap((sid) =>
     [1, 2].map((n) => PinnedClient.start(ensemble, sid, parent, `at-${sid}-${n}`)),
   );
   const clients = await Promise.all(starts);
-  const gate = `${parent}-gate`;
-  for (const client of clients) client.watch(gate);
+  const triggerPath = `${parent}-gate`;
+  for (const client of clients) client.watch(triggerPath);
   await Promise.all(clients.map((client) => client.awaitProgress()));
   // This client sends no pings, and an election disconnects clients that have long been idle.
   await admin.call(2, { type: OpCode.sync, path: parent });
   await ensemble.kill(leader, 'SIGKILL');
   await Promise.all(clients.map((client) => client.awaitProgress()));
-  assert.equal((await admin.call(3, createOf(gate)))?.err, 0, 'an idle client still works');
+  assert.equal((await admin.call(3, buildCreate(triggerPath)))?.err, 0, 'an idle client still works');
   await until('the watches to fire', WAIT_MS, () =>
     clients.every(({ events }) => events.length > 0),
   );
   await Promise.all(clients.map((client) => client.end()));
-  for (const { name, events } of clients) assert.deepEqual(events, [gate], name);
+  for (const { name, events } of clients) assert.deepEqual(events, [triggerPath], name);
   await admin.call(4, { type: OpCode.sync, path: parent });
   const children = await admin.call(5, { type: OpCode.getChildren, path: parent, watch: false });
   assert.ok(children !== null);
   const names = decodeGetChildrenReply(children.body);
   for (const { name, created } of clients) {
-    const own = names.filter((child) => child.startsWith(`${name}-`));
-    assert.equal(own.length, created, `${name}: every write was applied once`);
+    const ownChildren = names.filter((child) => child.startsWith(`${name}-`));
+    assert.equal(ownChildren.length, created, `${name}: every write was applied once`);
   }
   admin.drop();
   await ensemble.restart(leader);

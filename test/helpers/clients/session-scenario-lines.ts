@@ -3,8 +3,8 @@ import { ErrorCode } from '../../../node/core/request/error-code.ts';
 
 /** With localSessionsUpgradingEnabled. */
 export function linesWithUpgrading(): readonly string[] {
-  return linesWith([
-    ...ephemeralsWith(['0', '0', '0 of 0 0 0', '-101'], '+0, +1'),
+  return buildLines([
+    ...buildEphemeralLines(['0', '0', '0 of 0 0 0', '-101'], '+0, +1'),
     'an upgraded session resumes on another server: true',
     'setData there: 0',
     'a write on the old connection: closed',
@@ -20,11 +20,11 @@ export function linesWithUpgrading(): readonly string[] {
 export function linesWithoutUpgrading(
   inMulti: number = ErrorCode.ephemeralOnLocalSession,
 ): readonly string[] {
-  return linesWith(ephemeralsWith(['-120', '-120', `0 of 0 ${inMulti} -2`, '-120'], '+1, +0'));
+  return buildLines(buildEphemeralLines(['-120', '-120', `0 of 0 ${inMulti} -2`, '-120'], '+1, +0'));
 }
 
 /** `ephemerals` is the part that differs. */
-function linesWith(ephemerals: readonly string[]): readonly string[] {
+function buildLines(ephemerals: readonly string[]): readonly string[] {
   return [
     'a new session creates a transaction: false',
     'sessions with a new session, local and global: +1, +0',
@@ -49,7 +49,7 @@ function linesWith(ephemerals: readonly string[]): readonly string[] {
   ];
 }
 
-function ephemeralsWith(outcomes: readonly string[], counts: string): string[] {
+function buildEphemeralLines(outcomes: readonly string[], counts: string): string[] {
   const names = ['create', 'create2', 'multi', 'create below a missing parent'];
   return names.flatMap((name, i) => [
     `${name} of an ephemeral: ${outcomes[i] ?? ''}`,

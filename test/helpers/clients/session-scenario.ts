@@ -16,7 +16,7 @@ import { type Credentials, WireClient, type WireReply } from './wire-client.ts';
 const WAIT_MS = 20_000;
 const OPEN = [{ perms: 31, id: { scheme: 'world', id: 'anyone' } }];
 
-export function createOf(path: string, flags: number = CreateMode.persistent) {
+export function buildCreate(path: string, flags: number = CreateMode.persistent) {
   return { type: OpCode.create, path, data: null, acl: OPEN, flags, ttlMs: 0 } as const;
 }
 
@@ -32,9 +32,9 @@ export async function newSession(
   timeoutMs = 10_000,
 ): Promise<WireSession> {
   const connection = await WireClient.open(ensemble.server(sid).clientPort);
-  const answer = await connection.hello({ timeoutMs });
-  if (answer === null || answer.timeoutMs === 0) throw new Error(`no session at server ${sid}`);
-  const { session, password } = answer;
+  const response = await connection.handshake({ timeoutMs });
+  if (response === null || response.timeoutMs === 0) throw new Error(`no session at server ${sid}`);
+  const { session, password } = response;
   return { connection, credentials: { session, password: password ?? new Uint8Array() } };
 }
 
@@ -45,10 +45,10 @@ export async function resume(
   credentials: Credentials,
 ): Promise<WireClient | null> {
   const connection = await WireClient.open(ensemble.server(sid).clientPort);
-  const answer = await connection.hello({ ...credentials, timeoutMs: 10_000 });
-  if (answer === null) throw new Error(`server ${sid} closed the connection`);
-  if (answer.timeoutMs > 0) return connection;
-  await connection.closed();
+  const response = await connection.handshake({ ...credentials, timeoutMs: 10_000 });
+  if (response === null) throw new Error(`server ${sid} closed the connection`);
+  if (response.timeoutMs > 0) return connection;
+  await connection.awaitClosed();
   return null;
 }
 
@@ -66,39 +66,39 @@ export async function sessionCounts(
 export class SessionScenario {
   readonly lines: string[] = [];
   private readonly ensemble: Ensemble;
-  private readonly home: number;
-  private readonly away: number;
+  private readonly homeSid: number;
+  private readonly otherSid: number;
   private readonly root: string;
   private xid = 0;
   private before = { local: 0, global: 0 };
 
-  /** Sessions are created on `home` and try to move to `away`. Use a different `root` per run. */
-  constructor(ensemble: Ensemble, home: number, away: number, root: string) {
+  /** Sessions are created on `homeSid` and try to move to `otherSid`. Use a different `root` per run. */
+  constructor(ensemble: Ensemble, homeSid: number, otherSid: number, root: string) {
     this.ensemble = ensemble;
-    this.home = home;
-    this.away = away;
+    this.homeSid = homeSid;
+    this.otherSid = otherSid;
     this.root = root;
   }
 
   async run(): Promise<readonly string[]> {
-    await this.asLocal();
-    this.before = await sessionCounts(this.ensemble, this.home);
-    await this.ephemerals();
-    await this.moved();
-    await this.closes();
-    await this.expires();
+    await this.checkLocalSession();
+    this.before = await sessionCounts(this.ensemble, this.homeSid);
+    await this.checkEphemerals();
+    await this.checkMove();
+    await this.checkClose();
+    await this.checkExpiry();
     return this.lines;
   }
 
-  private async asLocal(): Promise<void> {
-    const { ensemble, home, away, root } = this;
-    this.before = await sessionCounts(ensemble, home);
+  private async checkLocalSession(): Promise<void> {
+    const { ensemble, homeSid, otherSid, root } = this;
+    this.before = await sessionCounts(ensemble, homeSid);
     const before = await this.zxid();
-    const { connection, credentials } = await newSession(ensemble, home);
-    this.note('a new session creates a transaction', (await this.zxid()) !== before);
-    await this.counts('with a new session');
-    await this.call('create', connection, createOf(root));
-    await this.call('setData', connection, setDataOf(root));
+    const { connection, credentials } = await newSession(ensemble, homeSid);
+    this.record('a new session creates a transaction', (await this.zxid()) !== before);
+    await this.recordCounts('with a new session');
+    await this.call('create', connection, buildCreate(root));
+    await this.call('setData', connection, buildSetData(root));
     await this.call('setACL', connection, {
       type: OpCode.setAcl,
       path: root,
@@ -107,103 +107,103 @@ export class SessionScenario {
     });
     await this.call('multi', connection, {
       type: OpCode.multi,
-      ops: [createOf(`${root}/plain`), setDataOf(root)],
+      ops: [buildCreate(`${root}/plain`), buildSetData(root)],
     });
     await this.call('sync', connection, { type: OpCode.sync, path: '/' });
     await this.call('getData', connection, { type: OpCode.getData, path: root, watch: true });
-    connection.send(this.nextXid(), setDataOf(root));
+    connection.send(this.nextXid(), buildSetData(root));
     const event = await connection.reply();
-    this.note('its watch fires', event?.xid === Xid.notification);
-    this.note('then the reply', (await connection.reply())?.err);
+    this.record('its watch fires', event?.xid === Xid.notification);
+    this.record('then the reply', (await connection.reply())?.err);
     await this.call('getEphemerals', connection, { type: OpCode.getEphemerals, prefix: '/' });
 
-    const again = await resume(ensemble, home, credentials);
-    this.note('resumes on its server', again !== null);
-    await connection.closed();
-    const elsewhere = await resume(ensemble, away, credentials);
-    this.note('resumes on another server', elsewhere !== null);
-    if (again === null) return;
-    await this.call('setData on its server afterwards', again, setDataOf(root));
-    await again.call(this.nextXid(), { type: OpCode.closeSession });
-    await again.closed();
+    const resumed = await resume(ensemble, homeSid, credentials);
+    this.record('resumes on its server', resumed !== null);
+    await connection.awaitClosed();
+    const movedConnection = await resume(ensemble, otherSid, credentials);
+    this.record('resumes on another server', movedConnection !== null);
+    if (resumed === null) return;
+    await this.call('setData on its server afterwards', resumed, buildSetData(root));
+    await resumed.call(this.nextXid(), { type: OpCode.closeSession });
+    await resumed.awaitClosed();
   }
 
-  private async ephemerals(): Promise<void> {
-    const { ensemble, home, root } = this;
+  private async checkEphemerals(): Promise<void> {
+    const { ensemble, homeSid, root } = this;
     for (const [name, request] of ephemeralWrites(root)) {
-      const { connection } = await newSession(ensemble, home);
+      const { connection } = await newSession(ensemble, homeSid);
       await this.call(`${name} of an ephemeral`, connection, request);
-      await this.counts('after it');
-      await this.call('setData', connection, setDataOf(root));
+      await this.recordCounts('after it');
+      await this.call('setData', connection, buildSetData(root));
       await this.call('closeSession', connection, { type: OpCode.closeSession });
-      await connection.closed();
-      await this.counts('after the end');
-      this.note('the ephemeral exists', await this.exists(pathOf(request)));
+      await connection.awaitClosed();
+      await this.recordCounts('after the end');
+      this.record('the ephemeral exists', await this.exists(pathOf(request)));
     }
   }
 
   /** An upgraded session moves to another server with its ephemerals. */
-  private async moved(): Promise<void> {
-    const { ensemble, home, away, root } = this;
-    const { connection, credentials } = await newSession(ensemble, home);
-    const mine = `${root}/mine`;
-    const reply = await connection.call(this.nextXid(), createOf(mine, CreateMode.ephemeral));
+  private async checkMove(): Promise<void> {
+    const { ensemble, homeSid, otherSid, root } = this;
+    const { connection, credentials } = await newSession(ensemble, homeSid);
+    const ephemeralPath = `${root}/mine`;
+    const reply = await connection.call(this.nextXid(), buildCreate(ephemeralPath, CreateMode.ephemeral));
     if (reply?.err !== ErrorCode.ok) {
       await connection.call(this.nextXid(), { type: OpCode.closeSession });
       return;
     }
-    const elsewhere = await resume(ensemble, away, credentials);
-    this.note('an upgraded session resumes on another server', elsewhere !== null);
-    if (elsewhere === null) return;
-    await this.call('setData there', elsewhere, setDataOf(mine));
-    connection.send(this.nextXid(), setDataOf(mine));
-    this.note('a write on the old connection', (await connection.reply())?.err ?? 'closed');
-    await this.call('closeSession there', elsewhere, { type: OpCode.closeSession });
-    this.note('the ephemeral exists', await this.exists(mine));
+    const movedConnection = await resume(ensemble, otherSid, credentials);
+    this.record('an upgraded session resumes on another server', movedConnection !== null);
+    if (movedConnection === null) return;
+    await this.call('setData there', movedConnection, buildSetData(ephemeralPath));
+    connection.send(this.nextXid(), buildSetData(ephemeralPath));
+    this.record('a write on the old connection', (await connection.reply())?.err ?? 'closed');
+    await this.call('closeSession there', movedConnection, { type: OpCode.closeSession });
+    this.record('the ephemeral exists', await this.exists(ephemeralPath));
   }
 
-  private async closes(): Promise<void> {
-    const { ensemble, home } = this;
-    const { connection, credentials } = await newSession(ensemble, home);
+  private async checkClose(): Promise<void> {
+    const { ensemble, homeSid } = this;
+    const { connection, credentials } = await newSession(ensemble, homeSid);
     const before = await this.zxid();
     await this.call('closeSession of a local session', connection, { type: OpCode.closeSession });
-    await connection.closed();
-    this.note('that created a transaction', (await this.zxid()) !== before);
-    this.note('resumes', (await resume(ensemble, home, credentials)) !== null);
+    await connection.awaitClosed();
+    this.record('that created a transaction', (await this.zxid()) !== before);
+    this.record('resumes', (await resume(ensemble, homeSid, credentials)) !== null);
   }
 
-  private async expires(): Promise<void> {
-    const { ensemble, home } = this;
-    const { connection, credentials } = await newSession(ensemble, home, 1);
-    await connection.closed();
-    this.note('an idle session expires', true);
-    const report = await serverReport(ensemble.server(home).clientPort);
-    const again = await resume(ensemble, home, credentials).catch((error: unknown) => {
+  private async checkExpiry(): Promise<void> {
+    const { ensemble, homeSid } = this;
+    const { connection, credentials } = await newSession(ensemble, homeSid, 1);
+    await connection.awaitClosed();
+    this.record('an idle session expires', true);
+    const report = await serverReport(ensemble.server(homeSid).clientPort);
+    const resumed = await resume(ensemble, homeSid, credentials).catch((error: unknown) => {
       if (report?.version.includes('picket') !== false) throw error;
       // While ZooKeeper is still closing a session, it may disconnect without a response.
-      return resume(ensemble, home, credentials);
+      return resume(ensemble, homeSid, credentials);
     });
-    this.note('resumes', again !== null);
+    this.record('resumes', resumed !== null);
   }
 
-  private note(what: string, value: unknown): void {
+  private record(what: string, value: unknown): void {
     this.lines.push(`${what}: ${String(value)}`);
   }
 
   private async call(what: string, connection: WireClient, request: Request): Promise<void> {
     const reply = await connection.call(this.nextXid(), request);
-    this.note(what, reply === null ? 'closed' : outcomeOf(request, reply));
+    this.record(what, reply === null ? 'closed' : formatOutcome(request, reply));
   }
 
   /** Records the change in the session counts. */
-  private async counts(when: string): Promise<void> {
-    const { local, global } = await sessionCounts(this.ensemble, this.home);
-    const more = `+${local - this.before.local}, +${global - this.before.global}`;
-    this.note(`sessions ${when}, local and global`, more);
+  private async recordCounts(when: string): Promise<void> {
+    const { local, global } = await sessionCounts(this.ensemble, this.homeSid);
+    const delta = `+${local - this.before.local}, +${global - this.before.global}`;
+    this.record(`sessions ${when}, local and global`, delta);
   }
 
   private async exists(path: string): Promise<boolean> {
-    const { connection } = await newSession(this.ensemble, this.home);
+    const { connection } = await newSession(this.ensemble, this.homeSid);
     await connection.call(1, { type: OpCode.sync, path: '/' });
     const reply = await connection.call(2, { type: OpCode.exists, path, watch: false });
     await connection.call(3, { type: OpCode.closeSession });
@@ -211,7 +211,7 @@ export class SessionScenario {
   }
 
   private zxid(): Promise<number> {
-    const { clientPort } = this.ensemble.server(this.home);
+    const { clientPort } = this.ensemble.server(this.homeSid);
     return until('a zxid', WAIT_MS, async () => (await serverReport(clientPort))?.zxid);
   }
 
@@ -221,18 +221,18 @@ export class SessionScenario {
   }
 }
 
-function setDataOf(path: string) {
+function buildSetData(path: string) {
   return { type: OpCode.setData, path, data: Buffer.from('x'), version: -1 } as const;
 }
 
 function ephemeralWrites(root: string): ReadonlyArray<readonly [name: string, request: Request]> {
   const path = `${root}/owned`;
-  const ops: MultiOp[] = [setDataOf(root), createOf(path, CreateMode.ephemeral), setDataOf(root)];
+  const ops: MultiOp[] = [buildSetData(root), buildCreate(path, CreateMode.ephemeral), buildSetData(root)];
   return [
-    ['create', createOf(path, CreateMode.ephemeral)],
-    ['create2', { ...createOf(path, CreateMode.ephemeral), type: OpCode.create2 }],
+    ['create', buildCreate(path, CreateMode.ephemeral)],
+    ['create2', { ...buildCreate(path, CreateMode.ephemeral), type: OpCode.create2 }],
     ['multi', { type: OpCode.multi, ops }],
-    ['create below a missing parent', createOf(`${root}/no/such`, CreateMode.ephemeral)],
+    ['create below a missing parent', buildCreate(`${root}/no/such`, CreateMode.ephemeral)],
   ];
 }
 
@@ -242,7 +242,7 @@ function pathOf(request: Request): string {
 }
 
 /** The error code, and for a multi that of each operation. */
-function outcomeOf(request: Request, { err, body }: WireReply): string {
+function formatOutcome(request: Request, { err, body }: WireReply): string {
   if (request.type !== OpCode.multi || err !== ErrorCode.ok) return String(err);
   const errors = decodeMultiReply(body).map((result) => result.err);
   return `${err} of ${errors.join(' ')}`;

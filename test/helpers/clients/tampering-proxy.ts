@@ -21,18 +21,18 @@ export class TamperingProxy {
   private constructor(serverPort: number, tamper: () => Tamper) {
     this.server = net.createServer({ noDelay: true }, (client) => {
       const upstream = net.connect({ port: serverPort, host: '127.0.0.1', noDelay: true });
-      this.keep(client, upstream);
-      this.keep(upstream, client);
+      this.track(client, upstream);
+      this.track(upstream, client);
       client.on('data', (chunk) => upstream.write(chunk));
       const parser = new FrameParser(FRAME_BYTES_MAX);
       // The first frame has no reply header.
-      let change: Tamper | null = null;
+      let transform: Tamper | null = null;
       upstream.on('data', (chunk) => {
         parser.push(chunk);
         for (let frame = parser.next(); frame !== null; frame = parser.next()) {
-          const frames = change === null ? [frame] : change(Buffer.from(frame));
-          change ??= tamper();
-          for (const one of frames) client.write(framed(one));
+          const frames = transform === null ? [frame] : transform(Buffer.from(frame));
+          transform ??= tamper();
+          for (const output of frames) client.write(framed(output));
         }
       });
     });
@@ -48,7 +48,7 @@ export class TamperingProxy {
     await new Promise((resolve) => this.server.close(resolve));
   }
 
-  private keep(socket: net.Socket, other: net.Socket): void {
+  private track(socket: net.Socket, other: net.Socket): void {
     this.sockets.add(socket);
     socket.on('error', () => undefined);
     socket.on('close', () => {

@@ -17,7 +17,7 @@ import { JuteReader } from '../../../node/jute/reader.ts';
 import { decodeReplyHeader, type ReplyHeader } from '../../../node/jute/reply-decoder.ts';
 import { encodeRequestFrame } from '../../../node/jute/requests.ts';
 import { JuteWriter } from '../../../node/jute/writer.ts';
-import { within } from '../system/processes.ts';
+import { withTimeout } from '../system/processes.ts';
 
 const WAIT_MS = 20_000;
 const FRAME_BYTES_MAX = 16 * 1024 * 1024;
@@ -74,7 +74,7 @@ export class WireClient {
   }
 
   /** Sends a connect request. Returns the response, or null if the connection closes. */
-  async hello(request: Partial<ConnectRequest> = {}): Promise<ConnectResponse | null> {
+  async handshake(request: Partial<ConnectRequest> = {}): Promise<ConnectResponse | null> {
     this.sendRaw(
       encodeConnectRequest({
         protocolVersion: 0,
@@ -121,16 +121,16 @@ export class WireClient {
   }
 
   /** Resolves when the other end has closed the connection. */
-  async closed(): Promise<void> {
+  async awaitClosed(): Promise<void> {
     await this.until('the connection to close', () => this.isClosed);
   }
 
-  /** Stops reading until `readAgain`, so that the kernel's buffers fill. */
+  /** Stops reading until `resume`, so that the kernel's buffers fill. */
   pause(): void {
     this.socket.pause();
   }
 
-  readAgain(): void {
+  resume(): void {
     this.socket.resume();
   }
 
@@ -140,13 +140,13 @@ export class WireClient {
   }
 
   private async until(what: string, condition: () => boolean): Promise<void> {
-    const look = async (): Promise<void> => {
+    const waitLoop = async (): Promise<void> => {
       while (!condition()) {
         await new Promise<void>((resolve) => {
           this.wake = resolve;
         });
       }
     };
-    await within(this.waitMs, what, look());
+    await withTimeout(this.waitMs, what, waitLoop());
   }
 }

@@ -22,11 +22,11 @@ export const LIGHT_MS = 20;
 export const STEADY_MS = 1;
 
 export class Writer {
-  readonly home: string;
+  readonly root: string;
   readonly client: ZooKeeperClient;
   acknowledged = 0;
   /** Writes that were applied although their response was lost. */
-  found = 0;
+  recovered = 0;
   /** The longest time between two writes, milliseconds. */
   longestGapMs = 0;
   private creates = 0;
@@ -37,16 +37,16 @@ export class Writer {
     name: string,
     connectString: string,
     sessionTimeoutMs = 30_000,
-    more: Partial<ZooKeeperClientOptions> = {},
+    options: Partial<ZooKeeperClientOptions> = {},
   ) {
-    this.home = `${LOAD}/${name}`;
-    this.client = new ZooKeeperClient({ connectString, sessionTimeoutMs, ...more });
+    this.root = `${LOAD}/${name}`;
+    this.client = new ZooKeeperClient({ connectString, sessionTimeoutMs, ...options });
   }
 
   /** Creates the writer's znode; /load must exist. */
   async start(): Promise<void> {
     await this.client.connect();
-    await this.client.create(this.home, '');
+    await this.client.create(this.root, '');
     this.lastAtMs = performance.now();
   }
 
@@ -65,27 +65,27 @@ export class Writer {
   }
 
   /** Fails unless `tree` holds exactly what was written, each write once. */
-  assertIn(tree: ClientTree): void {
-    const home = tree.get(this.home);
-    assert.ok(home !== undefined, `${this.home} exists`);
-    assert.equal(home.version, this.sets, `${this.home} was set once for each set`);
-    const ours = [...tree.keys()].filter((path) => path.startsWith(`${this.home}/`));
-    const wanted = Array.from({ length: this.creates }, (_, i) => `${this.home}/${i}`);
-    assert.deepEqual(new Set(ours), new Set(wanted), `the children of ${this.home}`);
-    for (const path of wanted) {
+  assertAllApplied(tree: ClientTree): void {
+    const root = tree.get(this.root);
+    assert.ok(root !== undefined, `${this.root} exists`);
+    assert.equal(root.version, this.sets, `${this.root} was set once for each set`);
+    const actual = [...tree.keys()].filter((path) => path.startsWith(`${this.root}/`));
+    const expected = Array.from({ length: this.creates }, (_, i) => `${this.root}/${i}`);
+    assert.deepEqual(new Set(actual), new Set(expected), `the children of ${this.root}`);
+    for (const path of expected) {
       assert.equal(String(tree.get(path)?.data), path, `the data of ${path}`);
     }
-    assert.equal(this.creates + this.sets, this.acknowledged + this.found);
+    assert.equal(this.creates + this.sets, this.acknowledged + this.recovered);
   }
 
-  /** Like `assertIn`, for a writer that was interrupted: its last write may or may not exist. */
-  assertAcknowledgedIn(tree: ClientTree): void {
-    const home = tree.get(this.home);
-    assert.ok(home !== undefined, `${this.home} exists`);
-    const extra = home.version - this.sets;
-    assert.ok(extra === 0 || extra === 1, `${this.home}: ${home.version} for ${this.sets} sets`);
+  /** Like `assertAllApplied`, for a writer that was interrupted: its last write may or may not exist. */
+  assertAcknowledgedApplied(tree: ClientTree): void {
+    const root = tree.get(this.root);
+    assert.ok(root !== undefined, `${this.root} exists`);
+    const extra = root.version - this.sets;
+    assert.ok(extra === 0 || extra === 1, `${this.root}: ${root.version} for ${this.sets} sets`);
     for (let i = 0; i < this.creates; i += 1) {
-      const path = `${this.home}/${i}`;
+      const path = `${this.root}/${i}`;
       assert.equal(String(tree.get(path)?.data), path, `the data of ${path}`);
     }
   }
@@ -94,10 +94,10 @@ export class Writer {
     for (let isRetry = false; ; isRetry = true) {
       try {
         if (isRetry && (await this.isDone(isSet))) {
-          this.found += 1;
+          this.recovered += 1;
           return;
         }
-        if (isSet) await this.client.setData(this.home, String(this.sets), this.sets);
+        if (isSet) await this.client.setData(this.root, String(this.sets), this.sets);
         else await this.client.create(this.nextPath, this.nextPath);
         this.acknowledged += 1;
         return;
@@ -109,13 +109,13 @@ export class Writer {
 
   /** After the sync, no earlier request is still in flight. */
   private async isDone(isSet: boolean): Promise<boolean> {
-    await this.client.sync(this.home);
+    await this.client.sync(this.root);
     if (!isSet) return (await this.client.exists(this.nextPath)) !== null;
-    const stat = await this.client.exists(this.home);
+    const stat = await this.client.exists(this.root);
     return stat !== null && stat.version === this.sets + 1;
   }
 
   private get nextPath(): string {
-    return `${this.home}/${this.creates}`;
+    return `${this.root}/${this.creates}`;
   }
 }

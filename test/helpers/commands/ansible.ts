@@ -12,7 +12,7 @@ export const COLLECTION_DIR = path.join(REPO_DIR, 'ansible');
 const PLAYBOOK_TIMEOUT_MS = 180_000;
 
 /** `dir` is the caller's temporary directory. Returns the environment variables to set. */
-export function collectionIn(dir: string): Readonly<Record<string, string>> {
+export function linkCollection(dir: string): Readonly<Record<string, string>> {
   const namespace = path.join(dir, 'ansible_collections/picket');
   const link = path.join(namespace, 'cluster');
   fs.mkdirSync(namespace, { recursive: true });
@@ -38,7 +38,7 @@ export function runPlaybook(
   ...options: string[]
 ): Promise<string> {
   const args = ['-i', 'localhost,', '-e', JSON.stringify(variables), ...options, playbook];
-  return run('ansible-playbook', args, { timeoutMs: PLAYBOOK_TIMEOUT_MS, env: collectionIn(dir) });
+  return run('ansible-playbook', args, { timeoutMs: PLAYBOOK_TIMEOUT_MS, env: linkCollection(dir) });
 }
 
 /** Runs one module locally. The result always includes `failed`. */
@@ -49,9 +49,9 @@ export async function runModule<Result>(
   ...options: string[]
 ): Promise<Result & { readonly failed: boolean }> {
   const python = 'ansible_python_interpreter=/usr/bin/python3';
-  const call = ['localhost', '-c', 'local', '-e', python, '-m', name, '-a', JSON.stringify(args)];
-  const program = new Program('ansible', [...call, ...options], { env: collectionIn(dir) });
-  await program.ended;
+  const moduleArgs = ['localhost', '-c', 'local', '-e', python, '-m', name, '-a', JSON.stringify(args)];
+  const program = new Program('ansible', [...moduleArgs, ...options], { env: linkCollection(dir) });
+  await program.exited;
   const [, outcome, result] =
     /^localhost \| (\w+).* => (\{[\s\S]*?^\})/m.exec(program.output) ?? [];
   if (result === undefined) throw new Error(`${program.name} has no result:\n${program.output}`);

@@ -9,12 +9,12 @@ import { freeBasePort } from './up.ts';
 const WAIT_MS = 60_000;
 
 /** `folders` are prepended to the PATH. */
-export function shell(cwd: string, line: string, folders: readonly string[] = []): Program {
+export function runInShell(cwd: string, line: string, folders: readonly string[] = []): Program {
   const { PATH = '' } = process.env;
-  const inherited = PATH.split(':').filter((it) => !it.endsWith('node_modules/.bin'));
+  const inheritedPath = PATH.split(':').filter((it) => !it.endsWith('node_modules/.bin'));
   return new Program('sh', ['-c', line], {
     cwd,
-    env: { PATH: [...folders, ...inherited].join(':') },
+    env: { PATH: [...folders, ...inheritedPath].join(':') },
   });
 }
 
@@ -28,31 +28,31 @@ function textAfterLabel(program: Program, label: string): string {
 /**
  * Starts three servers, kills and restarts the leader, stops all, then grows the ensemble to five.
  */
-export async function useAsPrinted(
+export async function runPrintedCommands(
   cwd: string,
   command: string,
   folders: readonly string[] = [],
 ): Promise<void> {
   const line = `${command} up --base-port ${await freeBasePort(5)}`;
-  const up = shell(cwd, line, folders);
+  const up = runInShell(cwd, line, folders);
   await up.waitFor(/Ctrl-C/, WAIT_MS);
-  const tryIt = textAfterLabel(up, 'Try it');
-  assert.ok(tryIt.startsWith(`${command} cli `), tryIt);
-  assert.match(await shell(cwd, `${tryIt} create /osgi hello`, folders).succeeded(), /Created/);
+  const cliCommand = textAfterLabel(up, 'Try it');
+  assert.ok(cliCommand.startsWith(`${command} cli `), cliCommand);
+  assert.match(await runInShell(cwd, `${cliCommand} create /osgi hello`, folders).awaitSuccess(), /Created/);
 
-  await shell(cwd, textAfterLabel(up, 'Kill the leader')).succeeded();
+  await runInShell(cwd, textAfterLabel(up, 'Kill the leader')).awaitSuccess();
   await up.waitFor(/server \d is now the leader/, WAIT_MS);
-  const restarted = shell(cwd, textAfterLabel(up, 'restart it in another terminal:'), folders);
+  const restarted = runInShell(cwd, textAfterLabel(up, 'restart it in another terminal:'), folders);
   await up.waitFor(/server \d is back/, WAIT_MS);
 
-  const second = shell(cwd, line, folders);
+  const second = runInShell(cwd, line, folders);
   await second.waitFor(/To stop them: .*\n/, WAIT_MS);
-  await shell(cwd, textAfterLabel(second, 'To stop them:')).succeeded();
-  await Promise.all([up.ended, restarted.ended]);
+  await runInShell(cwd, textAfterLabel(second, 'To stop them:')).awaitSuccess();
+  await Promise.all([up.exited, restarted.exited]);
 
-  const grown = shell(cwd, `${line} --peers 5`, folders);
-  await grown.waitFor(/grows from 3 to 5 servers/, WAIT_MS);
-  await grown.waitFor(/Ctrl-C/, WAIT_MS);
-  assert.match(await shell(cwd, `${tryIt} get /osgi`, folders).succeeded(), /^hello$/m);
-  await grown.stop('SIGINT');
+  const resizedUp = runInShell(cwd, `${line} --peers 5`, folders);
+  await resizedUp.waitFor(/grows from 3 to 5 servers/, WAIT_MS);
+  await resizedUp.waitFor(/Ctrl-C/, WAIT_MS);
+  assert.match(await runInShell(cwd, `${cliCommand} get /osgi`, folders).awaitSuccess(), /^hello$/m);
+  await resizedUp.stop('SIGINT');
 }

@@ -2,7 +2,7 @@
 import process from 'node:process';
 import { ARCHITECTURES, type ArchName } from '../../../deploy/debian/architectures.ts';
 import { makePackage } from '../../../deploy/debian/make-package.ts';
-import { nodeRuntime } from '../../../deploy/debian/node-runtime.ts';
+import { fetchNodeRuntime } from '../../../deploy/debian/node-runtime.ts';
 import { packageVersion } from '../../../node/cli/package-files.ts';
 
 const OWN_ARCH = process.arch === 'arm64' ? 'arm64' : 'amd64';
@@ -28,5 +28,5 @@ export async function buildPackage({
 
 /** Fills the cache, so that `buildPackage` works offline for this machine's architecture. */
 export async function fetchNodeForPackage(): Promise<void> {
-  await nodeRuntime(ARCHITECTURES[OWN_ARCH]);
+  await fetchNodeRuntime(ARCHITECTURES[OWN_ARCH]);
 }

@@ -8,7 +8,7 @@ import type { StatusOutput } from './status-command.ts';
 export async function picketSpare(
   board: string | number,
   server: string | number,
-  ...more: string[]
+  ...extraArgs: string[]
 ): Promise<StatusOutput> {
   const name = typeof server === 'number' ? `127.0.0.1:${server}` : server;
   const main = `${REPO_DIR}/dist/node/cli/main.js`;
@@ -18,9 +18,9 @@ export async function picketSpare(
     String(board),
     '--server',
     name,
-    ...more,
+    ...extraArgs,
   ]);
-  const { code } = await program.ended;
+  const { code } = await program.exited;
   return { code, text: program.output };
 }
 

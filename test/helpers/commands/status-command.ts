@@ -11,12 +11,12 @@ export interface StatusOutput {
 /** `server` is a loopback port, or a value for `--server`. */
 export async function picketStatus(
   server: string | number,
-  ...more: string[]
+  ...extraArgs: string[]
 ): Promise<StatusOutput> {
   const name = typeof server === 'number' ? `127.0.0.1:${server}` : server;
-  const args = [`${REPO_DIR}/dist/node/cli/main.js`, 'status', '--server', name, ...more];
+  const args = [`${REPO_DIR}/dist/node/cli/main.js`, 'status', '--server', name, ...extraArgs];
   const program = new Program(process.execPath, args);
-  const { code } = await program.ended;
+  const { code } = await program.exited;
   return { code, text: program.output };
 }
 

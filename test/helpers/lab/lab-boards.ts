@@ -8,7 +8,7 @@ import { fourLetter, parseSrvr } from '../admin/four-letter.ts';
 import { until } from '../system/processes.ts';
 
 export const WAIT_MS = 60_000;
-const ANSWER_MS = 500;
+const RESPONSE_TIMEOUT_MS = 500;
 
 export function boardOf({ all }: Boards, sid: number): Board {
   return all.find((board) => board.sid === sid) ?? assert.fail(`no board ${sid}`);
@@ -16,24 +16,24 @@ export function boardOf({ all }: Boards, sid: number): Board {
 
 export function sendFourLetterWord(boards: Boards, sid: number, word = 'srvr'): Promise<string> {
   const { host, port } = boardOf(boards, sid).client;
-  return fourLetter(port, word, ANSWER_MS, host);
+  return fourLetter(port, word, RESPONSE_TIMEOUT_MS, host);
 }
 
 /** Resolves to the leader once all these boards are serving and exactly one of them leads. */
-export function leaderAmong(boards: Boards, sids: readonly number[] = [1, 2, 3]): Promise<number> {
+export function awaitLeader(boards: Boards, sids: readonly number[] = [1, 2, 3]): Promise<number> {
   return until(`a leader among boards ${sids}`, WAIT_MS, async () => {
-    const answers = await Promise.all(sids.map((sid) => sendFourLetterWord(boards, sid)));
-    const modes = answers.map((answer) => parseSrvr(answer)?.mode);
+    const responses = await Promise.all(sids.map((sid) => sendFourLetterWord(boards, sid)));
+    const modes = responses.map((response) => parseSrvr(response)?.mode);
     const leaders = sids.filter((_, index) => modes[index] === 'leader');
     return !modes.includes(undefined) && leaders.length === 1 && leaders[0];
   });
 }
 
-export function othersThan(sid: number): number[] {
+export function otherSids(sid: number): number[] {
   return [1, 2, 3].filter((other) => other !== sid);
 }
 
-export async function during(boards: Boards, fault: Fault, body: () => unknown): Promise<void> {
+export async function withFault(boards: Boards, fault: Fault, body: () => unknown): Promise<void> {
   const injected = await boards.inject(fault);
   try {
     await body();
@@ -55,7 +55,7 @@ export async function withClient<T>(
   }
 }
 
-export function read<T>(readable: ValueOrReason<T> | undefined): T {
-  assert.ok(readable !== undefined);
-  return 'value' in readable ? readable.value : assert.fail(readable.reason);
+export function unwrap<T>(result: ValueOrReason<T> | undefined): T {
+  assert.ok(result !== undefined);
+  return 'value' in result ? result.value : assert.fail(result.reason);
 }

@@ -4,9 +4,9 @@ import type { RunRecord, TimedRequest } from '../../../node/lab/record.ts';
 export function write(
   atMs: number,
   tookMs: number,
-  more: Partial<TimedRequest> = {},
+  overrides: Partial<TimedRequest> = {},
 ): TimedRequest {
-  return { client: 'client 1', type: 'write', atMs, tookMs, outcome: 'ok', ...more };
+  return { client: 'client 1', type: 'write', atMs, tookMs, outcome: 'ok', ...overrides };
 }
 
 /** `extra` is appended to every string that a scenario or a board can influence. */

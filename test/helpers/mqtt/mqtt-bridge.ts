@@ -7,20 +7,20 @@ import { ZooKeeperClient } from '../../../node/client/zookeeper-client.ts';
 import { MqttBridge, type MqttBridgeOptions } from '../../../node/mqtt/bridge.ts';
 import type { BridgeLimits } from '../../../node/mqtt/limits.ts';
 import { stateTopic } from '../../../node/mqtt/topics.ts';
-import { endOf, MAIN, type ServerEnd, ServerHome } from '../servers/server-home.ts';
+import { awaitExit, MAIN, type ServerExit, ServerHome } from '../servers/server-home.ts';
 import { claimPorts, Program, until } from '../system/processes.ts';
 import {
   type FakeTree,
   Listener,
   type Mosquitto,
   quietLog,
-  retained,
+  readRetained,
   startMosquitto,
   TestBroker,
 } from './mqtt.ts';
 
 export const WAIT_MS = 15_000;
-const QUICK: Partial<BridgeLimits> = {
+const FAST_LIMITS: Partial<BridgeLimits> = {
   cursorWaitMs: 150,
   sweepQuietMs: 150,
   reclaimWaitMs: 150,
@@ -41,7 +41,7 @@ export async function startAedes(options: { port?: number } = {}): Promise<TestB
   return broker;
 }
 
-export async function mosquitto(...lines: string[]): Promise<Mosquitto> {
+export async function startTestMosquitto(...lines: string[]): Promise<Mosquitto> {
   const broker = await startMosquitto(...lines);
   assert.ok(broker !== undefined);
   cleanups.push(broker.stop);
@@ -66,7 +66,7 @@ export function startBridge(
     log: quietLog,
     source: tree,
     ...options,
-    limits: { ...QUICK, ...options.limits },
+    limits: { ...FAST_LIMITS, ...options.limits },
   });
   bridge.restart(tree.zxid);
   tree.observers.add(bridge);
@@ -76,14 +76,14 @@ export function startBridge(
 }
 
 /** Starts a bridge that leads as server 1, and waits until it has published the whole tree. */
-export async function leadingBridge(
+export async function startLeadingBridge(
   url: string,
   tree: FakeTree,
   options: Partial<MqttBridgeOptions> = {},
 ): Promise<MqttBridge> {
   const bridge = startBridge(url, tree, 1, options);
   bridge.lead(tree.epoch, tree.zxid);
-  await cursorAt(url, tree.zxid, options.base);
+  await awaitCursor(url, tree.zxid, options.base);
   return bridge;
 }
 
@@ -117,28 +117,28 @@ export async function connect(port: number): Promise<ZooKeeperClient> {
   return client;
 }
 
-export function picket(...args: string[]): Promise<ServerEnd> {
-  return endOf(new Program(process.execPath, [MAIN, ...args]));
+export function runPicket(...args: string[]): Promise<ServerExit> {
+  return awaitExit(new Program(process.execPath, [MAIN, ...args]));
 }
 
 /** Waits until the output of `picket status` matches, ignoring line wrapping. */
-export async function statusShows(server: string, pattern: RegExp): Promise<void> {
+export async function awaitStatus(server: string, pattern: RegExp): Promise<void> {
   let text = '';
   await until(String(pattern), WAIT_MS, async () => {
-    text = (await picket('status', '--server', server)).output.replace(/\s+/g, ' ');
+    text = (await runPicket('status', '--server', server)).output.replace(/\s+/g, ' ');
     return pattern.test(text);
   }).catch((error) => assert.fail(`${error}: ${text}`));
 }
 
 /** Waits until the retained message of `topic` matches, and resolves to it. */
-export function retains(url: string, topic: string, pattern: RegExp): Promise<string> {
+export function awaitRetained(url: string, topic: string, pattern: RegExp): Promise<string> {
   return until(`${pattern} at ${topic}`, WAIT_MS, async () => {
-    const payload = (await retained(url, topic)).get(topic) ?? '';
+    const payload = (await readRetained(url, topic)).get(topic) ?? '';
     return pattern.test(payload) && payload;
   });
 }
 
-export async function published(bridge: MqttBridge, zxid: number): Promise<void> {
+export async function awaitPublished(bridge: MqttBridge, zxid: number): Promise<void> {
   await until('all changes to be published', WAIT_MS, () => bridge.status().publishedTo >= zxid);
 }
 
@@ -146,17 +146,17 @@ export async function published(bridge: MqttBridge, zxid: number): Promise<void>
  * Waits until the cursor is retained, and with it all earlier messages. A PUBACK is not enough:
  * aedes sends it before processing the message.
  */
-export async function cursorAt(url: string, zxid: number, base = 'picket'): Promise<void> {
+export async function awaitCursor(url: string, zxid: number, base = 'picket'): Promise<void> {
   await until('the cursor to reach the zxid', WAIT_MS, async () => {
-    const text = (await retained(url, `${base}/cursor`)).get(`${base}/cursor`);
-    const { zxid: at, resync = false } = JSON.parse(text ?? '{}');
-    return Number(at) === zxid && !resync;
+    const text = (await readRetained(url, `${base}/cursor`)).get(`${base}/cursor`);
+    const { zxid: cursorZxid, resync = false } = JSON.parse(text ?? '{}');
+    return Number(cursorZxid) === zxid && !resync;
   });
 }
 
 /** Asserts that the broker's retained state equals `tree`. */
 export async function assertRetainedEquals(url: string, tree: FakeTree): Promise<void> {
-  const topics = await retained(url, 'picket/state/#');
+  const topics = await readRetained(url, 'picket/state/#');
   const expected = [...tree.znodes.keys()].map((path) => stateTopic('picket', path));
   assert.deepEqual([...topics.keys()].sort(), expected.sort());
   for (const node of tree.znodes.values()) {

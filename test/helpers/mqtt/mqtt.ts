@@ -27,8 +27,8 @@ const WAIT_MS = 15_000;
  * The retained messages of each aedes broker, by broker and by URL. They are tracked inside the
  * broker, because a subscriber cannot tell when aedes has sent them all.
  */
-const retainedBy = new WeakMap<Aedes, Map<string, string>>();
-const retainedAt = new Map<string, Map<string, string>>();
+const retainedByBroker = new WeakMap<Aedes, Map<string, string>>();
+const retainedByUrl = new Map<string, Map<string, string>>();
 
 export const quietLog: Log = { debug() {}, info() {}, warn() {}, error() {} };
 
@@ -54,7 +54,7 @@ export class TestBroker {
     this.server = server;
     const address = server.address();
     this.port = typeof address === 'object' && address !== null ? address.port : 0;
-    retainedAt.set(this.url, retainedOf(aedes));
+    retainedByUrl.set(this.url, trackRetained(aedes));
     server.on('connection', (socket) => {
       this.sockets.add(socket);
       socket.once('close', () => this.sockets.delete(socket));
@@ -67,7 +67,7 @@ export class TestBroker {
   }
 
   /** Closes the listener and all connections. `aedes` keeps its retained messages. */
-  async cut(): Promise<void> {
+  async disconnect(): Promise<void> {
     const closed = new Promise((resolve) => this.server.close(resolve));
     for (const socket of this.sockets) socket.destroy();
     await closed;
@@ -75,16 +75,16 @@ export class TestBroker {
   }
 
   async stop(): Promise<void> {
-    await this.cut();
+    await this.disconnect();
     await new Promise<void>((resolve) => this.aedes.close(() => resolve()));
   }
 }
 
-function retainedOf(aedes: Aedes): Map<string, string> {
-  const known = retainedBy.get(aedes);
-  if (known !== undefined) return known;
+function trackRetained(aedes: Aedes): Map<string, string> {
+  const tracked = retainedByBroker.get(aedes);
+  if (tracked !== undefined) return tracked;
   const topics = new Map<string, string>();
-  retainedBy.set(aedes, topics);
+  retainedByBroker.set(aedes, topics);
   aedes.on('publish', ({ topic, payload, retain }) => {
     if (!retain) return;
     if (payload.length === 0) topics.delete(topic);
@@ -99,7 +99,7 @@ export const MOSQUITTO_PROGRAM = [
   '/opt/homebrew/sbin/mosquitto',
 ].find((file) => fs.existsSync(file));
 
-export function mosquittoMissing(): string | false {
+export function mosquittoSkipReason(): string | false {
   return MOSQUITTO_PROGRAM === undefined && 'mosquitto is not installed';
 }
 
@@ -112,13 +112,13 @@ export interface Mosquitto {
 }
 
 /** Starts mosquitto on loopback with extra configuration lines; undefined if not installed. */
-export async function startMosquitto(...more: string[]): Promise<Mosquitto | undefined> {
+export async function startMosquitto(...extraLines: string[]): Promise<Mosquitto | undefined> {
   if (MOSQUITTO_PROGRAM === undefined) return undefined;
   const [port = 0] = await claimPorts(1);
   const dir = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-mosquitto-'));
   const file = path.join(dir, 'mosquitto.conf');
   const lines = [`listener ${port} 127.0.0.1`, 'allow_anonymous true', 'set_tcp_nodelay true'];
-  fs.writeFileSync(file, `${[...lines, ...more].join('\n')}\n`);
+  fs.writeFileSync(file, `${[...lines, ...extraLines].join('\n')}\n`);
   const broker = new Program(MOSQUITTO_PROGRAM, ['-c', file]);
   await broker.waitFor(/running/).finally(() => fs.rmSync(dir, { recursive: true }));
   return {
@@ -185,8 +185,8 @@ export class Listener {
       .map(({ zxid }) => Number(zxid));
   }
 
-  async until(what: string, condition: () => boolean): Promise<void> {
-    await until(what, WAIT_MS, condition);
+  async until(description: string, condition: () => boolean): Promise<void> {
+    await until(description, WAIT_MS, condition);
   }
 
   async stop(): Promise<void> {
@@ -195,15 +195,15 @@ export class Listener {
 }
 
 /** The broker's retained messages under `filter`, which is a topic or a prefix plus `/#`. */
-export async function retained(url: string, filter: string): Promise<Map<string, string>> {
+export async function readRetained(url: string, filter: string): Promise<Map<string, string>> {
   const prefix = filter.replace(/\/#$/, '');
-  const known = retainedAt.get(url);
-  if (known === undefined) return await retainedAsSubscribed(url, filter);
+  const tracked = retainedByUrl.get(url);
+  if (tracked === undefined) return await readRetainedBySubscribing(url, filter);
   const isMatch = (topic: string) => topic === prefix || topic.startsWith(`${prefix}/`);
-  return new Map([...known].filter(([topic]) => isMatch(topic)));
+  return new Map([...tracked].filter(([topic]) => isMatch(topic)));
 }
 
-async function retainedAsSubscribed(url: string, filter: string): Promise<Map<string, string>> {
+async function readRetainedBySubscribing(url: string, filter: string): Promise<Map<string, string>> {
   const client = await mqtt.connectAsync(url, { reconnectPeriod: 0 });
   const topics = new Map<string, string>();
   let isEnded = false;
@@ -276,7 +276,7 @@ export class FakeTree implements TreeSource {
     const node = this.znodes.get(path);
     if (node === undefined) throw new Error(`there is no ${path}`);
     this.znodes.set(path, { ...node, isPrivate });
-    this.transaction((zxid) => [{ ...head(zxid, 0), ...node, kind: 'acl', isPrivate }]);
+    this.transaction((zxid) => [{ ...changeHeader(zxid, 0), ...node, kind: 'acl', isPrivate }]);
   }
 
   /** A transaction that touches no znode. */
@@ -327,15 +327,15 @@ export class FakeTree implements TreeSource {
     };
     const node = { path, data: bytes, stat, isPrivate: this.znodes.get(path)?.isPrivate ?? false };
     this.znodes.set(path, node);
-    return { ...head(zxid, index), kind, ...node };
+    return { ...changeHeader(zxid, index), kind, ...node };
   }
 
   private remove(path: string, zxid: number, index: number): CommittedChange {
     this.znodes.delete(path);
-    return { ...head(zxid, index), kind: 'deleted', path, data: null, stat: null };
+    return { ...changeHeader(zxid, index), kind: 'deleted', path, data: null, stat: null };
   }
 }
 
-function head(zxid: number, index: number) {
+function changeHeader(zxid: number, index: number) {
   return { zxid, index, timeMs: 3, session: new SessionId(1, 2) };
 }

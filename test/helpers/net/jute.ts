@@ -53,8 +53,8 @@ function assertShorterRefused(bytes: Buffer, decode: Decode, valid: readonly num
   for (let length = 0; length < bytes.length; length += 1) {
     if (valid.includes(length)) continue;
     // A copy without slack, so that reading past the end cannot go unnoticed.
-    const cut = Buffer.from(new Uint8Array(bytes.subarray(0, length)).buffer);
-    assert.throws(() => decode(cut), JuteError, `cut at ${length} of ${bytes.length}`);
+    const truncated = Buffer.from(new Uint8Array(bytes.subarray(0, length)).buffer);
+    assert.throws(() => decode(truncated), JuteError, `cut at ${length} of ${bytes.length}`);
   }
 }
 
@@ -67,7 +67,7 @@ export function assertFuzzContained(
 ): { decoded: number; refused: number } {
   const counts = { decoded: 0, refused: 0 };
   for (let run = 0; run < runs; run += 1) {
-    const bytes = samples.length > 0 && prng.oneIn(2) ? mutated(prng, samples) : noise(prng);
+    const bytes = samples.length > 0 && prng.oneIn(2) ? mutateSample(prng, samples) : randomBytes(prng);
     try {
       decode(bytes);
       counts.decoded += 1;
@@ -80,7 +80,7 @@ export function assertFuzzContained(
   return counts;
 }
 
-function noise(prng: Prng): Buffer {
+function randomBytes(prng: Prng): Buffer {
   const bytes = Buffer.from(prng.bytes(prng.below(120)));
   // Lengths are small or -1 in real records; all-random words would never get past the first one.
   for (let at = 0; at + 4 <= bytes.length; at += 4) {
@@ -89,7 +89,7 @@ function noise(prng: Prng): Buffer {
   return bytes;
 }
 
-function mutated(prng: Prng, samples: readonly Buffer[]): Buffer {
+function mutateSample(prng: Prng, samples: readonly Buffer[]): Buffer {
   const bytes = Buffer.from(prng.pick(samples));
   for (let n = prng.below(4); n >= 0 && bytes.length > 0; n -= 1) {
     bytes[prng.below(bytes.length)] = prng.pick([0, 1, 0x7f, 0x80, 0xff, prng.below(256)]);

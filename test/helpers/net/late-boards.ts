@@ -10,7 +10,7 @@ import { MAIN, ServerHome } from '../servers/server-home.ts';
 import { Program } from '../system/processes.ts';
 
 /** Why network namespaces are unavailable, or undefined. */
-export function lateBoardsMissing(): string | undefined {
+export function namespacesSkipReason(): string | undefined {
   const { status } = spawnSync('unshare', ['-nm', 'ip', 'link', 'add', 'br0', 'type', 'bridge']);
   return status === 0 ? undefined : 'needs root, iproute2 and network namespaces';
 }
@@ -21,7 +21,7 @@ export class LateBoard {
   private readonly programs: Program[] = [];
 
   /** The first board hosts the bridge. */
-  static async make(first?: LateBoard): Promise<LateBoard> {
+  static async create(first?: LateBoard): Promise<LateBoard> {
     const board = new LateBoard();
     await board.holder.waitFor(/ready/);
     const { pid } = board.holder;
@@ -47,7 +47,7 @@ export class LateBoard {
   }
 
   /** Replaces the board's addresses with those of `hostLines` for this number. */
-  async plug(number: number): Promise<void> {
+  async assignAddresses(number: number): Promise<void> {
     await this.sh(`ip address flush eth0 scope global; ip link set eth0 up
       ip address add 10.99.0.${number}/24 dev eth0
       ip address add fd99::${number}/64 dev eth0 nodad`);
@@ -61,8 +61,8 @@ export class LateBoard {
   }
 
   start(command: readonly string[], env: Record<string, string> = {}): Program {
-    const inside = ['-t', String(this.holder.pid), '-n', '-m', ...command];
-    const program = new Program('nsenter', inside, { env: { RESOLV_MULTI: 'on', ...env } });
+    const nsenterArgs = ['-t', String(this.holder.pid), '-n', '-m', ...command];
+    const program = new Program('nsenter', nsenterArgs, { env: { RESOLV_MULTI: 'on', ...env } });
     this.programs.push(program);
     return program;
   }
@@ -73,11 +73,11 @@ export class LateBoard {
   }
 
   sh(script: string): Promise<string> {
-    return this.start(['bash', '-ec', script]).succeeded();
+    return this.start(['bash', '-ec', script]).awaitSuccess();
   }
 
   /** The response to a four-letter word, or '' if the port is closed. */
-  ask(word: string, host = '127.0.0.1'): Promise<string> {
+  sendFourLetterWord(word: string, host = '127.0.0.1'): Promise<string> {
     return this.sh(`exec 3<>/dev/tcp/${host}/2181; printf ${word} >&3; cat <&3`).catch(() => '');
   }
 

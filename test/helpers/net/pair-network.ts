@@ -2,13 +2,13 @@
 
 import { EventEmitter } from 'node:events';
 import { connectInProcess } from '../../../node/net/local/socket-pair.ts';
-import { systemNames } from '../../../node/net/names.ts';
+import { systemResolver } from '../../../node/net/names.ts';
 import type { Network, Server, Socket } from '../../../node/net/network.ts';
 import { systemTimers } from '../../../node/net/system-clock.ts';
 
 export class PairNetwork implements Network {
-  readonly lookUp = systemNames.lookUp;
-  readonly isOwn = systemNames.isOwn;
+  readonly lookUp = systemResolver.lookUp;
+  readonly isOwn = systemResolver.isOwn;
   private accept: (socket: Socket) => void = (socket) => socket.destroy();
   private allowHalfOpen = false;
 

@@ -20,8 +20,8 @@ export async function eventually(what: string, condition: () => boolean): Promis
 }
 
 /** Runs enough event-loop iterations for loopback traffic to arrive. */
-export async function turns(count = 50): Promise<void> {
-  for (let turn = 0; turn < count; turn += 1) await new Promise((next) => setImmediate(next));
+export async function runIterations(count = 50): Promise<void> {
+  for (let iteration = 0; iteration < count; iteration += 1) await new Promise((next) => setImmediate(next));
 }
 
 /** Timers that fire only when the test calls `advance`. */
@@ -116,7 +116,7 @@ export class RawSocket {
     this.socket.write(bytes);
   }
 
-  async closed(what = 'the socket to be closed'): Promise<void> {
+  async awaitClosed(what = 'the socket to be closed'): Promise<void> {
     await eventually(what, () => this.isClosed);
   }
 }

@@ -79,7 +79,7 @@ export const READ_ACL: AclList = [
   { perms: Perms.all, id: { scheme: 'digest', id: 'me:hash' } },
 ];
 
-export function znode(path: string, over: Partial<ZnodeRecord> = {}): ZnodeRecord {
+export function znode(path: string, overrides: Partial<ZnodeRecord> = {}): ZnodeRecord {
   return {
     path,
     data: new Uint8Array(Buffer.from(`data of ${path}`)),
@@ -93,7 +93,7 @@ export function znode(path: string, over: Partial<ZnodeRecord> = {}): ZnodeRecor
     cversion: 2,
     aversion: 3,
     ephemeralOwner: new SessionId(0, 0),
-    ...over,
+    ...overrides,
   };
 }
 
@@ -111,20 +111,20 @@ export const SESSIONS = [
 ];
 
 /** A snapshot source with fixed znodes. `closed` counts the calls to `close`. */
-export function sourceOf(
+export function createSnapshotSource(
   nodes: readonly ZnodeRecord[],
   zxid: Zxid,
 ): SnapStreamSource & {
   closed: number;
 } {
-  let at = 0;
+  let offset = 0;
   return {
     zxid,
     sessions: SESSIONS,
     acls: nodes.map(({ acl }) => acl),
     next: (limit) => {
-      const slice = nodes.slice(at, at + limit);
-      at += slice.length;
+      const slice = nodes.slice(offset, offset + limit);
+      offset += slice.length;
       return slice;
     },
     close() {

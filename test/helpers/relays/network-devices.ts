@@ -50,8 +50,8 @@ abstract class NetworkDevice implements RelayDevice {
     this.client = client;
     client.on('message', (topic, payload, { retain }) => {
       if (retain) throw new Error(`a retained command: ${topic}`);
-      for (const [to, answer] of this.handleMessage(topic, payload.toString()))
-        client.publish(to, answer);
+      for (const [responseTopic, response] of this.handleMessage(topic, payload.toString()))
+        client.publish(responseTopic, response);
     });
     await new Promise<void>((resolve) => client.once('connect', () => resolve()));
     await client.subscribeAsync(this.filter, { qos: 1 });
@@ -82,7 +82,7 @@ abstract class NetworkDevice implements RelayDevice {
 
   private async serve(request: http.IncomingMessage, response: http.ServerResponse): Promise<void> {
     let body = '';
-    for await (const piece of request) body += String(piece);
+    for await (const chunk of request) body += String(chunk);
     const { status = 200, challenge, json } = this.respond(request, body);
     if (challenge !== undefined) response.setHeader('www-authenticate', challenge);
     response.writeHead(status).end(json === undefined ? '' : JSON.stringify(json));
@@ -102,14 +102,14 @@ export class Tasmota extends NetworkDevice {
     [`stat/${TOPIC}/POWER1`, '{"POWER":"OFF"}'],
   ];
   /** Simulates a Tasmota version before 13.4. */
-  isOld = false;
+  isLegacyVersion = false;
   readonly status = { PowerLock: '0', PowerOnState: 1 };
   password: string | undefined;
 
   protected handleMessage(topic: string, payload: string): [string, string][] {
-    const answer = this.execute(topic.split('/').at(-1) ?? '', payload);
-    const noise: [string, string] = [`stat/${TOPIC}/RESULT`, '{"Dimmer":7}'];
-    return [noise, [`stat/${TOPIC}/RESULT`, JSON.stringify(answer)], [`stat/${TOPIC}/POWER`, 'ON']];
+    const response = this.execute(topic.split('/').at(-1) ?? '', payload);
+    const unrelated: [string, string] = [`stat/${TOPIC}/RESULT`, '{"Dimmer":7}'];
+    return [unrelated, [`stat/${TOPIC}/RESULT`, JSON.stringify(response)], [`stat/${TOPIC}/POWER`, 'ON']];
   }
 
   protected respond(request: http.IncomingMessage): HttpReply {
@@ -124,8 +124,8 @@ export class Tasmota extends NetworkDevice {
 
   private execute(command: string, argument: string): unknown {
     if (command === 'Status') return { Status: this.status };
-    if (command === 'TimedPower' && !this.isOld) return { TimedPower: 'Empty' };
-    if (command === 'TimedPower1' && !this.isOld) {
+    if (command === 'TimedPower' && !this.isLegacyVersion) return { TimedPower: 'Empty' };
+    if (command === 'TimedPower1' && !this.isLegacyVersion) {
       const [ms, state] = argument.split(',');
       this.output.set(state !== '0', Number(ms));
     } else if (command !== 'Power1') return { Command: 'Unknown' };
@@ -141,8 +141,8 @@ export class Shelly extends NetworkDevice {
   /** The valid nonces, each with the count of its last use, as firmware 2.0 keeps them. */
   readonly nonces = new Map<string, number>();
   /** The number of upcoming nonce requests that are rejected with status 429. */
-  throttles = 0;
-  private issued = 0;
+  throttledRequests = 0;
+  private nonceCount = 0;
 
   protected handleMessage(_topic: string, payload: string): [string, string][] {
     const { src } = JSON.parse(payload);
@@ -151,9 +151,9 @@ export class Shelly extends NetworkDevice {
 
   protected respond(request: http.IncomingMessage, body: string): HttpReply {
     if (request.url !== '/rpc' || request.method !== 'POST') return { status: 404 };
-    if (this.password !== undefined && !this.isLogin(request.headers.authorization)) {
-      if (this.throttles-- > 0) return { status: 429 };
-      const nonce = `${this.issued++}/Q==`;
+    if (this.password !== undefined && !this.isAuthorized(request.headers.authorization)) {
+      if (this.throttledRequests-- > 0) return { status: 429 };
+      const nonce = `${this.nonceCount++}/Q==`;
       this.nonces.set(nonce, 0);
       const challenge = `Digest qop="auth", realm="shelly-1", nonce="${nonce}", algorithm=SHA-256`;
       return { status: 401, challenge };
@@ -161,16 +161,16 @@ export class Shelly extends NetworkDevice {
     return { json: this.execute(body) };
   }
 
-  private isLogin(header = ''): boolean {
+  private isAuthorized(header = ''): boolean {
     const field = (name: string) => new RegExp(`\\b${name}="?([^",]+)`).exec(header)?.[1] ?? '';
     const hash = (...parts: string[]) => createHash('sha256').update(parts.join(':')).digest('hex');
     const secret = hash('admin', 'shelly-1', this.password ?? '');
     const [nonce, count, cnonce] = [field('nonce'), field('nc'), field('cnonce')];
-    const right = hash(secret, nonce, count, cnonce, 'auth', hash('POST', '/rpc'));
-    const uses = Number.parseInt(count, 16);
-    if (cnonce === '' || field('response') !== right) return false;
-    if (this.nonces.get(nonce) !== uses - 1) return false;
-    this.nonces.set(nonce, uses);
+    const expected = hash(secret, nonce, count, cnonce, 'auth', hash('POST', '/rpc'));
+    const useCount = Number.parseInt(count, 16);
+    if (cnonce === '' || field('response') !== expected) return false;
+    if (this.nonces.get(nonce) !== useCount - 1) return false;
+    this.nonces.set(nonce, useCount);
     return true;
   }
 
@@ -199,9 +199,9 @@ export class Shelly1 extends NetworkDevice {
   protected respond(request: http.IncomingMessage): HttpReply {
     const { pathname, searchParams } = new URL(request.url ?? '', 'http://device');
     if (pathname !== '/relay/0') return { status: 404 };
-    const turn = searchParams.get('turn');
+    const targetState = searchParams.get('turn');
     const forMs = Number(searchParams.get('timer') ?? 0) * 1000;
-    if (turn !== null) this.output.set(turn === 'on', forMs);
+    if (targetState !== null) this.output.set(targetState === 'on', forMs);
     return { json: { ison: this.isOn, has_timer: this.output.hasTimer } };
   }
 }

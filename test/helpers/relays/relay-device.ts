@@ -22,7 +22,7 @@ export class TimedOutput {
     this.timer = undefined;
     this.isOn = isOn;
     this.commands.push(isOn);
-    if (forMs > 0) this.timer = setTimeout(() => this.goBack(!isOn), forMs);
+    if (forMs > 0) this.timer = setTimeout(() => this.revert(!isOn), forMs);
   }
 
   get hasTimer(): boolean {
@@ -33,7 +33,7 @@ export class TimedOutput {
     clearTimeout(this.timer);
   }
 
-  private goBack(isOn: boolean): void {
+  private revert(isOn: boolean): void {
     this.timer = undefined;
     this.isOn = isOn;
   }

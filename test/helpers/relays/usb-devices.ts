@@ -31,7 +31,7 @@ export class UsbDevice implements RelayDevice {
 
   disconnect(): Promise<void> {
     this.received = Buffer.alloc(0);
-    return this.cable.pull();
+    return this.cable.unplug();
   }
 
   reconnect(): Promise<void> {
@@ -48,22 +48,22 @@ export class UsbDevice implements RelayDevice {
     if (index === 1) this.commands.push(isOn);
   }
 
-  private take(bytes: number): Buffer {
-    const taken = this.received.subarray(0, bytes);
+  private consume(bytes: number): Buffer {
+    const consumed = this.received.subarray(0, bytes);
     this.received = this.received.subarray(bytes);
-    return taken;
+    return consumed;
   }
 
   private lcus(): void {
     while (this.received.length >= 4) {
-      const [start = 0, relay = 0, operation = 0, sum] = this.take(4);
-      const isRight = start === 0xa0 && sum === ((start + relay + operation) & 0xff);
-      if (isRight) this.set(relay - 1, operation === 1);
+      const [start = 0, relay = 0, operation = 0, sum] = this.consume(4);
+      const isValid = start === 0xa0 && sum === ((start + relay + operation) & 0xff);
+      if (isValid) this.set(relay - 1, operation === 1);
     }
   }
 
   private devantech(): void {
-    for (const byte of this.take(this.received.length)) {
+    for (const byte of this.consume(this.received.length)) {
       if (byte >= 0x65 && byte <= 0x6c) this.set(byte - 0x65, true);
       if (byte >= 0x6f && byte <= 0x76) this.set(byte - 0x6f, false);
       if (byte !== 0x5b) continue;
@@ -74,14 +74,14 @@ export class UsbDevice implements RelayDevice {
 
   private numato(): void {
     for (let end = this.received.indexOf(13); end !== -1; end = this.received.indexOf(13)) {
-      const line = this.take(end + 1)
+      const line = this.consume(end + 1)
         .toString()
         .trim();
-      const [, word, digit = ''] = /^relay (on|off|read) ([0-3])$/.exec(line) ?? [];
-      if (word === 'on' || word === 'off') this.set(Number(digit), word === 'on');
+      const [, verb, digit = ''] = /^relay (on|off|read) ([0-3])$/.exec(line) ?? [];
+      if (verb === 'on' || verb === 'off') this.set(Number(digit), verb === 'on');
       const state = this.states[Number(digit)] ? 'on' : 'off';
-      const answer = word === 'read' ? `${state}\n\r` : '';
-      this.cable.send(Buffer.from(`${line}\n\r${answer}>`));
+      const response = verb === 'read' ? `${state}\n\r` : '';
+      this.cable.send(Buffer.from(`${line}\n\r${response}>`));
     }
   }
 }

@@ -15,7 +15,7 @@ const maps = new Map<string, SourceMap | null>();
 export function withSourcePositions(text: string): string {
   return text.replace(POSITION, (whole, file: string, line: string, column: string) => {
     // Source maps count from 0, stack traces from 1.
-    const entry = mapOf(file)?.findEntry(Number(line) - 1, Number(column) - 1);
+    const entry = loadSourceMap(file)?.findEntry(Number(line) - 1, Number(column) - 1);
     if (entry === undefined || !('originalSource' in entry)) return whole;
     const source = path.resolve(path.dirname(file), entry.originalSource);
     const name = path.relative(REPO_DIR, source);
@@ -23,9 +23,9 @@ export function withSourcePositions(text: string): string {
   });
 }
 
-function mapOf(file: string): SourceMap | null {
-  const known = maps.get(file);
-  if (known !== undefined) return known;
+function loadSourceMap(file: string): SourceMap | null {
+  const cached = maps.get(file);
+  if (cached !== undefined) return cached;
   const mapFile = `${file}.map`;
   const map = fs.existsSync(mapFile)
     ? new SourceMap(JSON.parse(fs.readFileSync(mapFile, 'utf8')))

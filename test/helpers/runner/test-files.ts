@@ -27,7 +27,7 @@ export function testFiles(folders: readonly string[] = ['.'], suffix = '.test.js
  * Replaces the small tests of each folder with one module that imports them all: starting Node and
  * loading the product costs more CPU time than most of these files.
  */
-export function grouped(files: readonly string[]): string[] {
+export function groupFiles(files: readonly string[]): string[] {
   const groups = new Map<string, string[]>();
   for (const file of files) {
     const folder = path.relative(TESTS_DIR, path.dirname(file));

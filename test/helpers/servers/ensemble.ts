@@ -34,7 +34,7 @@ export interface Ensemble {
   mode(sid: number): Promise<string | undefined>;
   leader(): Promise<number | undefined>;
   /** Resolves when each of `sids` (default: all) serves. */
-  serving(sids?: number[]): Promise<void>;
+  awaitServing(sids?: number[]): Promise<void>;
   /** The last lines of a server's log. */
   log(sid: number, lines?: number): string;
   stop(): Promise<void>;
@@ -120,9 +120,9 @@ export abstract class ProcessEnsemble<Options extends ProcessEnsembleOptions> im
       child.kill(signal);
       return;
     }
-    const ended = new Promise<void>((resolve) => child.once('exit', () => resolve()));
+    const exited = new Promise<void>((resolve) => child.once('exit', () => resolve()));
     child.kill(signal);
-    await ended;
+    await exited;
   }
 
   /** The exit code of the last process; null if a signal terminated it. */
@@ -133,7 +133,7 @@ export abstract class ProcessEnsemble<Options extends ProcessEnsembleOptions> im
   async restart(sid: number, wait = true): Promise<void> {
     if (this.running.has(sid)) throw new Error(`server ${sid} is already running`);
     this.launch(this.server(sid));
-    if (wait) await this.serving([sid]);
+    if (wait) await this.awaitServing([sid]);
   }
 
   async mode(sid: number): Promise<string | undefined> {
@@ -148,7 +148,7 @@ export abstract class ProcessEnsemble<Options extends ProcessEnsembleOptions> im
     return undefined;
   }
 
-  async serving(sids = this.servers.map((server) => server.sid)): Promise<void> {
+  async awaitServing(sids = this.servers.map((server) => server.sid)): Promise<void> {
     for (const sid of sids) {
       try {
         await until(`server ${sid} to serve`, this.servingTimeoutMs, async () => {
@@ -186,7 +186,7 @@ export abstract class ProcessEnsemble<Options extends ProcessEnsembleOptions> im
     try {
       for (const server of this.servers) this.writeFiles(server);
       for (const server of this.servers) this.launch(server);
-      if (this.options.wait ?? true) await this.serving();
+      if (this.options.wait ?? true) await this.awaitServing();
     } catch (error) {
       await this.stop();
       throw error;
@@ -251,10 +251,10 @@ export function awaitLeader(ensemble: Ensemble, except?: number): Promise<number
 
 /** Waits until all `sids` (default: every server) serve and report the same zxid. */
 export async function awaitEqualZxids(ensemble: Ensemble, sids?: readonly number[]): Promise<void> {
-  const asked = sids ?? ensemble.servers.map((server) => server.sid);
-  await until(`servers ${asked.join(', ')} to reach one zxid`, CATCH_UP_TIMEOUT_MS, async () => {
+  const targetSids = sids ?? ensemble.servers.map((server) => server.sid);
+  await until(`servers ${targetSids.join(', ')} to reach one zxid`, CATCH_UP_TIMEOUT_MS, async () => {
     const reports = await Promise.all(
-      asked.map((sid) => serverReport(ensemble.server(sid).clientPort)),
+      targetSids.map((sid) => serverReport(ensemble.server(sid).clientPort)),
     );
     return reports.every((report) => report !== undefined && report.zxid === reports[0]?.zxid);
   });

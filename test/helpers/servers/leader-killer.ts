@@ -1,18 +1,18 @@
 /**
  * Repeatedly kills an ensemble's leader during a test. Each round waits for a leader, kills it,
  * waits for a new one, restarts the killed server and waits until it has rejoined. Rounds start
- * `everyMs` apart but never overlap, so a majority is always up. If a round times out, `killed` and
+ * `intervalMs` apart but never overlap, so a majority is always up. If a round times out, `awaitKills` and
  * `stop` reject.
  */
 
-import { until, within } from '../system/processes.ts';
+import { until, withTimeout } from '../system/processes.ts';
 import { awaitLeader, type Ensemble } from './ensemble.ts';
 
-const FOLLOWS_TIMEOUT_MS = 60_000;
+const REJOIN_TIMEOUT_MS = 60_000;
 
 export interface LeaderKillerOptions {
   /** Interval between kills, and delay before the first. */
-  readonly everyMs: number;
+  readonly intervalMs: number;
   readonly signal?: NodeJS.Signals;
 }
 
@@ -43,7 +43,7 @@ export class LeaderKiller {
   }
 
   /** Resolves when `count` rounds are complete. */
-  async killed(count: number, timeoutMs: number): Promise<void> {
+  async awaitKills(count: number, timeoutMs: number): Promise<void> {
     await until(`${count} killed leaders to follow again`, timeoutMs, () => {
       if (this.failure !== undefined) throw this.failure;
       return this.kills >= count;
@@ -53,21 +53,21 @@ export class LeaderKiller {
   /** Stops after the current round, with every server serving. */
   async stop(): Promise<void> {
     this.stopping.abort();
-    const timeoutMs = 3 * FOLLOWS_TIMEOUT_MS;
-    await within(timeoutMs, 'the last round of the leader killer', this.finished);
+    const timeoutMs = 3 * REJOIN_TIMEOUT_MS;
+    await withTimeout(timeoutMs, 'the last round of the leader killer', this.finished);
     if (this.failure !== undefined) throw this.failure;
   }
 
   private async kill(): Promise<void> {
-    const { everyMs, signal = 'SIGKILL' } = this.options;
+    const { intervalMs, signal = 'SIGKILL' } = this.options;
     let startedMs = Date.now();
-    while (await this.pause(startedMs + everyMs - Date.now())) {
+    while (await this.pause(startedMs + intervalMs - Date.now())) {
       const victim = await awaitLeader(this.ensemble);
       startedMs = Date.now();
       await this.ensemble.kill(victim, signal);
       await awaitLeader(this.ensemble, victim);
       await this.ensemble.restart(victim);
-      await until(`killed server ${victim} to follow`, FOLLOWS_TIMEOUT_MS, async () => {
+      await until(`killed server ${victim} to follow`, REJOIN_TIMEOUT_MS, async () => {
         const mode = await this.ensemble.mode(victim);
         return mode === 'follower' || mode === 'leader';
       });
@@ -75,8 +75,8 @@ export class LeaderKiller {
     }
   }
 
-  /** Waits for `forMs`. Resolves to false if `stop` interrupted the wait. */
-  private pause(forMs: number): Promise<boolean> {
+  /** Waits for `durationMs`. Resolves to false if `stop` interrupted the wait. */
+  private pause(durationMs: number): Promise<boolean> {
     const { signal } = this.stopping;
     if (signal.aborted) return Promise.resolve(false);
     return new Promise((resolve) => {
@@ -86,7 +86,7 @@ export class LeaderKiller {
         resolve(shouldContinue);
       };
       const interrupted = (): void => end(false);
-      const timer = setTimeout(() => end(true), Math.max(0, forMs));
+      const timer = setTimeout(() => end(true), Math.max(0, durationMs));
       signal.addEventListener('abort', interrupted);
     });
   }

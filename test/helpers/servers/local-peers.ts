@@ -8,7 +8,7 @@ import os from 'node:os';
 import path from 'node:path';
 import { FlashMonitor } from '../../../firmware-host/signals/flash-monitor.ts';
 import { PeerControl } from '../../../node/admin/view/peer-control.ts';
-import { viewOf } from '../../../node/admin/view/server-view.ts';
+import { createServerView } from '../../../node/admin/view/server-view.ts';
 import { FOUR_LETTER_WORDS, fourLetterWhitelist } from '../../../node/admin/words/four-letter.ts';
 import { FourLetterService } from '../../../node/admin/words/service.ts';
 import { loadConfig } from '../../../node/config/load-config.ts';
@@ -23,7 +23,7 @@ import { claimPorts } from '../system/processes.ts';
 import { type ServerLine, serverLines } from './ensemble.ts';
 import { claimMembers, type Member } from './picket.ts';
 
-export interface LocalPeersOptions {
+export interface LocalEnsembleOptions {
   /** Extra lines for every zoo.cfg. */
   readonly config?: readonly string[];
   /** If false, only in-process clients can connect. */
@@ -35,18 +35,18 @@ export interface LocalPeersOptions {
   readonly foreign?: readonly ServerLine[];
 }
 
-export class LocalPeer {
+export class LocalServer {
   readonly sid: number;
   readonly clientPort: number;
   readonly log = new RecordingLog();
   readonly runtime: PeerRuntime;
-  private opened: InProcessClients | null = null;
+  private openedClients: InProcessClients | null = null;
   /** Why it halted, if it did. */
-  halted: string | null = null;
+  haltReason: string | null = null;
   private readonly lock: { release(): void };
   private stopping: Promise<void> | null = null;
 
-  constructor(sid: number, text: string, more: Partial<PeerRuntimeOptions> = {}) {
+  constructor(sid: number, text: string, overrides: Partial<PeerRuntimeOptions> = {}) {
     this.sid = sid;
     const { config } = loadConfig(text, { file: 'zoo.cfg' });
     this.clientPort = config.clientPort;
@@ -56,10 +56,10 @@ export class LocalPeer {
       config: config.flash,
       timers: systemClock,
       log,
-      ownBytes: writtenBytes,
+      processBytes: writtenBytes,
     });
     this.runtime = new PeerRuntime({
-      ...more,
+      ...overrides,
       config,
       disk: new OsDisk(),
       clock: systemClock,
@@ -68,27 +68,27 @@ export class LocalPeer {
       hooks: {
         onFourLetterWord: (connection, word, argument) => words.answer(connection, word, argument),
         onHalt: (_exitCode, reason) => {
-          this.halted = reason;
+          this.haltReason = reason;
         },
       },
     });
     const { runtime } = this;
     const server = {
-      view: () => viewOf(runtime, { version: '0', startedAtMs: 0, flash }),
+      view: () => createServerView(runtime, { version: '0', startedAtMs: 0, flash }),
       control: new PeerControl(runtime),
       whitelist: fourLetterWhitelist(['*']),
     };
     const words = new FourLetterService(server, runtime.clients.slices, this.log);
   }
 
-  get inner(): InProcessClients {
-    if (this.opened === null) throw new Error(`server ${this.sid} has not been started`);
-    return this.opened;
+  get inProcessClients(): InProcessClients {
+    if (this.openedClients === null) throw new Error(`server ${this.sid} has not been started`);
+    return this.openedClients;
   }
 
   async start(): Promise<void> {
     await this.runtime.start();
-    this.opened = await this.runtime.openInProcessClients();
+    this.openedClients = await this.runtime.openInProcessClients();
   }
 
   /** Stops the server. Calling it again has no effect. */
@@ -98,18 +98,18 @@ export class LocalPeer {
   }
 }
 
-export class LocalPeers {
-  readonly peers: readonly LocalPeer[];
+export class LocalEnsemble {
+  readonly servers: readonly LocalServer[];
   private readonly dir: string;
 
   /** A single server is standalone. Resolves when all are serving. */
-  static async start(count: number, options: LocalPeersOptions = {}): Promise<LocalPeers> {
+  static async start(count: number, options: LocalEnsembleOptions = {}): Promise<LocalEnsemble> {
     const members = options.members ?? (await claimMembers(count, 1, options.observers));
     const ports = await claimPorts(count);
-    const peers = new LocalPeers(members, ports, options);
+    const peers = new LocalEnsemble(members, ports, options);
     try {
-      await Promise.all(peers.peers.map((peer) => peer.start()));
-      await peers.serving();
+      await Promise.all(peers.servers.map((server) => server.start()));
+      await peers.awaitServing();
     } catch (error) {
       await peers.stop();
       throw error;
@@ -120,11 +120,11 @@ export class LocalPeers {
   private constructor(
     members: readonly Member[],
     ports: readonly number[],
-    { config = [], foreign = [], hasClientPort = true }: LocalPeersOptions,
+    { config = [], foreign = [], hasClientPort = true }: LocalEnsembleOptions,
   ) {
     this.dir = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-local-'));
     const all = [...members, ...foreign].sort((a, b) => a.sid - b.sid);
-    this.peers = members.map(({ sid, observer }, i) => {
+    this.servers = members.map(({ sid, observer }, i) => {
       const dataDir = path.join(this.dir, String(sid));
       fs.mkdirSync(dataDir);
       fs.writeFileSync(path.join(dataDir, 'myid'), `${sid}\n`);
@@ -137,28 +137,28 @@ export class LocalPeers {
         ...(all.length > 1 ? serverLines(all) : []),
         ...config,
       ];
-      return new LocalPeer(sid, lines.join('\n'));
+      return new LocalServer(sid, lines.join('\n'));
     });
   }
 
-  get leader(): LocalPeer {
-    const leader = this.peers.find(({ runtime }) => runtime.role === 'leading');
+  get leader(): LocalServer {
+    const leader = this.servers.find(({ runtime }) => runtime.role === 'leading');
     if (leader === undefined) throw new Error('no leader');
     return leader;
   }
 
-  get followers(): readonly LocalPeer[] {
-    return this.peers.filter(({ runtime }) => runtime.role === 'following');
+  get followers(): readonly LocalServer[] {
+    return this.servers.filter(({ runtime }) => runtime.role === 'following');
   }
 
-  async serving(): Promise<void> {
+  async awaitServing(): Promise<void> {
     await eventually('every server to serve', () => {
-      return this.peers.every(({ runtime }) => runtime.role !== 'looking');
+      return this.servers.every(({ runtime }) => runtime.role !== 'looking');
     });
   }
 
   async stop(): Promise<void> {
-    await Promise.all(this.peers.map((peer) => peer.stop()));
+    await Promise.all(this.servers.map((server) => server.stop()));
     fs.rmSync(this.dir, { recursive: true, force: true });
   }
 }

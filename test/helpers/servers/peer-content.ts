@@ -9,7 +9,7 @@ import { recordOf, type ZnodeRecord } from '../../../node/core/tree/table/znode.
 import { formatZxid } from '../../../node/core/zxid.ts';
 import { readTree } from '../clients/client-tree.ts';
 
-export interface PeerContent {
+export interface ServerContent {
   readonly lastZxid: string;
   /** Session id to timeout in milliseconds. */
   readonly sessions: Readonly<Record<string, number>>;
@@ -24,29 +24,29 @@ export interface PlainZnode {
 }
 
 /** Each server writes this znode locally at startup. */
-const OWN = '/zookeeper/config';
+const CONFIG_PATH = '/zookeeper/config';
 
 /** The marker stored as the owner of container and TTL znodes. */
-const MARK = /^0x(?:8000000000000000|ff[0-9a-f]{14})$/;
+const OWNER_MARKER = /^0x(?:8000000000000000|ff[0-9a-f]{14})$/;
 
 /** Converts stored znodes to the form that clients see. */
-export function asSeenByClients(znodes: PeerContent['znodes']): PeerContent['znodes'] {
+export function asSeenByClients(znodes: ServerContent['znodes']): ServerContent['znodes'] {
   return Object.fromEntries(
     Object.entries(znodes).map(([path, { ephemeralOwner, ...rest }]) => {
       return [
         path,
-        { ...rest, ephemeralOwner: MARK.test(ephemeralOwner) ? '0x0' : ephemeralOwner },
+        { ...rest, ephemeralOwner: OWNER_MARKER.test(ephemeralOwner) ? '0x0' : ephemeralOwner },
       ];
     }),
   );
 }
 
 /** Reads all znodes through `client`. */
-export async function readZnodes(client: ZooKeeperClient): Promise<PeerContent['znodes']> {
+export async function readZnodes(client: ZooKeeperClient): Promise<ServerContent['znodes']> {
   return plainZnodes((await readTree(client)).values());
 }
 
-export function contentOf(tree: DataTree): PeerContent {
+export function extractContent(tree: DataTree): ServerContent {
   const sessions = Array.from(tree.sessions.entries(), ([id, timeoutMs]) => {
     return [sessionText(id.toBigInt()), timeoutMs] as const;
   });
@@ -62,13 +62,13 @@ export function sessionText(id: bigint): string {
   return `0x${BigInt.asUintN(64, id).toString(16)}`;
 }
 
-function plainZnodes(records: Iterable<ZnodeRecord>): PeerContent['znodes'] {
-  const shown = [...records].filter(({ path }) => path !== OWN);
-  shown.sort((a, b) => (a.path < b.path ? -1 : 1));
-  return Object.fromEntries(shown.map((record) => [record.path, plain(record)]));
+function plainZnodes(records: Iterable<ZnodeRecord>): ServerContent['znodes'] {
+  const visible = [...records].filter(({ path }) => path !== CONFIG_PATH);
+  visible.sort((a, b) => (a.path < b.path ? -1 : 1));
+  return Object.fromEntries(visible.map((record) => [record.path, toPlainZnode(record)]));
 }
 
-function plain({ path: _path, data, ephemeralOwner, acl, ...numbers }: ZnodeRecord): PlainZnode {
+function toPlainZnode({ path: _path, data, ephemeralOwner, acl, ...numbers }: ZnodeRecord): PlainZnode {
   return {
     ...numbers,
     data: data === null ? null : Buffer.from(data).toString('latin1'),

@@ -3,7 +3,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
-import { FORGETS_FAULTS } from '../boards/forgets-faults.ts';
+import { NO_FAULT_STORE_ENV } from '../boards/forgets-faults.ts';
 import { claimPorts, killOnExit, SOURCE_MAPS } from '../system/processes.ts';
 import { type EnsembleServer, ProcessEnsemble, type ProcessEnsembleOptions } from './ensemble.ts';
 
@@ -34,7 +34,7 @@ export interface PicketOptions extends ProcessEnsembleOptions {
   /** Creates the `initialize` file, so that a majority can start without the others. */
   readonly hasBootstrapMarker?: boolean;
   /** A command prefix for each server, such as `unshare` with its options. */
-  readonly within?: (sid: number) => readonly string[];
+  readonly commandPrefix?: (sid: number) => readonly string[];
   /** `ulimit -n` for the servers. */
   readonly openFilesMax?: number;
   /** The main program of another build, for all servers or by sid. */
@@ -42,7 +42,7 @@ export interface PicketOptions extends ProcessEnsembleOptions {
 }
 
 /** Why Picket cannot run, or undefined. */
-export function picketMissing(): string | undefined {
+export function picketSkipReason(): string | undefined {
   return fs.existsSync(MAIN) ? undefined : `there is no ${MAIN}: npm run build`;
 }
 
@@ -89,21 +89,21 @@ export class PicketEnsemble extends ProcessEnsemble<PicketOptions> {
   protected spawnServer(server: EnsembleServer): ChildProcess {
     const log = fs.openSync(path.join(server.dir, 'peer.log'), 'a');
     const flags = this.options.nodeFlags ?? SOURCE_MAPS;
-    const { main: other = MAIN } = this.options;
-    const main = typeof other === 'string' ? other : (other.get(server.sid) ?? MAIN);
+    const { main: mainOption = MAIN } = this.options;
+    const main = typeof mainOption === 'string' ? mainOption : (mainOption.get(server.sid) ?? MAIN);
     const command = [process.execPath, ...flags, main, 'server', path.join(server.dir, 'zoo.cfg')];
-    const within = this.options.within?.(server.sid) ?? [];
-    const [program = '', ...args] = [...within, ...this.withinUlimit(command)];
+    const commandPrefix = this.options.commandPrefix?.(server.sid) ?? [];
+    const [program = '', ...args] = [...commandPrefix, ...this.withUlimit(command)];
     const child = spawn(program, args, {
       stdio: ['ignore', log, log],
-      env: { ...process.env, ...FORGETS_FAULTS, PICKET_LOG_LEVEL: 'info', ...this.options.env },
+      env: { ...process.env, ...NO_FAULT_STORE_ENV, PICKET_LOG_LEVEL: 'info', ...this.options.env },
     });
     fs.closeSync(log);
     killOnExit(child);
     return child;
   }
 
-  private withinUlimit(command: readonly string[]): readonly string[] {
+  private withUlimit(command: readonly string[]): readonly string[] {
     const { openFilesMax } = this.options;
     if (openFilesMax === undefined) return command;
     return ['sh', '-c', `ulimit -n ${openFilesMax} && exec "$@"`, 'sh', ...command];

@@ -7,13 +7,13 @@ import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import { lockOwner } from '../../../node/log/lock/lock-file.ts';
-import { Program, SOURCE_MAPS, within } from '../system/processes.ts';
+import { Program, SOURCE_MAPS, withTimeout } from '../system/processes.ts';
 import { REPO_DIR } from './picket.ts';
 
 export const MAIN = path.join(REPO_DIR, 'dist/node/cli/main.js');
-const END_TIMEOUT_MS = 20_000;
+const EXIT_TIMEOUT_MS = 20_000;
 
-export interface ServerEnd {
+export interface ServerExit {
   readonly code: number | null;
   readonly output: string;
 }
@@ -43,10 +43,10 @@ export class ServerHome {
       .map((name) => path.join(directory, name));
   }
 
-  /** Writes a minimal zoo.cfg plus `more`; without `server.N` lines the server is standalone. */
-  configure(clientPort: number | string, more: readonly string[] = [], dataDir = this.dataDir) {
+  /** Writes a minimal zoo.cfg plus `extraLines`; without `server.N` lines the server is standalone. */
+  configure(clientPort: number | string, extraLines: readonly string[] = [], dataDir = this.dataDir) {
     const lines = ['tickTime=500', `dataDir=${dataDir}`, `clientPort=${clientPort}`];
-    lines.push('clientPortAddress=127.0.0.1', ...more);
+    lines.push('clientPortAddress=127.0.0.1', ...extraLines);
     fs.writeFileSync(this.configFile, `${lines.join('\n')}\n`);
   }
 
@@ -62,11 +62,11 @@ export class ServerHome {
   }
 
   /** Starts a server that is expected to exit, and waits for that. */
-  async end(
+  async runToExit(
     file = this.configFile,
     env: Readonly<Record<string, string>> = {},
-  ): Promise<ServerEnd> {
-    return await endOf(this.start(file, env));
+  ): Promise<ServerExit> {
+    return await awaitExit(this.start(file, env));
   }
 
   /** Kills a server that a host agent or a script has started in a separate process group. */
@@ -81,9 +81,9 @@ export class ServerHome {
 }
 
 /** Waits for a process to exit by itself. */
-export async function endOf(program: Program): Promise<ServerEnd> {
+export async function awaitExit(program: Program): Promise<ServerExit> {
   try {
-    const { code } = await within(END_TIMEOUT_MS, `${program.name} to exit`, program.ended, () => {
+    const { code } = await withTimeout(EXIT_TIMEOUT_MS, `${program.name} to exit`, program.exited, () => {
       return program.output;
     });
     return { code, output: program.output };
@@ -114,7 +114,7 @@ export function unmount(directory: string): void {
 }
 
 /** Why a file system cannot be mounted, or false. */
-export function mountMissing(): string | false {
+export function mountSkipReason(): string | false {
   const directory = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-mount-'));
   try {
     mountTmpfs(directory, 'size=64k');

@@ -14,9 +14,9 @@ import {
   type SessionRecord,
 } from '../../../node/lab/clients/history.ts';
 import { Agreement } from '../../sim/checkers/agreement.ts';
-import type { Scene } from '../../sim/checkers/checker.ts';
+import type { CheckerContext } from '../../sim/checkers/checker.ts';
 import { SimEnsemble } from '../../sim/ensemble.ts';
-import { type Plan, planOf } from '../../sim/plan.ts';
+import { type Plan, generatePlan } from '../../sim/plan.ts';
 
 export const EPOCH = 1;
 
@@ -25,23 +25,23 @@ export function zxidOf(counter: number): Zxid {
 }
 
 export class HistoryBuilder {
-  readonly scene: Scene;
+  readonly scene: CheckerContext;
   readonly agreement: Agreement;
   readonly history = new ClientHistory();
   private readonly xids = new Map<SessionRecord, number>();
 
   /** The boards exist but are never started. */
   constructor(plan: Partial<Plan> = {}) {
-    const whole = { ...planOf(1), participants: 3, observers: 0, faults: [], ...plan };
+    const fullPlan = { ...generatePlan(1), participants: 3, observers: 0, faults: [], ...plan };
     const ensemble = new SimEnsemble({
-      plan: whole,
+      plan: fullPlan,
       linesMax: 0,
       echo: null,
       onStarted: () => undefined,
       onHalted: () => undefined,
       hooks: () => ({}),
     });
-    this.scene = { plan: whole, ensemble, history: this.history, clients: [] };
+    this.scene = { plan: fullPlan, ensemble, history: this.history, clients: [] };
     this.agreement = new Agreement(this.scene);
   }
 
@@ -61,7 +61,7 @@ export class HistoryBuilder {
     return zxid;
   }
 
-  ask(session: SessionRecord, request: Request, invokedMs = 0, connection = 1): Operation {
+  addRequest(session: SessionRecord, request: Request, invokedMs = 0, connection = 1): Operation {
     const xid = (this.xids.get(session) ?? 0) + 1;
     this.xids.set(session, xid);
     const operation: Operation = {
@@ -80,16 +80,16 @@ export class HistoryBuilder {
   }
 
   /** Records the response: a result or an error code. */
-  answer(operation: Operation, zxid: Zxid, result: ReplyBody | number, doneMs = 0): void {
+  addResponse(operation: Operation, zxid: Zxid, result: ReplyBody | number, doneMs = 0): void {
     operation.doneMs = doneMs;
     operation.outcome =
       typeof result === 'number'
         ? { type: 'error', zxid, err: result }
         : { type: 'ok', zxid, result };
-    this.history.replied(operation);
+    this.history.recordReply(operation);
   }
 
-  event(session: SessionRecord, type: number, path: string, zxid: Zxid, connection = 1): void {
+  addEvent(session: SessionRecord, type: number, path: string, zxid: Zxid, connection = 1): void {
     const order = this.history.nextOrder();
     this.history.events.push({ session, connection, type, path, zxid, atMs: 0, order });
   }

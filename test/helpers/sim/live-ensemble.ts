@@ -5,17 +5,17 @@ import assert from 'node:assert/strict';
 import type { DataTree } from '../../../node/core/tree/data-tree.ts';
 import { ClientHistory } from '../../../node/lab/clients/history.ts';
 import { Agreement } from '../../sim/checkers/agreement.ts';
-import type { Checker, Scene } from '../../sim/checkers/checker.ts';
+import type { Checker, CheckerContext } from '../../sim/checkers/checker.ts';
 import { Digests } from '../../sim/checkers/digests.ts';
 import { PrimaryOrder } from '../../sim/checkers/primary-order.ts';
 import { Sessions } from '../../sim/checkers/sessions.ts';
 import { addressOf, SimEnsemble } from '../../sim/ensemble.ts';
-import { type Plan, planOf } from '../../sim/plan.ts';
-import { attach } from '../../sim/run.ts';
+import { type Plan, generatePlan } from '../../sim/plan.ts';
+import { attachCheckers } from '../../sim/run.ts';
 import { SimClient } from '../../sim/world/sim-client.ts';
 
-const CALM: Plan = {
-  ...planOf(1),
+const FAULT_FREE_PLAN: Plan = {
+  ...generatePlan(1),
   participants: 3,
   observers: 0,
   faults: [],
@@ -32,7 +32,7 @@ export class LiveEnsemble {
   readonly history = new ClientHistory();
   readonly ensemble: SimEnsemble;
   readonly client: SimClient;
-  readonly scene: Scene;
+  readonly scene: CheckerContext;
   readonly agreement: Agreement;
   readonly primaryOrder: PrimaryOrder;
   readonly sessions: Sessions;
@@ -41,10 +41,10 @@ export class LiveEnsemble {
 
   constructor() {
     this.ensemble = new SimEnsemble({
-      plan: CALM,
+      plan: FAULT_FREE_PLAN,
       linesMax: 0,
       echo: null,
-      onStarted: (board) => attach(board, this.checkers),
+      onStarted: (board) => attachCheckers(board, this.checkers),
       onHalted: () => undefined,
       hooks: () => ({}),
     });
@@ -60,7 +60,7 @@ export class LiveEnsemble {
       history,
       onIdle: () => undefined,
     });
-    this.scene = { plan: CALM, ensemble, history, clients: [this.client] };
+    this.scene = { plan: FAULT_FREE_PLAN, ensemble, history, clients: [this.client] };
     this.agreement = new Agreement(this.scene);
     this.primaryOrder = new PrimaryOrder(this.scene, this.agreement);
     this.sessions = new Sessions(this.scene);
@@ -69,30 +69,30 @@ export class LiveEnsemble {
   }
 
   /** Runs until the predicate holds for every board's tree. */
-  async untilTrees(predicate: (tree: DataTree) => boolean): Promise<void> {
+  async awaitTrees(predicate: (tree: DataTree) => boolean): Promise<void> {
     const { boards } = this.ensemble;
     await this.runUntil(() =>
       boards.every(({ peer }) => peer !== null && predicate(peer.replica.tree)),
     );
   }
 
-  async runUntil(isOver: () => boolean): Promise<void> {
+  async runUntil(isDone: () => boolean): Promise<void> {
     const { time } = this.ensemble;
     const endMs = time.nowMs + LIMIT_MS;
-    while (!isOver() && time.runNext(endMs)) {
+    while (!isDone() && time.runNext(endMs)) {
       await null;
-      for (const checker of this.checkers) checker.stepped?.();
+      for (const checker of this.checkers) checker.afterEvent?.();
     }
-    assert.ok(isOver(), 'the condition was never met');
+    assert.ok(isDone(), 'the condition was never met');
   }
 }
 
 /** Resolves once there is a leader and every tree has the client's session. */
-export async function liveEnsemble(): Promise<LiveEnsemble> {
+export async function startLiveEnsemble(): Promise<LiveEnsemble> {
   const live = new LiveEnsemble();
   for (const board of live.ensemble.boards) board.start();
   live.client.start();
   await live.runUntil(() => live.client.isConnected);
-  await live.untilTrees(({ sessions }) => sessions.size > 0);
+  await live.awaitTrees(({ sessions }) => sessions.size > 0);
   return live;
 }

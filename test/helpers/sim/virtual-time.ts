@@ -21,7 +21,7 @@ export class VirtualTime implements Timeline {
 
   at(atMs: number, run: () => void): void {
     // Sorted latest first; on ties, the event scheduled last comes first.
-    this.events.splice(this.firstNotLater(atMs), 0, { atMs, run });
+    this.events.splice(this.findInsertIndex(atMs), 0, { atMs, run });
   }
 
   /** Runs the next event unless it is due after `endMs`. Returns whether one ran. */
@@ -42,7 +42,7 @@ export class VirtualTime implements Timeline {
     this.nowMs = endMs;
   }
 
-  private firstNotLater(atMs: number): number {
+  private findInsertIndex(atMs: number): number {
     let low = 0;
     let high = this.events.length;
     while (low < high) {

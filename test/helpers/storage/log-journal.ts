@@ -21,7 +21,7 @@ export const SID = 3;
 /** Seeds never repeat, so that stale records in recycled segments do not validate. */
 const seeds = new Prng(17);
 
-export function options(disk: SimDisk, changes: Partial<JournalOptions> = {}): JournalOptions {
+export function options(disk: SimDisk, overrides: Partial<JournalOptions> = {}): JournalOptions {
   return {
     disk,
     directory: JOURNAL,
@@ -33,12 +33,12 @@ export function options(disk: SimDisk, changes: Partial<JournalOptions> = {}): J
     // Small, because tests copy the disk and inspect every byte.
     segmentBytes: 16_384,
     blockBytes: 64,
-    ...changes,
+    ...overrides,
   };
 }
 
-export function recover(disk: SimDisk, changes: Partial<JournalOptions> = {}): Recovered {
-  return recoverJournal(options(disk, changes));
+export function recover(disk: SimDisk, overrides: Partial<JournalOptions> = {}): Recovered {
+  return recoverJournal(options(disk, overrides));
 }
 
 /** A transaction that contains its zxid and a pattern derived from it. */
@@ -59,15 +59,15 @@ export function txns(epoch: number, first: number, last: number): TxnRecord[] {
 
 /** Appends the records and runs the disk until they are durable. */
 export function appendNow(
-  on: { readonly disk: SimDisk; readonly recovered: Recovered },
+  harness: { readonly disk: SimDisk; readonly recovered: Recovered },
   records: readonly JournalRecord[],
   committed: Zxid = 0,
 ): void {
   let isDurable = false;
-  on.recovered.journal.append(records, committed, () => {
+  harness.recovered.journal.append(records, committed, () => {
     isDurable = true;
   });
-  on.disk.run();
+  harness.disk.run();
   assert.ok(isDurable, 'the append became durable');
 }
 
@@ -82,7 +82,7 @@ export function summary(recovered: Recovered): unknown {
   return { promisedEpoch, currentEpoch, epochs, committed, snapshotZxid, txns: bytes };
 }
 
-export function node(path: string, zxid: Zxid, changes: Partial<SnapshotNode> = {}): SnapshotNode {
+export function node(path: string, zxid: Zxid, overrides: Partial<SnapshotNode> = {}): SnapshotNode {
   return {
     path,
     data: Buffer.from(`data of ${path} at ${zxid}`),
@@ -96,22 +96,22 @@ export function node(path: string, zxid: Zxid, changes: Partial<SnapshotNode> = 
     aversion: 0,
     ephemeralOwner: new SessionId(0, 0),
     pzxid: zxid,
-    ...changes,
+    ...overrides,
   };
 }
 
-export function sourceOf(
+export function createSnapshotSource(
   zxid: Zxid,
   nodes: readonly SnapshotNode[],
   sessions: readonly (readonly [SessionId, number])[] = [],
 ): SnapshotSource {
-  let at = 0;
+  let index = 0;
   return {
     zxid,
     sessions: () => sessions,
     next: (limit) => {
-      const slice = nodes.slice(at, at + limit);
-      at += slice.length;
+      const slice = nodes.slice(index, index + limit);
+      index += slice.length;
       return slice;
     },
   };
@@ -119,21 +119,21 @@ export function sourceOf(
 
 /** Takes a snapshot of a tree of two znodes and appends its record. */
 export function snapshotNow(
-  on: { readonly disk: SimDisk; readonly recovered: Recovered },
+  harness: { readonly disk: SimDisk; readonly recovered: Recovered },
   zxid: Zxid,
   isReset = false,
   committed: Zxid = zxid,
 ): void {
   let isDone = false;
-  const source = sourceOf(zxid, [node('/', 0), node('/a', zxid)]);
-  const journal = on.recovered.journal.end;
-  writeSnapshot(on.disk, SNAPSHOTS, SID, { ...source, journal }, (error) => {
+  const source = createSnapshotSource(zxid, [node('/', 0), node('/a', zxid)]);
+  const journal = harness.recovered.journal.end;
+  writeSnapshot(harness.disk, SNAPSHOTS, SID, { ...source, journal }, (error) => {
     assert.equal(error, null);
-    on.recovered.journal.append([{ type: 'snapshot', zxid, isReset }], committed, () => {
+    harness.recovered.journal.append([{ type: 'snapshot', zxid, isReset }], committed, () => {
       isDone = true;
     });
   });
-  on.disk.run();
+  harness.disk.run();
   assert.ok(isDone, 'the snapshot record became durable');
 }
 

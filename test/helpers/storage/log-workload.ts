@@ -12,12 +12,12 @@ import type { Journal } from '../../../node/log/journal/journal.ts';
 import { type Recovered, recoverJournal } from '../../../node/log/journal/recovery.ts';
 import { loadSnapshot } from '../../../node/log/snapshots/snapshot-reader.ts';
 import { writeSnapshot } from '../../../node/log/snapshots/snapshot-writer.ts';
-import { node, options, SID, SNAPSHOTS, sourceOf, summary, txnBytes } from './log-journal.ts';
+import { node, options, SID, SNAPSHOTS, createSnapshotSource, summary, txnBytes } from './log-journal.ts';
 import { SimCrash, type SimDisk } from './sim-disk.ts';
 
 const SMALL = { segmentBytes: 1536, batchBytesMax: 700 };
 /** Blocks smaller than a sector, whole sectors, and sectors that are written more than once. */
-const SHAPES = [
+const LAYOUTS = [
   { blockBytes: 64 },
   { blockBytes: 512, segmentBytes: 4096 },
   { blockBytes: 512, segmentBytes: 2048, isPacked: true },
@@ -29,7 +29,7 @@ export function recoverSmall(
   onFailed: (error: Error) => void = (error) => assert.fail(error),
   seed = 0,
 ): Recovered {
-  return recoverJournal(options(disk, { ...SMALL, ...SHAPES[seed % SHAPES.length], onFailed }));
+  return recoverJournal(options(disk, { ...SMALL, ...LAYOUTS[seed % LAYOUTS.length], onFailed }));
 }
 
 export class Workload {
@@ -76,14 +76,14 @@ export class Workload {
 
   /** Asserts that recovery found every acknowledged record, and nothing that was not written. */
   check(recovered: Recovered, context: string): void {
-    const found = JSON.stringify(this.comparable(recovered));
+    const actual = JSON.stringify(this.toComparable(recovered));
     const candidates: string[] = [];
     for (let n = this.acknowledged; n <= this.records.length; n += 1) {
-      candidates.push(JSON.stringify(this.model(n, recovered.snapshotZxid)));
+      candidates.push(JSON.stringify(this.computeModel(n, recovered.snapshotZxid)));
     }
     assert.ok(
-      candidates.includes(found),
-      `${context}: recovered ${found}\nfrom ${this.acknowledged} acknowledged of ` +
+      candidates.includes(actual),
+      `${context}: recovered ${actual}\nfrom ${this.acknowledged} acknowledged of ` +
         `${this.records.length} records; acknowledged was ${candidates[0]}`,
     );
     assert.ok(recovered.committed >= this.acknowledgedCommit, `${context}: a commit is forgotten`);
@@ -100,11 +100,11 @@ export class Workload {
   }
 
   private step(journal: Journal): void {
-    const dice = this.prng.below(20);
-    if (dice < 13) this.appendTxns(journal, 1 + this.prng.below(4));
-    else if (dice === 13) this.joinEpoch(journal, true);
-    else if (dice < 18) this.snapshot(journal, false);
-    else if (dice === 18) this.snapshot(journal, true);
+    const roll = this.prng.below(20);
+    if (roll < 13) this.appendTxns(journal, 1 + this.prng.below(4));
+    else if (roll === 13) this.joinEpoch(journal, true);
+    else if (roll < 18) this.snapshot(journal, false);
+    else if (roll === 18) this.snapshot(journal, true);
     else journal.purge();
   }
 
@@ -115,8 +115,8 @@ export class Workload {
   private appendTxns(journal: Journal, count: number): void {
     const records: JournalRecord[] = [];
     for (let i = 0; i < count; i += 1) records.push(this.nextTxn());
-    const held = this.zxids.filter((zxid) => zxid >= this.committed);
-    if (held.length > 0) this.committed = this.prng.pick(held);
+    const committable = this.zxids.filter((zxid) => zxid >= this.committed);
+    if (committable.length > 0) this.committed = this.prng.pick(committable);
     this.append(journal, records);
   }
 
@@ -132,9 +132,9 @@ export class Workload {
     this.append(journal, [{ type: 'promise', epoch: this.epoch }]);
     const records: JournalRecord[] = [];
     if (truncates) {
-      const cut = this.prng.pick([this.committed, this.last]);
-      this.zxids = this.zxids.filter((zxid) => zxid <= cut);
-      records.push({ type: 'truncate', zxid: cut });
+      const truncateZxid = this.prng.pick([this.committed, this.last]);
+      this.zxids = this.zxids.filter((zxid) => zxid <= truncateZxid);
+      records.push({ type: 'truncate', zxid: truncateZxid });
     }
     records.push({ type: 'epoch', epoch: this.epoch, base: this.last }, this.nextTxn());
     this.append(journal, records);
@@ -144,7 +144,7 @@ export class Workload {
     if (this.isSnapshotting || (this.committed === 0 && !isReset)) return;
     this.isSnapshotting = true;
     const zxid = isReset ? makeZxid(this.epoch, (this.last % 2 ** 32) + 20) : this.committed;
-    const source = sourceOf(zxid, [node('/', 0), node(`/n${zxid}`, zxid)]);
+    const source = createSnapshotSource(zxid, [node('/', 0), node(`/n${zxid}`, zxid)]);
     const append = (): void => {
       this.isSnapshotting = false;
       if (isReset) {
@@ -181,7 +181,7 @@ export class Workload {
   }
 
   /** The state after the first `count` records, relative to a snapshot. */
-  private model(count: number, snapshotZxid: Zxid): unknown {
+  private computeModel(count: number, snapshotZxid: Zxid): unknown {
     let zxids: Zxid[] = [];
     let promised = 0;
     let current = 0;
@@ -200,7 +200,7 @@ export class Workload {
     return { promised, current, isBase, txns: zxids.filter((zxid) => zxid > snapshotZxid) };
   }
 
-  private comparable(recovered: Recovered): unknown {
+  private toComparable(recovered: Recovered): unknown {
     return {
       promised: recovered.promisedEpoch,
       current: recovered.currentEpoch,

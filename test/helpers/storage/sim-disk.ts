@@ -11,7 +11,7 @@ import type { Prng } from '../../../node/core/prng.ts';
 import type { Disk, DiskFile, Done, OpenMode, ReadDone } from '../../../node/log/disk.ts';
 import { SimCrash, SimFile, simError } from './sim-file.ts';
 import { Inode, SECTOR_BYTES, SimDirectory } from './sim-inode.ts';
-import { SimRot } from './sim-rot.ts';
+import { SimCorruption } from './sim-rot.ts';
 
 export { SimCrash };
 
@@ -29,7 +29,7 @@ export interface SimDiskOptions {
   readonly onSubmit?: () => void;
 }
 
-interface Submitted {
+interface QueuedOperation {
   readonly run: () => void;
   readonly begin: () => void;
 }
@@ -47,12 +47,12 @@ export class SimDisk implements Disk {
   dropsWrites = false;
   /** Called after each rename. */
   onRenamed: ((from: string, to: string) => void) | null = null;
-  private readonly rotten = new SimRot();
+  private readonly corruption = new SimCorruption();
   private readonly directories = new Map<string, SimDirectory>([['/', new SimDirectory()]]);
   private readonly capacityBytes: number;
   private readonly onSubmit: () => void;
   private readonly faults = new Map<number, Fault>();
-  private queue: Submitted[] = [];
+  private queue: QueuedOperation[] = [];
   private isDead = false;
   /** Counts restarts, which invalidate open files. */
   private incarnation = 0;
@@ -77,17 +77,17 @@ export class SimDisk implements Disk {
     this.faults.clear();
     this.isFull = false;
     this.flushFault = null;
-    this.healRot();
+    this.undoCorruption();
   }
 
-  /** Corrupts the stored bytes at `offset`: see SimRot. */
-  rot(path: string, offset: number, bad: Uint8Array, isCached: boolean): void {
-    this.rotten.add(this.inode(path), offset, bad, isCached);
+  /** Corrupts the stored bytes at `offset`: see SimCorruption. */
+  corrupt(path: string, offset: number, corruptBytes: Uint8Array, isCached: boolean): void {
+    this.corruption.add(this.inode(path), offset, corruptBytes, isCached);
   }
 
   /** Undoes all corruption. */
-  healRot(): void {
-    this.rotten.heal();
+  undoCorruption(): void {
+    this.corruption.undo();
   }
 
   get hasCrashed(): boolean {
@@ -129,12 +129,12 @@ export class SimDisk implements Disk {
     // The operation in progress is partly applied.
     this.queue[0]?.begin();
     this.kill();
-    const settled = new Set<Inode>();
+    const visited = new Set<Inode>();
     for (const directory of this.directories.values()) {
       directory.powerCut(prng);
       for (const inode of directory.files.values()) {
-        if (!settled.has(inode)) inode.powerCut(prng);
-        settled.add(inode);
+        if (!visited.has(inode)) inode.powerCut(prng);
+        visited.add(inode);
       }
     }
   }
@@ -164,7 +164,7 @@ export class SimDisk implements Disk {
     for (const [name, directory] of this.directories) {
       copy.directories.set(name, directory.clone(inodes));
     }
-    this.rotten.copy(inodes).heal();
+    this.corruption.copy(inodes).undo();
     return copy;
   }
 
@@ -172,13 +172,13 @@ export class SimDisk implements Disk {
    * The state after a power loss that drops all unflushed data, without injected corruption. It
    * shares memory with this disk, so the next write invalidates it.
    */
-  durable(): SimDisk {
+  durableView(): SimDisk {
     const view = new SimDisk();
     const inodes = new Map<Inode, Inode>();
     for (const [name, directory] of this.directories) {
-      view.directories.set(name, directory.durable(inodes));
+      view.directories.set(name, directory.durableView(inodes));
     }
-    this.rotten.copy(inodes).heal();
+    this.corruption.copy(inodes).undo();
     return view;
   }
 
@@ -307,18 +307,18 @@ export class SimDisk implements Disk {
   /**
    * Counts and runs an operation or its injected fault. `onError` applies a failure's side effects.
    */
-  operate<T>(what: string, action: () => T, onError: () => void = () => {}): T {
-    if (this.isDead) throw new SimCrash(`the machine has stopped: ${what}`);
+  operate<T>(operation: string, action: () => T, onError: () => void = () => {}): T {
+    if (this.isDead) throw new SimCrash(`the machine has stopped: ${operation}`);
     this.operations += 1;
     const fault = this.faults.get(this.operations);
     if (fault?.type === 'error') {
       onError();
-      throw simError(fault.code, what);
+      throw simError(fault.code, operation);
     }
     const value = action();
     if (fault?.type === 'crash') {
       this.isDead = true;
-      throw new SimCrash(`the machine stops at operation ${this.operations}: ${what}`);
+      throw new SimCrash(`the machine stops at operation ${this.operations}: ${operation}`);
     }
     return value;
   }
@@ -334,11 +334,11 @@ export class SimDisk implements Disk {
     const fault = this.flushFault;
     if (fault !== null) {
       this.flushFault = null;
-      if (fault === 'pages kept') inode.forgetDirty();
+      if (fault === 'pages kept') inode.markClean();
       else inode.dropDirty();
       throw simError('EIO', path);
     }
-    if (this.dropsWrites) inode.forgetDirty();
+    if (this.dropsWrites) inode.markClean();
     else inode.sync();
     this.flushes += 1;
   }

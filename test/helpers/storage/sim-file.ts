@@ -13,7 +13,7 @@ interface FileDisk {
     done: (error: Error | null, value?: T) => void,
     begin?: () => void,
   ): void;
-  operate<T>(what: string, action: () => T, onError?: () => void): T;
+  operate<T>(operation: string, action: () => T, onError?: () => void): T;
   growthLimit(inode: Inode): number;
   flush(inode: Inode, path: string): void;
   checkOpen(incarnation: number): void;
@@ -64,11 +64,11 @@ export class SimFile implements DiskFile {
     this.disk.operate('write', () => {
       const bytes = Buffer.concat(buffers);
       const growth = Math.max(0, offset + bytes.length - this.inode.size);
-      const lacking = Math.max(0, growth - this.disk.growthLimit(this.inode));
+      const excessBytes = Math.max(0, growth - this.disk.growthLimit(this.inode));
       // Like `writev`, write as much as fits.
-      if (lacking < bytes.length)
-        this.inode.write(bytes.subarray(0, -lacking || undefined), offset);
-      if (lacking > 0) throw simError('ENOSPC', this.path);
+      if (excessBytes < bytes.length)
+        this.inode.write(bytes.subarray(0, -excessBytes || undefined), offset);
+      if (excessBytes > 0) throw simError('ENOSPC', this.path);
     });
     // A separate operation, because power may be lost between the two.
     if (this.isDurable) this.syncSync();
@@ -76,8 +76,8 @@ export class SimFile implements DiskFile {
 
   syncSync(): void {
     this.check();
-    const pretendClean = (): void => this.inode.forgetDirty();
-    this.disk.operate('datasync', () => this.disk.flush(this.inode, this.path), pretendClean);
+    const markClean = (): void => this.inode.markClean();
+    this.disk.operate('datasync', () => this.disk.flush(this.inode, this.path), markClean);
   }
 
   readSync(target: Uint8Array, offset: number): number {
@@ -97,6 +97,6 @@ export class SimFile implements DiskFile {
 }
 
 /** Creates an error like those from system calls. */
-export function simError(code: string, what: string): Error {
-  return Object.assign(new Error(`${code}: ${what}`), { code });
+export function simError(code: string, operation: string): Error {
+  return Object.assign(new Error(`${code}: ${operation}`), { code });
 }

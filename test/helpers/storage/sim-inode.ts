@@ -32,10 +32,10 @@ export class SimDirectory {
   }
 
   /** The state after a power loss that drops all unflushed changes: see Inode. */
-  durable(inodes: Map<Inode, Inode>): SimDirectory {
+  durableView(inodes: Map<Inode, Inode>): SimDirectory {
     const view = new SimDirectory();
     for (const [name, inode] of this.stored) {
-      const copy = inodes.get(inode) ?? inode.durable();
+      const copy = inodes.get(inode) ?? inode.durableView();
       inodes.set(inode, copy);
       view.stored.set(name, copy);
     }
@@ -81,7 +81,7 @@ export class Inode {
   private stored: Uint8Array = new Uint8Array();
   private dirty = new Set<number>();
   /** The intermediate contents of sectors written twice since the last flush. */
-  private between = new Map<number, Uint8Array>();
+  private intermediate = new Map<number, Uint8Array>();
   /** The bytes are shared and must be copied before a change. */
   private isBorrowed = false;
 
@@ -94,14 +94,14 @@ export class Inode {
   }
 
   write(bytes: Uint8Array, offset: number): void {
-    this.own();
+    this.unshare();
     const first = Math.floor(offset / SECTOR_BYTES);
     const last = Math.ceil((offset + bytes.length) / SECTOR_BYTES);
     for (let s = first; s < last; s += 1) {
-      if (this.dirty.has(s)) this.between.set(s, this.sector(s));
+      if (this.dirty.has(s)) this.intermediate.set(s, this.sector(s));
       this.dirty.add(s);
     }
-    this.cache = grown(this.cache, offset + bytes.length);
+    this.cache = growArray(this.cache, offset + bytes.length);
     this.cache.set(bytes, offset);
   }
 
@@ -113,27 +113,27 @@ export class Inode {
 
   sync(): void {
     if (this.dirty.size > 0 || this.stored.length !== this.cache.length) {
-      const stored = grown(this.stored, this.cache.length);
+      const stored = growArray(this.stored, this.cache.length);
       for (const sector of this.dirty) copySector(this.cache, stored, sector);
       this.stored = stored;
     }
-    this.settle();
+    this.clearDirty();
   }
 
   /** Marks the dirty pages clean: they stay readable but are never written. */
-  forgetDirty(): void {
-    this.settle();
+  markClean(): void {
+    this.clearDirty();
   }
 
   /** Discards the dirty pages, so that reads return the stored data. */
   dropDirty(): void {
     this.cache = this.stored.slice();
-    this.settle();
+    this.clearDirty();
   }
 
   /** Corrupts the stored bytes. With `isCached`, the page cache keeps the old ones. */
-  rot(offset: number, bytes: Uint8Array, isCached: boolean): void {
-    this.own();
+  corrupt(offset: number, bytes: Uint8Array, isCached: boolean): void {
+    this.unshare();
     this.stored.set(bytes, offset);
     if (!isCached) this.cache.set(bytes, offset);
   }
@@ -144,7 +144,7 @@ export class Inode {
   }
 
   /** Reads the cached bytes. */
-  inCache(offset: number, length: number): Uint8Array {
+  readCached(offset: number, length: number): Uint8Array {
     return this.cache.slice(offset, offset + length);
   }
 
@@ -157,25 +157,25 @@ export class Inode {
     if (this.dirty.size > 0 && growth > 0 && mode !== 1) {
       size += mode === 0 ? growth : prng.below(growth + 1);
     }
-    const stored = resized(this.stored, Math.max(size, this.stored.length));
+    const stored = resizeArray(this.stored, Math.max(size, this.stored.length));
     for (const sector of this.dirty) {
-      const earlier = this.between.get(sector);
+      const intermediateBytes = this.intermediate.get(sector);
       if (survives()) copySector(this.cache, stored, sector);
-      else if (earlier !== undefined && mode !== 1 && prng.oneIn(2)) {
+      else if (intermediateBytes !== undefined && mode !== 1 && prng.oneIn(2)) {
         const start = sector * SECTOR_BYTES;
-        if (start < stored.length) stored.set(earlier.subarray(0, stored.length - start), start);
+        if (start < stored.length) stored.set(intermediateBytes.subarray(0, stored.length - start), start);
       }
     }
     this.stored = stored;
     this.cache = stored.slice();
-    this.settle();
+    this.clearDirty();
   }
 
   replace(content: Uint8Array): void {
     // The slice of a Buffer is not a copy.
     this.cache = new Uint8Array(content);
     this.stored = new Uint8Array(content);
-    this.settle();
+    this.clearDirty();
   }
 
   clone(): Inode {
@@ -183,7 +183,7 @@ export class Inode {
     copy.cache = this.cache.slice();
     copy.stored = this.stored.slice();
     copy.dirty = new Set(this.dirty);
-    copy.between = new Map(this.between);
+    copy.intermediate = new Map(this.intermediate);
     return copy;
   }
 
@@ -191,7 +191,7 @@ export class Inode {
    * The file after a power loss that drops all unflushed data. It shares memory with this file, so
    * the next write invalidates it.
    */
-  durable(): Inode {
+  durableView(): Inode {
     const view = new Inode();
     view.cache = this.stored;
     view.stored = this.stored;
@@ -199,20 +199,20 @@ export class Inode {
     return view;
   }
 
-  private own(): void {
+  private unshare(): void {
     if (!this.isBorrowed) return;
     this.isBorrowed = false;
     this.cache = this.cache.slice();
     this.stored = this.stored.slice();
   }
 
-  private settle(): void {
+  private clearDirty(): void {
     this.dirty.clear();
-    this.between.clear();
+    this.intermediate.clear();
   }
 
   private sector(sector: number): Uint8Array {
-    return this.inCache(sector * SECTOR_BYTES, SECTOR_BYTES);
+    return this.readCached(sector * SECTOR_BYTES, SECTOR_BYTES);
   }
 }
 
@@ -223,7 +223,7 @@ function copySector(from: Uint8Array, to: Uint8Array, sector: number): void {
 }
 
 /** Grows the array to `length`, with spare capacity because a journal is written in small steps. */
-function grown(bytes: Uint8Array, length: number): Uint8Array {
+function growArray(bytes: Uint8Array, length: number): Uint8Array {
   if (length <= bytes.length) return bytes;
   const capacity = bytes.buffer.byteLength - bytes.byteOffset;
   // The spare capacity was never written, so it reads as zeros.
@@ -233,7 +233,7 @@ function grown(bytes: Uint8Array, length: number): Uint8Array {
   return copy;
 }
 
-function resized(bytes: Uint8Array, length: number): Uint8Array {
+function resizeArray(bytes: Uint8Array, length: number): Uint8Array {
   const copy = new Uint8Array(length);
   copy.set(bytes.subarray(0, length));
   return copy;

@@ -10,10 +10,10 @@ export const FAKETIME = LIBRARIES.map(
 ).find((file) => fs.existsSync(file));
 
 /** Environment that makes a process use the date set in `directory`. Other clocks stay real. */
-export function dateOf(directory: string): Readonly<Record<string, string>> {
+export function fakeDateEnv(directory: string): Readonly<Record<string, string>> {
   return {
     LD_PRELOAD: FAKETIME ?? '',
-    FAKETIME_TIMESTAMP_FILE: fileIn(directory),
+    FAKETIME_TIMESTAMP_FILE: dateFile(directory),
     FAKETIME_NO_CACHE: '1',
     FAKETIME_DONT_FAKE_MONOTONIC: '1',
   };
@@ -22,14 +22,14 @@ export function dateOf(directory: string): Readonly<Record<string, string>> {
 /** A command prefix that sets that environment. */
 export function withDate(directory: string): readonly string[] {
   if (FAKETIME === undefined) return [];
-  return ['env', ...Object.entries(dateOf(directory)).map(([name, value]) => `${name}=${value}`)];
+  return ['env', ...Object.entries(fakeDateEnv(directory)).map(([name, value]) => `${name}=${value}`)];
 }
 
 /** `offset` is relative to the real date, for example `+2h`. */
 export function setDate(directory: string, offset: string): void {
-  fs.writeFileSync(fileIn(directory), `${offset}\n`);
+  fs.writeFileSync(dateFile(directory), `${offset}\n`);
 }
 
-function fileIn(directory: string): string {
+function dateFile(directory: string): string {
   return path.join(directory, 'date');
 }

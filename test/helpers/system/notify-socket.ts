@@ -16,7 +16,7 @@ print "listening\\n";
 while (defined recv(S, $message, 4096, 0)) { print "$message\\n" }`;
 
 /** Why the socket is unavailable, or undefined. */
-export function notifyMissing(): string | undefined {
+export function notifySkipReason(): string | undefined {
   const isInstalled = ['systemd-notify', 'perl'].every((it) => {
     return spawnSync(it, ['--version'], { stdio: 'ignore' }).status === 0;
   });

@@ -4,7 +4,7 @@ import { MAIN } from '../servers/server-home.ts';
 import { Program } from './processes.ts';
 
 /** As root, the process loads the modules and then switches to `uid`. Other users do not switch. */
-export function serverAs(uid: number, configFile: string): Program {
+export function startServerAsUser(uid: number, configFile: string): Program {
   const command = path.join(path.dirname(MAIN), 'server-command.js');
   const code = `
     const { runServer } = await import(${JSON.stringify(command)});

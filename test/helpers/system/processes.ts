@@ -15,7 +15,7 @@ const PORT_FIRST = 12_000;
 const PORT_LAST = 31_999;
 const CLAIMS_DIR = path.join(os.tmpdir(), 'picket-test-ports');
 
-export interface ProcessEnd {
+export interface ProcessExit {
   readonly code: number | null;
   readonly signal: NodeJS.Signals | null;
 }
@@ -31,13 +31,13 @@ export const SOURCE_MAPS: readonly string[] = process.execArgv.filter(
   (argument) => argument === '--enable-source-maps',
 );
 
-const started = new Set<ChildProcess>();
+const children = new Set<ChildProcess>();
 /** Claim files of the ports that this process holds. */
 const claims = new Set<string>();
 
 /** Kills every program started here that is still running, for example after a failed test. */
 export function killAll(): void {
-  for (const child of started) signalGroup(child, 'SIGKILL');
+  for (const child of children) signalGroup(child, 'SIGKILL');
 }
 
 /** Signals the child's process group, or only the child if it is not a group leader. */
@@ -63,20 +63,20 @@ for (const signal of ['SIGINT', 'SIGTERM'] as const) {
 
 /** Kills `child` when this process exits. */
 export function killOnExit(child: ChildProcess): void {
-  started.add(child);
-  child.once('exit', () => started.delete(child));
+  children.add(child);
+  child.once('exit', () => children.delete(child));
 }
 
 /** One running program, its output and its input. */
 export class Program {
   readonly name: string;
   /** Resolves when the program has exited and its output has been read. */
-  readonly ended: Promise<ProcessEnd>;
+  readonly exited: Promise<ProcessExit>;
   private readonly child: ChildProcessWithoutNullStreams;
   private text = '';
   /** `waitFor` has consumed the output before this offset. */
   private consumed = 0;
-  private end: ProcessEnd | undefined;
+  private end: ProcessExit | undefined;
   private readonly watchers = new Set<() => void>();
 
   constructor(command: string, args: readonly string[], options: ProcessOptions = {}) {
@@ -95,7 +95,7 @@ export class Program {
       });
     }
     this.child.stdin.on('error', () => undefined);
-    this.ended = new Promise((resolve, reject) => {
+    this.exited = new Promise((resolve, reject) => {
       this.child.once('error', reject);
       this.child.once('close', (code, signal) => {
         this.end = { code, signal };
@@ -103,7 +103,7 @@ export class Program {
         this.wake();
       });
     });
-    this.ended.catch(() => undefined);
+    this.exited.catch(() => undefined);
   }
 
   get pid(): number {
@@ -153,8 +153,8 @@ export class Program {
   /**
    * Waits for exit code 0. Rejects with the full output on any other exit, or after `timeoutMs`.
    */
-  async succeeded(timeoutMs = 120_000): Promise<string> {
-    const end = await within(timeoutMs, `${this.name} to exit`, this.ended, () => this.text);
+  async awaitSuccess(timeoutMs = 120_000): Promise<string> {
+    const end = await withTimeout(timeoutMs, `${this.name} to exit`, this.exited, () => this.text);
     if (end.code !== 0) {
       throw new Error(`${this.name} exited with ${end.code ?? end.signal}:\n${this.text}`);
     }
@@ -162,9 +162,9 @@ export class Program {
   }
 
   /** Signals the program and its children, and waits for it to exit. */
-  async stop(signal: NodeJS.Signals = 'SIGKILL'): Promise<ProcessEnd> {
+  async stop(signal: NodeJS.Signals = 'SIGKILL'): Promise<ProcessExit> {
     signalGroup(this.child, signal);
-    return await this.ended;
+    return await this.exited;
   }
 
   private wake(): void {
@@ -178,20 +178,20 @@ export function run(
   args: readonly string[],
   options: ProcessOptions & { readonly timeoutMs?: number } = {},
 ): Promise<string> {
-  return new Program(command, args, options).succeeded(options.timeoutMs);
+  return new Program(command, args, options).awaitSuccess(options.timeoutMs);
 }
 
 /** The promise's value, or a rejection naming `what` after `timeoutMs`. */
-export async function within<T>(
+export async function withTimeout<T>(
   timeoutMs: number,
   what: string,
   promise: Promise<T>,
-  facts: () => string = () => '',
+  getDetails: () => string = () => '',
 ): Promise<T> {
   let timer: NodeJS.Timeout | undefined;
   const limit = new Promise<never>((_, reject) => {
     timer = setTimeout(
-      () => reject(new Error(`waited ${timeoutMs} ms for ${what}\n${facts()}`)),
+      () => reject(new Error(`waited ${timeoutMs} ms for ${what}\n${getDetails()}`)),
       timeoutMs,
     );
   });

@@ -2,7 +2,7 @@
 import process from 'node:process';
 
 /** CPU milliseconds used by this process so far. */
-export function processorMs(): number {
+export function cpuTimeMs(): number {
   const { user, system } = process.cpuUsage();
   return (user + system) / 1000;
 }

@@ -4,7 +4,7 @@ import fs from 'node:fs';
 
 const TIMEOUT_MS = 30_000;
 
-export function command(program: string, ...args: readonly string[]): string {
+export function runCommand(program: string, ...args: readonly string[]): string {
   const { error, status, stdout, stderr } = spawnSync(program, args, {
     encoding: 'utf8',
     timeout: TIMEOUT_MS,
@@ -15,7 +15,7 @@ export function command(program: string, ...args: readonly string[]): string {
 }
 
 /** Ignores failures; for cleanup. */
-export function attempt(program: string, ...args: readonly string[]): string {
+export function tryCommand(program: string, ...args: readonly string[]): string {
   return spawnSync(program, args, { encoding: 'utf8', timeout: TIMEOUT_MS }).stdout ?? '';
 }
 
@@ -23,7 +23,7 @@ export function attempt(program: string, ...args: readonly string[]): string {
 export function removeDisks(dir: string): void {
   for (const line of fs.readFileSync('/proc/self/mounts', 'utf8').split('\n')) {
     const mountPoint = line.split(' ')[1] ?? '';
-    if (mountPoint.startsWith(`${dir}/`)) attempt('umount', '-l', mountPoint);
+    if (mountPoint.startsWith(`${dir}/`)) tryCommand('umount', '-l', mountPoint);
   }
   fs.rmSync(dir, { recursive: true, force: true });
 }

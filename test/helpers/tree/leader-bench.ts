@@ -23,7 +23,7 @@ const TICK_MS = 1000;
 const LEADER = 1;
 const OPEN = [{ perms: 31, id: { scheme: 'world', id: 'anyone' } }];
 
-export interface Proposed {
+export interface RecordedProposal {
   readonly header: TxnHeader;
   readonly txn: Txn;
 }
@@ -31,19 +31,19 @@ export interface Proposed {
 export class LeaderBench {
   readonly clock = new VirtualClock(1_000_000);
   readonly tree: DataTree;
-  readonly proposed: Proposed[] = [];
+  readonly proposed: RecordedProposal[] = [];
   readonly sent: ZabMessage[] = [];
-  private readonly hasLocal: boolean;
+  private readonly hasLocalSessions: boolean;
   private zxid = 0x100000000;
   private service: LeaderService | null = null;
 
-  constructor(hasLocal = false, tree = new DataTree()) {
-    this.hasLocal = hasLocal;
+  constructor(hasLocalSessions = false, tree = new DataTree()) {
+    this.hasLocalSessions = hasLocalSessions;
     this.tree = tree;
   }
 
   /** Applies a createSession from an earlier epoch. */
-  history(session: SessionId, timeoutMs: number): void {
+  restoreSession(session: SessionId, timeoutMs: number): void {
     this.zxid += 1;
     const header = { session, cxid: 0, zxid: this.zxid, timeMs: 0 };
     this.tree.apply(header, { type: OpCode.createSession, timeoutMs });
@@ -55,8 +55,8 @@ export class LeaderBench {
     this.service?.applied(header, txn);
   }
 
-  /** Starts leading. Proposals commit immediately, unless `isStuck`. */
-  lead(isStuck = false): LeaderService {
+  /** Starts leading. Proposals commit immediately, unless `holdsProposals`. */
+  lead(holdsProposals = false): LeaderService {
     const { clock } = this;
     const local = new LocalSessions({ tickTimeMs: TICK_MS, clock, onExpired: () => undefined });
     const replica = new Replica(this.tree, null);
@@ -81,7 +81,7 @@ export class LeaderBench {
         propose: (zxid, bytes) => {
           const { header, txn } = decodeTxn(bytes);
           this.proposed.push({ header, txn });
-          if (isStuck) return;
+          if (holdsProposals) return;
           replica.apply({ zxid, txn: bytes });
           service.applied(header, txn);
         },
@@ -91,7 +91,7 @@ export class LeaderBench {
         resign: () => assert.fail(),
       },
       clients: { syncDone: () => undefined, revalidated: () => undefined },
-      localSessions: this.hasLocal ? local : null,
+      localSessions: this.hasLocalSessions ? local : null,
       clock,
       log: quietLog,
     });
@@ -100,7 +100,7 @@ export class LeaderBench {
   }
 
   /** Forwards a learner's request. Returns the resulting transaction's type or error. */
-  forwarded(sid: number, session: SessionId, request: Request): string {
+  forward(sid: number, session: SessionId, request: Request): string {
     const writer = new JuteWriter();
     encodeRequest(writer, request);
     const body = writer.take();
@@ -111,25 +111,25 @@ export class LeaderBench {
   }
 
   /** Whether a session can be resumed on learner `sid`. */
-  revalidates(sid: number, session: SessionId, timeoutMs: number): boolean {
+  revalidate(sid: number, session: SessionId, timeoutMs: number): boolean {
     this.service?.fromLearner(sid, sid, { type: 'revalidate', session, timeoutMs });
     const response = this.sent.at(-1);
     return response?.type === 'revalidated' && response.isValid;
   }
 
-  private last(): Proposed {
+  private last(): RecordedProposal {
     const last = this.proposed.at(-1);
     assert.ok(last !== undefined);
     return last;
   }
 
   /** The closed sessions and when they were closed. */
-  closed(): string[] {
+  closedSessions(): string[] {
     const closing = this.proposed.filter(({ txn }) => txn.type === OpCode.closeSession);
     return closing.map(({ header }) => `${header.session} at ${header.timeMs - 1_000_000}`);
   }
 }
 
-export function createOf(path: string, flags: number): Request {
+export function createRequest(path: string, flags: number): Request {
   return { type: OpCode.create, path, data: null, acl: OPEN, flags, ttlMs: 0 };
 }

@@ -22,25 +22,25 @@ export class ModelTree {
   nodes = new Map<string, ModelNode>();
 
   constructor() {
-    this.put('/', fresh(0, '', new Uint8Array(0), OPEN));
+    this.put('/', newNode(0, '', new Uint8Array(0), OPEN));
   }
 
   /** Error codes, one for each operation; a single request is one operation. */
   write(request: WriteRequest, session: SessionId, zxid: number): readonly number[] {
-    if (request.type !== OpCode.multi) return [this.one(request, session, zxid)];
-    const before = new Map(this.nodes);
+    if (request.type !== OpCode.multi) return [this.applyOne(request, session, zxid)];
+    const savedNodes = new Map(this.nodes);
     const errs: number[] = [];
     for (const op of request.ops) {
-      const err = this.one(op, session, zxid);
+      const err = this.applyOne(op, session, zxid);
       errs.push(err);
       if (err === 0) continue;
-      this.nodes = before;
+      this.nodes = savedNodes;
       return request.ops.map((_, i) => (i < errs.length - 1 ? 0 : (errs[i] ?? -2)));
     }
     return errs;
   }
 
-  private one(request: WriteRequest | MultiOp, session: SessionId, zxid: number): number {
+  private applyOne(request: WriteRequest | MultiOp, session: SessionId, zxid: number): number {
     if (request.type === OpCode.closeSession) {
       for (const [path, node] of [...this.nodes]) {
         if (node.owner === `${session}`) this.drop(path, zxid);
@@ -51,7 +51,7 @@ export class ModelTree {
     // The driver never sends these: only the leader issues one, and the other is always rejected.
     if (request.type === OpCode.deleteContainer || request.type === OpCode.reconfig) return 0;
     const node = this.nodes.get(request.path);
-    const parent = this.nodes.get(above(request.path));
+    const parent = this.nodes.get(parentPath(request.path));
     switch (request.type) {
       case OpCode.delete:
         if (parent === undefined) return -101;
@@ -83,13 +83,13 @@ export class ModelTree {
       default: {
         if (parent === undefined) return -101;
         if (!allows(parent, 4)) return -102;
-        const number = String(parent.creates).padStart(10, '0');
-        const path = request.flags >= 2 ? request.path + number : request.path;
+        const suffix = String(parent.creates).padStart(10, '0');
+        const path = request.flags >= 2 ? request.path + suffix : request.path;
         if (this.nodes.has(path)) return -110;
         if (parent.owner !== '') return -108;
-        this.put(above(path), { ...parent, creates: parent.creates + 1, pzxid: zxid });
+        this.put(parentPath(path), { ...parent, creates: parent.creates + 1, pzxid: zxid });
         const owner = request.flags % 2 === 1 ? `${session}` : '';
-        this.put(path, fresh(zxid, owner, request.data, request.acl ?? []));
+        this.put(path, newNode(zxid, owner, request.data, request.acl ?? []));
         return 0;
       }
     }
@@ -101,18 +101,18 @@ export class ModelTree {
 
   private drop(path: string, zxid: number): void {
     this.nodes.delete(path);
-    const parent = this.nodes.get(above(path));
-    if (parent !== undefined) this.put(above(path), { ...parent, pzxid: zxid });
+    const parent = this.nodes.get(parentPath(path));
+    if (parent !== undefined) this.put(parentPath(path), { ...parent, pzxid: zxid });
   }
 }
 
 const OPEN: AclList = [{ perms: 31, id: { scheme: 'world', id: 'anyone' } }];
 
-function fresh(zxid: number, owner: string, data: Uint8Array | null, acl: AclList): ModelNode {
+function newNode(zxid: number, owner: string, data: Uint8Array | null, acl: AclList): ModelNode {
   return { data, acl, version: 0, aversion: 0, creates: 0, owner, mzxid: zxid, pzxid: zxid };
 }
 
-function above(path: string): string {
+function parentPath(path: string): string {
   return path.split('/').slice(0, -1).join('/') || '/';
 }
 

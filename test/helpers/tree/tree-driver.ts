@@ -72,7 +72,7 @@ export class TreeDriver {
   readonly tree: DataTree;
   readonly preparer: Preparer;
   private zxid: Zxid;
-  private readonly waiting: { readonly header: TxnHeader; readonly txn: Txn }[] = [];
+  private readonly pending: { readonly header: TxnHeader; readonly txn: Txn }[] = [];
 
   constructor(tree = new DataTree(), skipAcl = false) {
     this.tree = tree;
@@ -92,13 +92,13 @@ export class TreeDriver {
       sessionError: caller.sessionError ?? ErrorCode.ok,
       ephemeralError: caller.ephemeralError ?? ErrorCode.ok,
     });
-    this.waiting.push({ header: head, txn });
+    this.pending.push({ header: head, txn });
     return txn;
   }
 
   /** Applies the oldest pending transaction. */
   commit(): TxnResult {
-    const next = this.waiting.shift();
+    const next = this.pending.shift();
     if (next === undefined) throw new Error('no transaction is pending');
     const result = this.tree.apply(next.header, next.txn);
     this.preparer.applied(next.header.zxid);
@@ -107,13 +107,13 @@ export class TreeDriver {
 
   /** Commits all pending transactions, then prepares and applies `request`. */
   write(request: WriteRequest, caller: Caller = {}): TxnResult {
-    while (this.waiting.length > 0) this.commit();
+    while (this.pending.length > 0) this.commit();
     this.propose(request, caller);
     return this.commit();
   }
 
   get inFlight(): number {
-    return this.waiting.length;
+    return this.pending.length;
   }
 }
 
@@ -122,7 +122,7 @@ export function errOf(txn: Txn): number {
   return txn.type === OpCode.error ? txn.err : 0;
 }
 
-export function copyOf(tree: DataTree): DataTree {
+export function cloneTree(tree: DataTree): DataTree {
   const image = new TreeImage();
   const walk = tree.startWalk();
   for (const { id, timeoutMs } of walk.sessions) image.addSession(id, timeoutMs);

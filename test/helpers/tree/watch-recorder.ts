@@ -7,7 +7,7 @@ import {
 } from '../../../node/core/tree/watches/watches.ts';
 import { create, TreeDriver } from './tree-driver.ts';
 
-export const NAME_OF = Object.fromEntries(
+export const EVENT_NAMES = Object.fromEntries(
   Object.entries(WatchEventType).map(([name, type]) => [type, name]),
 );
 
@@ -17,7 +17,7 @@ export class WatchRecorder implements Watcher {
   readonly acls: (AclList | null)[] = [];
 
   deliver(type: WatchEventType, path: string, zxid: number, acl: AclList | null): void {
-    this.events.push(`${NAME_OF[type]} ${path} ${zxid}`);
+    this.events.push(`${EVENT_NAMES[type]} ${path} ${zxid}`);
     this.acls.push(acl);
   }
 }

@@ -25,6 +25,6 @@ export function randomQuorum(random: Prng, votersMax: number): QuorumVerifier {
 }
 
 /** Every subset of `sids`, the empty one included. */
-export function subsetsOf(sids: readonly number[]): number[][] {
+export function allSubsets(sids: readonly number[]): number[][] {
   return sids.reduce<number[][]>((sets, sid) => sets.flatMap((set) => [set, [...set, sid]]), [[]]);
 }

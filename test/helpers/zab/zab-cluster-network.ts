@@ -37,9 +37,9 @@ export class ClusterNetwork {
   }
 
   cut(a: number, b: number): void {
-    this.cuts.add(pair(a, b));
+    this.cuts.add(pairKey(a, b));
     for (const link of this.links.values()) {
-      if (pair(link.dialer, link.acceptor) === pair(a, b)) this.break(link, 'partition');
+      if (pairKey(link.dialer, link.acceptor) === pairKey(a, b)) this.break(link, 'partition');
     }
   }
 
@@ -48,10 +48,10 @@ export class ClusterNetwork {
   }
 
   isCut(a: number, b: number): boolean {
-    return this.cuts.has(pair(a, b));
+    return this.cuts.has(pairKey(a, b));
   }
 
-  breakAllOf(sid: number): void {
+  breakLinksOf(sid: number): void {
     for (const link of this.links.values()) {
       if (link.dialer === sid || link.acceptor === sid) this.break(link, 'crashed');
     }
@@ -68,7 +68,7 @@ export class ClusterNetwork {
   }
 
   dial(node: ClusterNode, sid: number, attempt: number): void {
-    this.later(node, 1, 10, () => {
+    this.schedule(node, 1, 10, () => {
       const target = this.host.node(sid);
       if (target.peer === null || this.isCut(node.sid, sid)) {
         this.host.input(node, { type: 'dialFailed', attempt, reason: 'refused' });
@@ -108,22 +108,22 @@ export class ClusterNetwork {
   }
 
   /** Runs after `min` to `min + spread` ms, unless the node has lost power by then. */
-  later(node: ClusterNode, min: number, spread: number, run: () => void): void {
+  schedule(node: ClusterNode, min: number, jitterMs: number, run: () => void): void {
     const { incarnation } = node;
     const { time, prng } = this.host;
-    time.at(time.nowMs + min + prng.below(spread + 1), () => {
+    time.at(time.nowMs + min + prng.below(jitterMs + 1), () => {
       if (node.incarnation === incarnation) run();
     });
   }
 
-  private break(link: Link, reason: string, by = -1): void {
+  private break(link: Link, reason: string, closedBy = -1): void {
     if (!link.isOpen) return;
     link.isOpen = false;
     this.links.delete(link.id);
     for (const sid of [link.dialer, link.acceptor]) {
-      if (sid === by) continue;
+      if (sid === closedBy) continue;
       const node = this.host.node(sid);
-      this.later(node, 0, 30, () => {
+      this.schedule(node, 0, 30, () => {
         this.host.input(node, { type: 'linkDown', link: link.id, reason });
       });
     }
@@ -135,6 +135,6 @@ export class ClusterNetwork {
   }
 }
 
-function pair(a: number, b: number): string {
+function pairKey(a: number, b: number): string {
   return a < b ? `${a}-${b}` : `${b}-${a}`;
 }

@@ -37,11 +37,11 @@ export class ClusterNode {
   usesIds = false;
   ensemble: EnsembleId | null = null;
   /** The id that is being written. */
-  storing: EnsembleId | null = null;
+  pendingEnsemble: EnsembleId | null = null;
   /** The voters in its configuration; null to use the cluster's options. */
   voters: readonly number[] | null = null;
   /** Its configuration omits servers with a higher sid; null if it lists all servers. */
-  lastKnown: number | null = null;
+  highestListedSid: number | null = null;
   staged: { token: number; tree: HistoryEntry[] } | null = null;
   halted: string | null = null;
 
@@ -50,7 +50,7 @@ export class ClusterNode {
   }
 
   /** Makes the first `count` batches in flight durable; returns their tokens. */
-  flushed(count: number): number[] {
+  completeFlush(count: number): number[] {
     const batches = this.inFlight.splice(0, count);
     for (const { records, committed } of batches) {
       this.durable.push(...records);
@@ -59,16 +59,16 @@ export class ClusterNode {
     return batches.map(({ token }) => token);
   }
 
-  /** Cuts the power. The first `kept` in-flight records reach the disk. */
-  losePower(kept: number): void {
+  /** Cuts the power. The first `keptRecords` in-flight records reach the disk. */
+  losePower(keptRecords: number): void {
     const records = this.inFlight.flatMap((batch) => batch.records);
-    this.durable.push(...records.slice(0, kept));
+    this.durable.push(...records.slice(0, keptRecords));
     this.peer = null;
     this.incarnation += 1;
     this.inFlight = [];
     this.isFlushing = false;
     this.staged = null;
-    this.storing = null;
+    this.pendingEnsemble = null;
   }
 
   /** Recovers the state from disk. The tree gets the transactions known to be committed. */

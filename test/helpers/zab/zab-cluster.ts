@@ -79,12 +79,12 @@ export class ZabCluster {
     if (node.peer !== null) return;
     node.incarnation += 1;
     const state = node.recover();
-    this.note(`${sid} recovers ${describe(node.tree)}, logged ${state.entries.length}`);
+    this.trace(`${sid} recovers ${describeTree(node.tree)}, logged ${state.entries.length}`);
     const voters = node.voters === null ? {} : { voters: node.voters };
-    const known = node.lastKnown === null ? {} : { participants: node.lastKnown, observers: 0 };
+    const memberOptions = node.highestListedSid === null ? {} : { participants: node.highestListedSid, observers: 0 };
     const isLegacy = this.options.legacy?.has(sid) === true;
     const config = {
-      ...zabConfig({ ...this.options, sid, ...voters, ...known }),
+      ...zabConfig({ ...this.options, sid, ...voters, ...memberOptions }),
       ...(isLegacy ? { isStandalone: true } : {}),
       ...(node.usesIds ? { newEnsembleId: `${sid}.${node.incarnation}` } : {}),
     };
@@ -99,16 +99,16 @@ export class ZabCluster {
   crash(sid: number): void {
     const node = this.node(sid);
     if (node.peer === null) return;
-    let kept = 0;
+    let keptRecords = 0;
     for (const { records } of node.inFlight) {
       if (!this.prng.oneIn(2)) break;
       const count = this.prng.below(records.length + 1);
-      kept += count;
+      keptRecords += count;
       if (count < records.length) break;
     }
-    if (node.storing !== null && this.prng.oneIn(2)) node.ensemble = node.storing;
-    node.losePower(kept);
-    this.network.breakAllOf(sid);
+    if (node.pendingEnsemble !== null && this.prng.oneIn(2)) node.ensemble = node.pendingEnsemble;
+    node.losePower(keptRecords);
+    this.network.breakLinksOf(sid);
     for (const other of this.nodes.keys()) this.loseElectionLink(other, sid);
   }
 
@@ -120,7 +120,7 @@ export class ZabCluster {
 
   private loseElectionLink(at: number, sid: number): void {
     const node = this.node(at);
-    this.network.later(node, 0, 30, () => {
+    this.network.schedule(node, 0, 30, () => {
       this.input(node, { type: 'electionLink', sid, isUp: false });
     });
   }
@@ -140,22 +140,22 @@ export class ZabCluster {
 
   /** Proposes one transaction at every peer that considers itself the leader. */
   propose(text: string): boolean {
-    let any = false;
+    let hasProposed = false;
     for (const node of this.nodes.values()) {
       const zxid = node.role === 'leading' ? (node.peer?.nextZxid() ?? null) : null;
       if (zxid === null) continue;
       const txn = new TextEncoder().encode(`${text}@${node.sid}`);
       this.input(node, { type: 'propose', zxid, txn });
-      any = true;
+      hasProposed = true;
     }
-    return any;
+    return hasProposed;
   }
 
   /** Runs until `condition` holds; fails after `limitMs` of virtual time. */
-  runUntil(condition: () => boolean, limitMs: number, what: string): void {
+  runUntil(condition: () => boolean, limitMs: number, description: string): void {
     const end = this.nowMs + limitMs;
     while (!condition()) {
-      if (!this.time.runNext(end)) this.fail(`not within ${limitMs} ms: ${what}`);
+      if (!this.time.runNext(end)) this.fail(`not within ${limitMs} ms: ${description}`);
     }
   }
 
@@ -217,24 +217,24 @@ export class ZabCluster {
         node.inFlight.push(output);
         return this.flush(node);
       case 'keepLists':
-        this.network.later(node, 0, 15, () => {
+        this.network.schedule(node, 0, 15, () => {
           node.remembered = output.lists;
           this.input(node, { type: 'kept', token: output.token });
         });
         return;
       case 'storeId':
-        node.storing = output.ensemble;
-        this.note(`${node.sid} stores ${JSON.stringify(output.ensemble)}`);
+        node.pendingEnsemble = output.ensemble;
+        this.trace(`${node.sid} stores ${JSON.stringify(output.ensemble)}`);
         this.onStoreId?.(node.sid, output.ensemble);
-        this.network.later(node, 0, 15, () => {
-          if (node.storing !== output.ensemble) return;
+        this.network.schedule(node, 0, 15, () => {
+          if (node.pendingEnsemble !== output.ensemble) return;
           node.ensemble = output.ensemble;
           this.input(node, { type: 'idStored', token: output.token });
         });
         return;
       case 'installSnapshot': {
         const tree = [...(output.image as HistoryEntry[]), ...output.replay];
-        this.network.later(node, 1, 20, () => {
+        this.network.schedule(node, 1, 20, () => {
           node.snapshots.set(output.zxid, tree);
           node.staged = { token: output.token, tree };
           this.input(node, { type: 'snapshotInstalled', token: output.token });
@@ -244,7 +244,7 @@ export class ZabCluster {
       case 'adoptSnapshot':
         assert.equal(node.staged?.token, output.token);
         node.tree = [...(node.staged?.tree ?? [])];
-        this.note(`${node.sid} adopts ${describe(node.tree)}`);
+        this.trace(`${node.sid} adopts ${describeTree(node.tree)}`);
         return;
       case 'apply':
         for (const entry of output.entries) this.apply(node, entry);
@@ -252,13 +252,13 @@ export class ZabCluster {
       case 'role':
         node.role = output.role;
         node.leader = output.leader;
-        this.note(`${node.sid} is ${output.role} of ${output.leader} epoch ${output.epoch}`);
+        this.trace(`${node.sid} is ${output.role} of ${output.leader} epoch ${output.epoch}`);
         return;
       case 'halt':
         node.halted = output.text;
         return this.fail(`${node.sid} halts: ${output.text} ${JSON.stringify(output.facts)}`);
       case 'log':
-        this.note(`${node.sid} ${output.text}`);
+        this.trace(`${node.sid} ${output.text}`);
         return;
       default:
         return;
@@ -267,16 +267,16 @@ export class ZabCluster {
 
   private apply(node: ClusterNode, entry: HistoryEntry): void {
     const index = node.tree.length;
-    const fixed = this.agreed[index];
-    if (fixed === undefined) this.agreed.push(entry);
-    else if (fixed.zxid !== entry.zxid || !sameBytes(fixed.txn, entry.txn)) {
+    const expected = this.agreed[index];
+    if (expected === undefined) this.agreed.push(entry);
+    else if (expected.zxid !== entry.zxid || !areBytesEqual(expected.txn, entry.txn)) {
       this.fail(
         `${node.sid} applies ${formatZxid(entry.zxid)} at ${index}, where others applied ` +
-          formatZxid(fixed.zxid),
+          formatZxid(expected.zxid),
       );
     }
     node.tree.push(entry);
-    this.note(`${node.sid} applies ${formatZxid(entry.zxid)} at ${index}`);
+    this.trace(`${node.sid} applies ${formatZxid(entry.zxid)} at ${index}`);
     if (node.role === 'leading') this.acknowledged.add(entry.zxid);
   }
 
@@ -284,14 +284,14 @@ export class ZabCluster {
     if (node.isFlushing || node.inFlight.length === 0) return;
     node.isFlushing = true;
     const count = node.inFlight.length;
-    this.network.later(node, 0, 15, () => {
+    this.network.schedule(node, 0, 15, () => {
       node.isFlushing = false;
-      for (const token of node.flushed(count)) this.input(node, { type: 'durable', token });
+      for (const token of node.completeFlush(count)) this.input(node, { type: 'durable', token });
       this.flush(node);
     });
   }
 
-  private note(text: string): void {
+  private trace(text: string): void {
     this.log.push(`${this.nowMs} ${text}`);
   }
 }
@@ -303,10 +303,10 @@ function withoutLists(input: Input): Input {
   return { ...input, message };
 }
 
-function describe(tree: readonly HistoryEntry[]): string {
+function describeTree(tree: readonly HistoryEntry[]): string {
   return `${tree.length} up to ${formatZxid(tree.at(-1)?.zxid ?? 0)}`;
 }
 
-function sameBytes(a: Uint8Array, b: Uint8Array): boolean {
+function areBytesEqual(a: Uint8Array, b: Uint8Array): boolean {
   return a.length === b.length && a.every((byte, i) => byte === b[i]);
 }

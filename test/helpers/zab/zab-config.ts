@@ -1,6 +1,6 @@
 /** Peer configuration for tests: short timeouts, and majority quorums by default. */
 import type { ZabConfig } from '../../../node/core/zab/context.ts';
-import { WINDOW } from '../../../node/core/zab/history.ts';
+import { DEFAULT_WINDOW_LIMITS } from '../../../node/core/zab/history.ts';
 import {
   createQuorumVerifier,
   type QuorumVerifier,
@@ -47,7 +47,7 @@ export function zabConfig(options: ZabConfigOptions): ZabConfig {
     heartbeatLimitMs: 600,
     stallLimitMs: 0,
     boot: '',
-    historyWindow: WINDOW,
+    historyWindow: DEFAULT_WINDOW_LIMITS,
     mayStartEmpty: true,
     // A remembered majority would override the custom rule.
     isStandalone: containsQuorum !== undefined,

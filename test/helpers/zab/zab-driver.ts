@@ -50,7 +50,7 @@ export class PeerDriver {
     // The peer has served before, with the same voter list.
     const voters = [voterListOf(config.verifier)];
     const stored = { mustResync: options.mustResync ?? false, remembered: voters };
-    this.peer = new ZabPeer(config, stateOf(options), stored);
+    this.peer = new ZabPeer(config, buildHistoryState(options), stored);
   }
 
   step(input: Input): string[] {
@@ -69,7 +69,7 @@ export class PeerDriver {
   }
 
   /** Advances time, then ticks. */
-  after(ms: number): string[] {
+  advance(ms: number): string[] {
     this.nowMs += ms;
     return this.step({ type: 'tick' });
   }
@@ -98,7 +98,7 @@ export class PeerDriver {
   }
 
   /** A learner connects and sends FOLLOWERINFO (or OBSERVERINFO) with Picket's `trailer`. */
-  learner(
+  connectLearner(
     link: number,
     sid: number,
     acceptedEpoch: number,
@@ -122,25 +122,25 @@ export class PeerDriver {
   elect(): string[] {
     this.start();
     const { history } = this.peer;
-    const mine = { leader: this.sid, zxid: history.last, peerEpoch: history.currentEpoch };
+    const ownVote = { leader: this.sid, zxid: history.last, peerEpoch: history.currentEpoch };
     const outputs: string[] = [];
     for (let sid = 1; sid <= this.participants; sid += 1) {
-      if (sid !== this.sid) outputs.push(...this.receiveVote(sid, mine));
+      if (sid !== this.sid) outputs.push(...this.receiveVote(sid, ownVote));
     }
     assert.equal(this.peer.state, PeerState.leading);
     return outputs;
   }
 
   /** Elects this peer and connects peer 2, up to the durable promise and LEADERINFO. */
-  discovered(acceptedBy2 = this.peer.history.acceptedEpoch, trailer: Trailer = {}): void {
+  runDiscovery(followerAcceptedEpoch = this.peer.history.acceptedEpoch, trailer: Trailer = {}): void {
     this.elect();
-    this.learner(20, 2, acceptedBy2, false, trailer);
+    this.connectLearner(20, 2, followerAcceptedEpoch, false, trailer);
     this.durable();
   }
 
   /** Establishes a new epoch, with peer 2 as a follower on link 20. */
-  established(trailer: Trailer = {}): void {
-    this.discovered(undefined, trailer);
+  establish(trailer: Trailer = {}): void {
+    this.runDiscovery(undefined, trailer);
     const { history } = this.peer;
     this.message(20, {
       type: 'ackEpoch',
@@ -153,9 +153,9 @@ export class PeerDriver {
   }
 
   /** Connects another learner, up to its ACK of NEWLEADER. */
-  joined(link: number, sid: number, last: Zxid, isObserver = false): void {
+  joinLearner(link: number, sid: number, last: Zxid, isObserver = false): void {
     const { epoch, history } = this.peer;
-    this.learner(link, sid, epoch - 1, isObserver);
+    this.connectLearner(link, sid, epoch - 1, isObserver);
     const currentEpoch = Math.min(epoch - 1, history.currentEpoch);
     this.message(link, { type: 'ackEpoch', currentEpoch, lastZxid: last });
     this.message(link, { type: 'ack', zxid: makeZxid(epoch, 0) });
@@ -168,9 +168,9 @@ export class LearnerDriver extends PeerDriver {
   follow(): string[] {
     if (!this.hasStarted) this.start();
     const { history } = this.peer;
-    const formed = { leader: 2, zxid: history.last, peerEpoch: history.currentEpoch };
-    this.receiveVote(3, { ...formed, state: PeerState.following });
-    const outputs = this.receiveVote(2, { ...formed, state: PeerState.leading });
+    const leaderVote = { leader: 2, zxid: history.last, peerEpoch: history.currentEpoch };
+    this.receiveVote(3, { ...leaderVote, state: PeerState.following });
+    const outputs = this.receiveVote(2, { ...leaderVote, state: PeerState.leading });
     assert.equal(this.peer.leaderSid, 2);
     return outputs;
   }
@@ -187,7 +187,7 @@ export class LearnerDriver extends PeerDriver {
   }
 
   /** Runs up to ACKEPOCH in `epoch`. */
-  promised(epoch: number, trailer: Trailer = {}): string[] {
+  promiseEpoch(epoch: number, trailer: Trailer = {}): string[] {
     this.follow();
     this.connect();
     this.receive({ ...leaderInfo(epoch), ...trailer });
@@ -195,8 +195,8 @@ export class LearnerDriver extends PeerDriver {
   }
 
   /** Runs until the peer serves in `epoch`, after an empty DIFF. */
-  serving(epoch: number, trailer: Trailer = {}): string[] {
-    this.promised(epoch, trailer);
+  startServing(epoch: number, trailer: Trailer = {}): string[] {
+    this.promiseEpoch(epoch, trailer);
     const zxid = this.peer.history.last;
     this.receive({ type: 'diff', zxid }, newLeader(epoch));
     this.durable();
@@ -234,7 +234,7 @@ export function leaderMessage(text: string): ZabMessage {
 }
 
 /** The history for a log. Its last epoch is the default currentEpoch and acceptedEpoch. */
-export function stateOf(options: DriverOptions): HistoryState {
+export function buildHistoryState(options: DriverOptions): HistoryState {
   const list = entries(options.log ?? '');
   const base = parseZxid(options.base ?? '0.0');
   const last = list.at(-1)?.zxid ?? base;

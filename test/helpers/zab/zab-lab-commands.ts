@@ -5,94 +5,94 @@ import type { ZabMessage } from '../../../node/core/zab/messages.ts';
 import { COUNTER_MAX, makeZxid } from '../../../node/core/zxid.ts';
 import { leaderMessage, newLeader } from './zab-driver.ts';
 import { ZabLab } from './zab-lab.ts';
-import { expectThat, sidsOf } from './zab-lab-expectations.ts';
+import { expectThat, parseSids } from './zab-lab-expectations.ts';
 import { entries, entriesText, journalText, parseZxid } from './zab-text.ts';
 
-type Command = (lab: ZabLab, rest: string) => void;
+type Command = (lab: ZabLab, args: string) => void;
 
 const COMMANDS: Readonly<Record<string, Command>> = {
-  journal,
-  start: (lab, rest) => {
-    for (const sid of sidsOf(rest)) lab.start(sid);
+  journal: loadJournal,
+  start: (lab, args) => {
+    for (const sid of parseSids(args)) lab.start(sid);
   },
   crash,
-  cut: (lab, rest) => lab.cut(rest.split('|').map(sidsOf)),
+  cut: (lab, args) => lab.cut(args.split('|').map(parseSids)),
   heal: (lab) => lab.heal(),
-  reset: (lab, rest) => {
-    const [a = 0, b = 0] = sidsOf(rest);
+  reset: (lab, args) => {
+    const [a = 0, b = 0] = parseSids(args);
     lab.reset(a, b);
   },
-  hold: (lab, rest) => {
-    for (const channel of rest.split(', ')) lab.hold(channel);
+  hold: (lab, args) => {
+    for (const channel of args.split(', ')) lab.hold(channel);
   },
-  release: (lab, rest) => {
-    for (const channel of rest.split(', ')) lab.release(channel);
+  release: (lab, args) => {
+    for (const channel of args.split(', ')) lab.release(channel);
   },
-  drop: (lab, rest) => {
-    for (const channel of rest.split(', ')) lab.drop(channel);
+  drop: (lab, args) => {
+    for (const channel of args.split(', ')) lab.drop(channel);
   },
   run: (lab) => lab.run(),
-  next: (lab, rest) => {
-    for (let i = Number(rest || 1); i > 0; i -= 1) lab.next();
+  next: (lab, args) => {
+    for (let i = Number(args || 1); i > 0; i -= 1) lab.next();
   },
-  wait: (lab, rest) => lab.wait(Number(rest.replace(/ ms$/, ''))),
-  write: (lab, rest) => {
-    const [sid = '', text = ''] = rest.split(' ');
+  wait: (lab, args) => lab.wait(Number(args.replace(/ ms$/, ''))),
+  write: (lab, args) => {
+    const [sid = '', text = ''] = args.split(' ');
     lab.write(Number(sid), text);
   },
-  exhaust: (lab, rest) => {
+  exhaust: (lab, args) => {
     // A test cannot make 2^32 proposals, so set the leader's counter directly.
-    const { leading, epoch } = lab.node(Number(rest)).peer ?? {};
+    const { leading, epoch } = lab.node(Number(args)).peer ?? {};
     assert.ok(leading && epoch);
     Object.assign(leading, { lastProposed: makeZxid(epoch, COUNTER_MAX) });
   },
-  resign: (lab, rest) => lab.requestStepDown(Number(rest), 'resign'),
-  replace: (lab, rest) => lab.requestStepDown(Number(rest), 'handOver'),
+  resign: (lab, args) => lab.requestStepDown(Number(args), 'resign'),
+  replace: (lab, args) => lab.requestStepDown(Number(args), 'handOver'),
   forge,
   show,
   expect: expectThat,
 };
 
 export class LabCommands {
-  private made: ZabLab | null = null;
+  private current: ZabLab | null = null;
 
   get lab(): ZabLab {
-    assert.ok(this.made, 'the first command must be "ensemble"');
-    return this.made;
+    assert.ok(this.current, 'the first command must be "ensemble"');
+    return this.current;
   }
 
   /** Executes one command and returns its trace. */
   run(line: string): string[] {
     const [verb = '', ...words] = line.split(' ');
-    const rest = words.join(' ');
+    const args = words.join(' ');
     if (verb === 'ensemble') {
-      this.made = ensemble(rest);
+      this.current = createLab(args);
       return [];
     }
     const command = COMMANDS[verb];
     assert.ok(command, `unknown command "${verb}"`);
     this.lab.trace = [];
-    command(this.lab, rest);
+    command(this.lab, args);
     return this.lab.trace;
   }
 }
 
 /** `3 participants`, `3 participants, 1 observer`, `5 participants, quorum of any 2`. */
-function ensemble(rest: string): ZabLab {
-  const match = /^(\d+) participants?(?:, (\d+) observers?)?(?:, quorum of any (\d+))?$/.exec(rest);
-  assert.ok(match, `"${rest}" does not match "5 participants, 1 observer, quorum of any 2"`);
-  const [, participants, observers = '0', any] = match;
+function createLab(args: string): ZabLab {
+  const match = /^(\d+) participants?(?:, (\d+) observers?)?(?:, quorum of any (\d+))?$/.exec(args);
+  assert.ok(match, `"${args}" does not match "5 participants, 1 observer, quorum of any 2"`);
+  const [, participants, observers = '0', quorumSize] = match;
   const options = { participants: Number(participants), observers: Number(observers) };
-  if (any === undefined) return new ZabLab(options);
-  const voters = (sids: ReadonlySet<number>): number =>
+  if (quorumSize === undefined) return new ZabLab(options);
+  const countVoters = (sids: ReadonlySet<number>): number =>
     [...sids].filter((sid) => sid <= options.participants).length;
-  return new ZabLab({ ...options, containsQuorum: (sids) => voters(sids) >= Number(any) });
+  return new ZabLab({ ...options, containsQuorum: (sids) => countVoters(sids) >= Number(quorumSize) });
 }
 
 /** `1: promise 1, epoch 1 from 0.0, 1.1-6, snapshot 1.8 of 1.1-8, known 1.4` */
-function journal(lab: ZabLab, rest: string): void {
-  const [sids = '', list = ''] = rest.split(': ');
-  for (const sid of sidsOf(sids)) {
+function loadJournal(lab: ZabLab, args: string): void {
+  const [sids = '', list = ''] = args.split(': ');
+  for (const sid of parseSids(sids)) {
     const node = lab.node(sid);
     for (const item of list.split(', ')) {
       const snapshot = /^snapshot (\S+) of (.*)$/.exec(item);
@@ -103,37 +103,37 @@ function journal(lab: ZabLab, rest: string): void {
         continue;
       }
       const known = /^known (\S+)$/.exec(item);
-      if (known === null) node.durable.push(...recordsOf(item));
+      if (known === null) node.durable.push(...parseRecords(item));
       else node.confirmedOnDisk = parseZxid(known[1] ?? '');
     }
   }
 }
 
-function recordsOf(item: string): JournalRecord[] {
-  const [word = '', number = '', , base = ''] = item.split(' ');
-  if (word === 'promise') return [{ type: 'promise', epoch: Number(number) }];
-  if (word === 'epoch') return [{ type: 'epoch', epoch: Number(number), base: parseZxid(base) }];
+function parseRecords(item: string): JournalRecord[] {
+  const [keyword = '', number = '', , base = ''] = item.split(' ');
+  if (keyword === 'promise') return [{ type: 'promise', epoch: Number(number) }];
+  if (keyword === 'epoch') return [{ type: 'epoch', epoch: Number(number), base: parseZxid(base) }];
   return entries(item).map(({ zxid, txn }) => ({ type: 'txn', zxid, txn }));
 }
 
 /** `2`, or `2 keeping 1` to keep one of its in-flight journal records. */
-function crash(lab: ZabLab, rest: string): void {
-  const [sids = '', kept = '0'] = rest.split(' keeping ');
-  for (const sid of sidsOf(sids)) lab.crash(sid, Number(kept));
+function crash(lab: ZabLab, args: string): void {
+  const [sids = '', keptRecords = '0'] = args.split(' keeping ');
+  for (const sid of parseSids(sids)) lab.crash(sid, Number(keptRecords));
 }
 
 /** `1->2 COMMIT 1.7` */
-function forge(lab: ZabLab, rest: string): void {
-  const match = /^(\d+)->(\d+) (.*)$/.exec(rest);
+function forge(lab: ZabLab, args: string): void {
+  const match = /^(\d+)->(\d+) (.*)$/.exec(args);
   assert.ok(match, 'forge 1->2 COMMIT 1.7');
-  lab.forge(Number(match[1]), Number(match[2]), messageOf(match[3] ?? ''));
+  lab.forge(Number(match[1]), Number(match[2]), parseMessage(match[3] ?? ''));
 }
 
-function messageOf(text: string): ZabMessage {
-  const [word = '', rest = ''] = text.split(' ');
-  if (word === 'UPTODATE') return { type: 'upToDate' };
-  if (word === 'NEWLEADER') return newLeader(Number(rest));
-  if (word === 'ACK') return { type: 'ack', zxid: parseZxid(rest) };
+function parseMessage(text: string): ZabMessage {
+  const [keyword = '', args = ''] = text.split(' ');
+  if (keyword === 'UPTODATE') return { type: 'upToDate' };
+  if (keyword === 'NEWLEADER') return newLeader(Number(args));
+  if (keyword === 'ACK') return { type: 'ack', zxid: parseZxid(args) };
   return leaderMessage(text);
 }
 

@@ -7,46 +7,46 @@ import type { HistoryEntry } from '../../../node/core/zab/history.ts';
 import type { ZabLab } from './zab-lab.ts';
 import { entriesText, entryText, zxidText } from './zab-text.ts';
 
-type Expectation = (lab: ZabLab, wanted: string) => void;
+type Expectation = (lab: ZabLab, expected: string) => void;
 
 const EXPECTATIONS: Readonly<Record<string, Expectation>> = {
-  'one history': oneHistory,
+  'one history': assertOneHistory,
   'two histories': (lab) => assert.notDeepEqual(lab.violations, []),
-  leader: (lab, wanted) => assert.equal(sidsWith(lab, 'leading'), wanted),
-  followers: (lab, wanted) => assert.equal(sidsWith(lab, 'following'), wanted),
-  observers: (lab, wanted) => assert.equal(sidsWith(lab, 'observing'), wanted),
-  acknowledged: (lab, wanted) => assert.equal(textOf(lab.acknowledged), wanted),
-  lost: (lab, wanted) => assert.equal(textOf(lostIn(lab)), wanted),
-  tree: (lab, wanted) => {
-    const [sids = '', tree = ''] = wanted.split(' = ');
-    for (const sid of sidsOf(sids)) assert.equal(textOf(lab.node(sid).tree), tree, `peer ${sid}`);
+  leader: (lab, expected) => assert.equal(formatSidsWithRole(lab, 'leading'), expected),
+  followers: (lab, expected) => assert.equal(formatSidsWithRole(lab, 'following'), expected),
+  observers: (lab, expected) => assert.equal(formatSidsWithRole(lab, 'observing'), expected),
+  acknowledged: (lab, expected) => assert.equal(formatEntries(lab.acknowledged), expected),
+  lost: (lab, expected) => assert.equal(formatEntries(findLostWrites(lab)), expected),
+  tree: (lab, expected) => {
+    const [sids = '', tree = ''] = expected.split(' = ');
+    for (const sid of parseSids(sids)) assert.equal(formatEntries(lab.node(sid).tree), tree, `peer ${sid}`);
   },
-  epoch: (lab, wanted) => {
-    const [sid = '', epoch = ''] = wanted.split(' = ');
+  epoch: (lab, expected) => {
+    const [sid = '', epoch = ''] = expected.split(' = ');
     assert.equal(lab.node(Number(sid)).peer?.epoch, Number(epoch));
   },
-  last: (lab, wanted) => {
-    const [sids = '', last = ''] = wanted.split(' = ');
-    for (const sid of sidsOf(sids)) {
+  last: (lab, expected) => {
+    const [sids = '', last = ''] = expected.split(' = ');
+    for (const sid of parseSids(sids)) {
       assert.equal(zxidText(lab.node(sid).peer?.history.last ?? -1), last, `peer ${sid}`);
     }
   },
-  halted: (lab, wanted) => {
-    const [sid = '', cause = ''] = wanted.split(' = ');
+  halted: (lab, expected) => {
+    const [sid = '', cause = ''] = expected.split(' = ');
     assert.equal(lab.node(Number(sid)).halted, cause);
   },
 };
 
-export function expectThat(lab: ZabLab, rest: string): void {
+export function expectThat(lab: ZabLab, args: string): void {
   for (const [subject, check] of Object.entries(EXPECTATIONS)) {
-    if (rest !== subject && !rest.startsWith(`${subject} `)) continue;
-    check(lab, rest.slice(subject.length + 1));
+    if (args !== subject && !args.startsWith(`${subject} `)) continue;
+    check(lab, args.slice(subject.length + 1));
     return;
   }
-  assert.fail(`unknown expectation "${rest}"`);
+  assert.fail(`unknown expectation "${args}"`);
 }
 
-export function sidsOf(text: string): number[] {
+export function parseSids(text: string): number[] {
   return text
     .split(/[ ,]+/)
     .filter((word) => word !== '')
@@ -54,29 +54,29 @@ export function sidsOf(text: string): number[] {
 }
 
 /** No peers applied different transactions, all serving trees are equal, and nothing is lost. */
-function oneHistory(lab: ZabLab): void {
+function assertOneHistory(lab: ZabLab): void {
   assert.deepEqual(lab.violations, []);
-  const trees = new Set(served(lab).map((tree) => textOf(tree)));
+  const trees = new Set(servingTrees(lab).map((tree) => formatEntries(tree)));
   assert.equal(trees.size, 1, `trees: ${[...trees].join(' / ')}`);
-  assert.equal(textOf(lostIn(lab)), 'nothing');
+  assert.equal(formatEntries(findLostWrites(lab)), 'nothing');
 }
 
-function served(lab: ZabLab): HistoryEntry[][] {
+function servingTrees(lab: ZabLab): HistoryEntry[][] {
   const serving = [...lab.nodes.values()].filter((node) => node.peer?.isServing === true);
   return serving.map((node) => node.tree);
 }
 
 /** Acknowledged transactions that are missing from the tree of a serving peer. */
-function lostIn(lab: ZabLab): HistoryEntry[] {
-  const trees = served(lab).map((tree) => new Set(tree.map(entryText)));
-  return lab.acknowledged.filter((one) => trees.some((tree) => !tree.has(entryText(one))));
+function findLostWrites(lab: ZabLab): HistoryEntry[] {
+  const trees = servingTrees(lab).map((tree) => new Set(tree.map(entryText)));
+  return lab.acknowledged.filter((entry) => trees.some((tree) => !tree.has(entryText(entry))));
 }
 
-function sidsWith(lab: ZabLab, role: string): string {
+function formatSidsWithRole(lab: ZabLab, role: string): string {
   const nodes = [...lab.nodes.values()].filter((node) => node.peer !== null && node.role === role);
   return nodes.map((node) => node.sid).join(', ') || 'none';
 }
 
-function textOf(list: readonly HistoryEntry[]): string {
+function formatEntries(list: readonly HistoryEntry[]): string {
   return entriesText(list) || 'nothing';
 }

@@ -9,14 +9,14 @@ import { type ClusterNode, foldRecords } from './zab-cluster-node.ts';
 import { zxidText } from './zab-text.ts';
 
 /** Describes the rule that `node` violates with this output, or returns null. */
-export function brokenRule(
+export function findViolation(
   node: ClusterNode,
   output: Output,
   others: Iterable<ClusterNode>,
   containsQuorum: (sids: ReadonlySet<number>) => boolean,
 ): string | null {
   if (output.type === 'send' && output.message.type === 'ack') {
-    return brokenByAck(foldRecords(node.durable), output.message.zxid);
+    return findAckViolation(foldRecords(node.durable), output.message.zxid);
   }
   if (output.type === 'send' && output.message.type === 'ackEpoch') {
     const promised = node.peer?.history.acceptedEpoch ?? 0;
@@ -26,7 +26,7 @@ export function brokenRule(
   if (output.type !== 'apply' || !node.peer?.leading) return null;
   const holders = [...others].map(({ sid, durable }) => ({ sid, state: foldRecords(durable) }));
   for (const { zxid } of output.entries) {
-    const sids = holders.filter(({ state }) => holds(state, zxid)).map(({ sid }) => sid);
+    const sids = holders.filter(({ state }) => containsZxid(state, zxid)).map(({ sid }) => sid);
     if (containsQuorum(new Set(sids))) continue;
     return `commits ${zxidText(zxid)}, which only ${sids.join(', ') || 'nobody'} has on disk`;
   }
@@ -34,14 +34,14 @@ export function brokenRule(
 }
 
 /** Checks the ACK of a transaction or, with counter 0, of a joined or promised epoch. */
-function brokenByAck(state: HistoryState, zxid: Zxid): string | null {
-  const isKept =
+function findAckViolation(state: HistoryState, zxid: Zxid): string | null {
+  const isDurable =
     counterOf(zxid) === 0
       ? Math.max(state.currentEpoch, state.acceptedEpoch) >= epochOf(zxid)
-      : holds(state, zxid);
-  return isKept ? null : `ACK of ${zxidText(zxid)}, which is not on its disk`;
+      : containsZxid(state, zxid);
+  return isDurable ? null : `ACK of ${zxidText(zxid)}, which is not on its disk`;
 }
 
-function holds({ base, entries }: HistoryState, zxid: Zxid): boolean {
+function containsZxid({ base, entries }: HistoryState, zxid: Zxid): boolean {
   return zxid <= base || entries.some((entry) => entry.zxid === zxid);
 }

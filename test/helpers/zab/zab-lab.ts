@@ -12,7 +12,7 @@ import { ZabPeer } from '../../../node/core/zab/peer.ts';
 import { voterListOf } from '../../../node/core/zab/voter-list.ts';
 import { ClusterNode } from './zab-cluster-node.ts';
 import { zabConfig } from './zab-config.ts';
-import { brokenRule } from './zab-lab-rules.ts';
+import { findViolation } from './zab-lab-rules.ts';
 import {
   entriesText,
   entryText,
@@ -95,14 +95,14 @@ export class ZabLab {
     this.input(node, { type: 'start' });
   }
 
-  /** Cuts the power. The first `kept` in-flight records reach the disk. */
-  crash(sid: number, kept = 0): void {
+  /** Cuts the power. The first `keptRecords` in-flight records reach the disk. */
+  crash(sid: number, keptRecords = 0): void {
     const node = this.node(sid);
-    node.losePower(kept);
+    node.losePower(keptRecords);
     node.role = 'looking';
-    this.queue = this.queue.filter(({ channel }) => !isOwn(channel, sid));
+    this.queue = this.queue.filter(({ channel }) => !isDroppedByCrash(channel, sid));
     for (const link of [...this.links.values()]) {
-      if (link.dialer === sid || link.acceptor === sid) this.end(link, 'reset', sid);
+      if (link.dialer === sid || link.acceptor === sid) this.closeLink(link, 'reset', sid);
     }
   }
 
@@ -111,7 +111,7 @@ export class ZabLab {
     for (const sid of this.nodes.keys()) this.sides.set(sid, -sid);
     for (const [side, sids] of groups.entries()) for (const sid of sids) this.sides.set(sid, side);
     for (const link of [...this.links.values()]) {
-      if (this.isCut(link.dialer, link.acceptor)) this.end(link, 'partition');
+      if (this.isCut(link.dialer, link.acceptor)) this.closeLink(link, 'partition');
     }
     this.queue = this.queue.filter(({ channel }) => {
       const match = /^votes (\d+)->(\d+)$/.exec(channel);
@@ -126,17 +126,17 @@ export class ZabLab {
   /** Resets the connections between two peers. */
   reset(a: number, b: number): void {
     for (const link of [...this.links.values()]) {
-      if (pairOf(link) === pairOf({ dialer: a, acceptor: b })) this.end(link, 'reset');
+      if (pairKey(link) === pairKey({ dialer: a, acceptor: b })) this.closeLink(link, 'reset');
     }
   }
 
   /** `1->2` holds all packets from 1 to 2; `1->2 NEWLEADER` starts at the first of that type. */
-  hold(what: string): void {
-    this.held.add(what);
+  hold(pattern: string): void {
+    this.held.add(pattern);
   }
 
-  release(what: string): void {
-    assert.ok(this.held.delete(what), `${what} was not held`);
+  release(pattern: string): void {
+    assert.ok(this.held.delete(pattern), `${pattern} was not held`);
   }
 
   /** Drops the queued events of a channel. */
@@ -172,13 +172,13 @@ export class ZabLab {
     const end = this.nowMs + ms;
     for (;;) {
       this.run();
-      let due: ClusterNode | undefined;
+      let nextNode: ClusterNode | undefined;
       for (const node of this.nodes.values()) {
-        if (deadlineOf(node) <= end && deadlineOf(node) < deadlineOf(due)) due = node;
+        if (deadlineOf(node) <= end && deadlineOf(node) < deadlineOf(nextNode)) nextNode = node;
       }
-      if (due === undefined) break;
-      this.nowMs = Math.max(this.nowMs, deadlineOf(due));
-      this.input(due, { type: 'tick' });
+      if (nextNode === undefined) break;
+      this.nowMs = Math.max(this.nowMs, deadlineOf(nextNode));
+      this.input(nextNode, { type: 'tick' });
     }
     this.nowMs = end;
   }
@@ -194,8 +194,8 @@ export class ZabLab {
 
   /** Injects a packet that `from` never sent, on the newest link between the two peers. */
   forge(from: number, to: number, message: ZabMessage): void {
-    const pair = pairOf({ dialer: from, acceptor: to });
-    const link = [...this.links.values()].reverse().find((it) => pairOf(it) === pair);
+    const pair = pairKey({ dialer: from, acceptor: to });
+    const link = [...this.links.values()].reverse().find((it) => pairKey(it) === pair);
     assert.ok(link, `there is no link ${from}->${to}`);
     this.traceEvent(`${from}->${to} forged ${messageText(message)}`);
     this.input(this.node(to), { type: 'message', link: link.id, message });
@@ -215,9 +215,9 @@ export class ZabLab {
   private input(node: ClusterNode, input: Input): void {
     const { peer, incarnation } = node;
     if (peer === null) return;
-    const before = peer.state;
+    const previousState = peer.state;
     const outputs = peer.step(this.nowMs, input);
-    if (peer.state !== before) this.traceEffect(node.sid, `is ${STATES[peer.state]}`);
+    if (peer.state !== previousState) this.traceEffect(node.sid, `is ${STATES[peer.state]}`);
     for (const output of outputs) {
       if (node.incarnation === incarnation) this.execute(node, output);
     }
@@ -225,8 +225,8 @@ export class ZabLab {
 
   private execute(node: ClusterNode, output: Output): void {
     const { sid } = node;
-    const broken = brokenRule(node, output, this.nodes.values(), (sids) => this.isQuorum(sids));
-    if (broken !== null) this.brokenRules.push(`${sid}: ${broken}`);
+    const violation = findViolation(node, output, this.nodes.values(), (sids) => this.isQuorum(sids));
+    if (violation !== null) this.brokenRules.push(`${sid}: ${violation}`);
     switch (output.type) {
       case 'notify':
         return this.vote(node, output);
@@ -246,7 +246,7 @@ export class ZabLab {
         const link = this.links.get(output.link);
         if (link === undefined) return;
         this.traceEffect(sid, `closes the link ${link.dialer}->${link.acceptor}: ${output.reason}`);
-        return this.end(link, 'closed', sid);
+        return this.closeLink(link, 'closed', sid);
       }
       case 'log':
         return;
@@ -299,11 +299,11 @@ export class ZabLab {
 
   private apply(node: ClusterNode, entry: HistoryEntry): void {
     const index = node.tree.length;
-    const fixed = this.agreed[index];
+    const expected = this.agreed[index];
     // Assign by index instead of appending: peers may start with non-empty trees.
-    if (fixed === undefined) this.agreed[index] = { by: node.sid, entry };
-    else if (entryText(fixed.entry) !== entryText(entry)) {
-      const where = `where ${fixed.by} applied ${entryText(fixed.entry)}`;
+    if (expected === undefined) this.agreed[index] = { by: node.sid, entry };
+    else if (entryText(expected.entry) !== entryText(entry)) {
+      const where = `where ${expected.by} applied ${entryText(expected.entry)}`;
       this.violations.push(`${node.sid} applied ${entryText(entry)} ${where}`);
       this.traceEffect(node.sid, `TWO HISTORIES: ${this.violations.at(-1)}`);
     }
@@ -314,7 +314,7 @@ export class ZabLab {
   }
 
   private flush(node: ClusterNode): void {
-    for (const token of node.flushed(node.inFlight.length)) {
+    for (const token of node.completeFlush(node.inFlight.length)) {
       this.input(node, { type: 'durable', token });
     }
   }
@@ -360,7 +360,7 @@ export class ZabLab {
   /**
    * Closes a link and drops its queued packets. Notifies each end, except the one that closed it.
    */
-  private end(link: Link, reason: string, by = -1): void {
+  private closeLink(link: Link, reason: string, by = -1): void {
     this.links.delete(link.id);
     for (const event of this.queue) {
       if (event.link === link.id && event.text !== '') this.traceEvent(`lost ${event.text}`);
@@ -380,10 +380,10 @@ export class ZabLab {
   }
 
   private isHeld({ channel, text }: Event): boolean {
-    for (const what of this.held) {
-      if (what === channel) return true;
+    for (const pattern of this.held) {
+      if (pattern === channel) return true;
       const [kind = ''] = text.slice(channel.length + 1).split(' ');
-      if (what === `${channel} ${kind}`) return true;
+      if (pattern === `${channel} ${kind}`) return true;
     }
     return false;
   }
@@ -405,12 +405,12 @@ function deadlineOf(node: ClusterNode | undefined): number {
   return node?.peer?.deadlineMs ?? Number.POSITIVE_INFINITY;
 }
 
-function pairOf({ dialer, acceptor }: Pick<Link, 'dialer' | 'acceptor'>): string {
+function pairKey({ dialer, acceptor }: Pick<Link, 'dialer' | 'acceptor'>): string {
   return dialer < acceptor ? `${dialer}-${acceptor}` : `${acceptor}-${dialer}`;
 }
 
 /** Whether a crash of the board drops the event: its local work, and traffic to or from it. */
-function isOwn(channel: string, sid: number): boolean {
+function isDroppedByCrash(channel: string, sid: number): boolean {
   // Keep dials to the crashed board, so that the caller gets its refusal.
   if (channel.startsWith('dial ')) return channel.startsWith(`dial ${sid}->`);
   return new RegExp(`\\b${sid}\\b`).test(channel);

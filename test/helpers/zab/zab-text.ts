@@ -37,9 +37,9 @@ export function entry(zxid: Zxid | string, text?: string): HistoryEntry {
 
 /** `1.1-3 2.1` is 1.1, 1.2, 1.3, 2.1. */
 export function entries(text: string): HistoryEntry[] {
-  const words = text.split(/[ ,]+/).filter((word) => word !== '');
-  return words.flatMap((word) => {
-    const [from = '', to] = word.split('-');
+  const parts = text.split(/[ ,]+/).filter((part) => part !== '');
+  return parts.flatMap((part) => {
+    const [from = '', to] = part.split('-');
     const first = parseZxid(from);
     const last = to === undefined ? first : makeZxid(epochOf(first), Number(to));
     return Array.from({ length: last - first + 1 }, (_, i) => entry(first + i));
@@ -53,21 +53,21 @@ export function entryText({ zxid, txn }: HistoryEntry): string {
 
 /** Consecutive transactions with the default payload are abbreviated as `1.1-3`. */
 export function entriesText(list: readonly HistoryEntry[]): string {
-  const words: string[] = [];
+  const parts: string[] = [];
   for (let i = 0; i < list.length; ) {
     const first = list[i];
     if (first === undefined) break;
     let end = i + 1;
     while (isPlain(first) && isPlain(list[end]) && list[end]?.zxid === first.zxid + end - i) end++;
     const last = list[end - 1] ?? first;
-    words.push(end - i > 1 ? `${entryText(first)}-${counterOf(last.zxid)}` : entryText(first));
+    parts.push(end - i > 1 ? `${entryText(first)}-${counterOf(last.zxid)}` : entryText(first));
     i = end;
   }
-  return words.join(' ');
+  return parts.join(' ');
 }
 
-function isPlain(one: HistoryEntry | undefined): boolean {
-  return one !== undefined && !entryText(one).includes('=');
+function isPlain(item: HistoryEntry | undefined): boolean {
+  return item !== undefined && !entryText(item).includes('=');
 }
 
 export function recordText(record: JournalRecord): string {
@@ -91,18 +91,18 @@ export function recordText(record: JournalRecord): string {
 
 /** Formats a journal, abbreviating consecutive transactions. */
 export function journalText(records: readonly JournalRecord[]): string {
-  const words: string[] = [];
+  const parts: string[] = [];
   let batch: HistoryEntry[] = [];
   for (const record of records) {
     if (record.type === 'txn') batch.push(record);
     else {
-      if (batch.length > 0) words.push(entriesText(batch));
+      if (batch.length > 0) parts.push(entriesText(batch));
       batch = [];
-      words.push(recordText(record));
+      parts.push(recordText(record));
     }
   }
-  if (batch.length > 0) words.push(entriesText(batch));
-  return words.join(', ');
+  if (batch.length > 0) parts.push(entriesText(batch));
+  return parts.join(', ');
 }
 
 export function notificationText(n: Notification): string {
@@ -189,8 +189,8 @@ export function outputText(output: Output): string {
     }
     case 'installSnapshot': {
       const image = `${zxidText(output.imageZxid)} [${imageText(output.image)}]`;
-      const made = `${image} + [${entriesText(output.replay)}]`;
-      return `install #${output.token}: ${made} as snapshot ${zxidText(output.zxid)}`;
+      const contents = `${image} + [${entriesText(output.replay)}]`;
+      return `install #${output.token}: ${contents} as snapshot ${zxidText(output.zxid)}`;
     }
     case 'adoptSnapshot':
       return `adopt #${output.token}: snapshot ${zxidText(output.zxid)}`;

@@ -5,9 +5,9 @@ import fs from 'node:fs';
 const { KILL_AT_STEP } = process.env;
 let stepsLeft = Number(KILL_AT_STEP);
 
-function count(owner: object, name: string): void {
-  const apply = (real: () => unknown, self: unknown, args: unknown[]): unknown => {
-    const result = Reflect.apply(real, self, args);
+function countCalls(owner: object, name: string): void {
+  const apply = (original: () => unknown, self: unknown, args: unknown[]): unknown => {
+    const result = Reflect.apply(original, self, args);
     stepsLeft -= 1;
     if (stepsLeft === 0) process.kill(process.pid, 'SIGKILL');
     return result;
@@ -15,5 +15,5 @@ function count(owner: object, name: string): void {
   Reflect.set(owner, name, new Proxy(Reflect.get(owner, name), { apply }));
 }
 
-count(ChildProcess.prototype, 'spawn');
-for (const name of ['mkdirSync', 'writeFileSync', 'renameSync']) count(fs, name);
+countCalls(ChildProcess.prototype, 'spawn');
+for (const name of ['mkdirSync', 'writeFileSync', 'renameSync']) countCalls(fs, name);

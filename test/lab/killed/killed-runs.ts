@@ -7,7 +7,7 @@ import { Prng } from '../../../node/core/prng.ts';
 import { PICKET_MAIN } from '../../../node/lab/boards/commands.ts';
 import { WAIT_MS } from '../../helpers/lab/lab-boards.ts';
 import { Program, run, until } from '../../helpers/system/processes.ts';
-import { attempt, command } from '../../helpers/system/system-commands.ts';
+import { tryCommand, runCommand } from '../../helpers/system/system-commands.ts';
 import { Scratch } from './scratch.ts';
 
 const KILL_AT_STEP = path.join(import.meta.dirname, 'kill-at-step.js');
@@ -18,12 +18,12 @@ export interface Subject {
   /** A short scenario. */
   readonly steps: readonly string[];
   /** A fault that would outlive the lab process. `isFaultActive` detects that it is active. */
-  readonly lasting: string;
+  readonly lastingFault: string;
   readonly isFaultActive: (scratch: Scratch) => boolean;
   /** The output of the guardian or `picket lab clean` when it repairs that fault. */
   readonly repairText?: RegExp;
   /** Additional checks after the cleanup. */
-  readonly afterwards?: () => Promise<unknown>;
+  readonly verifyCleanup?: () => Promise<unknown>;
 }
 
 export function localSubject(kind: 'processes' | 'virtual'): Subject {
@@ -34,32 +34,32 @@ export function localSubject(kind: 'processes' | 'virtual'): Subject {
       'unplug board 2 for 300ms',
       'cut board 3 from the others for 300ms',
     ],
-    lasting: 'freeze board 1',
+    lastingFault: 'freeze board 1',
     isFaultActive: (scratch) => {
-      return /^T/m.test(attempt('ps', '-o', 'stat=', '-p', [...scratch.processes().keys()].join()));
+      return /^T/m.test(tryCommand('ps', '-o', 'stat=', '-p', [...scratch.processes().keys()].join()));
     },
   };
 }
 
 /** `few` takes seconds; `all` takes minutes and needs root. */
-export function killedRuns(subject: Subject, extent: 'few' | 'all'): void {
-  const trial = new Trial(subject);
-  after(() => trial.scratch.remove());
-  it('kill -9 during a fault', () => trial.signalled('SIGKILL'));
+export function defineKillTests(subject: Subject, extent: 'few' | 'all'): void {
+  const killTest = new KillTest(subject);
+  after(() => killTest.scratch.remove());
+  it('kill -9 during a fault', () => killTest.interruptWithSignal('SIGKILL'));
   if (extent === 'few') return;
-  it('Ctrl-C during a fault', () => trial.signalled('SIGINT'));
-  it('kill -9 of lab and guardian, then picket lab clean', () => trial.withoutGuardian());
-  it('a disk that fills up', () => trial.onFullDisk());
+  it('Ctrl-C during a fault', () => killTest.interruptWithSignal('SIGINT'));
+  it('kill -9 of lab and guardian, then picket lab clean', () => killTest.killLabAndGuardian());
+  it('a disk that fills up', () => killTest.fillDisk());
   it('kill -9 after each step that creates a resource, and at random times', async (t) => {
-    const { steps, wholeMs } = await trial.killedAtEachStep();
+    const { steps, totalMs } = await killTest.killAtEachStep();
     const seed = Date.now() % 100_000;
     t.diagnostic(`${steps} steps; random moments by seed ${seed}`);
     const prng = new Prng(seed);
-    for (let n = 0; n < RANDOM_KILLS; n += 1) await trial.killedAt(prng.below(wholeMs));
+    for (let n = 0; n < RANDOM_KILLS; n += 1) await killTest.killAfter(prng.below(totalMs));
   });
 }
 
-class Trial {
+class KillTest {
   readonly scratch = new Scratch();
   private readonly subject: Subject;
 
@@ -67,15 +67,15 @@ class Trial {
     this.subject = subject;
   }
 
-  async signalled(signal: NodeJS.Signals): Promise<void> {
-    const lab = await this.inFault('5m');
+  async interruptWithSignal(signal: NodeJS.Signals): Promise<void> {
+    const lab = await this.startWithFault('5m');
     await lab.stop(signal);
     await this.check();
     this.checkRepairText(lab.output);
   }
 
-  async withoutGuardian(): Promise<void> {
-    const lab = await this.inFault('5m');
+  async killLabAndGuardian(): Promise<void> {
+    const lab = await this.startWithFault('5m');
     for (const [pid, line] of this.scratch.processes()) {
       if (line.includes('guardian.js')) process.kill(pid, 'SIGKILL');
     }
@@ -86,53 +86,53 @@ class Trial {
     this.checkRepairText(output);
   }
 
-  async onFullDisk(): Promise<void> {
+  async fillDisk(): Promise<void> {
     const { runsDir } = this.scratch;
     const filler = path.join(runsDir, 'filler');
-    const fill = (): string => attempt('dd', 'if=/dev/zero', `of=${filler}`, 'bs=1M');
-    command('mount', '-t', 'tmpfs', '-o', 'size=160m', 'tmpfs', runsDir);
+    const fill = (): string => tryCommand('dd', 'if=/dev/zero', `of=${filler}`, 'bs=1M');
+    runCommand('mount', '-t', 'tmpfs', '-o', 'size=160m', 'tmpfs', runsDir);
     try {
-      const lab = await this.inFault('3s');
+      const lab = await this.startWithFault('3s');
       fill();
-      await lab.ended;
+      await lab.exited;
       fill();
       const next = this.start(this.subject.steps);
-      await next.ended;
+      await next.exited;
       fs.rmSync(filler);
       await this.check();
       assert.doesNotMatch(lab.output, /^(\s+at|broken) /m);
       assert.match(next.output, /free\s+some\s+space/);
     } finally {
-      command('umount', '--lazy', runsDir);
+      runCommand('umount', '--lazy', runsDir);
     }
   }
 
   /** Increases the step number until a run finishes without being killed. */
-  async killedAtEachStep(): Promise<{ steps: number; wholeMs: number }> {
+  async killAtEachStep(): Promise<{ steps: number; totalMs: number }> {
     for (let steps = 0; ; steps += 1) {
       const startMs = Date.now();
       const lab = this.start(this.subject.steps, steps + 1);
-      const { signal, code } = await lab.ended;
-      const wholeMs = Date.now() - startMs;
+      const { signal, code } = await lab.exited;
+      const totalMs = Date.now() - startMs;
       await this.check();
       if (signal === 'SIGKILL') continue;
       assert.equal(code, 0, lab.output);
       assert.notEqual(steps, 0);
-      return { steps, wholeMs };
+      return { steps, totalMs };
     }
   }
 
-  async killedAt(ms: number): Promise<void> {
+  async killAfter(ms: number): Promise<void> {
     const lab = this.start(this.subject.steps);
     setTimeout(() => lab.stop(), ms);
-    await lab.ended;
+    await lab.exited;
     await this.check();
   }
 
-  private async inFault(time: string): Promise<Program> {
-    const { lasting, steps, isFaultActive } = this.subject;
-    const lab = this.start([`${lasting} for ${time}`, ...steps]);
-    await until(lasting, WAIT_MS, () => isFaultActive(this.scratch)).catch(async () => {
+  private async startWithFault(time: string): Promise<Program> {
+    const { lastingFault, steps, isFaultActive } = this.subject;
+    const lab = this.start([`${lastingFault} for ${time}`, ...steps]);
+    await until(lastingFault, WAIT_MS, () => isFaultActive(this.scratch)).catch(async () => {
       await lab.stop();
       assert.fail(lab.output);
     });
@@ -151,7 +151,7 @@ class Trial {
   }
 
   private async check(): Promise<void> {
-    await this.scratch.becomesClean();
-    await this.subject.afterwards?.();
+    await this.scratch.awaitClean();
+    await this.subject.verifyCleanup?.();
   }
 }

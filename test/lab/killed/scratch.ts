@@ -28,8 +28,8 @@ export class Scratch {
 
   /** The command lines, by pid. */
   processes(): Map<number, string> {
-    const own = pids().filter((pid) => textOf(`/proc/${pid}/environ`).includes(this.runsDir));
-    return new Map(own.map((pid) => [Number(pid), textOf(`/proc/${pid}/cmdline`)]));
+    const ownPids = pids().filter((pid) => readOrEmpty(`/proc/${pid}/environ`).includes(this.runsDir));
+    return new Map(ownPids.map((pid) => [Number(pid), readOrEmpty(`/proc/${pid}/cmdline`)]));
   }
 
   /** Processes, files, mounts in any namespace, and loop devices. */
@@ -41,11 +41,11 @@ export class Scratch {
     return [
       ...this.processes().values(),
       ...fs.readdirSync(this.runsDir),
-      ...tables.filter((file) => textOf(file).includes(`${this.runsDir}/`)),
+      ...tables.filter((file) => readOrEmpty(file).includes(`${this.runsDir}/`)),
     ];
   }
 
-  async becomesClean(): Promise<void> {
+  async awaitClean(): Promise<void> {
     await until('the cleanup to finish', WAIT_MS, () => {
       return fs.readdirSync(this.runsDir).length === 0 && this.leftovers().length === 0;
     }).catch(() => assert.deepEqual(this.leftovers(), []));
@@ -60,7 +60,7 @@ function pids(): string[] {
   return fs.readdirSync('/proc').filter((name) => /^\d+$/.test(name));
 }
 
-function textOf(file: string): string {
+function readOrEmpty(file: string): string {
   try {
     return fs.readFileSync(file, 'utf8');
   } catch {

@@ -8,10 +8,10 @@ import { cutCardPower } from '../../../node/lab/boards/virtual/card.ts';
 import { addressOf, namespaceFile, setCable } from '../../../node/lab/boards/virtual/network.ts';
 import { REPO_DIR } from '../../helpers/servers/picket.ts';
 import { Program, run, until } from '../../helpers/system/processes.ts';
-import { command } from '../../helpers/system/system-commands.ts';
+import { runCommand } from '../../helpers/system/system-commands.ts';
 import type { CardImage } from './card-image.ts';
 import { CGROUP_ROOT, cgroupOfLab, removeCgroupCommand } from './cgroups.ts';
-import { quoted, type SshAccess } from './ssh.ts';
+import { quoteForShell, type SshAccess } from './ssh.ts';
 
 const BOOT = path.join(REPO_DIR, 'test/provisioning/rig/boot-board.sh');
 const TIMEOUT_MS = 180_000;
@@ -33,7 +33,7 @@ export class Board {
   private readonly mountPoint: string;
   private readonly cgroup: string;
   /** Undefined while the board is off, after a power cut or a shutdown. */
-  private system: Program | undefined;
+  private container: Program | undefined;
 
   constructor(number: number, options: BoardOptions) {
     this.number = number;
@@ -53,18 +53,18 @@ export class Board {
   /** Copies a file with its mode and creates its parent directories. Does not flush. */
   async put(localPath: string, boardPath: string): Promise<void> {
     const mode = (fs.statSync(localPath).mode & 0o777).toString(8);
-    const [dir, file] = [path.dirname(boardPath), boardPath].map(quoted);
+    const [dir, file] = [path.dirname(boardPath), boardPath].map(quoteForShell);
     await this.shWithInput(`mkdir -p ${dir}; cat >${file}; chmod ${mode} ${file}`, localPath);
   }
 
   /** The board stops sending packets, and its unflushed data is lost. */
   async cutPower(): Promise<void> {
-    const { system } = this;
+    const { container } = this;
     // Take the link down first, or the kernel would close the killed processes' connections.
-    command(...setCable(this.number, false));
-    if (system !== undefined) {
-      await this.stopCard(system);
-      await system.stop();
+    runCommand(...setCable(this.number, false));
+    if (container !== undefined) {
+      await this.cutDiskPower(container);
+      await container.stop();
     }
     if (fs.existsSync(this.cgroup)) {
       const [program, ...args] = removeCgroupCommand(this.cgroup);
@@ -77,15 +77,15 @@ export class Board {
 
   /** Boots the board unless it is already running. Resolves when ssh responds. */
   async powerOn(): Promise<void> {
-    const system = this.system ?? this.boot();
+    const container = this.container ?? this.boot();
     await until(`ssh on ${this.name}`, TIMEOUT_MS, () => {
-      if (this.system !== system) throw new Error(`${this.name} did not boot:\n${system.output}`);
+      if (this.container !== container) throw new Error(`${this.name} did not boot:\n${container.output}`);
       return this.sh('true').catch(() => undefined);
     });
   }
 
   /** Cuts the power, and boots from a freshly flashed card. */
-  async newCard(): Promise<void> {
+  async reflash(): Promise<void> {
     await this.cutPower();
     await run('cp', [
       '--sparse=always',
@@ -96,11 +96,11 @@ export class Board {
     await this.powerOn();
   }
 
-  private async stopCard(system: Program): Promise<void> {
-    const mounted = path.join('/proc', `${system.pid}`, 'root', this.mountPoint);
+  private async cutDiskPower(container: Program): Promise<void> {
+    const mountPath = path.join('/proc', `${container.pid}`, 'root', this.mountPoint);
     // The card may not be mounted yet.
-    if (!fs.existsSync(path.join(mounted, 'lost+found'))) return;
-    const [program, ...args] = cutCardPower(mounted);
+    if (!fs.existsSync(path.join(mountPath, 'lost+found'))) return;
+    const [program, ...args] = cutCardPower(mountPath);
     await run(program, args);
   }
 
@@ -118,17 +118,17 @@ export class Board {
       CGROUP_ROOT,
       PUBLIC_KEY: ssh.publicKeyFile,
     };
-    command(...setCable(this.number, true));
-    const system = new Program('unshare', ['--mount', 'sh', BOOT, ...options], { env });
-    this.system = system;
-    void system.ended.then(() => {
-      this.system = undefined;
+    runCommand(...setCable(this.number, true));
+    const container = new Program('unshare', ['--mount', 'sh', BOOT, ...options], { env });
+    this.container = container;
+    void container.exited.then(() => {
+      this.container = undefined;
     });
-    return system;
+    return container;
   }
 
   private shWithInput(script: string, inputFile: string): Promise<string> {
-    const ssh = [this.name, `sudo bash -ec ${quoted(script)}`];
+    const ssh = [this.name, `sudo bash -ec ${quoteForShell(script)}`];
     const env = { CONFIG: this.options.ssh.configFile, INPUT: inputFile };
     const call = 'exec ssh -F "$CONFIG" "$0" "$1" <"$INPUT"';
     return run('sh', ['-c', call, ...ssh], { env, timeoutMs: TIMEOUT_MS });

@@ -10,7 +10,7 @@ import path from 'node:path';
 import { REPO_DIR } from '../../helpers/servers/picket.ts';
 import { run } from '../../helpers/system/processes.ts';
 
-const RECIPE = path.join(REPO_DIR, 'test/provisioning/rig/build-image.sh');
+const BUILD_SCRIPT = path.join(REPO_DIR, 'test/provisioning/rig/build-image.sh');
 const CACHE_DIR = path.join(os.tmpdir(), 'picket-board-images');
 const BUILD_TIMEOUT_MS = 20 * 60_000;
 const SUITES: Readonly<Record<string, string>> = { 12: 'bookworm', 13: 'trixie' };
@@ -20,14 +20,14 @@ export interface CardImage {
   readonly repositoryDir: string;
 }
 
-export async function cardImage(hasZooKeeper: boolean): Promise<CardImage> {
-  const suite = chosenSuite();
-  const base = await built('base', suite, ...(await aptArguments(suite)));
-  const top = hasZooKeeper ? await built('zookeeper', base) : base;
+export async function buildCardImage(hasZooKeeper: boolean): Promise<CardImage> {
+  const suite = selectSuite();
+  const base = await buildLayer('base', suite, ...(await aptArguments(suite)));
+  const top = hasZooKeeper ? await buildLayer('zookeeper', base) : base;
   return { file: path.join(top, 'card.img'), repositoryDir: path.join(base, 'apt') };
 }
 
-function chosenSuite(): string {
+function selectSuite(): string {
   const { PICKET_BOARDS_DEBIAN = '12' } = process.env;
   const suite = SUITES[PICKET_BOARDS_DEBIAN];
   if (suite !== undefined) return suite;
@@ -48,8 +48,8 @@ async function aptArguments(suite: string): Promise<string[]> {
   return [`deb ${mirror} ${suite} main`, ...(settings ?? []).map((it) => `--aptopt=${it}`)];
 }
 
-async function built(layer: string, ...args: readonly string[]): Promise<string> {
-  const hash = createHash('sha256').update(fs.readFileSync(RECIPE)).update(args.join('\n'));
+async function buildLayer(layer: string, ...args: readonly string[]): Promise<string> {
+  const hash = createHash('sha256').update(fs.readFileSync(BUILD_SCRIPT)).update(args.join('\n'));
   const dir = path.join(CACHE_DIR, `${layer}-${hash.digest('hex').slice(0, 16)}`);
   fs.mkdirSync(CACHE_DIR, { recursive: true, mode: 0o755 });
   // Root boots these images, and any user can create a folder in the temporary directory.
@@ -57,7 +57,7 @@ async function built(layer: string, ...args: readonly string[]): Promise<string>
     throw new Error(`${CACHE_DIR} is not owned by root: remove it`);
   if (fs.existsSync(dir)) return dir;
   process.stderr.write(`building the boards' image ${dir}, which takes a minute or two\n`);
-  const build = ['unshare', '--mount', 'sh', RECIPE, dir, layer, ...args];
+  const build = ['unshare', '--mount', 'sh', BUILD_SCRIPT, dir, layer, ...args];
   await run('flock', [`${dir}.lock`, ...build], { timeoutMs: BUILD_TIMEOUT_MS });
   return dir;
 }

@@ -4,7 +4,7 @@
  */
 import fs from 'node:fs';
 import path from 'node:path';
-import { attempt } from '../../helpers/system/system-commands.ts';
+import { tryCommand } from '../../helpers/system/system-commands.ts';
 
 /** A cgroup can be removed only after its killed processes have exited. */
 const REMOVE = `echo 1 >"$0/cgroup.kill"
@@ -28,7 +28,7 @@ export function removeCgroupCommand(dir: string): [program: string, ...args: str
 
 export function removeCgroups(pid: number): void {
   const dir = cgroupOfLab(pid);
-  if (fs.existsSync(dir)) attempt(...removeCgroupCommand(dir));
+  if (fs.existsSync(dir)) tryCommand(...removeCgroupCommand(dir));
 }
 
 /** Removes the cgroups that killed labs left behind. */

@@ -7,12 +7,12 @@ import http from 'node:http';
 import path from 'node:path';
 import { ansibleEnvironment } from './play.ts';
 import { Rig } from './rig.ts';
-import { quoted } from './ssh.ts';
+import { quoteForShell } from './ssh.ts';
 
 const [pid, , boards, layer] = process.argv.slice(2);
 const rig = await Rig.start({ boards: Number(boards), zookeeper: layer === 'zookeeper' });
 
-function script(name: string, line: string): string {
+function writeScript(name: string, line: string): string {
   const file = path.join(rig.dir, name);
   fs.writeFileSync(file, `#!/bin/sh\nexec ${line}\n`, { mode: 0o755 });
   return file;
@@ -23,7 +23,7 @@ async function switchPower(url: string): Promise<void> {
   const board = rig.board(Number(number));
   if (action === 'off') await board.cutPower();
   else if (action === 'on') await board.powerOn();
-  else if (action === 'new-card') await board.newCard();
+  else if (action === 'new-card') await board.reflash();
   else throw new Error(`the action is "${action}": choose off, on or new-card`);
 }
 
@@ -39,17 +39,17 @@ http
 
 const nsenter = `nsenter --target=${process.pid} --net`;
 const variables = Object.entries(ansibleEnvironment(rig.dir, rig.ssh)).map(([name, value]) =>
-  quoted(`${name}=${value}`),
+  quoteForShell(`${name}=${value}`),
 );
-const inside = script('inside', `${nsenter} env ${variables.join(' ')} "$@"`);
-const ssh = script('ssh', `${nsenter} ssh -F ${rig.ssh.configFile} "$@"`);
-const power = script(
+const execScript = writeScript('inside', `${nsenter} env ${variables.join(' ')} "$@"`);
+const ssh = writeScript('ssh', `${nsenter} ssh -F ${rig.ssh.configFile} "$@"`);
+const power = writeScript(
   'power',
   `curl -sS --fail-with-body --unix-socket ${socket} "localhost/$1/$2"`,
 );
 process.stdout.write(`${rig.boards.map(({ name, address }) => `${name} ${address}`).join('\n')}
 Run a command in the clients' namespace, with Ansible set up for the boards:
-  ${inside} ansible -i board1, all -m ping
+  ${execScript} ansible -i board1, all -m ping
 Log in to a board:
   ${ssh} board1
 Cut a board's power, restore it, or boot the board from a new card:

@@ -1,7 +1,7 @@
 /** One run of ansible-playbook against the boards, with the collection of this checkout. */
 import fs from 'node:fs';
 import path from 'node:path';
-import { collectionIn } from '../../helpers/commands/ansible.ts';
+import { linkCollection } from '../../helpers/commands/ansible.ts';
 import { Program } from '../../helpers/system/processes.ts';
 import type { SshAccess } from './ssh.ts';
 
@@ -32,7 +32,7 @@ export interface Play {
 /** Each call gets new ssh connections, so that no stale connection survives a power cut. */
 export function ansibleEnvironment(dir: string, ssh: SshAccess): Readonly<Record<string, string>> {
   return {
-    ...collectionIn(path.join(dir, 'ansible-home')),
+    ...linkCollection(path.join(dir, 'ansible-home')),
     ANSIBLE_REMOTE_TEMP: '~/.ansible/tmp',
     ANSIBLE_REMOTE_USER: 'pi',
     ANSIBLE_PYTHON_INTERPRETER: '/usr/bin/python3',
@@ -53,7 +53,7 @@ export function startPlay(
   program.write(input);
   program.closeInput();
   const lines = onLine === undefined ? undefined : forwardLines(program, onLine);
-  const done = Promise.all([program.ended, lines]).then(([{ code }]) => {
+  const done = Promise.all([program.exited, lines]).then(([{ code }]) => {
     const { output } = program;
     const recap = [...output.matchAll(/ : ok=\d+ +changed=(\d+)/g)];
     return { code, output, changed: recap.reduce((sum, [, count]) => sum + Number(count), 0) };

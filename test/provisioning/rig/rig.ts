@@ -6,7 +6,7 @@
 import fs from 'node:fs';
 import path from 'node:path';
 import { Board } from './board.ts';
-import { cardImage } from './card-image.ts';
+import { buildCardImage } from './card-image.ts';
 import { ansibleEnvironment, type Play, type PlayOptions, startPlay } from './play.ts';
 import { makeSshAccess, type SshAccess } from './ssh.ts';
 
@@ -48,14 +48,14 @@ export class Rig {
     const dir = fs.mkdtempSync(path.join(labDir, 'rig-'));
     const numbers = Array.from({ length: boards }, (_, index) => index + 1);
     const ssh = await makeSshAccess(dir, numbers);
-    const options = { labPid: Number(pid), dir, image: await cardImage(zookeeper), ssh, binds };
+    const options = { labPid: Number(pid), dir, image: await buildCardImage(zookeeper), ssh, binds };
     const rig = new Rig(
       dir,
       numbers.map((number) => new Board(number, options)),
       ssh,
     );
     running = rig;
-    const boots = await Promise.allSettled(rig.boards.map((board) => board.newCard()));
+    const boots = await Promise.allSettled(rig.boards.map((board) => board.reflash()));
     const failed = boots.find((boot) => boot.status === 'rejected');
     if (failed === undefined) return rig;
     await rig.stop();

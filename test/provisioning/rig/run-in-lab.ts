@@ -1,7 +1,7 @@
 /** Runs a program in a network of virtual boards, and cleans up afterward. */
 import { once } from 'node:events';
 import { GuardedRun } from '../../../node/lab/boards/cleanup/guarded-run.ts';
-import { inNewNetwork } from '../../../node/lab/boards/virtual/network.ts';
+import { wrapInNewNetwork } from '../../../node/lab/boards/virtual/network.ts';
 import { SOURCE_MAPS } from '../../helpers/system/processes.ts';
 import { removeCgroups, sweepCgroups } from './cgroups.ts';
 
@@ -19,8 +19,8 @@ export async function runInLab(
   const remove = (): void => removeCgroups(process.pid);
   process.once('exit', remove);
   try {
-    const all = [...SOURCE_MAPS, ...program, `${process.pid}`, run.dir, ...args];
-    const command = inNewNetwork(boards, [process.execPath, ...all]);
+    const nodeArgs = [...SOURCE_MAPS, ...program, `${process.pid}`, run.dir, ...args];
+    const command = wrapInNewNetwork(boards, [process.execPath, ...nodeArgs]);
     const [code] = await once(run.spawn(command, ['ignore', 'inherit', 'inherit']), 'exit');
     return code === 0;
   } finally {

@@ -1,6 +1,6 @@
 /** Runs a trial from another test, and checks whether this machine can run trials. */
 import path from 'node:path';
-import { virtualMissing } from '../../../node/lab/boards/virtual/requirements.ts';
+import { virtualUnavailableReason } from '../../../node/lab/boards/virtual/requirements.ts';
 import { Program, SOURCE_MAPS } from '../../helpers/system/processes.ts';
 import { softwareMissing } from '../../interop/software.ts';
 
@@ -8,8 +8,8 @@ const MAIN = path.join(import.meta.dirname, '../main.js');
 const TRIAL_TIMEOUT_MS = 60 * 60_000;
 
 /** The reason why this machine cannot run a rig, if any. */
-export function rigMissing(): string | undefined {
-  return softwareMissing(['boards']) ?? virtualMissing();
+export function rigSkipReason(): string | undefined {
+  return softwareMissing(['boards']) ?? virtualUnavailableReason();
 }
 
 /**
@@ -19,7 +19,7 @@ export function rigMissing(): string | undefined {
 export async function runTrial(name: string): Promise<string> {
   const main = new Program(process.execPath, [...SOURCE_MAPS, MAIN, name]);
   try {
-    return await main.succeeded(TRIAL_TIMEOUT_MS);
+    return await main.awaitSuccess(TRIAL_TIMEOUT_MS);
   } finally {
     await main.stop('SIGTERM');
   }

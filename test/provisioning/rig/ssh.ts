@@ -35,6 +35,6 @@ export async function makeSshAccess(dir: string, numbers: readonly number[]): Pr
 }
 
 /** Quotes `text` as one shell word. */
-export function quoted(text: string): string {
+export function quoteForShell(text: string): string {
   return `'${text.replaceAll("'", "'\\''")}'`;
 }

@@ -5,26 +5,26 @@ import path from 'node:path';
 import { run } from '../../helpers/system/processes.ts';
 
 /** The device path on the boards. */
-export const STICK = '/dev/sda1';
+export const USB_PARTITION = '/dev/sda1';
 
 /**
  * For `board.sh`. Virtual boards do not run udev, so the device gets no by-uuid link and systemd's
  * fsck unit never sees it. This unit creates the link and runs the check.
  */
-export const STICK_LINKS_SCRIPT = `cat >/etc/systemd/system/systemd-fsck@.service <<'END'
+export const USB_LINKS_SCRIPT = `cat >/etc/systemd/system/systemd-fsck@.service <<'END'
 [Unit]
 DefaultDependencies=no
 [Service]
 Type=oneshot
 RemainAfterExit=yes
 ExecStart=mkdir -p /dev/disk/by-uuid
-ExecStart=sh -c 'ln -sf ${STICK} /dev/disk/by-uuid/$$(blkid -p -o value -s UUID ${STICK})'
+ExecStart=sh -c 'ln -sf ${USB_PARTITION} /dev/disk/by-uuid/$$(blkid -p -o value -s UUID ${USB_PARTITION})'
 ExecStart=e2fsck -p %f
 SuccessExitStatus=1
 END`;
 
 /** Resolves to an entry for the `binds` of a rig. */
-export async function makeStick(): Promise<string> {
+export async function createUsbPartition(): Promise<string> {
   const image = path.join(os.tmpdir(), `picket-stick-${process.pid}`);
   fs.writeFileSync(image, '', { flag: 'wx' });
   fs.truncateSync(image, 512 * 1024 * 1024);
@@ -33,5 +33,5 @@ export async function makeStick(): Promise<string> {
   // An open device is detached only when this process exits, for whatever reason.
   fs.openSync(device, 'r');
   await run('losetup', ['--detach', device]);
-  return `${device}:${STICK}`;
+  return `${device}:${USB_PARTITION}`;
 }

@@ -14,15 +14,15 @@ const SERVER_PID = 'systemctl show -p MainPID picket';
 /** Runs the playbook, and checks that it made one backup and restarted none of `boards`. */
 async function backUp(boards = site.rig.boards): Promise<string> {
   fs.rmSync(BACKUPS, { recursive: true, force: true });
-  const pids = await site.onAll(SERVER_PID, boards);
+  const pids = await site.runOnAll(SERVER_PID, boards);
   const { output } = await site.play('backup');
   assert.match(fs.readdirSync(BACKUPS).join(), /^kitchen-[\d-]+\.tar\.gz$/, output);
-  assert.deepEqual(await site.onAll(SERVER_PID, boards), pids);
+  assert.deepEqual(await site.runOnAll(SERVER_PID, boards), pids);
   return output;
 }
 
 test('the first run does not warn about host names that it is about to add', async () => {
-  await site.onAll('sed -i /^127.0.1.1/d /etc/hosts');
+  await site.runOnAll('sed -i /^127.0.1.1/d /etc/hosts');
   const { output } = await site.play('site');
   assert.doesNotMatch(output, /WARNING\]: (?!running playbook inside collection)/);
 });
@@ -31,11 +31,11 @@ test('a backup under load falls back to the next board if one cannot write its c
   const leader = await site.leader();
   const followers = site.rig.boards.filter((board) => board !== leader);
   const readOnly = 'mkdir -p /var/cache/picket; mount -t tmpfs -o ro tmpfs /var/cache/picket';
-  await site.onAll(readOnly, followers);
-  await Load.during(site, async () => {
+  await site.runOnAll(readOnly, followers);
+  await Load.runWith(site, async () => {
     assert.match(await backUp(), new RegExp(`\\[${leader.name}\\] => \\{\\s+"msg": .* znodes`));
   });
-  await site.onAll('umount /var/cache/picket', followers);
+  await site.runOnAll('umount /var/cache/picket', followers);
 });
 
 test('a backup succeeds with a warning while a disk is read-only', async () => {
@@ -53,6 +53,6 @@ test('a backup succeeds with a warning while a board is off', async () => {
 
 test('the run fails if no board can make a backup', async () => {
   const readOnly = 'mkdir -p /var/cache/picket; mount -t tmpfs -o ro tmpfs /var/cache/picket';
-  await site.onAll(readOnly, site.rig.boards.slice(1));
-  await site.refuses(/No board could make a backup/, 'backup');
+  await site.runOnAll(readOnly, site.rig.boards.slice(1));
+  await site.assertRefused(/No board could make a backup/, 'backup');
 });

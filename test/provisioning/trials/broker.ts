@@ -11,7 +11,7 @@ after(() => site.rig.stop());
 test('a znode is published, and no password is printed', async () => {
   const { name, address } = site.rig.board(2);
   const users = 'picket_mqtt_password=open-sesame\npicket_mqtt_users={"lamp": "sesame-too"}';
-  site.list([1], {}, `${users}\n[picket_broker]\n${name} ansible_host=${address}`);
+  site.writeInventory([1], {}, `${users}\n[picket_broker]\n${name} ansible_host=${address}`);
   assert.doesNotMatch((await site.play('site', '-vvv', '--diff')).output, /sesame/);
   await site.withClient(site.rig.board(1), (client) => client.create('/lamp', 'on'));
   const listen = ['-h', address, '-u', 'lamp', '-P', 'sesame-too', '-t', 'picket/state/lamp'];

@@ -11,19 +11,19 @@ const STATE = `cat /etc/picket/zoo.cfg /etc/hosts; dpkg --audit
 
 test('the next run completes the installation', async (t) => {
   const tasks = (await site.play('site')).output.match(/^TASK \[.*\]/gm) ?? [];
-  const complete = await site.onAll(STATE);
+  const expectedState = await site.runOnAll(STATE);
   assert.ok(tasks.length > 10);
-  for (const [place, task] of tasks.entries()) {
+  for (const [taskIndex, task] of tasks.entries()) {
     await t.test(task, async () => {
-      await Promise.all(site.rig.boards.map((board) => board.newCard()));
-      let begun = 0;
-      await site.interruptSite(() => begun++ === place);
+      await Promise.all(site.rig.boards.map((board) => board.reflash()));
+      let startedTasks = 0;
+      await site.interruptSite(() => startedTasks++ === taskIndex);
       // One board also loses its unflushed data. On the others, the task keeps running.
       await site.rig.board(3).cutPower();
       await site.rig.board(3).powerOn();
       assert.match((await site.play('site')).output, /all 3 servers are in sync/);
-      assert.deepEqual(await site.onAll(STATE), complete);
-      assert.equal(new Set(await site.onAll('cat /etc/picket/cluster-key')).size, 1);
+      assert.deepEqual(await site.runOnAll(STATE), expectedState);
+      assert.equal(new Set(await site.runOnAll('cat /etc/picket/cluster-key')).size, 1);
     });
   }
 });

@@ -16,38 +16,38 @@ after(() => site.rig.stop());
 const WIRING = { 1: 'picket_supervisor_port=/dev/ttyAMA0', 3: 'picket_power="supervisor,board=3"' };
 
 test('an inventory without boards is refused', async (t) => {
-  site.list([]);
-  t.after(() => site.list([1, 2, 3], WIRING));
-  await site.refuses(/no board in the group picket/, 'backup');
-  await site.refuses(/no board in the group picket/, 'backup', '--limit', '!board3');
+  site.writeInventory([]);
+  t.after(() => site.writeInventory([1, 2, 3], WIRING));
+  await site.assertRefused(/no board in the group picket/, 'backup');
+  await site.assertRefused(/no board in the group picket/, 'backup', '--limit', '!board3');
 });
 
 test('site.yml completes runs that were interrupted at three points', async () => {
-  for (const place of ['cluster.base :', 'Copy the package', 'Install and start']) {
-    const { code, output } = await site.interruptSite((task) => task.includes(place));
+  for (const taskName of ['cluster.base :', 'Copy the package', 'Install and start']) {
+    const { code, output } = await site.interruptSite((task) => task.includes(taskName));
     assert.equal(code, null, output);
-    await site.blackout();
+    await site.cycleAllPower();
   }
   assert.match((await site.play('site')).output, /all 3 servers are in sync/);
 });
 
 test('a successful run is durable, and a second run changes nothing', async () => {
-  await site.blackout();
+  await site.cycleAllPower();
   await site.leader();
   const { changed, output } = await site.play('site', '-vvv', '--diff');
   assert.equal(changed, 0, output);
-  const [key = '', ...others] = await site.onAll('cat /etc/picket/cluster-key');
+  const [key = '', ...others] = await site.runOnAll('cat /etc/picket/cluster-key');
   assert.deepEqual(others, [key, key]);
   assert.match(key, /^\w{44}\n$/);
-  for (const form of [key.trim(), btoa(key.slice(0, 42))]) assert.ok(!output.includes(form));
+  for (const encoding of [key.trim(), btoa(key.slice(0, 42))]) assert.ok(!output.includes(encoding));
 });
 
 test('the inventory names resolve to the boards', async () => {
   const [first, second] = [site.rig.board(1), site.rig.board(2)];
-  const found = await second.sh(`for name in board1 board1.home.arpa board2 isos.home.arpa
+  const addresses = await second.sh(`for name in board1 board1.home.arpa board2 isos.home.arpa
     do getent hosts $name | head -n 1 | cut -d ' ' -f 1; done`);
   assert.deepEqual(
-    found.trim().split('\n'),
+    addresses.trim().split('\n'),
     [first, first, second, second].map(({ address }) => address),
   );
 });
@@ -55,12 +55,12 @@ test('the inventory names resolve to the boards', async () => {
 test('upgrade.yml restarts the leader last and drops connections only on the restarting board', async (t) => {
   await site.addPackage();
   const leader = await site.leader();
-  const seen = await Load.during(site, async (load) => {
+  const summary = await Load.runWith(site, async (load) => {
     await site.play('upgrade');
     assert.deepEqual([site.takenDown.length, site.takenDown.at(-1)?.name], [3, leader.name]);
-    assert.deepEqual(load.strayLosses, []);
+    assert.deepEqual(load.unexpectedDisconnects, []);
   });
-  t.diagnostic(seen);
+  t.diagnostic(summary);
   for (const { version } of await site.reports()) assert.ok(version.includes(packageVersion()));
 });
 
@@ -70,10 +70,10 @@ test('a backup is restored after a reset, but never over existing data', async (
   const [name = ''] = fs.readdirSync(path.join(site.rig.dir, 'backups'));
   const file = path.join(site.rig.dir, 'backups', name);
   assert.equal(fs.statSync(file).mode & 0o777, 0o600);
-  await site.refuses(/holds data/, 'restore', '-e', `picket_backup=${file}`);
-  await site.refuses(/not the name of the ensemble/, 'reset');
+  await site.assertRefused(/holds data/, 'restore', '-e', `picket_backup=${file}`);
+  await site.assertRefused(/not the name of the ensemble/, 'reset');
   await site.play('reset', '-e', 'picket_confirm=kitchen');
-  await site.onAll(`test ! -e /var/lib/picket; test ! -e /usr/bin/picket
+  await site.runOnAll(`test ! -e /var/lib/picket; test ! -e /usr/bin/picket
     grep -q '^127.0.1.1.board' /etc/hosts`);
   await site.play('restore', '-e', `picket_backup=${file}`);
   assert.deepEqual(await site.tree(), saved);

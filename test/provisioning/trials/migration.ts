@@ -7,44 +7,44 @@ import { Load } from '../load.ts';
 import { playThroughPowerCut } from '../power-cut.ts';
 import { Site, WAIT_MS } from '../site.ts';
 
-const BACK = ['-e', 'picket_to=zookeeper'];
+const ROLLBACK_ARGS = ['-e', 'picket_to=zookeeper'];
 const site = await Site.start({ boards: 3, zookeeper: true });
 after(() => site.rig.stop());
 await startZooKeepers(site);
 
-async function pickets(): Promise<number> {
+async function countPicketServers(): Promise<number> {
   return (await site.reports()).filter(({ version }) => version.includes('picket')).length;
 }
 
 test('an unsupported configuration is rejected before any change', async () => {
   const board = site.rig.board(2);
   await board.sh('echo secureClientPort=2281 >>/etc/zookeeper/conf/zoo.cfg');
-  await site.refuses(/board2: Picket does not support TLS/, 'migrate');
+  await site.assertRefused(/board2: Picket does not support TLS/, 'migrate');
   await board.sh('sed -i /secureClientPort/d /etc/zookeeper/conf/zoo.cfg; sync -f /');
-  await site.onAll('test ! -e /etc/picket');
+  await site.runOnAll('test ! -e /etc/picket');
 });
 
 test('migrates to Picket and back', async (t) => {
-  const seen = await Load.during(site, async () => {
+  const summary = await Load.runWith(site, async () => {
     await site.play('migrate');
-    assert.equal(await pickets(), 3);
-    await site.onAll('grep -qx maxClientCnxns=77 /etc/picket/zoo.cfg');
-    await site.play('migrate', ...BACK);
-    assert.equal(await pickets(), 0);
+    assert.equal(await countPicketServers(), 3);
+    await site.runOnAll('grep -qx maxClientCnxns=77 /etc/picket/zoo.cfg');
+    await site.play('migrate', ...ROLLBACK_ARGS);
+    assert.equal(await countPicketServers(), 0);
   });
-  t.diagnostic(seen);
-  await site.onAll('test -d /var/lib/zookeeper/version-2.before-picket.1');
+  t.diagnostic(summary);
+  await site.runOnAll('test -d /var/lib/zookeeper/version-2.before-picket.1');
 });
 
-for (const [way, args, count] of [
+for (const [direction, args, count] of [
   ['to Picket', [], 3],
-  ['back', BACK, 0],
+  ['back', ROLLBACK_ARGS, 0],
 ] as const) {
-  test(`migrates ${way} while a board loses power`, async (t) => {
+  test(`migrates ${direction} while a board loses power`, async (t) => {
     const cut = { playbook: 'migrate', args, turn: 2 };
-    t.diagnostic(await Load.during(site, (load) => playThroughPowerCut(site, load, cut)));
-    await site.blackout();
-    assert.equal(await pickets(), count);
+    t.diagnostic(await Load.runWith(site, (load) => playThroughPowerCut(site, load, cut)));
+    await site.cycleAllPower();
+    assert.equal(await countPicketServers(), count);
     assert.equal((await site.play('migrate', ...args)).changed, 0);
   });
 }
@@ -55,7 +55,7 @@ test('a manually started server can be stopped manually after migrating back', a
   await board.sh(`systemctl stop zookeeper; cd /; ${script} start`);
   await site.leader();
   await site.play('migrate');
-  await site.play('migrate', ...BACK);
+  await site.play('migrate', ...ROLLBACK_ARGS);
   await board.sh(`cd /; ${script} stop`);
   await until('its server to exit', WAIT_MS, async () => !(await site.report(board)));
 });

@@ -5,12 +5,12 @@ import { buildPackage } from '../../helpers/commands/debian-package.ts';
 import { Rig } from '../rig/rig.ts';
 
 const INSTALL = 'dpkg -i /srv/current.deb';
-const UNPACKS = 'test -e /usr/lib/picket/bin/node.dpkg-new';
+const IS_UNPACKING = 'test -e /usr/lib/picket/bin/node.dpkg-new';
 const SERVE = 'dpkg -i /srv/older.deb; systemctl enable --now picket; picket cli create /kept';
 
 /** When to cut the power, as shell conditions. */
-const MOMENTS_OF_INSTALLATION = {
-  'while it unpacks': UNPACKS,
+const INSTALL_PHASES = {
+  'while it unpacks': IS_UNPACKING,
   'before it configures': 'test -e /usr/bin/picket',
   'while it creates the user': '[[ $(</etc/group) == *picket* ]]',
   'after it creates the data directory': 'test -e /var/lib/picket',
@@ -22,9 +22,9 @@ const current = await buildPackage({ out: rig.dir });
 const older = await buildPackage({ out: rig.dir, version: '0.0.1' });
 after(() => rig.stop());
 
-for (const [moment, condition] of Object.entries(MOMENTS_OF_INSTALLATION)) {
-  test(`an installation that loses power ${moment} can be repeated`, async () => {
-    await freshBoard('true');
+for (const [phase, condition] of Object.entries(INSTALL_PHASES)) {
+  test(`an installation that loses power ${phase} can be repeated`, async () => {
+    await resetBoard('true');
     await cutPowerDuring(INSTALL, condition);
     await board.sh(INSTALL);
     await board.cutPower();
@@ -35,28 +35,28 @@ for (const [moment, condition] of Object.entries(MOMENTS_OF_INSTALLATION)) {
 }
 
 test('an upgrade that loses power can be repeated', async () => {
-  await freshBoard(SERVE);
-  await cutPowerDuring(INSTALL, UNPACKS);
+  await resetBoard(SERVE);
+  await cutPowerDuring(INSTALL, IS_UNPACKING);
   await board.sh(`${INSTALL}; systemctl restart picket; picket cli stat /kept`);
   assert.equal(await board.sh('dpkg --audit; dpkg --verify picket'), '');
 });
 
 test('a purge that loses power can be repeated', async () => {
-  await freshBoard(SERVE);
+  await resetBoard(SERVE);
   await cutPowerDuring('dpkg -P picket', 'test ! -e /usr/lib/systemd/system/picket.service');
   await board.sh('dpkg -P picket; test ! -e /var/lib/picket; test ! -e /usr/lib/picket');
 });
 
 test('polkit lets the host agent power off its board, but not reboot it', async () => {
-  await freshBoard(`apt-get install -qy polkitd; ${INSTALL}; systemctl start picket-host`);
+  await resetBoard(`apt-get install -qy polkitd; ${INSTALL}; systemctl start picket-host`);
   const host = '$(systemctl show --value -p MainPID picket-host)';
-  const ask = `pkcheck --process ${host} --action-id org.freedesktop.login1`;
-  await board.sh(`${ask}.power-off; ${ask}.power-off-multiple-sessions`);
-  await assert.rejects(board.sh(`${ask}.reboot`), /requires authentication/);
+  const checkCommand = `pkcheck --process ${host} --action-id org.freedesktop.login1`;
+  await board.sh(`${checkCommand}.power-off; ${checkCommand}.power-off-multiple-sessions`);
+  await assert.rejects(board.sh(`${checkCommand}.reboot`), /requires authentication/);
 });
 
-async function freshBoard(script: string): Promise<void> {
-  await board.newCard();
+async function resetBoard(script: string): Promise<void> {
+  await board.reflash();
   await board.put(current, '/srv/current.deb');
   await board.put(older, '/srv/older.deb');
   await board.sh(`${script}; sync -f /`);

@@ -13,8 +13,8 @@ import { blocksOf, boardsOf, patternOf } from '../../manual/pages.ts';
 import { readFile } from '../../tidy/source-files.ts';
 import type { Board } from '../rig/board.ts';
 import { Rig } from '../rig/rig.ts';
-import { quoted } from '../rig/ssh.ts';
-import { propertyOf, waitForLog, waitForOutput, waitForStatus } from '../service.ts';
+import { quoteForShell } from '../rig/ssh.ts';
+import { readUnitProperty, waitForLog, waitForOutput, waitForStatus } from '../service.ts';
 
 const CONFIG = '/etc/picket/zoo.cfg';
 const DATA = '/var/lib/picket';
@@ -33,11 +33,11 @@ const older = await buildPackage({ out: rig.dir, version: '0.0.1' });
 
 describe('the package', { concurrency: 2 }, () => {
   after(() => rig.stop());
-  describe('in an ensemble', { concurrency: 1 }, () => inAnEnsemble(rig.boards.slice(0, 3)));
-  describe('on one board', { concurrency: 1 }, () => onOneBoard(rig.board(4)));
+  describe('in an ensemble', { concurrency: 1 }, () => defineEnsembleTests(rig.boards.slice(0, 3)));
+  describe('on one board', { concurrency: 1 }, () => defineSingleBoardTests(rig.board(4)));
 });
 
-function inAnEnsemble(boards: readonly Board[]): void {
+function defineEnsembleTests(boards: readonly Board[]): void {
   const first = rig.board(1);
 
   it('is set up by the commands in the manual', async () => {
@@ -46,7 +46,7 @@ function inAnEnsemble(boards: readonly Board[]): void {
       await board.put(current, `/home/pi/${path.basename(current)}`);
       await board.sh(`echo '${hosts}' >>/etc/hosts`);
     }
-    await followPage('docs/package.md');
+    await runManualPage('docs/package.md');
   });
 
   it("writes to another directory with the manual's drop-in", async () => {
@@ -56,15 +56,15 @@ function inAnEnsemble(boards: readonly Board[]): void {
   });
 
   it('transfers leadership on SIGUSR2, and reports its new leader', async () => {
-    const leader = await settledLeader();
-    const pid = await propertyOf(leader, 'MainPID');
+    const leader = await awaitStableLeader();
+    const pid = await readUnitProperty(leader, 'MainPID');
     await leader.sh('systemctl kill --kill-whom=main -s USR2 picket');
     await waitForStatus(leader, /^Following server (\d) \(board\1\.local\)$/);
-    assert.equal(await propertyOf(leader, 'MainPID'), pid);
+    assert.equal(await readUnitProperty(leader, 'MainPID'), pid);
   });
 
   it('waits for its board to recover after SIGPWR, without failing the service', async () => {
-    await settledLeader();
+    await awaitStableLeader();
     await first.sh('systemctl kill --signal=SIGPWR picket');
     await waitForStatus(first, /^Not voting; waiting for the board to recover: SIGPWR/);
     assert.doesNotMatch(await first.sh('journalctl -u picket'), /Failed with|cannot notify/);
@@ -72,7 +72,7 @@ function inAnEnsemble(boards: readonly Board[]): void {
   });
 
   it('transfers leadership before the network stops at shutdown, and rejoins after boot', async () => {
-    const leader = await settledLeader();
+    const leader = await awaitStableLeader();
     // The boards have no network manager, so this unit takes its place in the shutdown order.
     await leader.sh(
       'systemd-run -u cable -r -p Before=network.target -p Wants=network.target true',
@@ -81,7 +81,7 @@ function inAnEnsemble(boards: readonly Board[]): void {
     await leader.sh('systemctl reboot').catch(() => undefined);
     const other = rig.board((leader.number % boards.length) + 1);
     await waitForStatus(other, new RegExp(`^(Leading|Following server [^${leader.number}])`));
-    await settledLeader();
+    await awaitStableLeader();
     const log = await leader.sh('journalctl -b -1 -o cat -n 20 -u picket -u cable');
     assert.match(log, /this server is stopping[\s\S]*Stopped picket\.service[\s\S]*Stopped cable/);
   });
@@ -100,7 +100,7 @@ function inAnEnsemble(boards: readonly Board[]): void {
   });
 }
 
-function onOneBoard(board: Board): void {
+function defineSingleBoardTests(board: Board): void {
   async function assertStaysDown(exitCode: number, reason: string): Promise<void> {
     await board.sh('systemctl restart picket || true');
     await waitForOutput(board, 'systemctl is-failed picket', /^failed$/);
@@ -115,8 +115,8 @@ function onOneBoard(board: Board): void {
     assert.match(output, /Picket was not started/);
     assert.match(await board.sh('id -Gn picket'), /^picket gpio$/m);
     for (const unit of ['picket', 'picket-host']) {
-      assert.equal(await propertyOf(board, 'UnitFileState', unit), 'disabled');
-      assert.equal(await propertyOf(board, 'ActiveState', unit), 'inactive');
+      assert.equal(await readUnitProperty(board, 'UnitFileState', unit), 'disabled');
+      assert.equal(await readUnitProperty(board, 'ActiveState', unit), 'inactive');
       assert.equal(await board.sh(`systemd-analyze verify --man=no ${unit}.service`), '');
     }
     assert.equal(await board.sh('dpkg --verify zookeeper picket'), '');
@@ -127,7 +127,7 @@ function onOneBoard(board: Board): void {
     await board.sh('systemctl enable --now picket; /usr/lib/picket/bin/zkCli.sh create /kept yes');
     await waitForStatus(board, /^Serving standalone$/);
     assert.match(await board.sh('/usr/lib/picket/bin/zkServer.sh status'), /Mode: standalone/);
-    const pid = await propertyOf(board, 'MainPID');
+    const pid = await readUnitProperty(board, 'MainPID');
     await assert.rejects(board.sh(`touch /proc/${pid}/root/srv/file`), /Read-only file system/);
   });
 
@@ -140,7 +140,7 @@ function onOneBoard(board: Board): void {
   });
 
   it('lets the watchdog restart a hung server', async () => {
-    assert.equal(await propertyOf(board, 'WatchdogUSec'), '30s');
+    assert.equal(await readUnitProperty(board, 'WatchdogUSec'), '30s');
     const dropIns = '/run/systemd/system/picket.service.d';
     await board.sh(`mkdir ${dropIns}; printf '[Service]\\nWatchdogSec=2\\n' >${dropIns}/short.conf
       systemctl daemon-reload; systemctl restart picket
@@ -150,7 +150,7 @@ function onOneBoard(board: Board): void {
   });
 
   it('lets the host agent open a serial port and kill a hung server', async () => {
-    await board.sh(`systemd-run python3 -c ${quoted(SERIAL_LINE)}
+    await board.sh(`systemd-run python3 -c ${quoteForShell(SERIAL_LINE)}
       echo picket.supervisor.port=/dev/serial0 >>${CONFIG}; systemctl enable --now picket-host`);
     await waitForLog(board, 'picket-host', /serial port open/);
     await board.sh('systemctl kill --kill-whom=main -s STOP picket');
@@ -201,26 +201,26 @@ function onOneBoard(board: Board): void {
 }
 
 /** Runs the commands of a manual page as user pi, and compares their output with the page. */
-async function followPage(name: string): Promise<void> {
+async function runManualPage(name: string): Promise<void> {
   let output = '';
   for (const block of blocksOf(readFile(name))) {
     if (block.language === 'text') assert.match(output, patternOf(block.text), block.place);
     if (block.language !== 'sh' || block.note.startsWith('not run')) continue;
     const outputs = boardsOf(block).map((number) => {
       const script = block.text.replace(/echo 1\b/, `echo ${number}`);
-      return rig.board(number).sh(`cd /home/pi; sudo -u pi bash -ec ${quoted(script)} 2>&1`);
+      return rig.board(number).sh(`cd /home/pi; sudo -u pi bash -ec ${quoteForShell(script)} 2>&1`);
     });
     output = (await Promise.all(outputs)).join('');
   }
 }
 
 /** Resolves to the leader once all three boards are serving. */
-async function settledLeader(): Promise<Board> {
+async function awaitStableLeader(): Promise<Board> {
   return await until('a leader with two followers', 60_000, async () => {
     const boards = rig.boards.slice(0, 3);
     // A rebooting board does not respond.
-    const asked = boards.map((board) => propertyOf(board, 'StatusText').catch(() => ''));
-    const statuses = await Promise.all(asked);
+    const queries = boards.map((board) => readUnitProperty(board, 'StatusText').catch(() => ''));
+    const statuses = await Promise.all(queries);
     const followers = statuses.filter((status) => status.startsWith('Following'));
     return followers.length === 2 && boards[statuses.indexOf('Leading')];
   });

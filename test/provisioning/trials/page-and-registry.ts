@@ -18,9 +18,9 @@ const SERVICE = 'ISyVector/CesVector/SerVector';
 const ENDPOINT = 'http://pi4.local:2060/Vector';
 const SUPER = 'super:sesame';
 const SUPER_DIGEST = `super:${createHash('sha1').update(SUPER).digest('base64')}`;
-const fetched = path.join(site.rig.dir, 'tree.backup');
+const snapshotFile = path.join(site.rig.dir, 'tree.backup');
 
-site.list(
+site.writeInventory(
   [1, 2, 3],
   { 1: 'picket_id=0 picket_isos_port=2058 picket_page=write', 2: 'picket_isos_port=2058' },
   `picket_settings={"DigestAuthenticationProvider.superDigest": "${SUPER_DIGEST}"}`,
@@ -30,20 +30,20 @@ function curl(...args: string[]): Promise<string> {
   return run('curl', ['-sS', '--fail-with-body', '--noproxy', '*', '--max-time', '10', ...args]);
 }
 
-function registry({ address }: Board, entry: string, ...args: string[]): Promise<string> {
+function queryRegistry({ address }: Board, entry: string, ...args: string[]): Promise<string> {
   return curl(`http://${address}:2058/ISoS/${entry}`, ...args);
 }
 
 function register(board: Board): Promise<string> {
   const put = ['-X', 'PUT', '-d', JSON.stringify({ endpoint: ENDPOINT })];
   return until(`${board.name} to take a registration`, WAIT_MS, () =>
-    registry(board, `${SERVICE}/pi4?ttl=40`, ...put).catch(() => undefined),
+    queryRegistry(board, `${SERVICE}/pi4?ttl=40`, ...put).catch(() => undefined),
   );
 }
 
-async function registriesAreListed(): Promise<void> {
+async function awaitRegistries(): Promise<void> {
   await until('both registries to list themselves', WAIT_MS, async () => {
-    return /"server0".*"server2"/.test(await registry(second, 'ISystem0').catch(() => ''));
+    return /"server0".*"server2"/.test(await queryRegistry(second, 'ISystem0').catch(() => ''));
   });
 }
 
@@ -57,13 +57,13 @@ test('site exposes the web UI and the registry only on the boards that enable th
   }
   await assert.rejects(curl(`${page}/commands/ruok`), /available only on localhost/);
   await assert.rejects(curl(`http://${second.address}:8080`), /Failed to connect/);
-  await registriesAreListed();
-  await assert.rejects(registry(third, 'ISystem0'), /Failed to connect/);
+  await awaitRegistries();
+  await assert.rejects(queryRegistry(third, 'ISystem0'), /Failed to connect/);
 });
 
 test('isos.home.arpa resolves only to boards with a registry', async () => {
-  const found = await third.sh("getent hosts isos.home.arpa | cut -d ' ' -f 1 | sort");
-  assert.deepEqual(found.trim().split('\n'), [first.address, second.address]);
+  const addresses = await third.sh("getent hosts isos.home.arpa | cut -d ' ' -f 1 | sort");
+  assert.deepEqual(addresses.trim().split('\n'), [first.address, second.address]);
 });
 
 test('a lease survives a power cut of the board that granted it', async (t) => {
@@ -71,7 +71,7 @@ test('a lease survives a power cut of the board that granted it', async (t) => {
   await first.cutPower();
   t.after(() => first.powerOn());
   assert.match(await register(second), /"unchanged"/);
-  assert.equal(await registry(second, `${SERVICE}?any`), ENDPOINT);
+  assert.equal(await queryRegistry(second, `${SERVICE}?any`), ENDPOINT);
 });
 
 test('a backup is restored over built-in registry entries, but not over a registered system', async () => {
@@ -80,22 +80,22 @@ test('a backup is restored over built-in registry entries, but not over a regist
   const snapshot = await second.sh(`python3 -c 'import urllib.request as u
 login = {"Authorization": "digest ${SUPER}"}
 print(u.urlopen(u.Request("http://localhost:8080/commands/snapshot", None, login)).read().hex())'`);
-  fs.writeFileSync(fetched, snapshot.trim(), 'hex');
+  fs.writeFileSync(snapshotFile, snapshot.trim(), 'hex');
   const [name = ''] = fs.readdirSync(path.join(site.rig.dir, 'backups'));
   const backup = `picket_backup=${path.join(site.rig.dir, 'backups', name)}`;
-  await site.refuses(/holds data/, 'restore', '-e', backup);
+  await site.assertRefused(/holds data/, 'restore', '-e', backup);
   await site.play('reset', '-e', 'picket_confirm=kitchen');
   await site.play('site');
-  await registriesAreListed();
-  await assert.rejects(registry(first, SERVICE), /404/);
+  await awaitRegistries();
+  await assert.rejects(queryRegistry(first, SERVICE), /404/);
   await site.play('restore', '-e', backup);
-  assert.match(await registry(first, 'ISyVector'), /SerVector/);
+  assert.match(await queryRegistry(first, 'ISyVector'), /SerVector/);
 });
 
 test('a backup that was fetched over HTTP is restored on fresh boards', async () => {
   await site.play('reset', '-e', 'picket_confirm=kitchen');
-  await site.play('restore', '-e', `picket_backup=${fetched}`);
-  assert.match(await registry(first, 'ISyVector'), /SerVector/);
+  await site.play('restore', '-e', `picket_backup=${snapshotFile}`);
+  assert.match(await queryRegistry(first, 'ISyVector'), /SerVector/);
   await register(second);
-  assert.equal(await registry(first, `${SERVICE}?any`), ENDPOINT);
+  assert.equal(await queryRegistry(first, `${SERVICE}?any`), ENDPOINT);
 });

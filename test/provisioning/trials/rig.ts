@@ -10,7 +10,7 @@ const board = rig.board(1);
 const inventory = 'board1,board2';
 after(() => rig.stop());
 
-function playbookOf(task: object): string {
+function writePlaybook(task: object): string {
   const file = path.join(rig.dir, 'play.yml');
   const play = `{hosts: all, become: true, gather_facts: false, tasks: [${JSON.stringify(task)}]}`;
   fs.writeFileSync(file, `- ${play}\n`);
@@ -31,7 +31,7 @@ test('a board without power is unreachable, and keeps only what it flushed', asy
   await board.put(import.meta.filename, '/srv/new/kept');
   await board.sh('sync -f /srv; echo lost >/srv/new/lost');
   await board.cutPower();
-  const { output } = await rig.play(playbookOf({ ping: {} }), { inventory }).done;
+  const { output } = await rig.play(writePlaybook({ ping: {} }), { inventory }).done;
   assert.match(output, /\[board1\]: UNREACHABLE/);
   assert.match(output, /ok: \[board2\]/);
   await board.powerOn();
@@ -40,13 +40,13 @@ test('a board without power is unreachable, and keeps only what it flushed', asy
 
 test('Ansible reboots the boards', async () => {
   await board.sh('touch /run/before');
-  const { output, changed } = await rig.play(playbookOf({ reboot: {} }), { inventory }).done;
+  const { output, changed } = await rig.play(writePlaybook({ reboot: {} }), { inventory }).done;
   assert.equal(changed, 2, output);
   await board.sh('test ! -e /run/before');
 });
 
 test('a run can be killed at a given line of its output', async () => {
-  const play = rig.play(playbookOf({ command: 'tail -f /dev/null' }), {
+  const play = rig.play(writePlaybook({ command: 'tail -f /dev/null' }), {
     inventory,
     onLine: (line) => line.startsWith('TASK') && play.kill(),
   });
@@ -55,6 +55,6 @@ test('a run can be killed at a given line of its output', async () => {
 
 test('a new SD card retains no old data, and can install packages', async () => {
   await board.sh('touch /srv/old; sync -f /srv');
-  await board.newCard();
+  await board.reflash();
   await board.sh('test ! -e /srv/old; apt-get install -y chrony; chronyc tracking');
 });

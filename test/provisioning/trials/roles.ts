@@ -12,15 +12,15 @@ import { buildPackage } from '../../helpers/commands/debian-package.ts';
 import { until } from '../../helpers/system/processes.ts';
 import type { Play, PlayResult } from '../rig/play.ts';
 import { Rig } from '../rig/rig.ts';
-import { makeStick, STICK, STICK_LINKS_SCRIPT } from '../rig/stick.ts';
+import { createUsbPartition, USB_PARTITION, USB_LINKS_SCRIPT } from '../rig/stick.ts';
 
 const TIMEOUT_MS = 120_000;
 const PASSWORD = "secret-of the 'peers' $ä\"";
 const STATE = 'find /etc /boot /var/lib/dpkg -printf "%p %T@\\n" | sort | md5sum';
 
-const rig = await Rig.start({ boards: 2, binds: [await makeStick()] });
+const rig = await Rig.start({ boards: 2, binds: [await createUsbPartition()] });
 after(() => rig.stop());
-const [pi, plain] = [rig.board(1), rig.board(2)];
+const [pi, debianBoard] = [rig.board(1), rig.board(2)];
 const inventory = path.join(rig.dir, 'inventory.yml');
 const playbook = path.join(rig.dir, 'roles.yml');
 fs.writeFileSync(
@@ -28,13 +28,13 @@ fs.writeFileSync(
   `all:
   hosts:
     board1:
-      picket_base_partition: ${STICK}
+      picket_base_partition: ${USB_PARTITION}
       picket_power: supervisor,board=1
       picket_supervisor_port: /dev/serial0
       picket_settings: {picket.mainsLost: gpio6}
     board2:
   vars:
-    picket_addresses: {board1: ${pi.address}, board2: ${plain.address}}
+    picket_addresses: {board1: ${pi.address}, board2: ${debianBoard.address}}
     picket_mqtt_password: ${JSON.stringify(PASSWORD)}
     picket_mqtt_users: {panel: secret-of-the-panel}
 `,
@@ -50,7 +50,7 @@ fs.writeFileSync(
     - {role: picket.cluster.host, tags: host, when: inventory_hostname == 'board1'}
 `,
 );
-await pi.sh(`${STICK_LINKS_SCRIPT}
+await pi.sh(`${USB_LINKS_SCRIPT}
   mount -t tmpfs tmpfs /sys/firmware
   mkdir -p /boot/firmware /sys/firmware/devicetree/base
   printf 'Raspberry Pi 4 Model B Rev 1.4\\0' >/sys/firmware/devicetree/base/model
@@ -71,58 +71,58 @@ function start(options: string): Play {
   return rig.play(playbook, { inventory, args });
 }
 
-async function succeeds(options: string): Promise<PlayResult> {
+async function assertSucceeds(options: string): Promise<PlayResult> {
   const result = await start(options).done;
   assert.equal(result.code, 0, result.output);
   assert.doesNotMatch(result.output, /secret-of|WARNING/);
   return result;
 }
 
-async function refuses(options: string, why: RegExp): Promise<void> {
+async function assertRefused(options: string, pattern: RegExp): Promise<void> {
   const { code, output } = await start(options).done;
   assert.equal(code, 2, output);
-  assert.match(output, why);
+  assert.match(output, pattern);
 }
 
 async function publish(login: object, port = 1883): Promise<void> {
   const options = { ...login, protocolVersion: 5, reconnectPeriod: 0 } as const;
-  const client = await connectAsync(`mqtt://${plain.address}:${port}`, options);
+  const client = await connectAsync(`mqtt://${debianBoard.address}:${port}`, options);
   await client.publishAsync('picket/a', 'b', { qos: 1 }).finally(() => client.end(true));
 }
 
 test('--check on fresh boards lists the changes and makes none', async () => {
   const states = (): Promise<string[]> => Promise.all(rig.boards.map((it) => it.sh(STATE)));
   const before = await states();
-  const { changed, output } = await succeeds('--check --diff');
+  const { changed, output } = await assertSucceeds('--check --diff');
   assert.equal(changed, 4);
   assert.match(output, /mkfs\.ext4.*install mosquitto.*start picket-host/s);
   assert.deepEqual(await states(), before);
-  await pi.sh(`test ! -e /run/reboot-required; test -z "$(wipefs ${STICK})"`);
+  await pi.sh(`test ! -e /run/reboot-required; test -z "$(wipefs ${USB_PARTITION})"`);
 });
 
 test('base neither formats nor hides existing data', async () => {
-  await pi.sh(`mkfs.ext2 -q ${STICK}`);
-  await refuses('-l board1', /picket_base_partition .* holds ext2/);
-  await pi.sh(`mkfs.ext4 -qF -d /etc/apt ${STICK}`);
-  await refuses('-l board1', /files that do not belong to Picket/);
-  await pi.sh(`wipefs --all ${STICK}; mkdir /var/lib/picket; touch /var/lib/picket/myid`);
-  await refuses('-l board1', /would hide the files/);
+  await pi.sh(`mkfs.ext2 -q ${USB_PARTITION}`);
+  await assertRefused('-l board1', /picket_base_partition .* holds ext2/);
+  await pi.sh(`mkfs.ext4 -qF -d /etc/apt ${USB_PARTITION}`);
+  await assertRefused('-l board1', /files that do not belong to Picket/);
+  await pi.sh(`wipefs --all ${USB_PARTITION}; mkdir /var/lib/picket; touch /var/lib/picket/myid`);
+  await assertRefused('-l board1', /would hide the files/);
   await pi.sh('rm -r /var/lib/picket');
 });
 
 test('the next run completes an installation that lost power', async () => {
   // Make adduser hang until the next boot, which pauses the package's script halfway.
-  await plain.sh(`mkfifo /run/reached
+  await debianBoard.sh(`mkfifo /run/reached
     printf '#!/bin/sh\\necho >/run/reached; tail -f /dev/null' >/srv/adduser
     chmod +x /srv/adduser; mount --bind /srv/adduser /usr/sbin/adduser`);
   const play = start('-l board2');
-  await plain.sh('cat /run/reached');
-  await plain.cutPower();
+  await debianBoard.sh('cat /run/reached');
+  await debianBoard.cutPower();
   play.kill();
-  await plain.powerOn();
-  assert.match(await plain.sh('dpkg --audit || true'), /half configured/);
-  await succeeds('-t base,mosquitto --diff -vvv');
-  assert.equal(await plain.sh('dpkg --audit'), '');
+  await debianBoard.powerOn();
+  assert.match(await debianBoard.sh('dpkg --audit || true'), /half configured/);
+  await assertSucceeds('-t base,mosquitto --diff -vvv');
+  assert.equal(await debianBoard.sh('dpkg --audit'), '');
 });
 
 test('base sets up both boards, and only the Pi requires a reboot', async () => {
@@ -131,8 +131,8 @@ test('base sets up both boards, and only the Pi requires a reboot', async () => 
   assert.match(await pi.sh('findmnt /var/lib/picket'), /ext4 .*noatime/);
   await pi.sh('test -e /run/reboot-required; systemctl is-enabled fstrim.timer');
   await assert.rejects(pi.sh('systemctl is-enabled dphys-swapfile'));
-  await plain.sh('test ! -e /run/reboot-required; ls /run/log/journal/*/system.journal');
-  assert.match(await plain.sh('systemctl show -p RuntimeWatchdogUSec'), /=14s/);
+  await debianBoard.sh('test ! -e /run/reboot-required; ls /run/log/journal/*/system.journal');
+  assert.match(await debianBoard.sh('systemctl show -p RuntimeWatchdogUSec'), /=14s/);
   assert.match(await pi.sh('systemctl show -p RuntimeWatchdogUSec'), /=1min/);
   assert.match(await pi.sh('cat /etc/default/chrony'), /^DAEMON_OPTS="-F 1 -s"$/m);
   await pi.sh('test -e /var/lib/chrony/chrony.drift');
@@ -143,16 +143,16 @@ test('the broker lets servers publish, lets other users connect, and rejects eve
   await assert.rejects(publish({ username: 'panel', password: 'secret-of-the-panel' }), /Publish/);
   await assert.rejects(publish({ username: 'picket', password: 'wrong' }), /Connection refused/);
   await assert.rejects(publish({}), /Connection refused/);
-  const log = await plain.sh('journalctl');
+  const log = await debianBoard.sh('journalctl');
   assert.match(log, /New client connected/);
   assert.doesNotMatch(log, /secret-of/);
-  assert.doesNotMatch(await plain.sh('cat /var/log/mosquitto/*'), /New client connected/);
+  assert.doesNotMatch(await debianBoard.sh('cat /var/log/mosquitto/*'), /New client connected/);
 });
 
 test('host starts the service with polkit, GPIO and a free serial port', async () => {
   await pi.put(await buildPackage({ out: rig.dir }), '/srv/picket.deb');
   await pi.sh('apt-get install -y /srv/picket.deb; systemctl enable --now picket');
-  await succeeds('-t host');
+  await assertSucceeds('-t host');
   const host = '$(systemctl show --value -p MainPID picket-host)';
   assert.match(await pi.sh(`command -v gpiomon; ps -o supgrp= ${host}`), /,gpio/);
   await pi.sh(`pkcheck --action-id org.freedesktop.login1.power-off --process ${host}`);
@@ -162,45 +162,45 @@ test('host starts the service with polkit, GPIO and a free serial port', async (
 
 test('without a time server, one board synchronizes its clock with the other', async () => {
   await until('board2 to follow board1', TIMEOUT_MS, async () => {
-    return (await plain.sh('chronyc -n tracking')).includes(pi.address);
+    return (await debianBoard.sh('chronyc -n tracking')).includes(pi.address);
   });
 });
 
 test('a second run changes nothing, even after a power cut', async () => {
-  assert.equal((await succeeds('--check')).changed, 0);
+  assert.equal((await assertSucceeds('--check')).changed, 0);
   for (const board of rig.boards) {
     await board.cutPower();
     await board.powerOn();
     await board.sh('systemctl is-system-running --wait || true');
   }
-  const { changed, output } = await succeeds('--diff');
+  const { changed, output } = await assertSucceeds('--diff');
   assert.equal(changed, 0, output);
 });
 
 test('changed variables take effect without restarting the server', async () => {
-  const peer = 'systemctl is-active picket; systemctl show -p MainPID picket';
-  const before = await pi.sh(peer);
-  await succeeds(
+  const statusCommand = 'systemctl is-active picket; systemctl show -p MainPID picket';
+  const before = await pi.sh(statusCommand);
+  await assertSucceeds(
     '-e picket_host=false -e picket_base_clock=false -e picket_base_watchdog=false ' +
       '-e picket_base_journald=false -e picket_mqtt_anonymous=true -e picket_mqtt_port=1884',
   );
-  assert.equal(await pi.sh(peer), before);
+  assert.equal(await pi.sh(statusCommand), before);
   assert.match(await pi.sh('systemctl show picket-host'), /ActiveState=inactive.*State=disabled/s);
-  assert.match(await plain.sh('systemctl show -p RuntimeWatchdogUSec'), /=0/);
-  assert.equal(await plain.sh('chronyc -c sources; ls /run/log/journal'), '');
+  assert.match(await debianBoard.sh('systemctl show -p RuntimeWatchdogUSec'), /=0/);
+  assert.equal(await debianBoard.sh('chronyc -c sources; ls /run/log/journal'), '');
   assert.equal(await pi.sh('ls /run/log/journal'), '');
   await assert.rejects(publish({}, 1884), /Publish/);
 });
 
 test('mosquitto refuses to run without a password, or on a broker that it does not manage', async () => {
-  await refuses('-t mosquitto -e picket_mqtt_password=', /picket_mqtt_password is not set/);
-  await plain.sh('echo allow_anonymous true >/etc/mosquitto/conf.d/own.conf');
-  await refuses('-t mosquitto', /own\.conf sets allow_anonymous/);
+  await assertRefused('-t mosquitto -e picket_mqtt_password=', /picket_mqtt_password is not set/);
+  await debianBoard.sh('echo allow_anonymous true >/etc/mosquitto/conf.d/own.conf');
+  await assertRefused('-t mosquitto', /own\.conf sets allow_anonymous/);
 });
 
 test('without its partition, the board boots but the server does not start', async () => {
   await pi.cutPower();
-  await plain.sh(`wipefs --all ${STICK}`);
+  await debianBoard.sh(`wipefs --all ${USB_PARTITION}`);
   await pi.powerOn();
   await assert.rejects(pi.sh('systemctl start picket'), /dependency/);
   assert.equal(await pi.sh('ls -A /var/lib/picket'), '');

@@ -11,7 +11,7 @@ import { Site } from '../site.ts';
 const site = await Site.start({ boards: 3 });
 after(() => site.rig.stop());
 
-async function addPackageOf(release: Release): Promise<void> {
+async function addReleasePackage(release: Release): Promise<void> {
   const file = path.join(buildReleased(release).directory, 'dist/deploy/debian/make-package.js');
   const { makePackage }: typeof import('../../../deploy/debian/make-package.ts') = await import(
     pathToFileURL(file).href
@@ -29,14 +29,14 @@ async function install(playbook: string, version: string): Promise<void> {
 // 0.1.0 had no Debian package. The `takeover` trial covers it.
 for (const release of RELEASES.filter(({ version }) => version !== '0.1.0')) {
   test(`from ${release.version} and back, under load`, async (t) => {
-    await Promise.all(site.rig.boards.map((board) => board.newCard()));
-    await addPackageOf(release);
+    await Promise.all(site.rig.boards.map((board) => board.reflash()));
+    await addReleasePackage(release);
     await install('site', release.version);
-    const seen = await Load.during(site, async (load) => {
+    const summary = await Load.runWith(site, async (load) => {
       await install('upgrade', packageVersion());
       await install('upgrade', release.version);
-      assert.deepEqual(load.strayLosses, []);
+      assert.deepEqual(load.unexpectedDisconnects, []);
     });
-    t.diagnostic(seen);
+    t.diagnostic(summary);
   });
 }

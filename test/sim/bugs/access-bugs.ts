@@ -1,20 +1,20 @@
 /** Bugs in access control and quotas. */
 import type { Bug } from './bug.ts';
-import { busy, calm, changing } from './narrow.ts';
+import { busyPlan, faultFreePlan, failoverPlan } from './narrow.ts';
 
 export const ACCESS_BUGS: readonly Bug[] = [
   {
     name: 'list-guards-only-after-its-commit',
-    what: 'a write pipelined after a setACL is checked against the old ACL',
+    description: 'a write pipelined after a setACL is checked against the old ACL',
     file: 'core/request/prepare',
     from: '{ ...viewOf(node), acl, aversion }',
     to: '{ ...viewOf(node), aversion }',
-    narrow: calm,
+    narrow: faultFreePlan,
     seedsMax: 10,
   },
   {
     name: 'delete-asks-the-wrong-znode',
-    what: 'delete checks the ACL of the znode instead of its parent',
+    description: 'delete checks the ACL of the znode instead of its parent',
     file: 'core/request/prepare',
     from: `if (!scope.isAllowed(parent.acl, Perms.delete))
         return errorTxn(ErrorCode.noAuth);
@@ -22,61 +22,61 @@ export const ACCESS_BUGS: readonly Bug[] = [
     to: `const node = overlay.get(path);
     if (node !== null && !scope.isAllowed(node.acl, Perms.delete))
         return errorTxn(ErrorCode.noAuth);`,
-    narrow: calm,
+    narrow: faultFreePlan,
     seedsMax: 10,
   },
   {
     name: 'ids-lost-when-resent',
-    what: 'a write that is resent to the next leader loses its credentials',
+    description: 'a write that is resent to the next leader loses its credentials',
     file: 'sessions/client-service',
     from: 'upstream.request(session.id, item.xid, item.opCode, item.body, item.ids);',
     to: 'upstream.request(session.id, item.xid, item.opCode, item.body, item.ids.slice(0, 1));',
-    narrow: changing,
+    narrow: failoverPlan,
     seedsMax: 60,
   },
   {
     name: 'event-for-who-may-not-read',
-    what: 'a watch fires for a znode that its session may no longer read',
+    description: 'a watch fires for a znode that its session may no longer read',
     file: 'sessions/client-session',
     from: 'if (isHidden)',
     to: 'if (false)',
-    narrow: calm,
+    narrow: faultFreePlan,
     seedsMax: 20,
   },
   {
     name: 'hashes-shown-to-all',
-    what: 'any client that may read a znode sees the password hashes in its ACL',
+    description: 'any client that may read a znode sees the password hashes in its ACL',
     file: 'sessions/reads/read-request',
     from: 'isAdmin ? node.acl : maskDigest(node.acl)',
     to: 'node.acl',
-    narrow: calm,
+    narrow: faultFreePlan,
     seedsMax: 10,
   },
   {
     name: 'quota-forgotten-by-snapshots',
-    what: 'a tree loaded from a snapshot has no quotas',
+    description: 'a tree loaded from a snapshot has no quotas',
     file: 'core/tree/tree-image',
     from: 'this.tree.quotas.rebuild();',
     to: '',
-    narrow: busy,
+    narrow: busyPlan,
     seedsMax: 40,
   },
   {
     name: 'deleted-znodes-use-up-a-quota',
-    what: 'a deletion reduces the byte count of a quota but not the znode count',
+    description: 'a deletion reduces the byte count of a quota but not the znode count',
     file: 'core/tree/quota',
-    from: 'this.count(path, -node.dataLength, -1);',
-    to: 'this.count(path, -node.dataLength, 0);',
-    narrow: calm,
+    from: 'this.updateUsage(path, -node.dataLength, -1);',
+    to: 'this.updateUsage(path, -node.dataLength, 0);',
+    narrow: faultFreePlan,
     seedsMax: 10,
   },
   {
     name: 'quota-without-its-own-znode',
-    what: 'a recount omits the znode that has the quota',
+    description: 'a recount omits the znode that has the quota',
     file: 'core/tree/quota',
-    from: 'top.descendants + 1',
-    to: 'top.descendants',
-    narrow: calm,
+    from: 'subtreeRoot.descendants + 1',
+    to: 'subtreeRoot.descendants',
+    narrow: faultFreePlan,
     seedsMax: 10,
   },
 ];

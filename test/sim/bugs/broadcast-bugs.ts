@@ -9,7 +9,7 @@ const smallWithObservers = (plan: Plan): Plan => withBoards(plan, 3, 3);
 export const BROADCAST_BUGS: readonly Bug[] = [
   {
     name: 'acknowledged-on-arrival',
-    what: 'a follower acknowledges a proposal before it is on disk',
+    description: 'a follower acknowledges a proposal before it is on disk',
     file: 'core/zab/learner/learner',
     from: 'return this.acks.append(entries);',
     to:
@@ -19,7 +19,7 @@ export const BROADCAST_BUGS: readonly Bug[] = [
   },
   {
     name: 'applied-when-proposed',
-    what: 'the leader applies its proposals without waiting for a quorum',
+    description: 'the leader applies its proposals without waiting for a quorum',
     file: 'core/zab/leader/leader',
     from: 'const held = this.acks.heldAbove(history.committed);',
     to: 'const held = history.last;',
@@ -27,11 +27,11 @@ export const BROADCAST_BUGS: readonly Bug[] = [
   },
   {
     name: 'observers-counted',
-    what: 'observers count toward a quorum',
+    description: 'observers count toward a quorum',
     file: 'core/zab/quorum-verifier',
     from: 'if (this.participants.has(sid))\n                votes++;',
     to: 'votes++;',
-    also: {
+    extraPatch: {
       file: 'core/zab/leader/learner-handler',
       from: 'this.isObserver = info.isObserver || ',
       to: 'this.isObserver = false && ',
@@ -41,7 +41,7 @@ export const BROADCAST_BUGS: readonly Bug[] = [
   },
   {
     name: 'observers-miss-transactions',
-    what: 'one INFORM in eight does not reach the observers',
+    description: 'one INFORM in eight does not reach the observers',
     file: 'core/zab/leader/learner-handler',
     from: "ctx.send(link, { type: 'inform', zxid, txn });",
     to: "if (zxid % 8 !== 0) ctx.send(link, { type: 'inform', zxid, txn });",

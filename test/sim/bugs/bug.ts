@@ -14,9 +14,9 @@ export interface Patch {
 export interface Bug extends Patch {
   readonly name: string;
   /** The resulting misbehavior, in one line. */
-  readonly what: string;
+  readonly description: string;
   /** Disables a second safeguard that would otherwise mask the bug. */
-  readonly also?: Patch;
+  readonly extraPatch?: Patch;
   /** The bug must be found within this many seeds; 0 if only `test` finds it. */
   readonly seedsMax: number;
   /** The test that finds it, relative to dist/test and without `.test.js`. */

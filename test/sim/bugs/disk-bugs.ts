@@ -8,11 +8,11 @@ const WRITE = 'this.segments.write(bodies, committed, (error, bytes) => {';
 const RECYCLED = 'this.inSeries(steps, (error) => {\n            if (error === null && isKept)';
 
 /** Replaces faults that are unrelated to disks with bit rot. */
-function withMoreRot(plan: Plan): Plan {
+function addBitRot(plan: Plan): Plan {
   const faults = plan.faults.map((fault): TimedFault => {
     const { kind, atMs, forMs } = fault;
-    const isOther = kind === 'moveClients' || kind === 'slow' || kind === 'clockJump';
-    if (!isOther && kind !== 'clockDrift' && kind !== 'failStop') return fault;
+    const isUnrelated = kind === 'moveClients' || kind === 'slow' || kind === 'clockJump';
+    if (!isUnrelated && kind !== 'clockDrift' && kind !== 'failStop') return fault;
     const target = 1 + (Math.floor(atMs) % plan.participants);
     const place = (Math.floor(atMs) % 1000) / 1000;
     return { kind: 'bitRot', target, how: 'bit', place, cutsPower: true, atMs, forMs };
@@ -23,7 +23,7 @@ function withMoreRot(plan: Plan): Plan {
 export const DISK_BUGS: readonly Bug[] = [
   {
     name: 'durable-before-the-flush',
-    what: 'the journal reports a batch as durable when it submits the write',
+    description: 'the journal reports a batch as durable when it submits the write',
     file: 'log/journal/journal',
     from: WRITE,
     to: `for (const append of appends.splice(0)) append.onDurable(); ${WRITE}`,
@@ -31,7 +31,7 @@ export const DISK_BUGS: readonly Bug[] = [
   },
   {
     name: 'never-flushed',
-    what: 'the journal writes and does not flush',
+    description: 'the journal writes and does not flush',
     file: 'log/journal/recovery',
     from: "segmentName(seq)), 'durable')",
     to: "segmentName(seq)), 'update')",
@@ -39,7 +39,7 @@ export const DISK_BUGS: readonly Bug[] = [
   },
   {
     name: 'failed-write-ignored',
-    what: 'a failed write counts as successful',
+    description: 'a failed write counts as successful',
     file: 'log/journal/segment-writer',
     from: 'return done(error, 0);',
     to: 'error = null;',
@@ -47,7 +47,7 @@ export const DISK_BUGS: readonly Bug[] = [
   },
   {
     name: 'failed-write-tried-again',
-    what: 'a failed write is retried, although the retry does not report lost pages',
+    description: 'a failed write is retried, although the retry does not report lost pages',
     file: 'log/journal/segment-writer',
     from: 'return done(error, 0);',
     to:
@@ -58,7 +58,7 @@ export const DISK_BUGS: readonly Bug[] = [
   },
   {
     name: 'read-means-durable',
-    what: 'recovery treats data as durable that may be only in the page cache',
+    description: 'recovery treats data as durable that may be only in the page cache',
     file: 'log/journal/journal-reader',
     from: 'const scan = scanSegment(last, null);',
     to:
@@ -68,7 +68,7 @@ export const DISK_BUGS: readonly Bug[] = [
   },
   {
     name: 'one-seed-for-all-segments',
-    what: 'stale records in a recycled segment have valid checksums',
+    description: 'stale records in a recycled segment have valid checksums',
     file: 'replica/store',
     from: 'newSeed: options.newSeed ??',
     to: 'newSeed: (() => 7) ??',
@@ -76,7 +76,7 @@ export const DISK_BUGS: readonly Bug[] = [
   },
   {
     name: 'spare-used-too-early',
-    what: 'a segment is recycled before its rename is durable',
+    description: 'a segment is recycled before its rename is durable',
     file: 'log/journal/segment-pool',
     from: `(next) => disk.syncDirectory(directory, next),\n        ];\n        ${RECYCLED}`,
     to: `];\n        ${RECYCLED}`,
@@ -84,7 +84,7 @@ export const DISK_BUGS: readonly Bug[] = [
   },
   {
     name: 'uncommitted-tail-recovered',
-    what: 'recovery applies the whole log, including uncommitted transactions',
+    description: 'recovery applies the whole log, including uncommitted transactions',
     file: 'log/journal/replay',
     from: 'zxid > this.fold.committed',
     to: 'false',
@@ -92,27 +92,27 @@ export const DISK_BUGS: readonly Bug[] = [
   },
   {
     name: 'checksums-not-checked',
-    what: 'recovery accepts records with a bad checksum',
+    description: 'recovery accepts records with a bad checksum',
     file: 'log/journal/record',
     from:
       'if (crc32(bytes.subarray(offset + 4, payloadEnd), key.seed) !== crc)\n' +
       '        return null;',
     to: '',
     seedsMax: 80,
-    narrow: withMoreRot,
+    narrow: addBitRot,
   },
   {
     name: 'damage-taken-for-a-torn-tail',
-    what: 'recovery truncates the journal at the first bad record, even if valid ones follow',
+    description: 'recovery truncates the journal at the first bad record, even if valid ones follow',
     file: 'log/journal/segment-reader',
     from: 'if (found.batch !== holeBatch || found.type === RecordType.mark) {',
     to: 'if (false) {',
     seedsMax: 80,
-    narrow: withMoreRot,
+    narrow: addBitRot,
   },
   {
     name: 'new-segment-not-flushed',
-    what: 'recovery does not flush the segment that it creates',
+    description: 'recovery does not flush the segment that it creates',
     file: 'log/journal/segment-pool',
     from: "disk.open(spare, 'durable',",
     to: "disk.open(spare, 'update',",

@@ -1,18 +1,18 @@
 /** Bugs in handling a dying gasp, which must never affect quorums. */
-import { dyingGaspPlanOf } from '../host-plans.ts';
+import { generateDyingGaspPlan } from '../host-plans.ts';
 import type { Plan } from '../plan.ts';
 import type { Bug } from './bug.ts';
 
 /** Even seeds combine false dying gasps with all other faults. */
-const falseGasps = ({ seed, durationMs }: Plan): Plan => dyingGaspPlanOf(2 * seed, durationMs);
+const falseGasps = ({ seed, durationMs }: Plan): Plan => generateDyingGaspPlan(2 * seed, durationMs);
 /** Odd seeds have only false dying gasps and fail-stops. */
 const onlyFalseGasps = ({ seed, durationMs }: Plan): Plan =>
-  dyingGaspPlanOf(2 * seed + 1, durationMs);
+  generateDyingGaspPlan(2 * seed + 1, durationMs);
 
 export const DYING_GASP_BUGS: readonly Bug[] = [
   {
     name: 'announced-peer-leaves-the-quorum',
-    what: 'a dying gasp shrinks the quorum size until the server is seen again',
+    description: 'a dying gasp shrinks the quorum size until the server is seen again',
     file: 'core/zab/peer',
     from: 'this.lose(sid);\n        if (this.learner?.leader === sid)',
     to:
@@ -28,7 +28,7 @@ export const DYING_GASP_BUGS: readonly Bug[] = [
   },
   {
     name: 'announced-leader-agrees-with-its-successor',
-    what: "after a dying gasp, the old leader counts toward the new leader's quorum",
+    description: "after a dying gasp, the old leader counts toward the new leader's quorum",
     file: 'core/zab/peer',
     from: 'if (this.learner?.leader === sid)',
     to:
@@ -42,7 +42,7 @@ export const DYING_GASP_BUGS: readonly Bug[] = [
   },
   {
     name: 'announced-peer-never-heard-again',
-    what: "a live server's votes are ignored after a false dying gasp",
+    description: "a live server's votes are ignored after a false dying gasp",
     file: 'core/zab/peer',
     from: 'this.lose(sid);\n        if (this.learner?.leader === sid)',
     to:
@@ -54,7 +54,7 @@ export const DYING_GASP_BUGS: readonly Bug[] = [
   },
   {
     name: 'recorded-last-words-believed',
-    what: 'a dying gasp applies to any incarnation of the server',
+    description: 'a dying gasp applies to any incarnation of the server',
     file: 'core/zab/incarnations',
     from: 'return this.bySid.get(sid) === boot && this.bySid.delete(sid);',
     to: 'return this.bySid.delete(sid);',

@@ -4,7 +4,7 @@ import type { Bug } from './bug.ts';
 export const ELECTION_BUGS: readonly Bug[] = [
   {
     name: 'quorum-minus-one',
-    what: 'half of the voters count as a majority',
+    description: 'half of the voters count as a majority',
     file: 'core/zab/quorum-verifier',
     from: 'return votes * 2 > this.participants.size;',
     to: 'return votes * 2 + 1 >= this.participants.size;',
@@ -12,7 +12,7 @@ export const ELECTION_BUGS: readonly Bug[] = [
   },
   {
     name: 'votes-ignore-the-history',
-    what: 'the election ignores zxids, so the highest sid wins',
+    description: 'the election ignores zxids, so the highest sid wins',
     file: 'core/zab/election/vote',
     from: 'if (a.zxid !== b.zxid)\n        return a.zxid > b.zxid;',
     to: '',
@@ -20,7 +20,7 @@ export const ELECTION_BUGS: readonly Bug[] = [
   },
   {
     name: 'promise-forgotten',
-    what: 'a learner sends ACKEPOCH without updating acceptedEpoch',
+    description: 'a learner sends ACKEPOCH without updating acceptedEpoch',
     file: 'core/zab/learner/learner',
     from: 'this.ctx.promise(epoch, () => {',
     to: 'this.ackEpoch(this.ctx.history.currentEpoch); void (() => {',
@@ -28,7 +28,7 @@ export const ELECTION_BUGS: readonly Bug[] = [
   },
   {
     name: 'epoch-reused',
-    what: 'a leader reuses its last accepted epoch',
+    description: 'a leader reuses its last accepted epoch',
     file: 'core/zab/leader/epoch-choice',
     from: 'let epoch = ctx.history.acceptedEpoch + 1;',
     to: 'let epoch = ctx.history.acceptedEpoch;',
@@ -36,7 +36,7 @@ export const ELECTION_BUGS: readonly Bug[] = [
   },
   {
     name: 'leader-without-touch-goes-on',
-    what: 'a leader keeps leading without heartbeats from a quorum',
+    description: 'a leader keeps leading without heartbeats from a quorum',
     file: 'core/zab/leader/leader-heartbeat',
     from: 'if (this.ctx.nowMs < this.graceEndMs)\n            return true;',
     to: 'return true;',
@@ -44,7 +44,7 @@ export const ELECTION_BUGS: readonly Bug[] = [
   },
   {
     name: 'silent-leader-followed-for-ever',
-    what: 'a learner never times out on an unresponsive leader',
+    description: 'a learner never times out on an unresponsive leader',
     file: 'core/zab/learner/leader-monitor',
     from: 'const overdueMs = nowMs - this.sinceMs - limitMs;',
     to: 'const overdueMs = 0; this.sinceMs = nowMs;',

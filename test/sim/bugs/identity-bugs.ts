@@ -1,14 +1,14 @@
 /** Bugs in how servers distinguish their ensemble's data from foreign or stale data. */
-import { identityPlanOf } from '../foreign-data.ts';
+import { generateIdentityPlan } from '../foreign-data.ts';
 import type { Plan } from '../plan.ts';
 import type { Bug } from './bug.ts';
 
-const narrow = ({ seed }: Plan): Plan => identityPlanOf(seed);
+const narrow = ({ seed }: Plan): Plan => generateIdentityPlan(seed);
 
 export const IDENTITY_BUGS: readonly Bug[] = [
   {
     name: 'foreign-card-admitted',
-    what: 'a server votes with servers of another ensemble',
+    description: 'a server votes with servers of another ensemble',
     file: 'core/zab/identity',
     from: '&& one.id !== other.id',
     to: '&& false',
@@ -18,7 +18,7 @@ export const IDENTITY_BUGS: readonly Bug[] = [
   },
   {
     name: 'id-settled-without-quorum',
-    what: 'a leader settles the ensemble id before a quorum has stored it',
+    description: 'a leader settles the ensemble id before a quorum has stored it',
     file: 'core/zab/leader/id-agreement',
     from: ' || !this.isQuorum(this.storedBy)',
     to: '',
@@ -27,7 +27,7 @@ export const IDENTITY_BUGS: readonly Bug[] = [
   },
   {
     name: 'provisional-id-ignored',
-    what: 'a leader proposes a new id although a voter reports a provisional one',
+    description: 'a leader proposes a new id although a voter reports a provisional one',
     file: 'core/zab/leader/id-agreement',
     from: 'latest?.id ?? config.newEnsembleId',
     to: 'config.newEnsembleId',
@@ -36,7 +36,7 @@ export const IDENTITY_BUGS: readonly Bug[] = [
   },
   {
     name: 'oldest-provisional-id-wins',
-    what: 'a leader proposes the provisional id of the earliest epoch',
+    description: 'a leader proposes the provisional id of the earliest epoch',
     file: 'core/zab/leader/id-agreement',
     from: 'b.epoch - a.epoch',
     to: 'a.epoch - b.epoch',
@@ -45,7 +45,7 @@ export const IDENTITY_BUGS: readonly Bug[] = [
   },
   {
     name: 'rolled-back-server-counts-for-the-id',
-    what: 'a leader assumes that a server that cannot report an id has none',
+    description: 'a leader assumes that a server that cannot report an id has none',
     file: 'core/zab/leader/id-agreement',
     from: 'isVoter && handler.ensemble !== undefined',
     to: 'isVoter',
@@ -54,7 +54,7 @@ export const IDENTITY_BUGS: readonly Bug[] = [
   },
   {
     name: 'newcomer-deposes-leader',
-    what: 'data without an id and with a later epoch deposes a leader that has a quorum',
+    description: 'data without an id and with a later epoch deposes a leader that has a quorum',
     file: 'core/zab/leader/leader',
     from: 'handler.isAhead = this.isAhead(info);',
     to: '',
@@ -63,7 +63,7 @@ export const IDENTITY_BUGS: readonly Bug[] = [
   },
   {
     name: 'members-elect-an-outsider',
-    what: 'a quorum that shares an id elects a server without one',
+    description: 'a quorum that shares an id elects a server without one',
     file: 'core/zab/election/affiliations',
     from: ' && !this.haveQuorum',
     to: ' || !this.isForeign(sid)',
@@ -72,7 +72,7 @@ export const IDENTITY_BUGS: readonly Bug[] = [
   },
   {
     name: 'lost-writes-overwritten',
-    what: 'a snapshot overwrites acknowledged writes that a quorum with a stale card has lost',
+    description: 'a snapshot overwrites acknowledged writes that a quorum with a stale card has lost',
     file: 'core/zab/leader/leader',
     from: '!this.refuseLostWrites(handler)',
     to: 'true',

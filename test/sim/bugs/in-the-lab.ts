@@ -14,7 +14,7 @@ import { REPO_DIR } from '../../helpers/servers/picket.ts';
 import { BUGS } from './bugs.ts';
 import { makeMutant } from './mutant.ts';
 
-type Hunt = readonly [
+type BugCase = readonly [
   bug: string,
   scenario: string,
   promise: string,
@@ -22,7 +22,7 @@ type Hunt = readonly [
   boards?: 'virtual',
 ];
 
-const HUNTS: readonly Hunt[] = [
+const BUG_CASES: readonly BugCase[] = [
   ['applied-when-proposed', 'split-brain', Guarantee.minority, 2],
   ['quorum-minus-one', 'split-brain', Guarantee.minority, 3],
   ['silent-leader-followed-for-ever', 'frozen-leader', Guarantee.newLeader, 2],
@@ -47,12 +47,12 @@ execFileSync(process.execPath, ['node_modules/typescript/lib/tsc.js', '--outDir'
 });
 
 const names = process.argv.slice(2);
-for (const hunt of HUNTS.filter(([name]) => names.length === 0 || names.includes(name))) {
-  process.stdout.write(`${hunt[0]} in ${hunt[1]}: ${outcomeOf(hunt).join('\n    ')}\n`);
+for (const bugCase of BUG_CASES.filter(([name]) => names.length === 0 || names.includes(name))) {
+  process.stdout.write(`${bugCase[0]} in ${bugCase[1]}: ${runBugCase(bugCase).join('\n    ')}\n`);
 }
 
-function outcomeOf(hunt: Hunt): string[] {
-  const [name, , promise, runsMax, boards] = hunt;
+function runBugCase(bugCase: BugCase): string[] {
+  const [name, , guarantee, runsMax, boards] = bugCase;
   if (boards === 'virtual' && process.getuid?.() !== 0) return ['skipped: needs root'];
   const bug = BUGS.find((known) => known.name === name);
   if (bug === undefined) throw new Error(`unknown seeded bug ${name}`);
@@ -60,15 +60,15 @@ function outcomeOf(hunt: Hunt): string[] {
   const missed: string[] = [];
   try {
     for (let seed = 1; seed <= runsMax; seed += 1) {
-      const { judged, summary } = run(mutant.main, hunt, seed);
-      missed.push(`${summary} It is ${judged?.verdict}: ${judged?.evidence[0]}`);
-      if (judged?.verdict !== 'broken') continue;
-      const control = run(path.join(REPO_DIR, 'dist/node/cli/main.js'), hunt, seed);
-      if (control.judged?.verdict !== 'held')
-        return failed('NOT HELD without the bug', control.summary);
-      return [`run ${seed} of ${runsMax} breaks "${promise}"`, ...judged.evidence];
+      const { result, summary } = run(mutant.main, bugCase, seed);
+      missed.push(`${summary} It is ${result?.verdict}: ${result?.evidence[0]}`);
+      if (result?.verdict !== 'broken') continue;
+      const control = run(path.join(REPO_DIR, 'dist/node/cli/main.js'), bugCase, seed);
+      if (control.result?.verdict !== 'held')
+        return reportFailure('NOT HELD without the bug', control.summary);
+      return [`run ${seed} of ${runsMax} breaks "${guarantee}"`, ...result.evidence];
     }
-    return failed(`NOT FOUND by "${promise}"`, ...missed);
+    return reportFailure(`NOT FOUND by "${guarantee}"`, ...missed);
   } finally {
     mutant.remove();
   }
@@ -76,9 +76,9 @@ function outcomeOf(hunt: Hunt): string[] {
 
 function run(
   main: string,
-  [, scenario, promise, , boards]: Hunt,
+  [, scenario, guarantee, , boards]: BugCase,
   seed: number,
-): { judged: GuaranteeResult | undefined; summary: string } {
+): { result: GuaranteeResult | undefined; summary: string } {
   const flags = ['--boards', boards ?? 'processes', '--seed', `${seed}`, '--patience', '20s'];
   const { stdout, stderr } = spawnSync(
     process.execPath,
@@ -87,10 +87,10 @@ function run(
   );
   if (stdout === '') throw new Error(stderr);
   const { promises, summary }: RunRecord = JSON.parse(stdout);
-  return { judged: promises.find((it) => it.promise === promise), summary };
+  return { result: promises.find((it) => it.promise === guarantee), summary };
 }
 
-function failed(...lines: string[]): string[] {
+function reportFailure(...lines: string[]): string[] {
   process.exitCode = 1;
   return lines;
 }

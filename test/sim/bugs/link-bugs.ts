@@ -1,17 +1,17 @@
 /** Bugs in failure detection between servers, and in detecting duplicate servers. */
 import type { LinkFault } from '../link-faults.ts';
-import { linkPlanOf } from '../link-plans.ts';
+import { generateLinkPlan } from '../link-plans.ts';
 import type { Plan } from '../plan.ts';
 import type { Bug } from './bug.ts';
 
 function only(kind: LinkFault['kind']): (plan: Plan) => Plan {
-  return ({ seed }) => linkPlanOf(seed, 30_000, [kind]);
+  return ({ seed }) => generateLinkPlan(seed, 30_000, [kind]);
 }
 
 export const LINK_BUGS: readonly Bug[] = [
   {
     name: 'open-socket-trusted',
-    what: 'a silent election connection is never replaced',
+    description: 'a silent election connection is never replaced',
     file: 'net/peer/election-port',
     from: 'slot.link.check(mayPing) <= Math.round(limitMs / intervalMs)',
     to: 'true',
@@ -20,7 +20,7 @@ export const LINK_BUGS: readonly Bug[] = [
   },
   {
     name: 'elected-leader-gets-init-limit',
-    what: 'followers wait until initLimit for a leader that freezes before it serves',
+    description: 'followers wait until initLimit for a leader that freezes before it serves',
     file: 'core/zab/heartbeats',
     from: 'if (intervalMs === 0 || this.config.heartbeatMs === 0)',
     to: 'if (true)',
@@ -29,7 +29,7 @@ export const LINK_BUGS: readonly Bug[] = [
   },
   {
     name: 'frozen-follower-holds-its-leader',
-    what: 'an elected leader waits for a frozen follower while another voter looks for a leader',
+    description: 'an elected leader waits for a frozen follower while another voter looks for a leader',
     file: 'core/zab/leader/leader-heartbeat',
     from: 'if (this.looking.size === 0)',
     to: 'if (true)',
@@ -38,7 +38,7 @@ export const LINK_BUGS: readonly Bug[] = [
   },
   {
     name: 'copy-is-elected',
-    what: 'a server that is unreachable at its configured address is elected repeatedly',
+    description: 'a server that is unreachable at its configured address is elected repeatedly',
     file: 'net/peer/election-port',
     from: 'slot.cancelRecheck !== null && vote.leader === slot.sid',
     to: 'false',
@@ -47,7 +47,7 @@ export const LINK_BUGS: readonly Bug[] = [
   },
   {
     name: 'any-address-is-believed',
-    what: 'a copy of a server is accepted as the original',
+    description: 'a copy of a server is accepted as the original',
     file: 'net/peer/election-identity',
     from: 'return source === host || source === this.reached.get(sid);',
     to: 'return true;',

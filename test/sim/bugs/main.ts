@@ -2,7 +2,7 @@
 import { errorMessage } from '../../../node/core/system-error.ts';
 import type { Bug } from './bug.ts';
 import { BUGS } from './bugs.ts';
-import { hunt } from './hunt.ts';
+import { searchForBug } from './hunt.ts';
 
 function print(text: string): void {
   process.stdout.write(`${text}\n`);
@@ -12,13 +12,13 @@ async function report(bug: Bug): Promise<void> {
   const startMs = performance.now();
   let line: string;
   try {
-    const find = await hunt(bug);
-    if (find === null) {
+    const detection = await searchForBug(bug);
+    if (detection === null) {
       line = `NOT FOUND ${bug.test === undefined ? `in ${bug.seedsMax} seeds` : `by ${bug.test}`}`;
       process.exitCode = 1;
-    } else if (bug.test !== undefined) line = find.text;
+    } else if (bug.test !== undefined) line = detection.text;
     else {
-      line = `seed ${find.seeds} of ${bug.seedsMax}: ${find.text.split('\n')[0]}`;
+      line = `seed ${detection.seeds} of ${bug.seedsMax}: ${detection.text.split('\n')[0]}`;
     }
   } catch (error) {
     line = `FAILED: ${errorMessage(error)}`;
@@ -29,10 +29,10 @@ async function report(bug: Bug): Promise<void> {
 }
 
 const names = process.argv.slice(2);
-const chosen = names.length === 0 ? BUGS : BUGS.filter(({ name }) => names.includes(name));
-const left = [...chosen];
+const selectedBugs = names.length === 0 ? BUGS : BUGS.filter(({ name }) => names.includes(name));
+const queue = [...selectedBugs];
 async function work(): Promise<void> {
-  for (let bug = left.shift(); bug !== undefined; bug = left.shift()) await report(bug);
+  for (let bug = queue.shift(); bug !== undefined; bug = queue.shift()) await report(bug);
 }
 await Promise.all([work(), work()]);
-print(`${chosen.length} bugs`);
+print(`${selectedBugs.length} bugs`);

@@ -3,8 +3,8 @@ import type { Plan, TimedFault } from '../plan.ts';
 import type { Bug } from './bug.ts';
 
 /** Grows three voters to five, then restarts two boards with the original list. */
-function twoOldFiles(plan: Plan): Plan {
-  const old = [1, 2].map((target): TimedFault => {
+function staleConfigPlan(plan: Plan): Plan {
+  const staleConfigFaults = [1, 2].map((target): TimedFault => {
     return { kind: 'oldFile', target, back: 2, atMs: 18_000 + target, forMs: 6000 };
   });
   return {
@@ -20,7 +20,7 @@ function twoOldFiles(plan: Plan): Plan {
     faults: [
       { kind: 'relist', sid: 4, atMs: 2000, forMs: 1 },
       { kind: 'relist', sid: 5, atMs: 10_000, forMs: 1 },
-      ...old,
+      ...staleConfigFaults,
     ],
   };
 }
@@ -28,16 +28,16 @@ function twoOldFiles(plan: Plan): Plan {
 export const MEMBERS_BUGS: readonly Bug[] = [
   {
     name: 'list-of-voters-forgotten',
-    what: 'a server does not remember its previous voter lists',
+    description: 'a server does not remember its previous voter lists',
     file: 'replica/voters-file',
     from: 'if (lists === null)',
     to: '',
-    narrow: twoOldFiles,
+    narrow: staleConfigPlan,
     seedsMax: 5,
   },
   {
     name: 'old-list-forgotten-too-early',
-    what: 'a server drops the previous voter list as soon as it sees a new one',
+    description: 'a server drops the previous voter list as soon as it sees a new one',
     file: 'core/zab/membership-memory',
     from: 'this.lists = [...this.lists, list];',
     to: 'this.lists = [list];',
@@ -46,7 +46,7 @@ export const MEMBERS_BUGS: readonly Bug[] = [
   },
   {
     name: 'memory-of-followers-ignored',
-    what: 'a leader ignores the voter lists that its followers remember',
+    description: 'a leader ignores the voter lists that its followers remember',
     file: 'core/zab/membership-memory',
     from: '(others.get(sid) ?? [])',
     to: '[]',

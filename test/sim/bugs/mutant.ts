@@ -21,21 +21,21 @@ export interface Mutant {
   readonly remove: () => void;
 }
 
-/** `built` is the build directory to copy. Throws if the bug no longer applies. */
-export function makeMutant(bug: Bug, built = DIST): Mutant {
-  const patches = bug.also === undefined ? [bug] : [bug, bug.also];
+/** `buildDir` is the build directory to copy. Throws if the bug no longer applies. */
+export function makeMutant(bug: Bug, buildDir = DIST): Mutant {
+  const patches = bug.extraPatch === undefined ? [bug] : [bug, bug.extraPatch];
   const texts = patches.map((patch) => {
     const file = path.join('node', `${patch.file}.js`);
     return {
       file,
-      text: patched(bug.name, patch, fs.readFileSync(path.join(built, file), 'utf8')),
+      text: applyPatch(bug.name, patch, fs.readFileSync(path.join(buildDir, file), 'utf8')),
     };
   });
   const root = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-bug-'));
   const dist = path.join(root, 'dist');
   for (const part of bug.test === undefined ? PARTS : [...PARTS, ...TEST_PARTS]) {
     const filter = (file: string): boolean => !file.endsWith('.map');
-    fs.cpSync(path.join(built, part), path.join(dist, part), { recursive: true, filter });
+    fs.cpSync(path.join(buildDir, part), path.join(dist, part), { recursive: true, filter });
   }
   fs.copyFileSync(path.join(DIST, '..', 'package.json'), path.join(root, 'package.json'));
   fs.symlinkSync(path.join(DIST, '..', 'node_modules'), path.join(root, 'node_modules'));
@@ -51,7 +51,7 @@ export function makeMutant(bug: Bug, built = DIST): Mutant {
   };
 }
 
-export function patched(name: string, { file, from, to }: Patch, text: string): string {
+export function applyPatch(name: string, { file, from, to }: Patch, text: string): string {
   const count = text.split(from).length - 1;
   if (count !== 1) {
     throw new Error(`bug "${name}" must be updated: its text occurs ${count} times in ${file}.js`);

@@ -1,5 +1,5 @@
 /** Plans narrowed to a bug's trigger, so that a few short runs find it. */
-import { type Plan, planOf, type Target, type TimedFault } from '../plan.ts';
+import { type Plan, generatePlan, type Target, type TimedFault } from '../plan.ts';
 
 /** Resizes the ensemble and drops faults for boards that no longer exist. */
 export function withBoards(plan: Plan, participants: number, observers: number): Plan {
@@ -15,20 +15,20 @@ export function withBoards(plan: Plan, participants: number, observers: number):
 const SHORT_MS = 8000;
 
 /** Three boards, fast clients and the full workload. */
-export function busy({ seed }: Plan): Plan {
-  const plan = withBoards(planOf(seed, SHORT_MS), 3, 0);
+export function busyPlan({ seed }: Plan): Plan {
+  const plan = withBoards(generatePlan(seed, SHORT_MS), 3, 0);
   const clients = { clients: 4, window: 4, thinkMaxMs: 40, dataBytesMax: 8 };
   const timing = { tickTimeMs: 200, lateOneIn: 0, publishes: false, vanishes: false };
   return { ...plan, ...clients, ...timing, workload: 'wide' };
 }
 
 /** No faults. */
-export function calm(plan: Plan): Plan {
-  return { ...busy(plan), faults: [], vanishes: true };
+export function faultFreePlan(plan: Plan): Plan {
+  return { ...busyPlan(plan), faults: [], vanishes: true };
 }
 
 /** The only faults are leadership transfers and leader kills. */
-export function changing(plan: Plan): Plan {
+export function failoverPlan(plan: Plan): Plan {
   const { seed } = plan;
   const faults: TimedFault[] = [];
   for (let atMs = 1500 + 10 * seed; atMs < SHORT_MS; atMs += 900) {
@@ -37,18 +37,18 @@ export function changing(plan: Plan): Plan {
     if (isTransfer) faults.push({ kind: 'handOver', target: 'leader', atMs, forMs });
     else faults.push({ kind: 'fell', how: 'kill', atMs, forMs });
   }
-  return { ...busy(plan), faults };
+  return { ...busyPlan(plan), faults };
 }
 
 /** Clients keep moving between servers. */
-export function moving(plan: Plan): Plan {
+export function reconnectPlan(plan: Plan): Plan {
   const count = Math.floor((SHORT_MS - 1000) / 150);
   const faults = Array.from({ length: count }, (_, index): TimedFault => {
     return { kind: 'moveClients', atMs: 1000 + index * 150 + (plan.seed % 100), forMs: 1 };
   });
-  return { ...busy(plan), faults };
+  return { ...busyPlan(plan), faults };
 }
 
-export function publishing(plan: Plan): Plan {
-  return { ...changing(plan), publishes: true };
+export function publishingPlan(plan: Plan): Plan {
+  return { ...failoverPlan(plan), publishes: true };
 }

@@ -1,38 +1,38 @@
 /** Bugs that affect a reconnecting client: restored watches and in-flight requests. */
 import type { Bug } from './bug.ts';
-import { changing, moving } from './narrow.ts';
+import { failoverPlan, reconnectPlan } from './narrow.ts';
 
 export const RECONNECT_BUGS: readonly Bug[] = [
   {
     name: 'change-while-away-not-told',
-    what: 'a restored watch does not fire for a change that the client missed',
+    description: 'a restored watch does not fire for a change that the client missed',
     file: 'core/tree/watches/watches',
     from: 'node.mzxid > relativeZxid',
     to: 'false',
-    narrow: moving,
+    narrow: reconnectPlan,
     seedsMax: 30,
   },
   {
     name: 'children-while-away-not-told',
-    what: 'a restored child watch compares mzxid instead of pzxid',
+    description: 'a restored child watch compares mzxid instead of pzxid',
     file: 'core/tree/watches/watches',
     from: 'node.pzxid > relativeZxid',
     to: 'node.mzxid > relativeZxid',
-    narrow: moving,
+    narrow: reconnectPlan,
     seedsMax: 30,
   },
   {
     name: 'watch-set-again-told-twice',
-    what: 'a restored watch fires for a change that the client has already seen',
+    description: 'a restored watch fires for a change that the client has already seen',
     file: 'core/tree/watches/watches',
     from: 'node.mzxid > relativeZxid',
     to: 'node.mzxid >= relativeZxid',
-    narrow: moving,
+    narrow: reconnectPlan,
     seedsMax: 60,
   },
   {
     name: 'answer-of-the-last-connection',
-    what: 'a write on a new connection gets the result of one from the old connection',
+    description: 'a write on a new connection gets the result of one from the old connection',
     file: 'sessions/limits/admission',
     from: 'this.inFlight.orphan(session.id, writes);',
     to: 'for (const { bytes } of writes) this.inFlight.done(bytes);',
@@ -41,7 +41,7 @@ export const RECONNECT_BUGS: readonly Bug[] = [
   },
   {
     name: 'doubtful-xids-believed',
-    what: 'after a failover, a write is mistaken for an earlier one with the same xid',
+    description: 'after a failover, a write is mistaken for an earlier one with the same xid',
     file: 'sessions/limits/admission',
     from: 'if (this.inFlight.isOrphan(session.id, cxid))',
     to: 'if (false)',
@@ -50,13 +50,13 @@ export const RECONNECT_BUGS: readonly Bug[] = [
   },
   {
     name: 'write-found-and-asked-for-again',
-    what: 'writes that the new leader has already committed are resent to it',
+    description: 'writes that the new leader has already committed are resent to it',
     file: 'sessions/client-service',
     from: 'if (isAwaited)\n            session.complete(header.cxid, header.zxid, result);',
     to:
       'if (isAwaited && !(this.pause.isActive && header.cxid % 4 === 0))\n            ' +
       'session.complete(header.cxid, header.zxid, result); else if (isAwaited) {}',
-    narrow: changing,
+    narrow: failoverPlan,
     seedsMax: 40,
   },
 ];

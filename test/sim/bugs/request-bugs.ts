@@ -4,7 +4,7 @@ import type { Bug } from './bug.ts';
 export const REQUEST_BUGS: readonly Bug[] = [
   {
     name: 'requests-prepared-against-the-past',
-    what: 'requests are validated without the proposed but unapplied changes',
+    description: 'requests are validated without the proposed but unapplied changes',
     file: 'core/request/overlay',
     from: 'if (pending !== undefined)\n            return pending.view;',
     to: '',
@@ -12,10 +12,10 @@ export const REQUEST_BUGS: readonly Bug[] = [
   },
   {
     name: 'failed-multi-leaves-traces',
-    what: 'a failed multi is not rolled back, which affects later requests',
+    description: 'a failed multi is not rolled back, which affects later requests',
     file: 'core/request/multi',
-    from: 'overlay.rollback(mark);\n            return failedMulti(',
-    to: 'return failedMulti(',
+    from: 'overlay.rollback(mark);\n            return buildFailedMulti(',
+    to: 'return buildFailedMulti(',
     seedsMax: 60,
   },
 ];

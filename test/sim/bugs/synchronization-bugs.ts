@@ -4,7 +4,7 @@ import type { Bug } from './bug.ts';
 export const SYNCHRONIZATION_BUGS: readonly Bug[] = [
   {
     name: 'difference-by-numbers',
-    what: "a learner gets a DIFF if its zxid is merely in the log's range (ZOOKEEPER-1154)",
+    description: "a learner gets a DIFF if its zxid is merely in the log's range (ZOOKEEPER-1154)",
     file: 'core/zab/leader/sync-plan',
     from: 'if (history.contains(lastZxid))',
     to: 'if (lastZxid >= history.windowBase && lastZxid <= history.last)',
@@ -12,7 +12,7 @@ export const SYNCHRONIZATION_BUGS: readonly Bug[] = [
   },
   {
     name: 'truncation-omitted',
-    what: 'a learner acknowledges TRUNC without truncating its log',
+    description: 'a learner acknowledges TRUNC without truncating its log',
     file: 'core/zab/learner/synchronization',
     from: "records.push({ type: 'truncate', zxid: sync.base });",
     to: '',
@@ -20,7 +20,7 @@ export const SYNCHRONIZATION_BUGS: readonly Bug[] = [
   },
   {
     name: 'uptodate-before-quorum',
-    what: 'the leader sends UPTODATE before a quorum has acknowledged NEWLEADER',
+    description: 'the leader sends UPTODATE before a quorum has acknowledged NEWLEADER',
     file: 'core/zab/leader/leader',
     from: "if (this.phase === 'broadcast')\n                this.upToDate(handler);",
     to: 'this.upToDate(handler); if (false) {}',
@@ -29,7 +29,7 @@ export const SYNCHRONIZATION_BUGS: readonly Bug[] = [
   },
   {
     name: 'difference-compared-by-numbers',
-    what: "a learner assumes that it has the DIFF's zxid if its history ends later",
+    description: "a learner assumes that it has the DIFF's zxid if its history ends later",
     file: 'core/zab/learner/synchronization',
     from: 'return entries.some((entry) => entry.zxid === zxid);',
     to: 'return this.last >= zxid;',
@@ -38,7 +38,7 @@ export const SYNCHRONIZATION_BUGS: readonly Bug[] = [
   },
   {
     name: 'taken-along-with-a-gap',
-    what: 'a follower joins a successor although it lacks the last transactions',
+    description: 'a follower joins a successor although it lacks the last transactions',
     file: 'core/zab/learner/succession',
     from: 'return isWhole ? this.named : null;',
     to: 'return this.named;',

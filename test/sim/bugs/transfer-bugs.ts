@@ -1,10 +1,10 @@
 /** Bugs in leadership transfer: see node/core/zab/leader/leadership-transfer.ts. */
-import { leaderPlanOf, type Plan } from '../plan.ts';
+import { generateLeaderPlan, type Plan } from '../plan.ts';
 import type { Bug } from './bug.ts';
 
 /** Stops one leader after another gracefully. */
-function onRequest({ seed, durationMs }: Plan): Plan {
-  const plan = leaderPlanOf(seed, durationMs);
+function gracefulStopPlan({ seed, durationMs }: Plan): Plan {
+  const plan = generateLeaderPlan(seed, durationMs);
   const faults = plan.faults.map((fault) =>
     fault.kind === 'fell' ? ({ ...fault, how: 'stop' } as const) : fault,
   );
@@ -14,16 +14,16 @@ function onRequest({ seed, durationMs }: Plan): Plan {
 export const TRANSFER_BUGS: readonly Bug[] = [
   {
     name: 'successor-lacks-something',
-    what: 'a leadership transfer does not check that the histories are complete',
+    description: 'a leadership transfer does not check that the histories are complete',
     file: 'core/zab/learner/succession',
     from: 'return isWhole ? this.named : null;',
     to: 'return this.named;',
-    also: {
+    extraPatch: {
       file: 'core/zab/leader/leadership-transfer',
       from: 'if (history.outstanding > 0)\n            return false;',
       to: '',
     },
-    narrow: onRequest,
+    narrow: gracefulStopPlan,
     seedsMax: 40,
   },
 ];

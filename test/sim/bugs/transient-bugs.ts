@@ -1,25 +1,25 @@
 /** Bugs in deleting containers and TTL znodes, including races with in-flight requests. */
 import type { Bug } from './bug.ts';
-import { calm } from './narrow.ts';
+import { faultFreePlan } from './narrow.ts';
 
 export const TRANSIENT_BUGS: readonly Bug[] = [
   {
     name: 'container-deleted-over-a-create',
-    what: 'a container is deleted although a create under it is in flight',
+    description: 'a container is deleted although a create under it is in flight',
     file: 'core/request/prepare',
     from: 'return errorTxn(ErrorCode.notEmpty);\n    const kind = ownerKind(',
     to: 'if (false) {}\n    const kind = ownerKind(',
-    also: {
+    extraPatch: {
       file: 'core/request/overlay',
       from: 'return this.byPath.has(path);',
       to: 'return false;',
     },
-    narrow: calm,
+    narrow: faultFreePlan,
     seedsMax: 10,
   },
   {
     name: 'ttl-znode-deleted-over-a-write',
-    what: 'a TTL znode is deleted although an in-flight write extends its life',
+    description: 'a TTL znode is deleted although an in-flight write extends its life',
     file: 'core/request/overlay',
     from: 'return this.byPath.has(path);',
     to: 'return false;',
@@ -29,21 +29,21 @@ export const TRANSIENT_BUGS: readonly Bug[] = [
   },
   {
     name: 'create-below-a-deleted-container',
-    what: 'requests do not see the pending deletion of a container',
+    description: 'requests do not see the pending deletion of a container',
     file: 'core/request/prepare',
     from: 'overlay.set(context.zxid, path, null);\n    return { type: OpCode.deleteContainer',
     to: 'return { type: OpCode.deleteContainer',
-    narrow: calm,
+    narrow: faultFreePlan,
     seedsMax: 10,
   },
   {
     name: 'transients-forgotten-by-snapshots',
-    what: 'containers and TTL znodes loaded from a snapshot are never deleted',
+    description: 'containers and TTL znodes loaded from a snapshot are never deleted',
     file: 'core/tree/data-tree',
     from: 'this.owned.add(row, record.ephemeralOwner);',
     to: 'if (this.zxid > 0 || node.isEphemeral) this.owned.add(row, record.ephemeralOwner);',
     narrow: (plan) => ({
-      ...calm(plan),
+      ...faultFreePlan(plan),
       // Cut the power twice, because there may be no snapshot yet the first time.
       faults: [4000, 7000].map((atMs) => ({ kind: 'powerCutAll', atMs, forMs: 300 })),
     }),
@@ -51,25 +51,25 @@ export const TRANSIENT_BUGS: readonly Bug[] = [
   },
   {
     name: 'unused-container-deleted',
-    what: 'a container is deleted before it has ever had a child',
+    description: 'a container is deleted before it has ever had a child',
     file: 'core/tree/transient-nodes',
     from: 'node.cversion > 0',
     to: 'true',
-    narrow: calm,
+    narrow: faultFreePlan,
     seedsMax: 5,
   },
   {
     name: 'ttl-counts-from-the-creation',
-    what: 'a write does not extend the life of a TTL znode',
+    description: 'a write does not extend the life of a TTL znode',
     file: 'core/tree/transient-nodes',
     from: 'ageOf(node.mzxid)',
     to: 'ageOf(node.czxid)',
-    narrow: calm,
+    narrow: faultFreePlan,
     seedsMax: 10,
   },
   {
     name: 'last-child-not-counted-down',
-    what: "a pending container deletion does not decrement the parent's child count",
+    description: "a pending container deletion does not decrement the parent's child count",
     file: 'core/request/prepare',
     from:
       'overlay.set(context.zxid, parentPath, { ...viewOf(parent), numChildren: ' +

@@ -5,7 +5,7 @@
 import { COVERAGE_EVENTS, type CoverageEvent, HOST_AGENT_EVENTS } from '../checkers/sightings.ts';
 
 /** Expected only in long campaigns. */
-const RARE: ReadonlySet<CoverageEvent> = new Set([
+const RARE_EVENTS: ReadonlySet<CoverageEvent> = new Set([
   'torn tail',
   'start refused',
   'damaged snapshot skipped',
@@ -16,7 +16,7 @@ const SEEDS_FOR_FREQUENT = 100;
 const SEEDS_FOR_HOSTS = 20;
 const SEEDS_FOR_ALL = 1000;
 
-const OF_HOSTS: ReadonlySet<CoverageEvent> = new Set(HOST_AGENT_EVENTS);
+const HOST_AGENT_EVENT_SET: ReadonlySet<CoverageEvent> = new Set(HOST_AGENT_EVENTS);
 
 /** For campaigns with all faults or with host agents. Empty if there were too few seeds. */
 export function coverageGaps(
@@ -28,7 +28,7 @@ export function coverageGaps(
   if (hasHosts) return HOST_AGENT_EVENTS.filter((name) => (counts.get(name) ?? 0) === 0);
   if (seeds < SEEDS_FOR_FREQUENT) return [];
   const expected = COVERAGE_EVENTS.filter(
-    (name) => !OF_HOSTS.has(name) && (seeds >= SEEDS_FOR_ALL || !RARE.has(name)),
+    (name) => !HOST_AGENT_EVENT_SET.has(name) && (seeds >= SEEDS_FOR_ALL || !RARE_EVENTS.has(name)),
   );
   return expected.filter((name) => (counts.get(name) ?? 0) === 0);
 }

@@ -61,19 +61,19 @@ export class WorkerPool {
 
 function runJob(child: ChildProcess, job: Job): Promise<Verdict> {
   return new Promise((resolve, reject) => {
-    const fail = (what: string): void => {
-      stop();
-      reject(new Error(`the worker ${what} in seed ${job.plan.seed}`));
+    const fail = (problem: string): void => {
+      cleanUp();
+      reject(new Error(`the worker ${problem} in seed ${job.plan.seed}`));
     };
     const onExit = (code: number | null, signal: string | null): void => {
       fail(`exited with ${code ?? signal}`);
     };
     const onMessage = (verdict: Verdict): void => {
-      stop();
+      cleanUp();
       resolve(verdict);
     };
     const timer = setTimeout(() => fail(`ran for ${RUN_MS_MAX} ms`), RUN_MS_MAX);
-    const stop = (): void => {
+    const cleanUp = (): void => {
       clearTimeout(timer);
       child.off('exit', onExit);
       child.off('message', onMessage);

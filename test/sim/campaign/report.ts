@@ -24,7 +24,7 @@ export class CampaignReport {
     this.startMs = startMs;
   }
 
-  note(plan: Plan, verdict: Verdict): void {
+  record(plan: Plan, verdict: Verdict): void {
     this.seeds += 1;
     this.simulatedMs += verdict.simulatedMs;
     this.operations += verdict.operations;
@@ -36,7 +36,7 @@ export class CampaignReport {
 
   /** The one-line progress report. */
   line(nowMs: number): string {
-    const { seconds, simulatedMinutes, rate } = this.figures(nowMs);
+    const { seconds, simulatedMinutes, rate } = this.computeTotals(nowMs);
     return (
       `${this.seeds} seeds, ${simulatedMinutes.toFixed(1)} cluster-minutes in ` +
       `${seconds.toFixed(0)} s (${rate.toFixed(0)} per minute), ${this.faultCount} faults, ` +
@@ -48,7 +48,7 @@ export class CampaignReport {
     return (
       `${this.line(nowMs)}\n` +
       `${this.operations} operations, ${this.committed} transactions committed\n` +
-      `faults: ${listOf(this.faults)}\nseen: ${listOf(this.sightings)}`
+      `faults: ${formatCounts(this.faults)}\nseen: ${formatCounts(this.sightings)}`
     );
   }
 
@@ -56,8 +56,8 @@ export class CampaignReport {
     const { seeds, operations, committed, failures } = this;
     const faults = Object.fromEntries(this.faults);
     const sightings = Object.fromEntries(this.sightings);
-    const figures = this.figures(nowMs);
-    const report = { seeds, ...figures, operations, committed, faults, sightings, failures };
+    const computeTotals = this.computeTotals(nowMs);
+    const report = { seeds, ...computeTotals, operations, committed, faults, sightings, failures };
     return `${JSON.stringify(report, null, 2)}\n`;
   }
 
@@ -67,7 +67,7 @@ export class CampaignReport {
     return count;
   }
 
-  private figures(nowMs: number) {
+  private computeTotals(nowMs: number) {
     const seconds = (nowMs - this.startMs) / 1000;
     const simulatedMinutes = this.simulatedMs / 60_000;
     return { seconds, simulatedMinutes, rate: (simulatedMinutes / seconds) * 60 };
@@ -78,6 +78,6 @@ function add(sum: Map<string, number>, counts: Readonly<Record<string, number>>)
   for (const [name, times] of Object.entries(counts)) sum.set(name, (sum.get(name) ?? 0) + times);
 }
 
-function listOf(counts: ReadonlyMap<string, number>): string {
+function formatCounts(counts: ReadonlyMap<string, number>): string {
   return [...counts].map(([name, times]) => `${name} ${times}`).join(', ');
 }

@@ -32,16 +32,16 @@ class Shrinker {
   }
 
   async shrink(first: Verdict): Promise<Plan> {
-    await this.endAt(Math.ceil(first.simulatedMs));
-    await this.fewerFaults();
-    await this.simplerWorld();
-    await this.fewerFaults();
-    await this.shorter();
+    await this.truncateAt(Math.ceil(first.simulatedMs));
+    await this.removeFaults();
+    await this.simplifyEnvironment();
+    await this.removeFaults();
+    await this.shortenDuration();
     return this.best;
   }
 
   /** Truncates the plan at the time of the failure. */
-  private async endAt(endMs: number): Promise<void> {
+  private async truncateAt(endMs: number): Promise<void> {
     const { best } = this;
     if (endMs >= best.durationMs) return;
     const faults = best.faults.filter(({ atMs }) => atMs <= endMs);
@@ -49,7 +49,7 @@ class Shrinker {
   }
 
   /** Removes chunks of faults, halves first, until no single fault can be removed. */
-  private async fewerFaults(): Promise<void> {
+  private async removeFaults(): Promise<void> {
     let length = Math.ceil(this.best.faults.length / 2);
     while (length >= 1) {
       let hasShrunk = false;
@@ -59,19 +59,19 @@ class Shrinker {
         else at += length;
       }
       if (length === 1 && !hasShrunk) return;
-      if (this.isOver) return;
+      if (this.isOutOfTime) return;
       length = length === 1 ? 1 : Math.ceil(length / 2);
     }
   }
 
-  private async simplerWorld(): Promise<void> {
+  private async simplifyEnvironment(): Promise<void> {
     const { participants, clients } = this.best;
-    for (const fewer of [1, 3, 4]) {
-      if (fewer < participants && (await this.accept({ ...this.best, participants: fewer }))) break;
+    for (const count of [1, 3, 4]) {
+      if (count < participants && (await this.accept({ ...this.best, participants: count }))) break;
     }
     if (this.best.observers > 0) await this.accept({ ...this.best, observers: 0 });
-    for (let fewer = 1; fewer < clients; fewer += 1) {
-      if (await this.accept({ ...this.best, clients: fewer })) break;
+    for (let count = 1; count < clients; count += 1) {
+      if (await this.accept({ ...this.best, clients: count })) break;
     }
     await this.accept({ ...this.best, window: 1 });
     await this.accept({ ...this.best, lateOneIn: 0 });
@@ -79,7 +79,7 @@ class Shrinker {
     await this.accept({ ...this.best, diskLatencyMaxMs: 1 });
   }
 
-  private async shorter(): Promise<void> {
+  private async shortenDuration(): Promise<void> {
     for (let part = 2; part <= 8; part *= 2) {
       const durationMs = Math.ceil(this.best.durationMs * (1 - 1 / part));
       const faults = this.best.faults.filter(({ atMs }) => atMs <= durationMs);
@@ -87,16 +87,16 @@ class Shrinker {
     }
   }
 
-  private get isOver(): boolean {
+  private get isOutOfTime(): boolean {
     return this.options.nowMs() >= this.endMs;
   }
 
   /** Keeps the smaller plan if it violates the same rule. */
-  private async accept(smaller: Plan): Promise<boolean> {
-    if (this.isOver || !hasValidTargets(smaller)) return false;
-    const { violation } = await this.options.evaluate(smaller);
+  private async accept(candidate: Plan): Promise<boolean> {
+    if (this.isOutOfTime || !hasValidTargets(candidate)) return false;
+    const { violation } = await this.options.evaluate(candidate);
     if (violation?.rule !== this.rule) return false;
-    this.best = smaller;
+    this.best = candidate;
     return true;
   }
 }
@@ -105,10 +105,10 @@ class Shrinker {
 function hasValidTargets({ participants, observers, faults }: Plan): boolean {
   const boards = participants + observers;
   return faults.every((fault) => {
-    const named = [
+    const sids = [
       'target' in fault && fault.target !== 'leader' ? fault.target : 1,
       'other' in fault ? fault.other : 1,
     ];
-    return named.every((sid) => sid <= boards);
+    return sids.every((sid) => sid <= boards);
   });
 }

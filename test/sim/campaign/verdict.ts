@@ -17,7 +17,7 @@ export interface Verdict {
   readonly trace: readonly string[];
 }
 
-export async function verdictOf(plan: Plan, linesMax: number): Promise<Verdict> {
+export async function runToVerdict(plan: Plan, linesMax: number): Promise<Verdict> {
   return asVerdict(await run(plan, { linesMax }));
 }
 

@@ -1,6 +1,6 @@
 /** A worker process that runs plans one at a time until its parent disconnects. */
 import type { Plan } from '../plan.ts';
-import { verdictOf } from './verdict.ts';
+import { runToVerdict } from './verdict.ts';
 
 export interface Job {
   readonly plan: Plan;
@@ -9,5 +9,5 @@ export interface Job {
 
 process.on('message', ({ plan, linesMax }: Job) => {
   // An error that escapes `run` is a simulator bug: the worker exits and the parent reports it.
-  void verdictOf(plan, linesMax).then((verdict) => process.send?.(verdict));
+  void runToVerdict(plan, linesMax).then((verdict) => process.send?.(verdict));
 });

@@ -4,7 +4,7 @@
  * reader, so it samples only some acknowledgments.
  */
 import path from 'node:path';
-import { quorumVerifierOf } from '../../../node/config/config-text.ts';
+import { buildQuorumVerifier } from '../../../node/config/config-text.ts';
 import { InvariantError } from '../../../node/core/invariant.ts';
 import type { Input } from '../../../node/core/zab/inputs.ts';
 import type { Output } from '../../../node/core/zab/outputs.ts';
@@ -14,44 +14,44 @@ import { Violation } from '../../../node/lab/checkers/violation.ts';
 import type { Operation } from '../../../node/lab/clients/history.ts';
 import { readJournal } from '../../../node/log/journal/journal-reader.ts';
 import type { SimBoard } from '../world/sim-board.ts';
-import type { Checker, Scene } from './checker.ts';
+import type { Checker, CheckerContext } from './checker.ts';
 
 const RULE = 'durable when acknowledged';
 /** Minimum interval between samples. */
-const PAUSE_MS = 2500;
+const SAMPLE_INTERVAL_MS = 2500;
 
 export class AckedDurable implements Checker {
-  private readonly scene: Scene;
-  private readonly pauseMs: number;
-  private dueMs = 0;
+  private readonly scene: CheckerContext;
+  private readonly intervalMs: number;
+  private nextSampleMs = 0;
   /** By epoch, the voters in the zoo.cfg of its leader. */
   private readonly voters = new Map<number, readonly number[]>();
 
-  constructor(scene: Scene, pauseMs = PAUSE_MS) {
+  constructor(scene: CheckerContext, intervalMs = SAMPLE_INTERVAL_MS) {
     this.scene = scene;
-    this.pauseMs = pauseMs;
+    this.intervalMs = intervalMs;
   }
 
-  zabStepped({ config }: SimBoard, _input: Input, outputs: readonly Output[]): void {
+  onZabStep({ config }: SimBoard, _input: Input, outputs: readonly Output[]): void {
     for (const output of outputs) {
       if (output.type !== 'role' || output.role !== 'leading') continue;
-      this.voters.set(output.epoch, [...quorumVerifierOf(config).participants]);
+      this.voters.set(output.epoch, [...buildQuorumVerifier(config).participants]);
     }
   }
 
-  replied(operation: Operation): void {
+  onReply(operation: Operation): void {
     const { outcome } = operation;
     if (!isWrite(operation) || (outcome.type !== 'ok' && outcome.type !== 'error')) return;
     const { ensemble } = this.scene;
-    if (ensemble.time.nowMs < this.dueMs) return;
-    this.dueMs = ensemble.time.nowMs + this.pauseMs;
+    if (ensemble.time.nowMs < this.nextSampleMs) return;
+    this.nextSampleMs = ensemble.time.nowMs + this.intervalMs;
     // The leader that proposed the write has committed it, or a later one.
-    const since = [...this.voters].filter(([epoch]) => epoch >= epochOf(outcome.zxid));
-    const lists = since.map(([, voters]) => voters);
+    const laterEpochs = [...this.voters].filter(([epoch]) => epoch >= epochOf(outcome.zxid));
+    const lists = laterEpochs.map(([, voters]) => voters);
     const holders: SimBoard[] = [];
     for (const board of ensemble.boards) {
       if (!lists.some((list) => list.includes(board.sid))) continue;
-      if (!hasHeld(board, outcome.zxid)) continue;
+      if (!isOnAnyDrive(board, outcome.zxid)) continue;
       holders.push(board);
       // The remaining boards need not be checked.
       if (lists.some((list) => isMajority(holders, list))) return;
@@ -67,14 +67,14 @@ function isMajority(holders: readonly SimBoard[], list: readonly number[]): bool
 }
 
 /** Includes SD cards that have since been removed. */
-function hasHeld(board: SimBoard, zxid: Zxid): boolean {
-  return [board.drive, ...board.removedDrives].some((drive) => holdsOnDisk(board, zxid, drive));
+function isOnAnyDrive(board: SimBoard, zxid: Zxid): boolean {
+  return [board.drive, ...board.removedDrives].some((drive) => isDurable(board, zxid, drive));
 }
 
 /** Whether the board would recover the transaction from flushed data alone. */
-export function holdsOnDisk(board: SimBoard, zxid: Zxid, drive = board.drive): boolean {
+export function isDurable(board: SimBoard, zxid: Zxid, drive = board.drive): boolean {
   const { config } = board;
-  const disk = drive.disk.durable();
+  const disk = drive.disk.durableView();
   try {
     const reading = readJournal({
       disk,

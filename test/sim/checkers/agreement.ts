@@ -13,7 +13,7 @@ import type { Output } from '../../../node/core/zab/outputs.ts';
 import { epochOf, formatZxid, makeZxid, type Zxid } from '../../../node/core/zxid.ts';
 import { Violation } from '../../../node/lab/checkers/violation.ts';
 import type { SimBoard } from '../world/sim-board.ts';
-import type { Checker, Scene } from './checker.ts';
+import type { Checker, CheckerContext } from './checker.ts';
 
 const RULE = 'agreement';
 
@@ -24,11 +24,11 @@ export class Agreement implements Checker {
   /** How many of them each board's current process has applied or recovered. */
   private readonly positions = new Map<number, number>();
   /** Boards whose tree ends with a transaction that no server has applied yet. */
-  private readonly ahead = new Map<number, Zxid>();
+  private readonly boardsAhead = new Map<number, Zxid>();
   private readonly proposed = new Map<Zxid, Uint8Array>();
-  private readonly scene: Scene;
+  private readonly scene: CheckerContext;
 
-  constructor(scene: Scene) {
+  constructor(scene: CheckerContext) {
     this.scene = scene;
   }
 
@@ -37,38 +37,38 @@ export class Agreement implements Checker {
     return this.indexes.get(zxid) ?? -1;
   }
 
-  started(board: SimBoard): void {
+  onStart(board: SimBoard): void {
     this.locate(board);
   }
 
-  replaced(board: SimBoard): void {
+  onTreeReplaced(board: SimBoard): void {
     this.locate(board);
   }
 
-  zabStepped(board: SimBoard, input: Input, outputs: readonly Output[]): void {
+  onZabStep(board: SimBoard, input: Input, outputs: readonly Output[]): void {
     const proposals = input.type === 'propose' ? (input.batch ?? [input]) : [];
     for (const { zxid, txn } of proposals) this.proposed.set(zxid, new Uint8Array(txn));
-    if (!this.ahead.has(board.sid)) return;
+    if (!this.boardsAhead.has(board.sid)) return;
     if (outputs.some(({ type }) => type === 'apply')) this.catchUp(board);
-    const serves = outputs.some((output) => output.type === 'role' && output.role !== 'looking');
-    if (serves) this.catchUp(board);
+    const isServing = outputs.some((output) => output.type === 'role' && output.role !== 'looking');
+    if (isServing) this.catchUp(board);
   }
 
-  applying(board: SimBoard, entry: HistoryEntry): void {
+  beforeApply(board: SimBoard, entry: HistoryEntry): void {
     const position = this.positions.get(board.sid) ?? 0;
-    const agreed = this.committed[position];
-    if (agreed === undefined) this.commit(board, entry);
-    else if (agreed.zxid !== entry.zxid) {
-      const both = `${formatZxid(entry.zxid)} instead of ${formatZxid(agreed.zxid)}`;
-      throw new Violation(RULE, `board ${board.sid} applies ${both}`);
-    } else if (Buffer.compare(agreed.txn, entry.txn) !== 0) {
+    const committedEntry = this.committed[position];
+    if (committedEntry === undefined) this.commit(board, entry);
+    else if (committedEntry.zxid !== entry.zxid) {
+      const detail = `${formatZxid(entry.zxid)} instead of ${formatZxid(committedEntry.zxid)}`;
+      throw new Violation(RULE, `board ${board.sid} applies ${detail}`);
+    } else if (Buffer.compare(committedEntry.txn, entry.txn) !== 0) {
       const zxid = formatZxid(entry.zxid);
       throw new Violation(RULE, `board ${board.sid} applies ${zxid} with different content`);
     }
     this.positions.set(board.sid, position + 1);
   }
 
-  finished(): void {
+  finish(): void {
     for (const { sid } of this.scene.ensemble.boards) {
       const position = this.positions.get(sid) ?? 0;
       if (position === this.committed.length) continue;
@@ -89,18 +89,18 @@ export class Agreement implements Checker {
 
   private locate({ sid, peer }: SimBoard): void {
     const zxid = peer?.replica.tree.lastZxid ?? 0;
-    const place = this.indexOfZxid(zxid);
-    this.positions.set(sid, place + 1);
-    if (zxid !== 0 && place === -1) this.ahead.set(sid, zxid);
-    else this.ahead.delete(sid);
+    const index = this.indexOfZxid(zxid);
+    this.positions.set(sid, index + 1);
+    if (zxid !== 0 && index === -1) this.boardsAhead.set(sid, zxid);
+    else this.boardsAhead.delete(sid);
   }
 
   /** Marks the board's tree as committed, appending transactions that no server has applied. */
   private catchUp(board: SimBoard): void {
     const { sid } = board;
-    const zxid = this.ahead.get(sid);
+    const zxid = this.boardsAhead.get(sid);
     if (zxid === undefined) return;
-    this.ahead.delete(sid);
+    this.boardsAhead.delete(sid);
     const last = this.committed.at(-1)?.zxid ?? 0;
     // A leader has applied everything before its epoch.
     const first = epochOf(last) === epochOf(zxid) ? last + 1 : makeZxid(epochOf(zxid), 1);

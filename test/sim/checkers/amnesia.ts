@@ -14,21 +14,21 @@ const RULE = 'amnesia';
 
 export class Amnesia implements Checker {
   /** For each board that lost its data: the first zxid proposed after UPTODATE, or null. */
-  private readonly forgetful = new Map<SimBoard, Zxid | null>();
+  private readonly amnesicBoards = new Map<SimBoard, Zxid | null>();
   private readonly cards = new Map<SimBoard, unknown>();
 
-  started(board: SimBoard): void {
+  onStart(board: SimBoard): void {
     const isNew = board.isCardEmpty && this.cards.get(board) !== board.drive;
     this.cards.set(board, board.drive);
-    if (isNew || this.forgetful.has(board)) this.forgetful.set(board, null);
+    if (isNew || this.amnesicBoards.has(board)) this.amnesicBoards.set(board, null);
   }
 
-  zabStepped(board: SimBoard, input: Input, outputs: readonly Output[]): void {
-    if (!this.forgetful.has(board)) return;
+  onZabStep(board: SimBoard, input: Input, outputs: readonly Output[]): void {
+    if (!this.amnesicBoards.has(board)) return;
     if (input.type === 'message') this.onMessage(board, input.message);
-    if (!this.forgetful.has(board)) return;
+    if (!this.amnesicBoards.has(board)) return;
     for (const output of outputs) {
-      if (output.type === 'role' && output.role === 'looking') this.forgetful.set(board, null);
+      if (output.type === 'role' && output.role === 'looking') this.amnesicBoards.set(board, null);
       if (output.type !== 'send' || output.message.type !== 'ack') continue;
       const { zxid } = output.message;
       if (counterOf(zxid) === 0) continue;
@@ -41,12 +41,12 @@ export class Amnesia implements Checker {
     board: SimBoard,
     message: Extract<Input, { type: 'message' }>['message'],
   ): void {
-    const since = this.forgetful.get(board) ?? null;
+    const firstZxid = this.amnesicBoards.get(board) ?? null;
     const isServing = board.peer?.peer.isServing === true;
-    if (message.type === 'proposal' && isServing && since === null) {
-      this.forgetful.set(board, message.zxid);
-    } else if (message.type === 'commit' && since !== null && message.zxid >= since) {
-      this.forgetful.delete(board);
+    if (message.type === 'proposal' && isServing && firstZxid === null) {
+      this.amnesicBoards.set(board, message.zxid);
+    } else if (message.type === 'commit' && firstZxid !== null && message.zxid >= firstZxid) {
+      this.amnesicBoards.delete(board);
     }
   }
 }

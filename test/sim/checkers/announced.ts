@@ -16,26 +16,26 @@ interface KnownIncarnation {
   readonly process: number;
 }
 
-export class Announced implements Checker {
+export class HostAgentChecker implements Checker {
   /** Every incarnation so far, by boot id. */
   private readonly incarnations = new Map<string, KnownIncarnation>();
 
-  started(board: SimBoard): void {
-    const boot = board.peer?.boards.incarnations.get(board.sid);
-    if (boot !== undefined)
-      this.incarnations.set(boot, { board, process: board.host.processNumber });
+  onStart(board: SimBoard): void {
+    const bootId = board.peer?.boards.incarnations.get(board.sid);
+    if (bootId !== undefined)
+      this.incarnations.set(bootId, { board, process: board.host.processNumber });
   }
 
-  announced(by: SimBoard, { sid, boot }: Incarnation): void {
-    const run = this.incarnations.get(boot);
-    const what = `the host agent of board ${by.sid} sends a dying gasp for server ${sid}`;
-    if (run?.board.sid !== sid)
-      throw new Violation(RULE, `${what}, which had no incarnation ${boot}`);
-    if (run.board.host.stateOf(run.process) === null) return;
-    throw new Violation(RULE, `${what}, whose process ${run.process} is alive`);
+  onDyingGasp(sender: SimBoard, { sid, boot: bootId }: Incarnation): void {
+    const incarnation = this.incarnations.get(bootId);
+    const description = `the host agent of board ${sender.sid} sends a dying gasp for server ${sid}`;
+    if (incarnation?.board.sid !== sid)
+      throw new Violation(RULE, `${description}, which had no incarnation ${bootId}`);
+    if (incarnation.board.host.stateOf(incarnation.process) === null) return;
+    throw new Violation(RULE, `${description}, whose process ${incarnation.process} is alive`);
   }
 
-  killedByHost({ sid, host }: SimBoard, reason: string): void {
+  onAgentKill({ sid, host }: SimBoard, reason: string): void {
     const state = host.stateOf(host.processNumber);
     if (state === 'T' || host.unresponsiveMs >= HUNG_MS) return;
     const text = `server ${sid} is killed by its host agent (${reason}) in state ${state}`;

@@ -8,14 +8,14 @@ import type { HistoryEntry } from '../../../node/core/zab/history.ts';
 import type { Input } from '../../../node/core/zab/inputs.ts';
 import type { Output } from '../../../node/core/zab/outputs.ts';
 import type { ClientHistory, Operation } from '../../../node/lab/clients/history.ts';
-import type { Applied } from '../../../node/replica/replica.ts';
+import type { AppliedTxn } from '../../../node/replica/replica.ts';
 import type { SimEnsemble } from '../ensemble.ts';
 import type { Plan } from '../plan.ts';
 import type { SimBoard } from '../world/sim-board.ts';
 import type { SimClient } from '../world/sim-client.ts';
 import type { SimMachine } from '../world/sim-machine.ts';
 
-export interface Scene {
+export interface CheckerContext {
   readonly plan: Plan;
   readonly ensemble: SimEnsemble;
   readonly history: ClientHistory;
@@ -24,28 +24,28 @@ export interface Scene {
 
 export interface Checker {
   /** A process has recovered, but has not sent anything yet. */
-  started?(board: SimBoard): void;
+  onStart?(board: SimBoard): void;
   /** A board's Zab core has processed an input; the outputs have not been executed yet. */
-  zabStepped?(board: SimBoard, input: Input, outputs: readonly Output[]): void;
+  onZabStep?(board: SimBoard, input: Input, outputs: readonly Output[]): void;
   /** The board is about to apply a committed transaction. */
-  applying?(board: SimBoard, entry: HistoryEntry): void;
-  applied?(board: SimBoard, applied: Applied): void;
+  beforeApply?(board: SimBoard, entry: HistoryEntry): void;
+  afterApply?(board: SimBoard, applied: AppliedTxn): void;
   /** The board's tree was replaced by a leader's snapshot. */
-  replaced?(board: SimBoard): void;
+  onTreeReplaced?(board: SimBoard): void;
   /** A process has reported that it is halting. */
-  halted?(board: SimBoard): void;
+  onHalt?(board: SimBoard): void;
   /** A process sends data to another one. */
-  sent?(host: SimMachine, process: number): void;
+  onSend?(host: SimMachine, process: number): void;
   /** A host agent is about to send a dying gasp for this incarnation. */
-  announced?(by: SimBoard, run: Incarnation): void;
+  onDyingGasp?(sender: SimBoard, incarnation: Incarnation): void;
   /** A host agent is about to kill its server. */
-  killedByHost?(board: SimBoard, reason: string): void;
+  onAgentKill?(board: SimBoard, reason: string): void;
   /** A client has received a response. */
-  replied?(operation: Operation): void;
+  onReply?(operation: Operation): void;
   /** Called after every event, so it must be cheap. */
-  stepped?(): void;
+  afterEvent?(): void;
   /** All faults are healed; only pings and session expiries follow. */
-  resting?(): void;
+  onIdlePhase?(): void;
   /** The run is over and the ensemble is quiescent. */
-  finished?(): void;
+  finish?(): void;
 }

@@ -5,36 +5,36 @@
 import type { Input } from '../../../node/core/zab/inputs.ts';
 import { Violation } from '../../../node/lab/checkers/violation.ts';
 import type { SimBoard } from '../world/sim-board.ts';
-import type { Checker, Scene } from './checker.ts';
+import type { Checker, CheckerContext } from './checker.ts';
 
 const RULE = 'critical-readings';
 /** A running server needs several readings before it stops. */
-const STOPS_WITHIN_MS = 8000;
+const HALT_DEADLINE_MS = 8000;
 
 export class CriticalReadings implements Checker {
-  private readonly scene: Pick<Scene, 'plan' | 'ensemble'>;
+  private readonly scene: Pick<CheckerContext, 'plan' | 'ensemble'>;
   private readonly hasSharedFaults: boolean;
   private readonly criticalSinceMs = new Map<SimBoard, number>();
   /** A server joins inside a promise, which would swallow a violation thrown there. */
-  private joined: SimBoard | null = null;
+  private joinedBoard: SimBoard | null = null;
 
-  constructor(scene: Pick<Scene, 'plan' | 'ensemble'>) {
+  constructor(scene: Pick<CheckerContext, 'plan' | 'ensemble'>) {
     this.scene = scene;
     const kinds = new Set(scene.plan.faults.map(({ kind }) => kind));
     this.hasSharedFaults = kinds.has('heatAll') || kinds.has('upsAll');
   }
 
-  zabStepped(board: SimBoard, input: Input): void {
+  onZabStep(board: SimBoard, input: Input): void {
     if (input.type !== 'start') return;
     // A reading that changed in this very millisecond may have come after the server's poll.
     const sinceMs = this.criticalSinceMs.get(board) ?? Number.POSITIVE_INFINITY;
-    if (sinceMs < this.scene.ensemble.time.nowMs) this.joined = board;
+    if (sinceMs < this.scene.ensemble.time.nowMs) this.joinedBoard = board;
   }
 
-  stepped(): void {
+  afterEvent(): void {
     if (!this.hasSharedFaults) return;
-    if (this.joined !== null) {
-      throw new Violation(RULE, `server ${this.joined.sid} joins with a critical reading`);
+    if (this.joinedBoard !== null) {
+      throw new Violation(RULE, `server ${this.joinedBoard.sid} joins with a critical reading`);
     }
     const { boards, time } = this.scene.ensemble;
     for (const board of boards) {
@@ -44,11 +44,11 @@ export class CriticalReadings implements Checker {
       }
       const sinceMs = this.criticalSinceMs.get(board) ?? time.nowMs;
       this.criticalSinceMs.set(board, sinceMs);
-      const forMs = time.nowMs - sinceMs;
-      if (forMs < STOPS_WITHIN_MS || !board.isServing) continue;
+      const elapsedMs = time.nowMs - sinceMs;
+      if (elapsedMs < HALT_DEADLINE_MS || !board.isServing) continue;
       throw new Violation(
         RULE,
-        `server ${board.sid} serves after ${forMs} ms of critical readings`,
+        `server ${board.sid} serves after ${elapsedMs} ms of critical readings`,
       );
     }
   }

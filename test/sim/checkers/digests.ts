@@ -6,15 +6,15 @@
 import { crc32 } from 'node:zlib';
 import { DataTree } from '../../../node/core/tree/data-tree.ts';
 import { formatZxid, type Zxid } from '../../../node/core/zxid.ts';
-import { decodedOf } from '../../../node/lab/checkers/attribution.ts';
+import { decodeCached } from '../../../node/lab/checkers/attribution.ts';
 import { Violation } from '../../../node/lab/checkers/violation.ts';
-import type { Applied } from '../../../node/replica/replica.ts';
+import type { AppliedTxn } from '../../../node/replica/replica.ts';
 import type { SimBoard } from '../world/sim-board.ts';
 import type { Agreement } from './agreement.ts';
 import type { Checker } from './checker.ts';
 
 const RULE = 'equal digests';
-const EVERY = 256;
+const SAMPLE_INTERVAL = 256;
 
 interface Sample {
   readonly sid: number;
@@ -24,33 +24,33 @@ interface Sample {
 export class Digests implements Checker {
   private readonly agreement: Agreement;
   private readonly samples = new Map<Zxid, Sample>();
-  private readonly last = new Map<number, SimBoard>();
+  private readonly boards = new Map<number, SimBoard>();
 
   constructor(agreement: Agreement) {
     this.agreement = agreement;
   }
 
-  started(board: SimBoard): void {
-    this.last.set(board.sid, board);
+  onStart(board: SimBoard): void {
+    this.boards.set(board.sid, board);
     this.takeSample(board);
   }
 
-  replaced(board: SimBoard): void {
+  onTreeReplaced(board: SimBoard): void {
     this.takeSample(board);
   }
 
-  applied(board: SimBoard, { header }: Applied): void {
-    if (header.zxid % EVERY === 0) this.takeSample(board);
+  afterApply(board: SimBoard, { header }: AppliedTxn): void {
+    if (header.zxid % SAMPLE_INTERVAL === 0) this.takeSample(board);
   }
 
-  finished(): void {
-    for (const board of this.last.values()) this.takeSample(board);
+  finish(): void {
+    for (const board of this.boards.values()) this.takeSample(board);
     const tree = new DataTree();
     for (const entry of this.agreement.committed) {
-      const { header, txn } = decodedOf(entry);
+      const { header, txn } = decodeCached(entry);
       tree.apply(header, txn);
       const sample = this.samples.get(header.zxid);
-      if (sample !== undefined) expectEqual(header.zxid, sample, fingerprintOf(tree), 'a replay');
+      if (sample !== undefined) expectEqual(header.zxid, sample, computeFingerprint(tree), 'a replay');
     }
   }
 
@@ -59,21 +59,21 @@ export class Digests implements Checker {
     if (tree === undefined || tree.lastZxid === 0) return;
     // The divergence checker covers deliberately corrupted trees.
     if (board.isTreeCorrupted) return;
-    const fingerprint = fingerprintOf(tree);
+    const fingerprint = computeFingerprint(tree);
     const sample = this.samples.get(tree.lastZxid);
     if (sample === undefined) this.samples.set(tree.lastZxid, { sid: board.sid, fingerprint });
     else expectEqual(tree.lastZxid, sample, fingerprint, `board ${board.sid}`);
   }
 }
 
-function expectEqual(zxid: Zxid, { sid, fingerprint }: Sample, other: string, who: string): void {
+function expectEqual(zxid: Zxid, { sid, fingerprint }: Sample, other: string, source: string): void {
   if (fingerprint === other) return;
-  const text = `board ${sid} has ${fingerprint}, ${who} has ${other}`;
+  const text = `board ${sid} has ${fingerprint}, ${source} has ${other}`;
   throw new Violation(RULE, `at ${formatZxid(zxid)} ${text}`);
 }
 
 /** Covers the same fields as a digest, plus the sessions. Uses the native CRC for speed. */
-function fingerprintOf(tree: DataTree): string {
+function computeFingerprint(tree: DataTree): string {
   let sum = 0;
   for (const node of tree.all()) {
     // Each board writes the config znode locally.

@@ -9,40 +9,40 @@ import type { Output } from '../../../node/core/zab/outputs.ts';
 import { Violation } from '../../../node/lab/checkers/violation.ts';
 import { ExitCode } from '../../../node/runtime/exit-codes.ts';
 import type { SimBoard } from '../world/sim-board.ts';
-import type { Checker, Scene } from './checker.ts';
+import type { Checker, CheckerContext } from './checker.ts';
 
 const RULE = 'divergence';
 
 export class Divergence implements Checker {
-  private readonly scene: Scene;
+  private readonly scene: CheckerContext;
   /** Boards that have diverged and have not yet received a snapshot. */
-  private readonly expelled = new Set<number>();
+  private readonly divergedSids = new Set<number>();
 
-  constructor(scene: Scene) {
+  constructor(scene: CheckerContext) {
     this.scene = scene;
   }
 
-  halted({ sid, halted }: SimBoard): void {
-    if (halted?.exitCode === ExitCode.diverged) this.expelled.add(sid);
+  onHalt({ sid, lastHalt: halted }: SimBoard): void {
+    if (halted?.exitCode === ExitCode.diverged) this.divergedSids.add(sid);
   }
 
-  replaced({ sid }: SimBoard): void {
-    this.expelled.delete(sid);
+  onTreeReplaced({ sid }: SimBoard): void {
+    this.divergedSids.delete(sid);
   }
 
-  zabStepped({ sid }: SimBoard, _input: Input, outputs: readonly Output[]): void {
-    if (!this.expelled.has(sid)) return;
-    const serves = outputs.some((output) => output.type === 'role' && output.role !== 'looking');
-    if (serves) throw new Violation(RULE, `board ${sid} has diverged and serves its own tree`);
+  onZabStep({ sid }: SimBoard, _input: Input, outputs: readonly Output[]): void {
+    if (!this.divergedSids.has(sid)) return;
+    const isServing = outputs.some((output) => output.type === 'role' && output.role !== 'looking');
+    if (isServing) throw new Violation(RULE, `board ${sid} has diverged and serves its own tree`);
   }
 
-  finished(): void {
+  finish(): void {
     const digests = new Map<number, bigint>();
     for (const { sid, halts, isCorrupted, peer } of this.scene.ensemble.boards) {
-      const times = halts.filter(({ exitCode }) => exitCode === ExitCode.diverged).length;
-      if (times !== (isCorrupted ? 1 : 0)) {
-        const is = isCorrupted ? 'is' : 'is not';
-        const text = `board ${sid} ${is} corrupted and halted ${times} times for divergence`;
+      const haltCount = halts.filter(({ exitCode }) => exitCode === ExitCode.diverged).length;
+      if (haltCount !== (isCorrupted ? 1 : 0)) {
+        const verb = isCorrupted ? 'is' : 'is not';
+        const text = `board ${sid} ${verb} corrupted and halted ${haltCount} times for divergence`;
         throw new Violation(RULE, text);
       }
       if (peer === null) continue;
@@ -53,7 +53,7 @@ export class Divergence implements Checker {
       digests.set(sid, digest);
     }
     if (new Set(digests.values()).size < 2) return;
-    const each = [...digests].map(([sid, digest]) => `${sid}: ${digest.toString(16)}`).join(', ');
-    throw new Violation(RULE, `trees differ: ${each}`);
+    const digestsText = [...digests].map(([sid, digest]) => `${sid}: ${digest.toString(16)}`).join(', ');
+    throw new Violation(RULE, `trees differ: ${digestsText}`);
   }
 }

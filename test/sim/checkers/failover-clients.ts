@@ -4,70 +4,70 @@
  * a live server.
  */
 import { formatZxid, type Zxid } from '../../../node/core/zxid.ts';
-import { attributionOf } from '../../../node/lab/checkers/attribution.ts';
+import { attributeTransactions } from '../../../node/lab/checkers/attribution.ts';
 import { Violation } from '../../../node/lab/checkers/violation.ts';
-import type { Loss, Operation } from '../../../node/lab/clients/history.ts';
+import type { ConnectionLoss, Operation } from '../../../node/lab/clients/history.ts';
 import { addressOf } from '../ensemble.ts';
 import type { Plan } from '../plan.ts';
 import type { SimBoard } from '../world/sim-board.ts';
 import type { Agreement } from './agreement.ts';
-import type { Checker, Scene } from './checker.ts';
+import type { Checker, CheckerContext } from './checker.ts';
 
 const RULE = 'outlive';
 /** Clients may see their connections close this long before the process exits. */
-const ENDING_MS = 1000;
+const EXIT_GRACE_MS = 1000;
 
-interface Suspicion {
-  readonly loss: Loss;
+interface PendingLoss {
+  readonly loss: ConnectionLoss;
   readonly board: SimBoard;
   readonly process: number;
 }
 
 export class FailoverClients implements Checker {
-  private readonly scene: Scene;
+  private readonly scene: CheckerContext;
   private readonly agreement: Agreement;
   private readonly expectsNoLoss: boolean;
   /** Start time of each board's current process. */
   private readonly startedMs = new Map<number, number>();
-  private seen = 0;
-  private suspicions: Suspicion[] = [];
+  private checkedLossCount = 0;
+  private pendingLosses: PendingLoss[] = [];
 
-  constructor(scene: Scene, agreement: Agreement, plan: Plan) {
+  constructor(scene: CheckerContext, agreement: Agreement, plan: Plan) {
     this.scene = scene;
     this.agreement = agreement;
     this.expectsNoLoss = plan.faults.length > 0 && plan.faults.every(({ kind }) => kind === 'fell');
   }
 
-  started({ sid }: SimBoard): void {
+  onStart({ sid }: SimBoard): void {
     this.startedMs.set(sid, this.scene.ensemble.time.nowMs);
   }
 
-  stepped(): void {
+  afterEvent(): void {
     if (!this.expectsNoLoss) return;
     const { ensemble, history } = this.scene;
-    for (const loss of history.losses.slice(this.seen)) {
+    for (const loss of history.losses.slice(this.checkedLossCount)) {
       const board = ensemble.boards.find(({ sid }) => addressOf(sid) === loss.server);
       if (board === undefined || board.peer === null) continue;
       // Connections to the previous process are expected to be reset.
       if (loss.sinceMs > (this.startedMs.get(board.sid) ?? 0)) {
-        this.suspicions.push({ loss, board, process: board.host.processNumber });
+        this.pendingLosses.push({ loss, board, process: board.host.processNumber });
       }
     }
-    this.seen = history.losses.length;
-    if (this.suspicions.length === 0) return;
-    this.suspicions = this.suspicions.filter((suspicion) => this.isOpen(suspicion));
+    this.checkedLossCount = history.losses.length;
+    if (this.pendingLosses.length === 0) return;
+    this.pendingLosses = this.pendingLosses.filter((pendingLoss) => this.isUndecided(pendingLoss));
   }
 
-  finished(): void {
+  finish(): void {
     const { operations } = this.scene.history;
-    const { zxids } = attributionOf(operations, this.agreement.committed);
+    const { zxids } = attributeTransactions(operations, this.agreement.committed);
     const last = new Map<string, { readonly xid: number; readonly zxid: Zxid }>();
     for (const operation of operations) checkOrder(operation, zxids.get(operation), last);
   }
 
-  private isOpen({ loss, board, process }: Suspicion): boolean {
+  private isUndecided({ loss, board, process }: PendingLoss): boolean {
     if (board.peer === null || board.host.processNumber !== process) return false;
-    if (this.scene.ensemble.time.nowMs < loss.atMs + ENDING_MS) return true;
+    if (this.scene.ensemble.time.nowMs < loss.atMs + EXIT_GRACE_MS) return true;
     const text = `${loss.client} lost its connection to live board ${board.sid}`;
     throw new Violation(RULE, `${text}, at ${loss.atMs.toFixed(1)}`);
   }
@@ -80,9 +80,9 @@ function checkOrder(
 ): void {
   if (zxid === undefined) return;
   const key = `${session.id} ${connection}`;
-  const before = last.get(key);
+  const previous = last.get(key);
   last.set(key, { xid, zxid });
-  if (before === undefined || before.zxid < zxid) return;
-  const [first, second] = [formatZxid(before.zxid), formatZxid(zxid)];
-  throw new Violation(RULE, `${key}: xid ${before.xid} is ${first}, xid ${xid} is ${second}`);
+  if (previous === undefined || previous.zxid < zxid) return;
+  const [first, second] = [formatZxid(previous.zxid), formatZxid(zxid)];
+  throw new Violation(RULE, `${key}: xid ${previous.xid} is ${first}, xid ${xid} is ${second}`);
 }

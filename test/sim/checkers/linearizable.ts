@@ -8,7 +8,7 @@ import { ErrorCode } from '../../../node/core/request/error-code.ts';
 import { OpCode } from '../../../node/core/request/op-code.ts';
 import { Violation } from '../../../node/lab/checkers/violation.ts';
 import type { Operation } from '../../../node/lab/clients/history.ts';
-import type { Checker, Scene } from './checker.ts';
+import type { Checker, CheckerContext } from './checker.ts';
 import { type Interval, linearize, type Spec } from './wing-gong.ts';
 
 const RULE = 'linearizable writes';
@@ -48,17 +48,17 @@ function execute(state: number, { type, version }: RegisterOp): readonly [number
 export class Linearizable implements Checker {
   /** Keys whose history was accepted, and keys whose search was too large. */
   readonly counts = { ok: 0, undecided: 0 };
-  private readonly scene: Pick<Scene, 'plan' | 'history'>;
+  private readonly scene: Pick<CheckerContext, 'plan' | 'history'>;
 
-  constructor(scene: Pick<Scene, 'plan' | 'history'>) {
+  constructor(scene: Pick<CheckerContext, 'plan' | 'history'>) {
     this.scene = scene;
   }
 
-  finished(): void {
+  finish(): void {
     if (this.scene.plan.workload !== 'registers') return;
     const histories = new Map<string, Interval<RegisterOp>[]>();
     for (const operation of this.scene.history.operations) {
-      const op = registerOpOf(operation);
+      const op = toRegisterOp(operation);
       if (op === null || !('path' in operation.request)) continue;
       const { path } = operation.request;
       const isUnknown = op.err === null;
@@ -82,7 +82,7 @@ export class Linearizable implements Checker {
   }
 }
 
-function registerOpOf({ request, outcome }: Operation): RegisterOp | null {
+function toRegisterOp({ request, outcome }: Operation): RegisterOp | null {
   const err = outcome.type === 'ok' ? ErrorCode.ok : outcome.type === 'error' ? outcome.err : null;
   switch (request.type) {
     case OpCode.create2:

@@ -11,7 +11,7 @@ import { counterOf, epochOf, formatZxid, type Zxid } from '../../../node/core/zx
 import { Violation } from '../../../node/lab/checkers/violation.ts';
 import type { SimBoard } from '../world/sim-board.ts';
 import type { Agreement } from './agreement.ts';
-import type { Checker, Scene } from './checker.ts';
+import type { Checker, CheckerContext } from './checker.ts';
 
 const RULE = 'primary order';
 
@@ -22,36 +22,36 @@ interface EpochLeader {
 }
 
 export class PrimaryOrder implements Checker {
-  private readonly scene: Scene;
+  private readonly scene: CheckerContext;
   private readonly agreement: Agreement;
   private readonly leaders = new Map<number, EpochLeader>();
   private readonly proposed = new Map<Zxid, Uint8Array>();
   /** The last transaction in each board's tree. */
-  private readonly lasts = new Map<number, Zxid>();
+  private readonly lastZxids = new Map<number, Zxid>();
 
-  constructor(scene: Scene, agreement: Agreement) {
+  constructor(scene: CheckerContext, agreement: Agreement) {
     this.scene = scene;
     this.agreement = agreement;
   }
 
-  started(board: SimBoard): void {
-    this.lasts.set(board.sid, board.peer?.replica.tree.lastZxid ?? 0);
+  onStart(board: SimBoard): void {
+    this.lastZxids.set(board.sid, board.peer?.replica.tree.lastZxid ?? 0);
   }
 
-  replaced(board: SimBoard): void {
-    this.started(board);
+  onTreeReplaced(board: SimBoard): void {
+    this.onStart(board);
   }
 
-  stepped(): void {
+  afterEvent(): void {
     for (const board of this.scene.ensemble.boards) this.checkLeader(board);
   }
 
-  zabStepped(board: SimBoard, input: Input): void {
+  onZabStep(board: SimBoard, input: Input): void {
     if (input.type !== 'propose') return;
-    for (const record of input.batch ?? [input]) this.proposes(board, record);
+    for (const record of input.batch ?? [input]) this.checkProposal(board, record);
   }
 
-  private proposes(board: SimBoard, { zxid, txn }: HistoryEntry): void {
+  private checkProposal(board: SimBoard, { zxid, txn }: HistoryEntry): void {
     const leader = board.peer?.peer.leading ?? null;
     // If the leader has stepped down, the proposal was never sent.
     if (leader === null || !leader.isServing) return;
@@ -66,14 +66,14 @@ export class PrimaryOrder implements Checker {
     this.proposed.set(zxid, new Uint8Array(txn));
   }
 
-  applying(board: SimBoard, { zxid, txn }: HistoryEntry): void {
-    const last = this.lasts.get(board.sid) ?? 0;
+  beforeApply(board: SimBoard, { zxid, txn }: HistoryEntry): void {
+    const last = this.lastZxids.get(board.sid) ?? 0;
     const isNext =
       epochOf(zxid) === epochOf(last)
         ? zxid === last + 1
         : epochOf(zxid) > epochOf(last) && counterOf(zxid) === 1;
     if (!isNext) this.fail(board, `applies ${formatZxid(zxid)} after ${formatZxid(last)}`);
-    this.lasts.set(board.sid, zxid);
+    this.lastZxids.set(board.sid, zxid);
     const proposed = this.proposed.get(zxid);
     if (proposed === undefined) {
       this.fail(board, `applies ${formatZxid(zxid)}, which no leader has proposed`);
@@ -86,10 +86,10 @@ export class PrimaryOrder implements Checker {
     const leader = board.peer?.peer.leading ?? null;
     if (leader === null || !leader.isServing) return;
     const epoch = leader.establishedEpoch;
-    const known = this.leaders.get(epoch);
-    if (known === undefined) this.leaders.set(epoch, { sid: board.sid, leader });
-    else if (known.leader !== leader) {
-      this.fail(board, `leads in epoch ${epoch}, which had board ${known.sid} as its leader`);
+    const recordedLeader = this.leaders.get(epoch);
+    if (recordedLeader === undefined) this.leaders.set(epoch, { sid: board.sid, leader });
+    else if (recordedLeader.leader !== leader) {
+      this.fail(board, `leads in epoch ${epoch}, which had board ${recordedLeader.sid} as its leader`);
     }
   }
 
@@ -99,9 +99,9 @@ export class PrimaryOrder implements Checker {
     let count = committed.length;
     while (epochOf(committed[count - 1]?.zxid ?? 0) >= epoch) count -= 1;
     const last = committed[count - 1]?.zxid ?? 0;
-    const own = board.peer?.replica.tree.lastZxid ?? 0;
-    if (own >= last) return;
-    const text = `starts its epoch at ${formatZxid(own)}; ${formatZxid(last)} was applied before`;
+    const treeZxid = board.peer?.replica.tree.lastZxid ?? 0;
+    if (treeZxid >= last) return;
+    const text = `starts its epoch at ${formatZxid(treeZxid)}; ${formatZxid(last)} was applied before`;
     this.fail(board, text);
   }
 

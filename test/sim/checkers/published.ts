@@ -11,7 +11,7 @@ import { formatZxid, type Zxid } from '../../../node/core/zxid.ts';
 import { AclBit, isAllowed } from '../../../node/lab/checkers/access-model.ts';
 import { Violation } from '../../../node/lab/checkers/violation.ts';
 import { ANONYMOUS } from '../../../node/lab/clients/identity.ts';
-import type { Checker, Scene } from './checker.ts';
+import type { Checker, CheckerContext } from './checker.ts';
 import type { Results } from './results.ts';
 
 const RULE = 'published';
@@ -25,7 +25,7 @@ interface Message {
 }
 
 /** A message with the data of a znode. */
-interface Disclosure {
+interface DataMessage {
   readonly path: string;
   /** The transaction that wrote the data. */
   readonly zxid: Zxid;
@@ -37,52 +37,52 @@ interface Disclosure {
 }
 
 /** The changes of a transaction that are not published yet. */
-interface Group {
+interface PendingTransaction {
   readonly zxid: Zxid;
   readonly left: string[];
-  isBegun: boolean;
+  isStarted: boolean;
 }
 
-export class Published implements Checker {
+export class MqttChecker implements Checker {
   /** How often a new leader resumed in the middle of a transaction. */
   interrupted = 0;
   resyncs = 0;
-  private readonly scene: Pick<Scene, 'ensemble'>;
+  private readonly scene: Pick<CheckerContext, 'ensemble'>;
   private readonly results: Pick<Results, 'changes'>;
   private readonly events: Message[] = [];
-  private readonly disclosures: Disclosure[] = [];
+  private readonly dataMessages: DataMessage[] = [];
 
-  constructor(scene: Pick<Scene, 'ensemble'>, results: Pick<Results, 'changes'>) {
+  constructor(scene: Pick<CheckerContext, 'ensemble'>, results: Pick<Results, 'changes'>) {
     this.scene = scene;
     this.results = results;
     const { broker } = scene.ensemble;
     if (broker === null) return;
-    broker.onPublished = (topic, payload, by) => {
-      if (topic.startsWith(EVENT)) this.events.push({ topic, payload, by });
+    broker.onPublished = (topic, payload, senderSid) => {
+      if (topic.startsWith(EVENT)) this.events.push({ topic, payload, by: senderSid });
     };
-    broker.onSent = (_topic, payload, by) => {
+    broker.onSent = (_topic, payload, senderSid) => {
       const { path, zxid, data, event } = JSON.parse(payload || '{}');
-      const tree = scene.ensemble.boards.find(({ sid }) => sid === by)?.peer?.replica.tree;
+      const tree = scene.ensemble.boards.find(({ sid }) => sid === senderSid)?.peer?.replica.tree;
       if (typeof data !== 'string' || tree === undefined) return;
-      const sender = { by, lastZxid: tree.lastZxid, acl: tree.get(path)?.acl };
-      this.disclosures.push({ path, zxid: Number(zxid), isEvent: event !== undefined, ...sender });
+      const sender = { by: senderSid, lastZxid: tree.lastZxid, acl: tree.get(path)?.acl };
+      this.dataMessages.push({ path, zxid: Number(zxid), isEvent: event !== undefined, ...sender });
     };
   }
 
-  finished(): void {
+  finish(): void {
     const { broker } = this.scene.ensemble;
     if (broker === null) return;
     this.checkEvents();
-    this.checkDisclosures();
+    this.checkDataMessages();
     this.checkState(broker.retained);
   }
 
   private checkEvents(): void {
-    const groups = groupsOf(this.results.changes);
-    const places = new Map(groups.map(({ zxid }, index) => [zxid, index]));
+    const groups = groupByTransaction(this.results.changes);
+    const indexByZxid = new Map(groups.map(({ zxid }, index) => [zxid, index]));
     let next = 0;
-    let before = -1;
-    for (const { payload, by } of this.events) {
+    let previousSender = -1;
+    for (const { payload, by: senderSid } of this.events) {
       const { event, path, zxid: text } = JSON.parse(payload);
       const zxid = Number(text);
       if (event === 'resync') {
@@ -90,18 +90,18 @@ export class Published implements Checker {
         while ((groups[next]?.zxid ?? Number.POSITIVE_INFINITY) <= zxid) next += 1;
         continue;
       }
-      const place = places.get(zxid);
+      const groupIndex = indexByZxid.get(zxid);
       const group = groups[next];
-      const what = `${event} ${path} of ${formatZxid(zxid)}`;
-      if (place === undefined) throw new Violation(RULE, `${what} was never committed`);
-      if (place < next || group === undefined) continue;
-      if (place > next) {
+      const description = `${event} ${path} of ${formatZxid(zxid)}`;
+      if (groupIndex === undefined) throw new Violation(RULE, `${description} was never committed`);
+      if (groupIndex < next || group === undefined) continue;
+      if (groupIndex > next) {
         const missing = `${group.left[0]} of ${formatZxid(group.zxid)}`;
-        throw new Violation(RULE, `board ${by} publishes ${what} before ${missing}`);
+        throw new Violation(RULE, `board ${senderSid} publishes ${description} before ${missing}`);
       }
-      if (before !== by && group.isBegun) this.interrupted += 1;
-      before = by;
-      group.isBegun = true;
+      if (previousSender !== senderSid && group.isStarted) this.interrupted += 1;
+      previousSender = senderSid;
+      group.isStarted = true;
       const index = group.left.indexOf(`${event} ${path}`);
       if (index !== -1) group.left.splice(index, 1);
       if (group.left.length === 0) next += 1;
@@ -112,22 +112,22 @@ export class Published implements Checker {
     throw new Violation(RULE, `${text}, nor anything after it`);
   }
 
-  private checkDisclosures(): void {
-    const changesOf = new Map<string, Results['changes'][number][]>();
+  private checkDataMessages(): void {
+    const changesByPath = new Map<string, Results['changes'][number][]>();
     for (const change of this.results.changes) {
-      if (!changesOf.has(change.path)) changesOf.set(change.path, []);
-      changesOf.get(change.path)?.push(change);
+      if (!changesByPath.has(change.path)) changesByPath.set(change.path, []);
+      changesByPath.get(change.path)?.push(change);
     }
-    for (const { path, zxid, isEvent, by, lastZxid, acl } of this.disclosures) {
-      const changes = changesOf.get(path) ?? [];
-      const what = `board ${by} publishes the data of ${path} from ${formatZxid(zxid)}`;
+    for (const { path, zxid, isEvent, by: senderSid, lastZxid, acl } of this.dataMessages) {
+      const changes = changesByPath.get(path) ?? [];
+      const description = `board ${senderSid} publishes the data of ${path} from ${formatZxid(zxid)}`;
       // Only events are checked: state is also published when an ACL is opened.
       if (isEvent && !changes.some((it) => it.zxid === zxid && isPublic(it.acl))) {
-        throw new Violation(RULE, `${what}, which was private at the commit`);
+        throw new Violation(RULE, `${description}, which was private at the commit`);
       }
-      const end = changes.find((it) => it.type === 'deleted' && it.zxid > zxid);
-      if (!isPublic(end !== undefined && end.zxid <= lastZxid ? end.acl : acl)) {
-        throw new Violation(RULE, `${what}, which is private by ${formatZxid(lastZxid)}`);
+      const deletion = changes.find((it) => it.type === 'deleted' && it.zxid > zxid);
+      if (!isPublic(deletion !== undefined && deletion.zxid <= lastZxid ? deletion.acl : acl)) {
+        throw new Violation(RULE, `${description}, which is private by ${formatZxid(lastZxid)}`);
       }
     }
   }
@@ -160,14 +160,14 @@ function isPublic(acl: AclList | undefined): boolean {
   return acl === undefined || isAllowed(acl, AclBit.read, ANONYMOUS);
 }
 
-function groupsOf(changes: Results['changes']): Group[] {
-  const groups: Group[] = [];
+function groupByTransaction(changes: Results['changes']): PendingTransaction[] {
+  const groups: PendingTransaction[] = [];
   for (const { type, path, zxid } of changes) {
     if (path.startsWith('/zookeeper')) continue;
-    const what = `${type} ${path}`;
+    const description = `${type} ${path}`;
     const last = groups.at(-1);
-    if (last?.zxid === zxid) last.left.push(what);
-    else groups.push({ zxid, left: [what], isBegun: false });
+    if (last?.zxid === zxid) last.left.push(description);
+    else groups.push({ zxid, left: [description], isStarted: false });
   }
   return groups;
 }

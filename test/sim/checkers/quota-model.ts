@@ -26,16 +26,16 @@ export class QuotaModel {
   }
 
   /** A leader prepares requests on arrival, and proposes at the end of the event-loop iteration. */
-  zabStepped(board: SimBoard, input: Input): void {
+  onZabStep(board: SimBoard, input: Input): void {
     if (input.type !== 'propose') return;
     const zxid = board.peer?.replica.tree.lastZxid ?? 0;
-    const before = Math.min(zxid, this.applied.get(board) ?? zxid);
-    for (const one of input.batch ?? [input]) this.preparedAt.set(one.zxid, before);
+    const lowerBound = Math.min(zxid, this.applied.get(board) ?? zxid);
+    for (const one of input.batch ?? [input]) this.preparedAt.set(one.zxid, lowerBound);
     this.applied.set(board, zxid);
   }
 
   /** Called after the model has applied a transaction. */
-  stepped(zxid: Zxid): void {
+  afterTransaction(zxid: Zxid): void {
     for (const name of this.model.children.get(ROOT) ?? []) {
       // Before the quota existed, there was no limit.
       if (!this.lastFree.has(`/${name}`)) this.lastFree.set(`/${name}`, zxid - 1);
@@ -46,10 +46,10 @@ export class QuotaModel {
   }
 
   /** Describes what is wrong with the result of a create, or returns null. */
-  problemOf(created: string, err: number, zxid: Zxid): string | null {
-    const path = parentOf(created);
-    const since = this.preparedAt.get(zxid) ?? 0;
-    const isRecent = (last = Number.NEGATIVE_INFINITY): boolean => last >= since;
+  findProblem(createdPath: string, err: number, zxid: Zxid): string | null {
+    const path = parentOf(createdPath);
+    const preparedZxid = this.preparedAt.get(zxid) ?? 0;
+    const isRecent = (last = Number.NEGATIVE_INFINITY): boolean => last >= preparedZxid;
     if (err === ErrorCode.quotaExceeded) {
       return isRecent(this.lastFull.get(path)) ? null : 'was rejected by a quota that is not full';
     }

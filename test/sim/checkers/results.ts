@@ -7,19 +7,19 @@ import { statOf } from '../../../node/core/tree/table/znode.ts';
 import type { Input } from '../../../node/core/zab/inputs.ts';
 import { isSameData } from '../../../node/lab/checkers/attribution.ts';
 import { checkClientOrder } from '../../../node/lab/checkers/client-order.ts';
-import { differenceOf, ResponseChecker, RULE } from '../../../node/lab/checkers/responses.ts';
+import { describeStatDifference, ResponseChecker, RULE } from '../../../node/lab/checkers/responses.ts';
 import { Violation } from '../../../node/lab/checkers/violation.ts';
 import { ZnodeModel } from '../../../node/lab/checkers/znode-model.ts';
 import type { SimBoard } from '../world/sim-board.ts';
 import type { Agreement } from './agreement.ts';
-import type { Checker, Scene } from './checker.ts';
+import type { Checker, CheckerContext } from './checker.ts';
 import { QuotaModel } from './quota-model.ts';
 
 export class Results extends ResponseChecker implements Checker {
-  private readonly scene: Scene;
+  private readonly scene: CheckerContext;
   private readonly quotas: QuotaModel;
 
-  constructor(scene: Scene, { committed }: Agreement) {
+  constructor(scene: CheckerContext, { committed }: Agreement) {
     const model = new ZnodeModel();
     const quotas = new QuotaModel(model);
     super({ history: scene.history, committed, model, quotas });
@@ -27,12 +27,12 @@ export class Results extends ResponseChecker implements Checker {
     this.quotas = quotas;
   }
 
-  zabStepped(board: SimBoard, input: Input): void {
-    this.quotas.zabStepped(board, input);
+  onZabStep(board: SimBoard, input: Input): void {
+    this.quotas.onZabStep(board, input);
   }
 
-  override finished(): void {
-    super.finished();
+  override finish(): void {
+    super.finish();
     checkClientOrder(this.scene.history, this.zxids);
     for (const board of this.scene.ensemble.boards) this.compareTree(board);
   }
@@ -45,7 +45,7 @@ export class Results extends ResponseChecker implements Checker {
       if (!paths.delete(node.path)) throw new Violation(RULE, `board ${sid} has ${node.path}`);
       // The config znode is not written by transactions.
       if (node.path.startsWith('/zookeeper')) continue;
-      const difference = differenceOf(statOf(node), this.model.statOf(node.path));
+      const difference = describeStatDifference(statOf(node), this.model.statOf(node.path));
       const isEqual = isSameData(node.data, this.model.nodes.get(node.path)?.data ?? null);
       if (difference === null && isEqual) continue;
       throw new Violation(RULE, `board ${sid} has ${node.path}: ${difference ?? 'other data'}`);

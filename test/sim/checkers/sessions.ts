@@ -12,14 +12,14 @@ import type { Output } from '../../../node/core/zab/outputs.ts';
 import { formatZxid, type Zxid } from '../../../node/core/zxid.ts';
 import { Violation } from '../../../node/lab/checkers/violation.ts';
 import type { SessionRecord } from '../../../node/lab/clients/history.ts';
-import type { Applied } from '../../../node/replica/replica.ts';
+import type { AppliedTxn } from '../../../node/replica/replica.ts';
 import type { Plan } from '../plan.ts';
 import type { SimBoard } from '../world/sim-board.ts';
-import type { Checker, Scene } from './checker.ts';
+import type { Checker, CheckerContext } from './checker.ts';
 
 const RULE = 'sessions';
 /** Trees are scanned for orphaned ephemerals at this interval, in transactions. */
-const EVERY = 128;
+const SCAN_INTERVAL = 128;
 /** The longest timeout that a client requests. */
 export const TIMEOUT_TICKS_MAX = 20;
 
@@ -27,7 +27,7 @@ export const TIMEOUT_TICKS_MAX = 20;
 const SLACK_TICKS = 2;
 
 /** How long the idle phase must last for every abandoned session to expire. */
-export function restMs(plan: Plan): number {
+export function idlePhaseMs(plan: Plan): number {
   return (TIMEOUT_TICKS_MAX + SLACK_TICKS) * plan.tickTimeMs + commitMs(plan);
 }
 
@@ -37,61 +37,61 @@ function commitMs({ lateMaxMs, lateOneIn, delayMaxMs, diskLatencyMaxMs }: Plan):
 }
 
 export class Sessions implements Checker {
-  private readonly scene: Pick<Scene, 'plan' | 'ensemble' | 'history' | 'clients'>;
+  private readonly scene: Pick<CheckerContext, 'plan' | 'ensemble' | 'history' | 'clients'>;
   /** The zxid that created each session, by session id. */
   private readonly created = new Map<string, Zxid>();
   private readonly closed = new Map<string, { readonly zxid: Zxid; readonly atMs: number }>();
   /** When the current leader took over, which resets all session timeouts. */
   private leadingSinceMs = 0;
-  private atRest: { readonly atMs: number; readonly sessions: readonly SessionRecord[] } | null =
+  private idlePhase: { readonly atMs: number; readonly sessions: readonly SessionRecord[] } | null =
     null;
 
-  constructor(scene: Pick<Scene, 'plan' | 'ensemble' | 'history' | 'clients'>) {
+  constructor(scene: Pick<CheckerContext, 'plan' | 'ensemble' | 'history' | 'clients'>) {
     this.scene = scene;
   }
 
-  started({ sid, peer }: SimBoard): void {
+  onStart({ sid, peer }: SimBoard): void {
     if (peer !== null) expectOwners(sid, peer.replica.tree);
   }
 
-  replaced(board: SimBoard): void {
-    this.started(board);
+  onTreeReplaced(board: SimBoard): void {
+    this.onStart(board);
   }
 
-  zabStepped(_board: SimBoard, _input: Input, outputs: readonly Output[]): void {
+  onZabStep(_board: SimBoard, _input: Input, outputs: readonly Output[]): void {
     if (!outputs.some((output) => output.type === 'role' && output.role === 'leading')) return;
     this.leadingSinceMs = this.scene.ensemble.time.nowMs;
   }
 
-  applied({ sid, peer }: SimBoard, { header, txn }: Applied): void {
+  afterApply({ sid, peer }: SimBoard, { header, txn }: AppliedTxn): void {
     const tree = peer?.replica.tree;
     if (tree === undefined) return;
     const { session, zxid } = header;
     if (txn.type === OpCode.createSession) this.create(`${session}`, zxid);
     if (txn.type === OpCode.closeSession) {
-      const [left] = tree.ephemeralsOf(session);
-      if (left !== undefined || tree.sessions.has(session)) {
-        const text = `${left ?? 'the session'} exists after its closeSession`;
+      const [leftover] = tree.ephemeralsOf(session);
+      if (leftover !== undefined || tree.sessions.has(session)) {
+        const text = `${leftover ?? 'the session'} exists after its closeSession`;
         throw new Violation(RULE, `board ${sid} at ${formatZxid(zxid)}: ${text}`);
       }
       this.close(`${session}`, zxid);
     }
-    if (zxid % EVERY === 0) expectOwners(sid, tree);
+    if (zxid % SCAN_INTERVAL === 0) expectOwners(sid, tree);
   }
 
-  resting(): void {
+  onIdlePhase(): void {
     const records = this.scene.clients.map((client) => client.sessionRecord);
     const sessions = records.filter((record) => record !== null);
-    this.atRest = { atMs: this.scene.ensemble.time.nowMs, sessions };
+    this.idlePhase = { atMs: this.scene.ensemble.time.nowMs, sessions };
   }
 
-  finished(): void {
+  finish(): void {
     for (const { sid, peer } of this.scene.ensemble.boards) {
       if (peer !== null) expectOwners(sid, peer.replica.tree);
     }
-    this.checkEnds();
-    this.checkAnswers();
-    if (this.scene.plan.vanishes) this.checkRest();
+    this.checkExpiries();
+    this.checkResponses();
+    if (this.scene.plan.vanishes) this.checkIdlePhase();
   }
 
   private create(session: string, zxid: Zxid): void {
@@ -106,19 +106,19 @@ export class Sessions implements Checker {
   }
 
   /** Every expiry that a client saw had already been committed. */
-  private checkEnds(): void {
+  private checkExpiries(): void {
     for (const { id, client, end } of this.scene.history.sessions) {
       if (end?.how !== 'expired') continue;
       const closed = this.closed.get(`${id}`);
       if (closed !== undefined && closed.atMs <= end.atMs) continue;
-      const when =
+      const commitText =
         closed === undefined ? 'never committed' : `committed only at ${closed.atMs.toFixed(1)}`;
       const text = `${client} saw ${id} expire at ${end.atMs.toFixed(1)}`;
-      throw new Violation(RULE, `${text}; that was ${when}`);
+      throw new Violation(RULE, `${text}; that was ${commitText}`);
     }
   }
 
-  private checkAnswers(): void {
+  private checkResponses(): void {
     for (const { session, xid, outcome } of this.scene.history.operations) {
       const closed = this.closed.get(`${session.id}`);
       if (closed === undefined || !('zxid' in outcome) || outcome.zxid <= closed.zxid) continue;
@@ -128,17 +128,17 @@ export class Sessions implements Checker {
   }
 
   /** Checks the fault-free idle phase. */
-  private checkRest(): void {
+  private checkIdlePhase(): void {
     const { plan, ensemble, clients } = this.scene;
-    const own = new Set(clients.map((client) => (client.hasLeft ? '' : `${client.sessionId}`)));
-    const isSameLeader = this.leadingSinceMs <= (this.atRest?.atMs ?? 0);
+    const liveSessions = new Set(clients.map((client) => (client.hasStopped ? '' : `${client.sessionId}`)));
+    const isSameLeader = this.leadingSinceMs <= (this.idlePhase?.atMs ?? 0);
     for (const { sid, peer } of isSameLeader ? ensemble.boards : []) {
       for (const [id] of peer?.replica.tree.sessions.entries() ?? []) {
-        if (own.has(`${id}`)) continue;
+        if (liveSessions.has(`${id}`)) continue;
         throw new Violation(RULE, `board ${sid} keeps ${id}, whose client is gone, for too long`);
       }
     }
-    for (const { client, id, timeoutMs, end } of this.atRest?.sessions ?? []) {
+    for (const { client, id, timeoutMs, end } of this.idlePhase?.sessions ?? []) {
       if (end?.how !== 'expired' || !isSafe(plan, timeoutMs)) continue;
       throw new Violation(RULE, `${id} of ${client} has expired although its client pinged`);
     }

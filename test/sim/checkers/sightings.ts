@@ -6,14 +6,14 @@ import type { Incarnation } from '../../../firmware-host/host/incarnation-tracke
 import { OpCode } from '../../../node/core/request/op-code.ts';
 import type { Output } from '../../../node/core/zab/outputs.ts';
 import { epochOf, type Zxid } from '../../../node/core/zxid.ts';
-import { decodedOf } from '../../../node/lab/checkers/attribution.ts';
+import { decodeCached } from '../../../node/lab/checkers/attribution.ts';
 import { parentOf } from '../../../node/lab/checkers/znode-model.ts';
 import type { Operation, SessionRecord } from '../../../node/lab/clients/history.ts';
-import type { Applied } from '../../../node/replica/replica.ts';
+import type { AppliedTxn } from '../../../node/replica/replica.ts';
 import type { SimBoard } from '../world/sim-board.ts';
 import type { Agreement } from './agreement.ts';
-import type { Checker, Scene } from './checker.ts';
-import type { Published } from './published.ts';
+import type { Checker, CheckerContext } from './checker.ts';
+import type { MqttChecker } from './published.ts';
 
 /** These occur only with host agents. */
 export const HOST_AGENT_EVENTS = [
@@ -87,7 +87,7 @@ export const COVERAGE_EVENTS = [
 export type CoverageEvent = (typeof COVERAGE_EVENTS)[number];
 
 /** Events that are detected by the prefix of a log line. */
-const LINES: readonly (readonly [string, CoverageEvent])[] = [
+const LOG_PREFIXES: readonly (readonly [string, CoverageEvent])[] = [
   ['warning: truncated a torn journal tail', 'torn tail'],
   ['wrote a snapshot', 'snapshot'],
   ['purges a segment', 'segment purged'],
@@ -108,95 +108,95 @@ const NAMES: ReadonlySet<string> = new Set(COVERAGE_EVENTS);
 
 export class Coverage implements Checker {
   readonly counts = new Map<CoverageEvent, number>();
-  private readonly scene: Scene;
+  private readonly scene: CheckerContext;
   private readonly agreement: Agreement;
-  private readonly published: Published;
+  private readonly published: MqttChecker;
   /** When the first board applied the deletion of a container or TTL znode, by path. */
   private readonly deletedMs = new Map<string, number>();
 
-  constructor(scene: Scene, agreement: Agreement, published: Published) {
+  constructor(scene: CheckerContext, agreement: Agreement, published: MqttChecker) {
     this.published = published;
     this.scene = scene;
     this.agreement = agreement;
     scene.ensemble.log.onLine = (text) => {
-      for (const [start, name] of LINES) if (text.startsWith(start)) this.note(name);
-      if (FROM_SNAPSHOT.test(text)) this.note('recovery from a snapshot');
+      for (const [start, name] of LOG_PREFIXES) if (text.startsWith(start)) this.count(name);
+      if (FROM_SNAPSHOT.test(text)) this.count('recovery from a snapshot');
     };
   }
 
-  started({ peer }: SimBoard): void {
+  onStart({ peer }: SimBoard): void {
     const quotas = peer?.replica.tree.get('/zookeeper/quota');
-    if (quotas !== undefined && quotas.numChildren > 0) this.note('quota recovered or received');
+    if (quotas !== undefined && quotas.numChildren > 0) this.count('quota recovered or received');
   }
 
-  replaced(board: SimBoard): void {
-    this.started(board);
+  onTreeReplaced(board: SimBoard): void {
+    this.onStart(board);
   }
 
-  applied(_board: SimBoard, { header, txn }: Applied): void {
+  afterApply(_board: SimBoard, { header, txn }: AppliedTxn): void {
     if (txn.type !== OpCode.deleteContainer) return;
     const key = `${txn.path} ${header.zxid}`;
     if (this.deletedMs.has(key)) return;
     this.deletedMs.set(key, this.scene.ensemble.time.nowMs);
-    this.note(txn.path.startsWith('/k') ? 'container deleted' : 'TTL znode deleted');
+    this.count(txn.path.startsWith('/k') ? 'container deleted' : 'TTL znode deleted');
   }
 
-  zabStepped(board: SimBoard, _input: unknown, outputs: readonly Output[]): void {
+  onZabStep(board: SimBoard, _input: unknown, outputs: readonly Output[]): void {
     const changesRole = outputs.some(({ type }) => type === 'role');
     if (changesRole && outputs.some((it) => it.type === 'send' && it.message.type === 'succeed')) {
-      this.note('leadership transfer');
+      this.count('leadership transfer');
     }
     for (const output of outputs) {
       if (output.type === 'role') this.role(board, output.role);
-      else if (output.type === 'sendSnapshot') this.note('SNAP');
-      else if (output.type === 'send') this.noteSync(output.message.type);
+      else if (output.type === 'sendSnapshot') this.count('SNAP');
+      else if (output.type === 'send') this.countSync(output.message.type);
       if (output.type !== 'send' || output.message.type !== 'ackEpoch') continue;
-      if (output.message.currentEpoch === -1) this.note('ACKEPOCH without a vote');
+      if (output.message.currentEpoch === -1) this.count('ACKEPOCH without a vote');
     }
   }
 
-  applying({ peer }: SimBoard, { zxid }: { readonly zxid: Zxid }): void {
+  beforeApply({ peer }: SimBoard, { zxid }: { readonly zxid: Zxid }): void {
     const leader = peer?.peer.leading ?? null;
     if (leader !== null && epochOf(zxid) < leader.establishedEpoch) {
-      this.note('history committed by the next leader');
+      this.count('history committed by the next leader');
     }
   }
 
-  announced({ sid }: SimBoard, run: Incarnation): void {
-    const by = sid === run.sid ? 'its own' : 'another';
-    this.note(`dying gasp from ${by} host agent`);
+  onDyingGasp({ sid }: SimBoard, incarnation: Incarnation): void {
+    const by = sid === incarnation.sid ? 'its own' : 'another';
+    this.count(`dying gasp from ${by} host agent`);
   }
 
-  killedByHost({ host }: SimBoard): void {
+  onAgentKill({ host }: SimBoard): void {
     const isStopped = host.stateOf(host.processNumber) === 'T';
-    this.note(`${isStopped ? 'stopped' : 'silent'} server killed by its host agent`);
+    this.count(`${isStopped ? 'stopped' : 'silent'} server killed by its host agent`);
   }
 
-  halted(): void {
-    this.note('halt');
+  onHalt(): void {
+    this.count('halt');
   }
 
-  finished(): void {
+  finish(): void {
     const { history } = this.scene;
-    for (const { type } of history.events) this.noteIfKnown(`event ${type}`);
+    for (const { type } of history.events) this.countIfKnown(`event ${type}`);
     for (const { end } of history.sessions) {
-      if (end !== null) this.note(end.how === 'closed' ? 'session closed' : 'session expired');
+      if (end !== null) this.count(end.how === 'closed' ? 'session closed' : 'session expired');
     }
     const servers = new Map<SessionRecord, string>();
     for (const { session, server } of history.connections) {
-      const before = servers.get(session);
-      if (before !== undefined && before !== server) this.note('session moved');
+      const previous = servers.get(session);
+      if (previous !== undefined && previous !== server) this.count('session moved');
       servers.set(session, server);
     }
     this.countTransactions();
-    this.countAnswers(history.operations);
+    this.countResponses(history.operations);
     this.countRaces(history.operations);
-    this.note('multi published by two leaders', this.published.interrupted);
+    this.count('multi published by two leaders', this.published.interrupted);
     const restored = history.events.filter(({ zxid }) => zxid === -1);
-    this.note('event for restored watches', restored.length);
+    this.count('event for restored watches', restored.length);
   }
 
-  private note(name: CoverageEvent, times = 1): void {
+  private count(name: CoverageEvent, times = 1): void {
     if (times > 0) this.counts.set(name, (this.counts.get(name) ?? 0) + times);
   }
 
@@ -207,81 +207,81 @@ export class Coverage implements Checker {
       const [path = '', zxid = ''] = key.split(' ');
       return { path, atMs, zxid: Number(zxid) };
     });
-    let before: Operation | undefined;
+    let previous: Operation | undefined;
     for (const operation of operations) {
       const { request, session, xid, outcome, invokedMs } = operation;
-      if (request.type === OpCode.setWatches) this.note('watches restored');
-      else if (before?.request.type === OpCode.setAcl && before.session === session) {
-        if (before.invokedMs === invokedMs) this.note('write right after setACL');
+      if (request.type === OpCode.setWatches) this.count('watches restored');
+      else if (previous?.request.type === OpCode.setAcl && previous.session === session) {
+        if (previous.invokedMs === invokedMs) this.count('write right after setACL');
       }
-      before = operation;
+      previous = operation;
       if (!('zxid' in outcome) || xid < 0) continue;
       const key = `${session.id.hi} ${session.id.lo} ${xid}`;
       const epoch = epochs.get(key);
-      if (epoch !== undefined) this.note('xid reused');
+      if (epoch !== undefined) this.count('xid reused');
       if (epoch !== undefined && epoch !== epochOf(outcome.zxid)) {
-        this.note('xid reused under another leader');
+        this.count('xid reused under another leader');
       }
       epochs.set(key, epochOf(outcome.zxid));
       if (outcome.type !== 'error' || outcome.err !== -101 || !('flags' in request)) continue;
-      const above = parentOf(request.path);
+      const parentPath = parentOf(request.path);
       const isRace = deletions.some(
-        ({ path, atMs, zxid }) => path === above && invokedMs < atMs && zxid < outcome.zxid,
+        ({ path, atMs, zxid }) => path === parentPath && invokedMs < atMs && zxid < outcome.zxid,
       );
-      if (isRace) this.note('create under a znode being deleted');
+      if (isRace) this.count('create under a znode being deleted');
     }
   }
 
-  private noteIfKnown(name: string): void {
-    if (isCoverageEvent(name)) this.note(name);
+  private countIfKnown(name: string): void {
+    if (isCoverageEvent(name)) this.count(name);
   }
 
   private role({ sid }: SimBoard, role: string): void {
     if (role === 'leading') {
-      this.note('election');
-      this.noteIfKnown(`leader ${sid}`);
-    } else this.noteIfKnown(role);
+      this.count('election');
+      this.countIfKnown(`leader ${sid}`);
+    } else this.countIfKnown(role);
   }
 
-  private noteSync(type: string): void {
-    if (type === 'diff') this.note('DIFF');
-    else if (type === 'trunc') this.note('TRUNC');
+  private countSync(type: string): void {
+    if (type === 'diff') this.count('DIFF');
+    else if (type === 'trunc') this.count('TRUNC');
   }
 
   private countTransactions(): void {
-    const done = new Set<string>();
+    const committedKeys = new Set<string>();
     for (const entry of this.agreement.committed) {
-      const { header, txn } = decodedOf(entry);
-      done.add(`${header.session} ${header.cxid}`);
+      const { header, txn } = decodeCached(entry);
+      committedKeys.add(`${header.session} ${header.cxid}`);
       if (txn.type === OpCode.error && txn.err === -111 && header.session.isNone) {
-        this.note('deletion by the leader refused');
+        this.count('deletion by the leader refused');
       }
       if (txn.type === OpCode.error && txn.err === -118) {
-        this.note('write of a session that has moved');
+        this.count('write of a session that has moved');
       }
       if (txn.type === OpCode.error && txn.err === -112) {
-        this.note('write of a closed session');
+        this.count('write of a closed session');
       }
     }
     for (const { session, xid, request, outcome } of this.scene.history.operations) {
       if (outcome.type !== 'unknown' || request.type !== OpCode.setData) continue;
-      const isDone = done.has(`${session.id} ${xid}`);
-      this.note(isDone ? 'unknown write took place' : 'unknown write did not');
+      const isDone = committedKeys.has(`${session.id} ${xid}`);
+      this.count(isDone ? 'unknown write took place' : 'unknown write did not');
     }
   }
 
-  private countAnswers(operations: readonly Operation[]): void {
+  private countResponses(operations: readonly Operation[]): void {
     const epochs = new Map<SessionRecord, number>();
     for (const { session, request, outcome } of operations) {
       if (!('zxid' in outcome)) continue;
       const epoch = epochOf(outcome.zxid);
-      const before = epochs.get(session);
-      if (before !== undefined && before < epoch) this.note('session outlives a leader');
+      const previous = epochs.get(session);
+      if (previous !== undefined && previous < epoch) this.count('session outlives a leader');
       epochs.set(session, epoch);
-      if (outcome.type === 'error') this.noteIfKnown(`error ${outcome.err}`);
+      if (outcome.type === 'error') this.countIfKnown(`error ${outcome.err}`);
       else if (request.type === OpCode.multi) {
         const hasFailed = outcome.result.results?.some(({ err }) => err !== 0) === true;
-        this.note(hasFailed ? 'multi failed' : 'multi');
+        this.count(hasFailed ? 'multi failed' : 'multi');
       }
     }
   }

@@ -14,11 +14,11 @@ export class Silence implements Checker {
   /** The number of the last halted process, by host address. */
   private readonly halts = new Map<string, number>();
 
-  halted({ host }: Pick<SimBoard, 'host'>): void {
+  onHalt({ host }: Pick<SimBoard, 'host'>): void {
     this.halts.set(host.address, host.processNumber);
   }
 
-  sent({ address }: SimMachine, process: number): void {
+  onSend({ address }: SimMachine, process: number): void {
     if (this.halts.get(address) !== process) return;
     throw new Violation(RULE, `process ${process} of ${address} sends data after its halt`);
   }

@@ -3,28 +3,28 @@
 import { Violation } from '../../../node/lab/checkers/violation.ts';
 import { ExitCode } from '../../../node/runtime/exit-codes.ts';
 import type { SimBoard } from '../world/sim-board.ts';
-import type { Checker, Scene } from './checker.ts';
+import type { Checker, CheckerContext } from './checker.ts';
 
 const RULE = 'soft-faults';
 /** Matches the policy's reasons for faults that need the leader's permission to halt. */
-const SOFT = /stayed over .* for too long|repeatedly/;
+const SOFT_FAULT_PATTERN = /stayed over .* for too long|repeatedly/;
 
 export class SoftFaults implements Checker {
-  private readonly scene: Pick<Scene, 'plan' | 'ensemble'>;
+  private readonly scene: Pick<CheckerContext, 'plan' | 'ensemble'>;
 
-  constructor(scene: Pick<Scene, 'plan' | 'ensemble'>) {
+  constructor(scene: Pick<CheckerContext, 'plan' | 'ensemble'>) {
     this.scene = scene;
   }
 
-  halted(board: SimBoard): void {
+  onHalt(board: SimBoard): void {
     const { plan, ensemble } = this.scene;
-    if (board.halted?.exitCode !== ExitCode.failStop || !SOFT.test(board.halted.reason)) return;
+    if (board.lastHalt?.exitCode !== ExitCode.failStop || !SOFT_FAULT_PATTERN.test(board.lastHalt.reason)) return;
     if (board.sid > plan.participants) return;
     const voters = ensemble.boards.slice(0, plan.participants);
-    const left = voters.filter((other) => other !== board && other.isServing).length;
+    const servingCount = voters.filter((other) => other !== board && other.isServing).length;
     const majority = Math.floor(plan.participants / 2) + 1;
-    if (left > majority) return;
-    const rest = `${left} of ${voters.length}`;
-    throw new Violation(RULE, `board ${board.sid} halts for a soft fault, leaving ${rest}`);
+    if (servingCount > majority) return;
+    const remainingText = `${servingCount} of ${voters.length}`;
+    throw new Violation(RULE, `board ${board.sid} halts for a soft fault, leaving ${remainingText}`);
   }
 }

@@ -7,14 +7,14 @@ import { ownerKind } from '../../../node/core/tree/owner.ts';
 import type { Input } from '../../../node/core/zab/inputs.ts';
 import { formatZxid, type Zxid } from '../../../node/core/zxid.ts';
 import { Violation } from '../../../node/lab/checkers/violation.ts';
-import type { Applied } from '../../../node/replica/replica.ts';
+import type { AppliedTxn } from '../../../node/replica/replica.ts';
 import type { SimBoard } from '../world/sim-board.ts';
-import type { Checker, Scene } from './checker.ts';
+import type { Checker, CheckerContext } from './checker.ts';
 
 const RULE = 'transients';
 /** Minimum real time per second of clock time: with a normal crystal, and with injected drift. */
-const CRYSTAL = 0.999;
-const DRIFTING = 0.49;
+const NORMAL_RATE_MIN = 0.999;
+const DRIFTING_RATE_MIN = 0.49;
 const ROUNDING_MS = 1;
 
 interface Lease {
@@ -23,26 +23,26 @@ interface Lease {
 }
 
 export class Transients implements Checker {
-  private readonly scene: Pick<Scene, 'plan' | 'ensemble'>;
+  private readonly scene: Pick<CheckerContext, 'plan' | 'ensemble'>;
   private readonly proposedMs = new Map<Zxid, number>();
   private readonly leases = new Map<string, Lease>();
   private lastZxid: Zxid = 0;
   /** The fraction of a TTL that must pass in real time. */
-  private readonly part: number;
+  private readonly ttlFraction: number;
 
-  constructor(scene: Pick<Scene, 'plan' | 'ensemble'>) {
+  constructor(scene: Pick<CheckerContext, 'plan' | 'ensemble'>) {
     this.scene = scene;
-    const drifts = scene.plan.faults.some(({ kind }) => kind === 'clockDrift');
-    this.part = drifts ? DRIFTING : CRYSTAL;
+    const hasDrift = scene.plan.faults.some(({ kind }) => kind === 'clockDrift');
+    this.ttlFraction = hasDrift ? DRIFTING_RATE_MIN : NORMAL_RATE_MIN;
   }
 
-  zabStepped(_board: SimBoard, input: Input): void {
+  onZabStep(_board: SimBoard, input: Input): void {
     if (input.type !== 'propose') return;
     const { nowMs } = this.scene.ensemble.time;
     for (const { zxid } of input.batch ?? [input]) this.proposedMs.set(zxid, nowMs);
   }
 
-  applied(_board: SimBoard, { header: { zxid }, txn }: Applied): void {
+  afterApply(_board: SimBoard, { header: { zxid }, txn }: AppliedTxn): void {
     if (zxid <= this.lastZxid) return;
     this.lastZxid = zxid;
     const sinceMs = this.proposedMs.get(zxid) ?? 0;
@@ -62,7 +62,7 @@ export class Transients implements Checker {
         const lease = this.leases.get(txn.path);
         this.leases.delete(txn.path);
         const livedMs = sinceMs - (lease?.sinceMs ?? 0);
-        if (lease === undefined || livedMs >= lease.ttlMs * this.part - ROUNDING_MS) return;
+        if (lease === undefined || livedMs >= lease.ttlMs * this.ttlFraction - ROUNDING_MS) return;
         const text = `after ${livedMs.toFixed(1)} of ${lease.ttlMs} ms`;
         throw new Violation(RULE, `${txn.path} is deleted at ${formatZxid(zxid)} ${text}`);
       }
@@ -70,7 +70,7 @@ export class Transients implements Checker {
   }
 
   /** The ensemble has been idle for longer than any TTL. */
-  finished(): void {
+  finish(): void {
     const { plan, ensemble } = this.scene;
     if (!plan.vanishes) return;
     // Scan the tree, because the leader's own index of these znodes may be incomplete.

@@ -36,10 +36,10 @@ export function linearize<State extends string | number, Op>(
   spec: Spec<State, Op>,
   statesMax: number,
 ): Verdict {
-  const head = eventsOf(history);
+  const head = buildEventList(history);
   const unfinished = { count: history.filter(({ doneMs }) => doneMs !== Infinity).length };
-  const done = new Set<number>();
-  const seen = new Set<string>();
+  const linearized = new Set<number>();
+  const visited = new Set<string>();
   const calls: { readonly event: Event; readonly state: State }[] = [];
   let state = spec.initial;
   let event = head.next;
@@ -50,18 +50,18 @@ export function linearize<State extends string | number, Op>(
       const last = calls.pop();
       if (last === undefined) return 'violated';
       state = last.state;
-      done.delete(last.event.index);
+      linearized.delete(last.event.index);
       if (isFinished(history, last.event)) unfinished.count += 1;
       unlift(last.event);
       event = last.event.next;
       continue;
     }
     const next = spec.step(state, interval.op);
-    if (next !== null && isNew(seen, done, event.index, next)) {
-      if (seen.size > statesMax) return 'undecided';
+    if (next !== null && isNew(visited, linearized, event.index, next)) {
+      if (visited.size > statesMax) return 'undecided';
       calls.push({ event, state });
       state = next;
-      done.add(event.index);
+      linearized.add(event.index);
       if (isFinished(history, event)) unfinished.count -= 1;
       lift(event);
       event = head.next;
@@ -78,24 +78,24 @@ function isFinished<Op>(history: readonly Interval<Op>[], { index }: Event): boo
 
 /** Whether this set of operations has not reached this state before, in another order. */
 function isNew(
-  seen: Set<string>,
-  done: ReadonlySet<number>,
+  visited: Set<string>,
+  linearized: ReadonlySet<number>,
   index: number,
   state: string | number,
 ): boolean {
-  const key = `${[...done, index].sort((a, b) => a - b).join()}=${state}`;
-  if (seen.has(key)) return false;
-  seen.add(key);
+  const key = `${[...linearized, index].sort((a, b) => a - b).join()}=${state}`;
+  if (visited.has(key)) return false;
+  visited.add(key);
   return true;
 }
 
 /** Sorts calls and returns by time. On ties calls come first, which is more permissive. */
-function eventsOf<Op>(history: readonly Interval<Op>[]): Event {
+function buildEventList<Op>(history: readonly Interval<Op>[]): Event {
   const ends: { readonly atMs: number; readonly isReturn: boolean; readonly event: Event }[] = [];
   for (const [index, { invokedMs, doneMs }] of history.entries()) {
-    const back: Event = { index, match: null, previous: null, next: null };
-    ends.push({ atMs: doneMs, isReturn: true, event: back });
-    const call: Event = { index, match: back, previous: null, next: null };
+    const returnEvent: Event = { index, match: null, previous: null, next: null };
+    ends.push({ atMs: doneMs, isReturn: true, event: returnEvent });
+    const call: Event = { index, match: returnEvent, previous: null, next: null };
     ends.push({ atMs: invokedMs, isReturn: false, event: call });
   }
   ends.sort((a, b) => {

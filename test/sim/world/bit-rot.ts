@@ -20,57 +20,57 @@ export interface RotOptions {
 }
 
 /** A byte range whose loss recovery must detect. */
-interface Part {
+interface ByteRange {
   readonly from: number;
   readonly to: number;
 }
 
-interface Place {
+interface EligibleFile {
   readonly file: string;
-  readonly parts: readonly Part[];
+  readonly parts: readonly ByteRange[];
 }
 
 /** Corrupts the disk and describes the damage; returns null if no data is eligible. */
-export function rot(
+export function injectBitRot(
   disk: SimDisk,
   config: PeerConfig,
   { place, how, isCached }: RotOptions,
 ): string | null {
-  const places = eligibleFiles(disk, config);
-  const found = places[Math.floor(place * 997) % places.length];
-  if (found === undefined) return null;
-  const { file, parts } = found;
+  const files = eligibleFiles(disk, config);
+  const target = files[Math.floor(place * 997) % files.length];
+  if (target === undefined) return null;
+  const { file, parts: ranges } = target;
   // The file is removed, although not yet durably, and will not be read again.
   if (!disk.listSync(path.dirname(file)).includes(path.basename(file))) return null;
-  const offset = offsetAt(parts, place);
-  const content = disk.durable().readFileSync(file);
+  const offset = computeOffset(ranges, place);
+  const content = disk.durableView().readFileSync(file);
   if (how === 'bit') {
     const mask = 1 << (Math.floor(place * 8191) % 8);
-    disk.rot(file, offset, Uint8Array.of((content[offset] ?? 0) ^ mask), isCached);
+    disk.corrupt(file, offset, Uint8Array.of((content[offset] ?? 0) ^ mask), isCached);
     return `bit ${mask} of byte ${offset} of ${file} flips`;
   }
   const start = offset - (offset % SECTOR_BYTES);
-  const end = Math.min(start + SECTOR_BYTES, parts.at(-1)?.to ?? 0);
-  disk.rot(file, start, new Uint8Array(end - start), isCached);
+  const end = Math.min(start + SECTOR_BYTES, ranges.at(-1)?.to ?? 0);
+  disk.corrupt(file, start, new Uint8Array(end - start), isCached);
   return `bytes ${start} to ${end} of ${file} read as zeros`;
 }
 
 /** The file offset at fraction `place` of all parts. */
-function offsetAt(parts: readonly Part[], place: number): number {
-  let left = Math.floor(place * parts.reduce((sum, { from, to }) => sum + to - from, 0));
-  for (const { from, to } of parts) {
-    if (left < to - from) return from + left;
-    left -= to - from;
+function computeOffset(ranges: readonly ByteRange[], place: number): number {
+  let remaining = Math.floor(place * ranges.reduce((sum, { from, to }) => sum + to - from, 0));
+  for (const { from, to } of ranges) {
+    if (remaining < to - from) return from + remaining;
+    remaining -= to - from;
   }
-  return (parts.at(-1)?.to ?? 1) - 1;
+  return (ranges.at(-1)?.to ?? 1) - 1;
 }
 
-function eligibleFiles(disk: SimDisk, { dataLogDir, dataDir, sid }: PeerConfig): Place[] {
-  const copy = disk.durable();
+function eligibleFiles(disk: SimDisk, { dataLogDir, dataDir, sid }: PeerConfig): EligibleFile[] {
+  const copy = disk.durableView();
   const journal = path.join(dataLogDir, 'journal');
   const { seqs } = findJournal(copy, journal, sid);
   const segments = seqs.map((seq) => readSegment(copy, journal, seq));
-  const places = segments.map((segment, index): Place => {
+  const files = segments.map((segment, index): EligibleFile => {
     const { headerRecord, path: file } = segment;
     const { records, provenEnd } = scanSegment(
       segment,
@@ -78,8 +78,8 @@ function eligibleFiles(disk: SimDisk, { dataLogDir, dataDir, sid }: PeerConfig):
     );
     const isLast = index === segments.length - 1;
     const proven = isLast ? records.filter(({ offset }) => offset < provenEnd) : records;
-    const parts = [headerRecord, ...proven].map(({ offset, end }) => ({ from: offset, to: end }));
-    return { file, parts };
+    const ranges = [headerRecord, ...proven].map(({ offset, end }) => ({ from: offset, to: end }));
+    return { file, parts: ranges };
   });
   // Recovery reads only the newest snapshot. It gets the same weight as the whole journal.
   const snapshots = path.join(dataDir, 'snapshots');
@@ -88,8 +88,8 @@ function eligibleFiles(disk: SimDisk, { dataLogDir, dataDir, sid }: PeerConfig):
     .filter((name) => snapshotZxid(name) !== null)
     .sort()
     .at(-1);
-  if (newest === undefined) return places;
+  if (newest === undefined) return files;
   const file = path.join(snapshots, newest);
   const snapshot = { file, parts: [{ from: 0, to: copy.readFileSync(file).length }] };
-  return places.flatMap((place) => [place, snapshot]);
+  return files.flatMap((place) => [place, snapshot]);
 }

@@ -14,7 +14,7 @@ export type GaspFault = (typeof GASP_FAULTS)[number];
 const LATE_MAX_MS = 5000;
 const REPETITIONS = 6;
 /** Maximum pause between bursts of forged or replayed gasps. */
-const PAUSE_MAX_MS = 300;
+const BURST_GAP_MAX_MS = 300;
 const RECORDED_MAX = 200;
 
 export class FalseGasps {
@@ -41,16 +41,16 @@ export class FalseGasps {
   }
 
   /** Returns the function that heals the fault, or null if there is nothing to forge or replay. */
-  begin(fault: GaspFault, about: SimBoard): (() => void) | null {
-    if (fault === 'forged' && bootIdOf(about) === undefined) return null;
-    if (fault === 'recorded' && this.ofEarlierIncarnations.length === 0) return null;
+  begin(fault: GaspFault, subject: SimBoard): (() => void) | null {
+    if (fault === 'forged' && bootIdOf(subject) === undefined) return null;
+    if (fault === 'recorded' && this.staleDatagrams.length === 0) return null;
     const key = Symbol(fault);
     this.faults.set(key, fault);
     const repeat = (): void => {
       if (!this.faults.has(key)) return;
-      if (fault === 'forged') this.forge(about);
-      else for (const datagram of this.ofEarlierIncarnations) this.send(datagram);
-      this.time.at(this.time.nowMs + 1 + this.prng.below(PAUSE_MAX_MS), repeat);
+      if (fault === 'forged') this.forge(subject);
+      else for (const datagram of this.staleDatagrams) this.send(datagram);
+      this.time.at(this.time.nowMs + 1 + this.prng.below(BURST_GAP_MAX_MS), repeat);
     };
     if (fault === 'forged' || fault === 'recorded') repeat();
     return () => this.faults.delete(key);
@@ -67,42 +67,42 @@ export class FalseGasps {
     if (gasp !== null) this.record({ gasp, datagram });
     const faults = new Set(this.faults.values());
     if (faults.has('lost')) return [];
-    const late = (): number => this.prng.below(LATE_MAX_MS);
-    const first = faults.has('late') ? late() : 0;
-    const again = faults.has('repeated') ? Array.from({ length: REPETITIONS }, late) : [];
-    const delays = [first, ...again];
-    this.quietAfter(Math.max(...delays));
+    const randomDelay = (): number => this.prng.below(LATE_MAX_MS);
+    const first = faults.has('late') ? randomDelay() : 0;
+    const repeatDelays = faults.has('repeated') ? Array.from({ length: REPETITIONS }, randomDelay) : [];
+    const delays = [first, ...repeatDelays];
+    this.extendQuietTime(Math.max(...delays));
     return delays;
   }
 
-  private get ofEarlierIncarnations(): readonly Datagram[] {
-    const now = new Map(this.boards.map((board) => [board.sid, bootIdOf(board)]));
+  private get staleDatagrams(): readonly Datagram[] {
+    const currentBootIds = new Map(this.boards.map((board) => [board.sid, bootIdOf(board)]));
     return this.recorded
-      .filter(({ gasp }) => now.get(gasp.sid) !== gasp.boot)
+      .filter(({ gasp }) => currentBootIds.get(gasp.sid) !== gasp.boot)
       .map(({ datagram }) => datagram);
   }
 
   /** Sends some of the other servers a forged gasp for a server's current incarnation. */
-  private forge(about: SimBoard): void {
-    const boot = bootIdOf(about);
-    if (boot === undefined) return;
-    const { sid, host } = about;
-    const bytes = encodeGasp({ sid, boot, reason: 'forged (simulated)' }, 0, CLUSTER_KEY);
+  private forge(subject: SimBoard): void {
+    const bootId = bootIdOf(subject);
+    if (bootId === undefined) return;
+    const { sid, host } = subject;
+    const bytes = encodeGasp({ sid, boot: bootId, reason: 'forged (simulated)' }, 0, CLUSTER_KEY);
     for (const other of this.boards) {
-      if (other === about || this.prng.oneIn(4)) continue;
+      if (other === subject || this.prng.oneIn(4)) continue;
       const to = { host: other.host.address, port: other.electionPort };
       const datagram = { host, from: host.address, bytes, to };
-      this.record({ gasp: { sid, boot, reason: '' }, datagram });
+      this.record({ gasp: { sid, boot: bootId, reason: '' }, datagram });
       this.send(datagram);
     }
   }
 
   private send(datagram: Datagram): void {
-    this.quietAfter(0);
+    this.extendQuietTime(0);
     this.network.deliver(datagram, 0);
   }
 
-  private quietAfter(delayMs: number): void {
+  private extendQuietTime(delayMs: number): void {
     const { delayMaxMs, lateMaxMs } = this.network.settings;
     const arrivesMs = this.time.nowMs + delayMs + delayMaxMs + lateMaxMs;
     this.quietFromMs = Math.max(this.quietFromMs, arrivesMs);

@@ -23,11 +23,11 @@ export interface HostAgentsOptions {
 
 export class HostAgents {
   /** Called before a host agent sends a dying gasp. */
-  onAnnounced: ((by: SimBoard, run: Incarnation) => void) | null = null;
+  onDyingGasp: ((sender: SimBoard, incarnation: Incarnation) => void) | null = null;
   /** Called before a host agent kills its server. */
   onKill: ((board: SimBoard, reason: string) => void) | null = null;
   private readonly options: HostAgentsOptions;
-  private readonly hosts: readonly SimHostAgent[];
+  private readonly agents: readonly SimHostAgent[];
   private readonly cables: readonly SerialCable[];
   private readonly supervisor: SimSupervisor;
 
@@ -47,9 +47,9 @@ export class HostAgents {
         for (const cable of cables) cable.toHost(bytes);
       },
     });
-    const wired = prng.below(boards.length);
-    this.hosts = boards.map((board, index) => {
-      const isWired = index === wired || index === (wired + 1) % boards.length;
+    const firstWiredIndex = prng.below(boards.length);
+    this.agents = boards.map((board, index) => {
+      const isWired = index === firstWiredIndex || index === (firstWiredIndex + 1) % boards.length;
       const reader = this.supervisor.newReader();
       const cable = new SerialCable({
         time,
@@ -58,32 +58,32 @@ export class HostAgents {
         deliver: (bytes) => reader.push(bytes),
       });
       if (isWired) cables.push(cable);
-      const host = this.newHost(board, isWired ? cable : null);
-      board.onPower = (isOn) => this.powerChanged(board, host, isOn);
+      const host = this.createAgent(board, isWired ? cable : null);
+      board.onPower = (isOn) => this.onPowerChange(board, host, isOn);
       return host;
     });
   }
 
   start(): void {
     this.supervisor.start();
-    for (const host of this.hosts) host.start();
+    for (const host of this.agents) host.start();
   }
 
   /** Heals all faults. */
   heal(): void {
     this.supervisor.heal();
     for (const cable of this.cables) cable.heal();
-    for (const host of this.hosts) host.heal();
+    for (const host of this.agents) host.heal();
   }
 
   /** Notifies the board's host agent of a state change. */
   refresh({ sid }: SimBoard): void {
-    this.hosts[sid - 1]?.refresh();
+    this.agents[sid - 1]?.refresh();
   }
 
   /** This method and the next two return the function that heals the fault. */
   injectAgentFault({ sid }: SimBoard, fault: HostAgentFault): () => void {
-    return this.hosts[sid - 1]?.begin(fault) ?? (() => undefined);
+    return this.agents[sid - 1]?.begin(fault) ?? (() => undefined);
   }
 
   injectCableFault(index: number, fault: CableFault): () => void {
@@ -94,14 +94,14 @@ export class HostAgents {
     return this.supervisor.begin(fault);
   }
 
-  private newHost(board: SimBoard, cable: SerialCable | null): SimHostAgent {
+  private createAgent(board: SimBoard, cable: SerialCable | null): SimHostAgent {
     const { prng, log } = this.options;
     return new SimHostAgent({
       board,
       prng,
       log,
       ports: cable?.ports ?? null,
-      announce: (run, reason) => this.announce(board, run, reason),
+      sendDyingGasp: (incarnation, reason) => this.sendDyingGasp(board, incarnation, reason),
       onKill: (reason) => {
         log.note(board.sid, `is killed by its host agent: ${reason}`);
         this.onKill?.(board, reason);
@@ -109,22 +109,22 @@ export class HostAgents {
     });
   }
 
-  private announce(by: SimBoard, run: Incarnation, reason: string): void {
+  private sendDyingGasp(sender: SimBoard, incarnation: Incarnation, reason: string): void {
     const { boards, network, log } = this.options;
-    log.note(by.sid, `host agent sends a dying gasp for server ${run.sid}: ${reason}`);
-    this.onAnnounced?.(by, run);
-    const { host } = by;
+    log.note(sender.sid, `host agent sends a dying gasp for server ${incarnation.sid}: ${reason}`);
+    this.onDyingGasp?.(sender, incarnation);
+    const { host } = sender;
     for (let count = 0; count < COPIES; count += 1) {
-      const bytes = encodeGasp({ ...run, reason }, count, CLUSTER_KEY);
+      const bytes = encodeGasp({ ...incarnation, reason }, count, CLUSTER_KEY);
       for (const other of boards) {
-        if (other.sid === run.sid) continue;
+        if (other.sid === incarnation.sid) continue;
         const to = { host: other.host.address, port: other.electionPort };
         network.sendDatagram({ host, from: host.address, bytes, to });
       }
     }
   }
 
-  private powerChanged({ sid, host: { time } }: SimBoard, host: SimHostAgent, isOn: boolean): void {
+  private onPowerChange({ sid, host: { time } }: SimBoard, host: SimHostAgent, isOn: boolean): void {
     if (isOn) {
       this.supervisor.powerReturned(sid);
       time.at(time.nowMs + this.options.prng.below(START_MS_MAX), () => host.start());

@@ -14,7 +14,7 @@ export type CableFault = (typeof CABLE_FAULTS)[number];
 const BYTE_MS = 10 / 115.2;
 const GARBAGE_BYTES_MAX = 40;
 /** Number of chunks that an adapter buffers while unplugged. */
-const KEPT_MAX = 20;
+const BUFFERED_CHUNKS_MAX = 20;
 
 export interface CableEnds {
   readonly time: Timeline;
@@ -29,7 +29,7 @@ export class SerialCable {
   private readonly ends: CableEnds;
   private readonly faults: CableFault[] = [];
   private port: { readonly events: Parameters<PortSource['open']>[2] } | null = null;
-  private kept: Uint8Array[] = [];
+  private buffered: Uint8Array[] = [];
   private freeAtMs = 0;
 
   constructor(ends: CableEnds) {
@@ -42,13 +42,13 @@ export class SerialCable {
     return {
       random: () => prng.next() / 2 ** 32,
       open: async (_path, _baudRate, events): Promise<Port> => {
-        if (this.isOut) throw new Error('no such device');
+        if (this.isUnplugged) throw new Error('no such device');
         const port = { events };
         this.port = port;
-        const { kept } = this;
-        this.kept = [];
+        const { buffered } = this;
+        this.buffered = [];
         // Some adapters deliver their stale buffer.
-        if (prng.oneIn(2)) for (const bytes of kept) read(() => events.onData(bytes));
+        if (prng.oneIn(2)) for (const bytes of buffered) read(() => events.onData(bytes));
         return {
           send: (bytes) => this.port === port && this.toSupervisor(bytes),
           close: async () => {
@@ -78,41 +78,41 @@ export class SerialCable {
 
   toHost(bytes: Uint8Array): void {
     const { time, read } = this.ends;
-    if (this.isOut) {
-      this.kept.push(bytes);
-      if (this.kept.length > KEPT_MAX) this.kept.shift();
+    if (this.isUnplugged) {
+      this.buffered.push(bytes);
+      if (this.buffered.length > BUFFERED_CHUNKS_MAX) this.buffered.shift();
       return;
     }
-    const arriving = this.corrupted(bytes);
-    this.freeAtMs = Math.max(time.nowMs, this.freeAtMs) + arriving.length * BYTE_MS;
+    const received = this.applyFaults(bytes);
+    this.freeAtMs = Math.max(time.nowMs, this.freeAtMs) + received.length * BYTE_MS;
     time.at(this.freeAtMs, () => {
       const { port } = this;
-      if (port !== null) read(() => port.events.onData(arriving));
+      if (port !== null) read(() => port.events.onData(received));
     });
   }
 
   private toSupervisor(bytes: Uint8Array): boolean {
     const { time, deliver } = this.ends;
-    const arriving = this.corrupted(bytes);
-    time.at(time.nowMs + arriving.length * BYTE_MS, () => deliver(arriving));
+    const received = this.applyFaults(bytes);
+    time.at(time.nowMs + received.length * BYTE_MS, () => deliver(received));
     return true;
   }
 
-  private get isOut(): boolean {
+  private get isUnplugged(): boolean {
     return this.faults.includes('pulled out');
   }
 
   /** Applies the active faults to `bytes`. */
-  private corrupted(bytes: Uint8Array): Uint8Array {
+  private applyFaults(bytes: Uint8Array): Uint8Array {
     const { prng } = this.ends;
     if (this.faults.includes('silence')) return new Uint8Array(0);
-    let arriving = bytes;
+    let received = bytes;
     if (this.faults.includes('half frames') && prng.oneIn(2)) {
-      arriving = arriving.subarray(0, prng.below(arriving.length));
+      received = received.subarray(0, prng.below(received.length));
     }
-    if (!this.faults.includes('garbage')) return arriving;
+    if (!this.faults.includes('garbage')) return received;
     const noise = prng.bytes(prng.below(GARBAGE_BYTES_MAX));
-    const garbled = Uint8Array.from([...noise, ...arriving]);
+    const garbled = Uint8Array.from([...noise, ...received]);
     if (prng.oneIn(2)) garbled[prng.below(garbled.length)] = prng.below(256);
     return garbled;
   }

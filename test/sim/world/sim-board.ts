@@ -5,10 +5,10 @@
 
 import type { PeerConfig } from '../../../node/config/peer-config.ts';
 import type { Prng } from '../../../node/core/prng.ts';
-import type { RejoinTimes } from '../../../node/runtime/board/rejoin-backoff.ts';
+import type { RejoinTimeouts } from '../../../node/runtime/board/rejoin-backoff.ts';
 import type { PeerHooks, PeerRuntimeOptions } from '../../../node/runtime/peer-options.ts';
 import { PeerRuntime } from '../../../node/runtime/peer-runtime.ts';
-import { FakeFaultMemory } from '../../helpers/boards/fake-board.ts';
+import { FakeFaultStore } from '../../helpers/boards/fake-board.ts';
 import type { VirtualTime } from '../../helpers/sim/virtual-time.ts';
 import { SimCrash, type SimDisk } from '../../helpers/storage/sim-disk.ts';
 import { Crystal, SimClock } from './sim-clock.ts';
@@ -45,7 +45,7 @@ export interface BoardOptions {
 export const CLUSTER_KEY = Buffer.from('the key of a simulated cluster');
 
 /** Short, so that a board rejoins within a run. */
-const REJOIN_BACKOFF: RejoinTimes = {
+const REJOIN_BACKOFF: RejoinTimeouts = {
   stableMs: 2000,
   noSensorWaitMs: 10_000,
   waitMaxMs: 120_000,
@@ -57,7 +57,7 @@ const RESTART_MS = 1000;
 /** Delay from halt to exit, which gives a buggy process time to send something. */
 const HALT_MS = 20;
 
-export interface Halted {
+export interface HaltRecord {
   readonly exitCode: number;
   readonly reason: string;
 }
@@ -76,16 +76,16 @@ export class SimBoard {
   clock: SimClock;
   peer: PeerRuntime | null = null;
   /** Why the last process halted; null if it was stopped externally. */
-  halted: Halted | null = null;
+  lastHalt: HaltRecord | null = null;
   /** All halts, oldest first. */
-  readonly halts: Halted[] = [];
+  readonly halts: HaltRecord[] = [];
   /** Its memory was corrupted at some point. */
   isCorrupted = false;
   /** Its tree is corrupted, and has not yet been replaced by a leader's snapshot. */
   isTreeCorrupted = false;
   readonly sensors: SimSensors;
   /** Cleared by a power cut. */
-  readonly faults: FakeFaultMemory;
+  readonly faults: FakeFaultStore;
   /** Called when the board loses or regains power. */
   onPower: ((isOn: boolean) => void) | null = null;
   private readonly options: BoardOptions;
@@ -94,12 +94,12 @@ export class SimBoard {
   private ownDrive: SimDrive | null = null;
   private wallOffsetMs = 0;
   private isStopping = false;
-  private startsAgain = false;
+  private restartsAfterStop = false;
 
   constructor(options: BoardOptions) {
     this.options = options;
     this.sensors = new SimSensors(options.time);
-    this.faults = new FakeFaultMemory(() => options.time.nowMs / 1000);
+    this.faults = new FakeFaultStore(() => options.time.nowMs / 1000);
     this.sid = options.sid;
     this.config = options.config;
     this.host = new SimMachine(options.time, options.address);
@@ -125,7 +125,7 @@ export class SimBoard {
   /** Powers the board on and starts a process, which exits with a reason if recovery fails. */
   start(): void {
     // A process that is stopping is restarted once it has exited.
-    this.startsAgain = this.isStopping;
+    this.restartsAfterStop = this.isStopping;
     if (this.peer !== null) return;
     const { config } = this;
     const { network, prng, limits, log } = this.options;
@@ -135,7 +135,7 @@ export class SimBoard {
     if (!hadPower) this.onPower?.(true);
     this.host.startProcess();
     this.clock = this.newClock();
-    this.halted = null;
+    this.lastHalt = null;
     this.sensors.processStarted();
     log.note(this.sid, 'starts');
     const process = this.host.processNumber;
@@ -170,9 +170,9 @@ export class SimBoard {
     } catch (error) {
       this.endProcess();
       if (error instanceof SimCrash || !(error instanceof Error)) throw error;
-      this.halted = { exitCode: -1, reason: error.message };
+      this.lastHalt = { exitCode: -1, reason: error.message };
       log.note(this.sid, `does not start: ${error.message}`);
-      this.restartSoon();
+      this.scheduleRestart();
       return;
     }
     const { peer } = this;
@@ -228,7 +228,7 @@ export class SimBoard {
     void peer.stop().then(() => {
       if (this.peer !== peer || process !== this.host.processNumber) return;
       this.endProcess();
-      if (this.startsAgain) this.start();
+      if (this.restartsAfterStop) this.start();
     });
   }
 
@@ -240,18 +240,18 @@ export class SimBoard {
   }
 
   /** Requests a leadership transfer. */
-  handOver(): void {
+  transferLeadership(): void {
     if (this.peer === null || this.host.frozen) return;
     this.peer.transferLeadership('asked (simulated)');
   }
 
   /** Sets the CPU temperature. */
-  heat(celsius: number): void {
+  setTemperature(celsius: number): void {
     this.options.log.note(this.sid, `is at ${celsius} °C`);
     this.sensors.celsius = celsius;
   }
 
-  sag(isLow: boolean): void {
+  setLowVoltage(isLow: boolean): void {
     this.options.log.note(this.sid, isLow ? 'has low voltage' : 'has normal voltage');
     this.sensors.isVoltageLow = isLow;
   }
@@ -293,7 +293,7 @@ export class SimBoard {
 
   /** Whether its settled ensemble id would survive a power cut. */
   get hasSettledId(): boolean {
-    const disk = this.drive.disk.durable();
+    const disk = this.drive.disk.durableView();
     if (!disk.listSync('/data').includes('ensemble')) return false;
     return Buffer.from(disk.peek('/data/ensemble')).includes('state=settled');
   }
@@ -318,7 +318,7 @@ export class SimBoard {
   }
 
   /** Replaces the SD card with an empty one, or with an earlier `image`. */
-  changeCard(image: SimDisk | null): void {
+  replaceCard(image: SimDisk | null): void {
     this.options.log.note(this.sid, `gets ${image === null ? 'an empty' : 'an earlier'} card`);
     this.removedDrives.push(this.drive);
     this.isCardEmpty = image === null;
@@ -329,28 +329,28 @@ export class SimBoard {
   /** Returns a stopped board with a copy of this SD card. No checker observes it. */
   copyTo(address: string): SimBoard {
     this.options.log.note(this.sid, `is copied to ${address}`);
-    const unwatched = { onStarted: () => undefined, onHalted: () => undefined, hooks: () => ({}) };
-    const copy = new SimBoard({ ...this.options, ...unwatched, config: this.config, address });
-    copy.drive.disk.restore(this.drive.disk.durable().clone());
+    const noHooks = { onStarted: () => undefined, onHalted: () => undefined, hooks: () => ({}) };
+    const copy = new SimBoard({ ...this.options, ...noHooks, config: this.config, address });
+    copy.drive.disk.restore(this.drive.disk.durableView().clone());
     // The copy's acknowledgments count for this sid.
     this.removedDrives.push(copy.drive);
     return copy;
   }
 
-  private halt(process: number, halted: Halted): void {
+  private halt(process: number, lastHalt: HaltRecord): void {
     if (process !== this.host.processNumber || this.peer === null) return;
-    this.halted = halted;
-    this.halts.push(halted);
-    this.options.log.note(this.sid, `halts with ${halted.exitCode}: ${halted.reason}`);
+    this.lastHalt = lastHalt;
+    this.halts.push(lastHalt);
+    this.options.log.note(this.sid, `halts with ${lastHalt.exitCode}: ${lastHalt.reason}`);
     // Sending anything after a halt is a bug: see checkers/silence.ts.
-    this.host.later(HALT_MS, () => {
+    this.host.schedule(HALT_MS, () => {
       if (process === this.host.processNumber) this.endProcess();
     });
-    this.restartSoon();
+    this.scheduleRestart();
   }
 
   /** Simulates the service manager. */
-  private restartSoon(): void {
+  private scheduleRestart(): void {
     const { time } = this.options;
     const process = this.host.processNumber;
     time.at(time.nowMs + RESTART_MS, () => {
@@ -371,8 +371,8 @@ export class SimBoard {
   }
 
   private newDrive(): SimDrive {
-    const { sid, prng, drive: temper, log } = this.options;
-    const drive = new SimDrive(this.host, prng, temper);
+    const { sid, prng, drive: driveSettings, log } = this.options;
+    const drive = new SimDrive(this.host, prng, driveSettings);
     drive.disk.onRenamed = (from, to) => {
       if (to.endsWith('.spare')) log.note(sid, 'purges a segment');
       if (from.endsWith('.spare')) log.note(sid, 'recycles a segment');

@@ -21,8 +21,8 @@ const BREAKS_ONE_IN = 1000;
 const QUIET_MS = 500;
 const LIMITS = { cursorWaitMs: 200, sweepQuietMs: 200, cursorEveryChanges: 64 };
 
-/** A message listener; `by` is the sender's sid. */
-export type BrokerListener = (topic: string, payload: string, by: number) => void;
+/** A message listener; `senderSid` is the sender's sid. */
+export type BrokerListener = (topic: string, payload: string, senderSid: number) => void;
 
 export class SimBroker {
   readonly retained = new Map<string, string>();
@@ -30,7 +30,7 @@ export class SimBroker {
   /** Called when a bridge sends a message, whether or not it arrives. */
   onSent: BrokerListener | null = null;
   /** Whether connections break at random; false once faults are healed. */
-  breaks = true;
+  breaksConnections = true;
   private readonly links = new Set<SimLink>();
   private readonly bridges = new Map<number, MqttBridge>();
   private readonly time: VirtualTime;
@@ -83,7 +83,7 @@ export class SimBroker {
   }
 
   /** Whether all changes have been published. */
-  get isAtRest(): boolean {
+  get isQuiescent(): boolean {
     if (this.time.nowMs < this.lastActiveMs + QUIET_MS) return false;
     const { resync = false, zxid } = JSON.parse(this.retained.get('picket/cursor') ?? '{}');
     return zxid !== undefined && resync === false;
@@ -97,15 +97,15 @@ export class SimBroker {
 
   // Called by SimLink
 
-  take(topic: string, payload: string, isRetained: boolean, by: number): void {
+  receive(topic: string, payload: string, isRetained: boolean, senderSid: number): void {
     this.lastActiveMs = this.time.nowMs;
-    this.onPublished?.(topic, payload, by);
+    this.onPublished?.(topic, payload, senderSid);
     if (isRetained && payload === '') this.retained.delete(topic);
     else if (isRetained) this.retained.set(topic, payload);
     for (const link of this.links) link.offer(topic, payload, false);
   }
 
-  gone(link: SimLink): void {
+  removeLink(link: SimLink): void {
     this.links.delete(link);
   }
 }
@@ -116,7 +116,7 @@ class SimLink implements BrokerLink {
   /** Numbers the connections, so that responses to an earlier one are dropped. */
   private connection = 0;
   private lastArrivalMs = 0;
-  private lastAnswerMs = 0;
+  private lastResponseMs = 0;
   /** The last closed connection whose remaining in-flight messages are lost. */
   private cutConnection = -1;
   private readonly filters = new Set<string>();
@@ -149,7 +149,7 @@ class SimLink implements BrokerLink {
   }
 
   start(): void {
-    this.atBoard(this.connection, () => {
+    this.runAtBoard(this.connection, () => {
       this.isUp = true;
       this.events.onUp();
     });
@@ -160,23 +160,23 @@ class SimLink implements BrokerLink {
     this.broker.onSent?.(topic, payload, this.sid);
     this.packets += 1;
     const { connection } = this;
-    this.atBroker(connection, () => {
-      this.broker.take(topic, payload, isRetained, this.sid);
-      this.atBoard(connection, () => {
+    this.runAtBroker(connection, () => {
+      this.broker.receive(topic, payload, isRetained, this.sid);
+      this.runAtBoard(connection, () => {
         this.packets -= 1;
         onAck();
       });
     });
-    if (this.prng.oneIn(BREAKS_ONE_IN) && this.broker.breaks)
-      this.atBoard(connection, () => this.drop('broken'));
+    if (this.prng.oneIn(BREAKS_ONE_IN) && this.broker.breaksConnections)
+      this.runAtBoard(connection, () => this.drop('broken'));
   }
 
   subscribe(filter: string, _qos: 0 | 1, onDone: () => void = () => undefined): void {
     const { connection } = this;
-    this.atBroker(connection, () => {
+    this.runAtBroker(connection, () => {
       if (connection !== this.connection) return;
       this.filters.add(filter);
-      this.atBoard(connection, onDone);
+      this.runAtBoard(connection, onDone);
       for (const [topic, payload] of this.broker.retained) {
         if (matches(filter, topic)) this.deliver(topic, payload, true);
       }
@@ -185,20 +185,20 @@ class SimLink implements BrokerLink {
 
   unsubscribe(filter: string, onDone: () => void = () => undefined): void {
     const { connection } = this;
-    this.atBroker(connection, () => {
+    this.runAtBroker(connection, () => {
       this.filters.delete(filter);
-      this.atBoard(connection, onDone);
+      this.runAtBoard(connection, onDone);
     });
   }
 
-  drop(_why: string): void {
+  drop(_reason: string): void {
     if (!this.isUp) return;
     this.isUp = false;
     this.connection += 1;
     this.packets = 0;
     this.filters.clear();
     this.events.onDown();
-    this.host.later(RECONNECT_MS, () => this.start());
+    this.host.schedule(RECONNECT_MS, () => this.start());
   }
 
   reconnect(): void {
@@ -212,7 +212,7 @@ class SimLink implements BrokerLink {
 
   /** Delivers a message if this link has subscribed to it. */
   offer(topic: string, payload: string, isRetained: boolean): void {
-    if (!this.isAlive) this.broker.gone(this);
+    if (!this.isAlive) this.broker.removeLink(this);
     else if ([...this.filters].some((filter) => matches(filter, topic))) {
       this.deliver(topic, payload, isRetained);
     }
@@ -224,11 +224,11 @@ class SimLink implements BrokerLink {
 
   private deliver(topic: string, payload: string, isRetained: boolean): void {
     const bytes = Buffer.from(payload);
-    this.atBoard(this.connection, () => this.events.onMessage(topic, bytes, isRetained));
+    this.runAtBoard(this.connection, () => this.events.onMessage(topic, bytes, isRetained));
   }
 
   /** Runs `action` at the broker, in order. It may still run after the connection has closed. */
-  private atBroker(connection: number, action: () => void): void {
+  private runAtBroker(connection: number, action: () => void): void {
     this.lastArrivalMs = Math.max(this.lastArrivalMs, this.time.nowMs + this.delayMs());
     this.time.at(this.lastArrivalMs, () => {
       const hasEnded = !this.isAlive || connection !== this.connection;
@@ -238,9 +238,9 @@ class SimLink implements BrokerLink {
   }
 
   /** Runs `action` at the board, in order. */
-  private atBoard(connection: number, action: () => void): void {
-    this.lastAnswerMs = Math.max(this.lastAnswerMs, this.time.nowMs + this.delayMs());
-    this.time.at(this.lastAnswerMs, () => {
+  private runAtBoard(connection: number, action: () => void): void {
+    this.lastResponseMs = Math.max(this.lastResponseMs, this.time.nowMs + this.delayMs());
+    this.time.at(this.lastResponseMs, () => {
       this.host.run(this.process, () => {
         if (connection === this.connection) action();
       });
@@ -255,6 +255,6 @@ class SimLink implements BrokerLink {
 /** Supports only the filters that the bridge uses: an exact topic, or a trailing `/#`. */
 function matches(filter: string, topic: string): boolean {
   if (!filter.endsWith('/#')) return filter === topic;
-  const above = filter.slice(0, -2);
-  return topic === above || topic.startsWith(`${above}/`);
+  const prefix = filter.slice(0, -2);
+  return topic === prefix || topic.startsWith(`${prefix}/`);
 }

@@ -31,7 +31,7 @@ export class SimClient extends RecordingClient {
       ...options,
       environment: {
         nowMs: () => time.nowMs,
-        later: (delayMs, action) => host.later(delayMs, action),
+        schedule: (delayMs, action) => host.schedule(delayMs, action),
         connect: (server) => network.of(host).connect({ host: server, port: CLIENT_PORT }),
       },
       onIdle: () => onIdle(this),

@@ -10,13 +10,13 @@ import type { SimMachine } from './sim-machine.ts';
 const WALL_START_MS = Date.UTC(2026, 0, 1);
 
 /** Tolerance for floating-point error when a timer fires. */
-const EARLY_MS = 1e-6;
+const EPSILON_MS = 1e-6;
 
 /** A board's oscillator, shared by all its processes. Its rate can change. */
 export class Crystal {
   private readonly time: Timeline;
   private currentRate: number;
-  private countedMs = 0;
+  private elapsedMs = 0;
   private sinceMs: number;
 
   constructor(time: Timeline, rate: number) {
@@ -31,11 +31,11 @@ export class Crystal {
   }
 
   get nowMs(): number {
-    return this.countedMs + (this.time.nowMs - this.sinceMs) * this.currentRate;
+    return this.elapsedMs + (this.time.nowMs - this.sinceMs) * this.currentRate;
   }
 
   drift(rate: number): void {
-    this.countedMs = this.nowMs;
+    this.elapsedMs = this.nowMs;
     this.sinceMs = this.time.nowMs;
     this.currentRate = rate;
   }
@@ -75,11 +75,11 @@ export class SimClock implements Clock {
     let isCancelled = false;
     const dueMs = this.monotonicMs() + Math.max(0, delayMs);
     const wait = (ms: number): void => {
-      this.host.later(ms / this.crystal.rate, () => {
+      this.host.schedule(ms / this.crystal.rate, () => {
         if (isCancelled) return;
         // The crystal may have slowed down meanwhile.
-        const leftMs = dueMs - this.monotonicMs();
-        if (leftMs > EARLY_MS) wait(leftMs);
+        const remainingMs = dueMs - this.monotonicMs();
+        if (remainingMs > EPSILON_MS) wait(remainingMs);
         else action();
       });
     };
@@ -90,6 +90,6 @@ export class SimClock implements Clock {
   }
 
   afterIteration(action: () => void): void {
-    this.host.later(0, action);
+    this.host.schedule(0, action);
   }
 }

@@ -27,7 +27,7 @@ export class SimDrive {
     this.settings = settings;
     this.disk = new SimDisk({
       capacityBytes: settings.capacityBytes,
-      onSubmit: () => this.submitted(),
+      onSubmit: () => this.onSubmit(),
     });
   }
 
@@ -67,18 +67,18 @@ export class SimDrive {
     this.stalledUntilMs = 0;
   }
 
-  private submitted(): void {
+  private onSubmit(): void {
     const { nowMs } = this.host.time;
     const latencyMs = this.prng.below(this.settings.latencyMaxMs * 16) / 16;
     this.busyUntilMs = Math.max(nowMs, this.busyUntilMs, this.stalledUntilMs) + latencyMs;
     // Freezing a process also freezes its I/O threads.
-    this.host.later(this.busyUntilMs - nowMs, () => this.complete());
+    this.host.schedule(this.busyUntilMs - nowMs, () => this.complete());
   }
 
   private complete(): void {
     const waitMs = this.stalledUntilMs - this.host.time.nowMs;
     // A stall also delays operations that are already in flight.
-    if (waitMs > 0) this.host.later(waitMs, () => this.complete());
+    if (waitMs > 0) this.host.schedule(waitMs, () => this.complete());
     else this.disk.runNext();
   }
 }

@@ -29,7 +29,7 @@ const PING_MS = 1000;
 /** Maximum latency between two processes on one board. */
 const LOCAL_MS_MAX = 1;
 /** Maximum time for a killed process to exit. */
-const DYING_MS_MAX = 5;
+const EXIT_MS_MAX = 5;
 /** Delays before the host agent restarts its server. */
 const RESTARTS_MS = [0, 10, 300, 1000] as const;
 const SLOW_MS_MAX = 500;
@@ -41,41 +41,41 @@ export interface SimHostAgentOptions {
   /** Null if the board is not connected to the supervisor. */
   readonly ports: PortSource | null;
   /** Sends a dying gasp for the incarnation to all other servers. */
-  readonly announce: (run: Incarnation, reason: string) => void;
+  readonly sendDyingGasp: (incarnation: Incarnation, reason: string) => void;
   /** Called before this board's server is killed. */
   readonly onKill: (reason: string) => void;
 }
 
 export class SimHostAgent {
   /** The host agent's own process. */
-  private readonly own: SimMachine;
+  private readonly agentMachine: SimMachine;
   private readonly options: SimHostAgentOptions;
   private readonly crystal: Crystal;
   private clock: SimClock;
-  private judge = new HangDetector();
-  private gasps = new IncarnationTracker();
+  private hangDetector = new HangDetector();
+  private incarnationTracker = new IncarnationTracker();
   /** The number of the watched server process, or 0. */
-  private watched = 0;
+  private monitoredProcess = 0;
   /** Identifies the active slowdown fault. */
-  private slowness: symbol | null = null;
+  private slowdown: symbol | null = null;
 
   constructor(options: SimHostAgentOptions) {
     const { time, address } = options.board.host;
     this.options = options;
-    this.own = new SimMachine(time, address);
+    this.agentMachine = new SimMachine(time, address);
     this.crystal = new Crystal(time, 1);
-    this.clock = new SimClock(this.own, this.crystal, 0);
+    this.clock = new SimClock(this.agentMachine, this.crystal, 0);
   }
 
   start(): void {
     const { board, ports, log } = this.options;
-    if (this.own.isRunning || !board.host.isOn) return;
+    if (this.agentMachine.isRunning || !board.host.isOn) return;
     log.note(board.sid, 'starts its host agent');
-    this.own.startProcess();
-    this.clock = new SimClock(this.own, this.crystal, 0);
-    this.judge = new HangDetector();
-    this.gasps = new IncarnationTracker();
-    this.watched = 0;
+    this.agentMachine.startProcess();
+    this.clock = new SimClock(this.agentMachine, this.crystal, 0);
+    this.hangDetector = new HangDetector();
+    this.incarnationTracker = new IncarnationTracker();
+    this.monitoredProcess = 0;
     this.poll();
     this.ping();
     if (ports === null) return;
@@ -85,20 +85,20 @@ export class SimHostAgent {
       timers: this.clock,
       log: log.of(board.sid),
       ports,
-      onPowerLoss: (fallen) => this.fell(fallen),
+      onPowerLoss: (sid) => this.onPowerLoss(sid),
       onState: () => undefined,
     });
     link.start();
   }
 
   end(): void {
-    this.own.endProcess();
+    this.agentMachine.endProcess();
   }
 
   /** Heals all faults. */
   heal(): void {
-    this.slowness = null;
-    this.own.thaw();
+    this.slowdown = null;
+    this.agentMachine.thaw();
     this.start();
   }
 
@@ -114,10 +114,10 @@ export class SimHostAgent {
         this.start();
         return () => undefined;
       case 'hangs':
-        this.own.freeze();
-        return () => this.own.thaw();
+        this.agentMachine.freeze();
+        return () => this.agentMachine.thaw();
       case 'hangs with its peer':
-        this.own.freeze();
+        this.agentMachine.freeze();
         board.freeze();
         return () => this.thawBoth();
       case 'is slow':
@@ -127,20 +127,20 @@ export class SimHostAgent {
 
   /** Reads after the due timers have run, as Node.js does when a process resumes. */
   read(action: () => void): void {
-    const { own } = this;
-    own.run(own.processNumber, () => own.later(0, action));
+    const { agentMachine } = this;
+    agentMachine.run(agentMachine.processNumber, () => agentMachine.schedule(0, action));
   }
 
   /** The server pushes its state when it changes. */
   refresh(): void {
-    if (this.watched === this.options.board.host.processNumber) this.receiveState();
+    if (this.monitoredProcess === this.options.board.host.processNumber) this.receiveState();
   }
 
   private thawBoth(): void {
     const { board, prng } = this.options;
-    const thaws = [() => this.own.thaw(), () => board.thaw()];
+    const thaws = [() => this.agentMachine.thaw(), () => board.thaw()];
     if (prng.oneIn(2)) thaws.reverse();
-    const { time } = this.own;
+    const { time } = this.agentMachine;
     for (const [index, thaw] of thaws.entries()) {
       time.at(time.nowMs + index * prng.below(SLOW_MS_MAX), thaw);
     }
@@ -148,28 +148,28 @@ export class SimHostAgent {
 
   private slowDown(): () => void {
     const { prng } = this.options;
-    const { time } = this.own;
-    const slowness = Symbol('slow');
-    this.slowness = slowness;
+    const { time } = this.agentMachine;
+    const slowdown = Symbol('slow');
+    this.slowdown = slowdown;
     const step = (): void => {
-      if (this.slowness !== slowness) return;
-      if (this.own.frozen) this.own.thaw();
-      else this.own.freeze();
+      if (this.slowdown !== slowdown) return;
+      if (this.agentMachine.frozen) this.agentMachine.thaw();
+      else this.agentMachine.freeze();
       time.at(time.nowMs + prng.below(SLOW_MS_MAX), step);
     };
     step();
     return () => {
-      if (this.slowness === slowness) this.slowness = null;
-      this.own.thaw();
+      if (this.slowdown === slowdown) this.slowdown = null;
+      this.agentMachine.thaw();
     };
   }
 
   private poll(): void {
     const { host } = this.options.board;
-    const state = host.stateOf(this.watched);
-    if (state === null) this.gone();
+    const state = host.stateOf(this.monitoredProcess);
+    if (state === null) this.checkForExit();
     else {
-      const reason = this.judge.poll(this.clock.nowMs(), state);
+      const reason = this.hangDetector.poll(this.clock.nowMs(), state);
       if (reason !== null) this.kill(reason);
     }
     this.clock.after(HANG_POLL_MS, () => this.poll());
@@ -179,34 +179,34 @@ export class SimHostAgent {
     const { board, prng, onKill } = this.options;
     onKill(reason);
     board.kill();
-    this.clock.after(prng.below(DYING_MS_MAX), () => this.gone());
-    const { time } = this.own;
+    this.clock.after(prng.below(EXIT_MS_MAX), () => this.checkForExit());
+    const { time } = this.agentMachine;
     const killed = board.host.processNumber;
-    time.at(time.nowMs + DYING_MS_MAX + prng.pick(RESTARTS_MS), () => {
+    time.at(time.nowMs + EXIT_MS_MAX + prng.pick(RESTARTS_MS), () => {
       if (board.host.isOn && board.host.processNumber === killed) board.start();
     });
   }
 
   /** Handles the exit of the watched process, if any, and watches its successor. */
-  private gone(): void {
-    const { board, announce } = this.options;
-    if (board.host.stateOf(this.watched) !== null) return;
-    const run = this.gasps.processExited(`${this.watched}`);
-    if (run !== null) announce(run, 'its process has exited');
-    this.judge.suspend();
-    this.watched = board.isRunning ? board.host.processNumber : 0;
-    if (this.watched !== 0) this.receiveState();
+  private checkForExit(): void {
+    const { board, sendDyingGasp } = this.options;
+    if (board.host.stateOf(this.monitoredProcess) !== null) return;
+    const incarnation = this.incarnationTracker.handleProcessExit(`${this.monitoredProcess}`);
+    if (incarnation !== null) sendDyingGasp(incarnation, 'its process has exited');
+    this.hangDetector.suspend();
+    this.monitoredProcess = board.isRunning ? board.host.processNumber : 0;
+    if (this.monitoredProcess !== 0) this.receiveState();
   }
 
-  private fell(sid: number): void {
-    const run = this.gasps.powerLost(this.clock.nowMs(), sid);
-    if (run !== null) this.options.announce(run, 'its board lost power');
+  private onPowerLoss(sid: number): void {
+    const incarnation = this.incarnationTracker.handlePowerLoss(this.clock.nowMs(), sid);
+    if (incarnation !== null) this.options.sendDyingGasp(incarnation, 'its board lost power');
   }
 
   private ping(): void {
     this.clock.after(PING_MS, () => this.ping());
-    if (this.watched === 0) return;
-    this.judge.pingSent(this.clock.nowMs());
+    if (this.monitoredProcess === 0) return;
+    this.hangDetector.recordPing(this.clock.nowMs());
     this.receiveState();
   }
 
@@ -214,22 +214,22 @@ export class SimHostAgent {
   private receiveState(): void {
     const { board, prng } = this.options;
     const { host, sid } = board;
-    const { own, watched } = this;
-    const reader = own.processNumber;
-    const answer = (): void => {
+    const { agentMachine, monitoredProcess } = this;
+    const reader = agentMachine.processNumber;
+    const respond = (): void => {
       if (board.peer === null) return;
       const runs = board.peer.boards.incarnations;
       const view = board.peer.boards.view();
       const names = { sid, runs: new Map(runs) };
       const hasLeader = view.leaderSid !== null;
-      own.run(reader, () => {
-        own.later(prng.below(LOCAL_MS_MAX * 16) / 16, () => {
-          this.gasps.record(this.clock.nowMs(), `${watched}`, names);
-          if (this.watched === watched) this.judge.messageReceived(hasLeader);
+      agentMachine.run(reader, () => {
+        agentMachine.schedule(prng.below(LOCAL_MS_MAX * 16) / 16, () => {
+          this.incarnationTracker.record(this.clock.nowMs(), `${monitoredProcess}`, names);
+          if (this.monitoredProcess === monitoredProcess) this.hangDetector.recordMessage(hasLeader);
         });
       });
     };
     const { time } = host;
-    time.at(time.nowMs + prng.below(LOCAL_MS_MAX * 16) / 16, () => host.run(watched, answer));
+    time.at(time.nowMs + prng.below(LOCAL_MS_MAX * 16) / 16, () => host.run(monitoredProcess, respond));
   }
 }

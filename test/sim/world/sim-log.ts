@@ -25,8 +25,8 @@ export class SimLog {
 
   /** Logs a line for a board, or for the environment (sid 0). */
   note(sid: number, text: string): void {
-    const who = sid === 0 ? '-' : `${sid}`;
-    const line = `${this.time.nowMs.toFixed(1).padStart(10)} ${who} ${text}`;
+    const source = sid === 0 ? '-' : `${sid}`;
+    const line = `${this.time.nowMs.toFixed(1).padStart(10)} ${source} ${text}`;
     this.hash = crc32(line, this.hash);
     this.onLine?.(text);
     if (this.linesMax > 0) {
@@ -37,16 +37,16 @@ export class SimLog {
   }
 
   of(sid: number): Log {
-    const at = (level: string) => (message: string, facts?: Record<string, unknown>) => {
-      const details = facts === undefined ? '' : ` ${describe(facts)}`;
+    const logAtLevel = (level: string) => (message: string, fields?: Record<string, unknown>) => {
+      const details = fields === undefined ? '' : ` ${formatFields(fields)}`;
       this.note(sid, `${level}${message}${details}`);
     };
-    return { debug: () => undefined, info: at(''), warn: at('warning: '), error: at('error: ') };
+    return { debug: () => undefined, info: logAtLevel(''), warn: logAtLevel('warning: '), error: logAtLevel('error: ') };
   }
 }
 
-function describe(facts: Record<string, unknown>): string {
-  return Object.entries(facts)
+function formatFields(fields: Record<string, unknown>): string {
+  return Object.entries(fields)
     .map(([name, value]) => `${name}=${String(value)}`)
     .join(' ');
 }

@@ -15,7 +15,7 @@ export class SimMachine {
   private isFrozen = false;
   private isBusy = false;
   private frozenAtMs = 0;
-  private held: { readonly process: number; readonly action: () => void }[] = [];
+  private deferred: { readonly process: number; readonly action: () => void }[] = [];
 
   constructor(time: Timeline, address: string) {
     this.time = time;
@@ -39,13 +39,13 @@ export class SimMachine {
     this.process += 1;
     this.isAlive = true;
     this.isFrozen = false;
-    this.held = [];
+    this.deferred = [];
   }
 
   endProcess(): void {
     this.isAlive = false;
     this.isFrozen = false;
-    this.held = [];
+    this.deferred = [];
   }
 
   /** Simulates SIGSTOP, or a busy event loop. */
@@ -73,20 +73,20 @@ export class SimMachine {
   thaw(): void {
     if (!this.isFrozen) return;
     this.isFrozen = false;
-    const { held } = this;
-    this.held = [];
-    for (const { process, action } of held) this.run(process, action);
+    const { deferred } = this;
+    this.deferred = [];
+    for (const { process, action } of deferred) this.run(process, action);
   }
 
   /** Runs the action in that process: now, when it is thawed, or never if it has exited. */
   run(process: number, action: () => void): void {
     if (!this.isAlive || process !== this.process) return;
-    if (this.isFrozen) this.held.push({ process, action });
+    if (this.isFrozen) this.deferred.push({ process, action });
     else action();
   }
 
   /** Runs the action in the current process after `delayMs` of simulated time. */
-  later(delayMs: number, action: () => void): void {
+  schedule(delayMs: number, action: () => void): void {
     const { process, time } = this;
     time.at(time.nowMs + delayMs, () => this.run(process, action));
   }

@@ -5,7 +5,7 @@
  */
 import { EventEmitter } from 'node:events';
 import type { Prng } from '../../../node/core/prng.ts';
-import type { DatagramPort, ListenAt, Network, Server, Socket } from '../../../node/net/network.ts';
+import type { DatagramPort, ListenEndpoint, Network, Server, Socket } from '../../../node/net/network.ts';
 import type { VirtualTime } from '../../helpers/sim/virtual-time.ts';
 import type { SimMachine } from './sim-machine.ts';
 import { SimSocket, type Wire } from './sim-socket.ts';
@@ -38,7 +38,7 @@ export interface Datagram {
   readonly to: { readonly host: string; readonly port: number };
 }
 
-interface Waiting {
+interface QueuedPacket {
   readonly from: SimMachine;
   readonly to: SimMachine;
   readonly action: () => void;
@@ -57,7 +57,7 @@ export class SimNetwork {
   private readonly sockets = new Set<SimSocket>();
   /** Cut links, as `from>to` addresses. */
   private readonly cuts = new Set<string>();
-  private waiting: Waiting[] = [];
+  private waiting: QueuedPacket[] = [];
   /** Datagram listeners, by address and port. */
   private readonly datagrams = new Map<string, DatagramListener>();
   private nextPort = EPHEMERAL_PORT_MIN;
@@ -65,7 +65,7 @@ export class SimNetwork {
     delayMs: () => this.delayMs(),
     whenUp: (from, to, action) => this.whenUp(from, to, action),
     splitAt: (length) => (length > 1 && this.prng.oneIn(16) ? 1 + this.prng.below(length - 1) : 0),
-    cutsTail: () => this.prng.oneIn(2),
+    dropsInFlight: () => this.prng.oneIn(2),
     sent: (host, process) => this.onSent?.(host, process),
   };
 
@@ -82,10 +82,10 @@ export class SimNetwork {
   /** The network as seen by the host's current process. */
   of(host: SimMachine): Network {
     const process = host.processNumber;
-    const isGone = (): boolean => !host.isRunning || host.processNumber !== process;
+    const hasExited = (): boolean => !host.isRunning || host.processNumber !== process;
     return {
       createServer: ({ allowHalfOpen }, onConnection) =>
-        new SimServer(host, isGone, this.servers, allowHalfOpen, onConnection),
+        new SimServer(host, hasExited, this.servers, allowHalfOpen, onConnection),
       connect: (to) => this.connect(host, to),
       lookUp: async (name) => [name],
       isOwn: async () => true,
@@ -140,7 +140,7 @@ export class SimNetwork {
 
   /** The host has lost its power. */
   powerLost(host: SimMachine): void {
-    for (const socket of this.socketsOf(host)) socket.vanish();
+    for (const socket of this.socketsOf(host)) socket.losePower();
     this.closeServers(host);
   }
 
@@ -243,8 +243,8 @@ export class SimNetwork {
   }
 
   private whenUp(from: SimMachine, to: SimMachine, action: () => void): void {
-    const isBehind = this.waiting.some((held) => held.from === from && held.to === to);
-    if (isBehind || this.isCut(from, to)) this.waiting.push({ from, to, action });
+    const hasQueued = this.waiting.some((packet) => packet.from === from && packet.to === to);
+    if (hasQueued || this.isCut(from, to)) this.waiting.push({ from, to, action });
     else action();
   }
 
@@ -252,12 +252,12 @@ export class SimNetwork {
   private release(): void {
     const { waiting } = this;
     this.waiting = [];
-    const still: Waiting[] = [];
-    for (const held of waiting) {
-      if (this.isCut(held.from, held.to)) still.push(held);
-      else held.action();
+    const stillQueued: QueuedPacket[] = [];
+    for (const packet of waiting) {
+      if (this.isCut(packet.from, packet.to)) stillQueued.push(packet);
+      else packet.action();
     }
-    this.waiting = [...still, ...this.waiting];
+    this.waiting = [...stillQueued, ...this.waiting];
   }
 
   private delayMs(): number {
@@ -267,12 +267,12 @@ export class SimNetwork {
   }
 
   private socketsOf(host: SimMachine): SimSocket[] {
-    const own: SimSocket[] = [];
+    const hostSockets: SimSocket[] = [];
     for (const socket of this.sockets) {
       if (socket.destroyed) this.sockets.delete(socket);
-      else if (socket.host === host) own.push(socket);
+      else if (socket.host === host) hostSockets.push(socket);
     }
-    return own;
+    return hostSockets;
   }
 
   private closeServers(host: SimMachine): void {
@@ -287,7 +287,7 @@ class SimServer extends EventEmitter implements Server {
   readonly allowHalfOpen: boolean;
   readonly onConnection: (socket: Socket) => void;
   /** A promise may continue in a killed process; it must not take the next process's port. */
-  private readonly isGone: () => boolean;
+  private readonly hasExited: () => boolean;
   private readonly servers: Map<string, SimServer>;
   private key = '';
   private port = 0;
@@ -296,14 +296,14 @@ class SimServer extends EventEmitter implements Server {
 
   constructor(
     host: SimMachine,
-    isGone: () => boolean,
+    hasExited: () => boolean,
     servers: Map<string, SimServer>,
     allowHalfOpen: boolean,
     onConnection: (socket: Socket) => void,
   ) {
     super();
     this.host = host;
-    this.isGone = isGone;
+    this.hasExited = hasExited;
     this.servers = servers;
     this.allowHalfOpen = allowHalfOpen;
     this.onConnection = onConnection;
@@ -318,18 +318,18 @@ class SimServer extends EventEmitter implements Server {
     this.connections += 1;
     return new SimSocket(this.host, wire, this.allowHalfOpen, () => {
       this.connections -= 1;
-      this.closeIfOver();
+      this.closeIfIdle();
     });
   }
 
-  listen(at: ListenAt, ready: () => void): void {
-    if (this.isGone()) return;
+  listen(at: ListenEndpoint, ready: () => void): void {
+    if (this.hasExited()) return;
     this.port = at.port === 0 ? this.freePort() : at.port;
     this.key = `${this.host.address}:${this.port}`;
     const isTaken = this.servers.has(this.key);
     if (isTaken) this.key = '';
     else this.servers.set(this.key, this);
-    this.host.later(0, () => {
+    this.host.schedule(0, () => {
       if (isTaken) this.emit('error', systemError('EADDRINUSE'));
       else ready();
     });
@@ -343,14 +343,14 @@ class SimServer extends EventEmitter implements Server {
   close(done: () => void): void {
     if (this.listening) this.servers.delete(this.key);
     this.onClosed = done;
-    this.closeIfOver();
+    this.closeIfIdle();
   }
 
-  private closeIfOver(): void {
+  private closeIfIdle(): void {
     const { onClosed } = this;
     if (onClosed === null || this.connections > 0) return;
     this.onClosed = null;
-    this.host.later(0, onClosed);
+    this.host.schedule(0, onClosed);
   }
 
   private freePort(): number {

@@ -1,6 +1,6 @@
 /** The sensors of a simulated Raspberry Pi 4, evaluated by the real fault policy. */
-import { statusOf } from '../../../firmware-host/host/senses/ups-readings.ts';
-import { boardModelOf } from '../../../firmware-host/signals/board-model.ts';
+import { parseUpsStatus } from '../../../firmware-host/host/senses/ups-readings.ts';
+import { parseBoardModel } from '../../../firmware-host/signals/board-model.ts';
 import { FaultPolicy } from '../../../firmware-host/signals/fault-policy.ts';
 import { DEFAULT_FAULT_RULES } from '../../../firmware-host/signals/fault-rules.ts';
 import type { BoardState, SignalName } from '../../../firmware-host/signals/signal.ts';
@@ -51,15 +51,15 @@ export class SimSensors extends FakeBoardSource {
   /** Includes findings that a test has set. */
   private read(): BoardState {
     const { ups, readings, policy, time } = this;
-    this.reads('heat', this.celsius, `${this.celsius} °C`);
+    this.setReading('heat', this.celsius, `${this.celsius} °C`);
     if (this.isHeatUnknown) readings.set('heat', unknown());
-    this.reads('voltage', this.isVoltageLow ? 1 : 0);
+    this.setReading('voltage', this.isVoltageLow ? 1 : 0);
     let reason: string | null = null;
     if (ups !== null) {
-      const { mains, alarmReason: end } = statusOf(ups.status);
+      const { mains, alarmReason } = parseUpsStatus(ups.status);
       readings.set('mains', mains);
-      this.reads('battery', ups.percent, `${ups.percent} %`);
-      reason = end;
+      this.setReading('battery', ups.percent, `${ups.percent} %`);
+      reason = alarmReason;
     }
     this.alarms = reason === null ? 0 : this.alarms + 1;
     const alarm = reason === null ? undefined : { reason, count: this.alarms };
@@ -69,6 +69,6 @@ export class SimSensors extends FakeBoardSource {
 }
 
 function newPolicy(): FaultPolicy {
-  const model = boardModelOf('Raspberry Pi 4 Model B Rev 1.4');
+  const model = parseBoardModel('Raspberry Pi 4 Model B Rev 1.4');
   return new FaultPolicy({ model, rules: DEFAULT_FAULT_RULES, criticalCelsius: 110 });
 }

@@ -20,12 +20,12 @@ export interface Wire {
   /** The offset at which to split a chunk of this length; 0 for no split. */
   splitAt(length: number): number;
   /** Whether destroying a socket loses its in-flight data. */
-  cutsTail(): boolean;
+  dropsInFlight(): boolean;
   /** A process on the host has handed bytes to its kernel. */
   sent(host: SimMachine, process: number): void;
 }
 
-type Piece = { readonly bytes: Buffer } | { readonly isEnd: true };
+type Segment = { readonly bytes: Buffer } | { readonly isEnd: true };
 
 export class SimSocket extends EventEmitter implements Socket {
   remoteAddress: string | undefined;
@@ -44,26 +44,26 @@ export class SimSocket extends EventEmitter implements Socket {
   /** Arrival time of the last packet sent, which keeps packets in order. */
   private lastArrivalMs = 0;
   /** Received but not yet read. */
-  private arrived: Piece[] = [];
+  private arrived: Segment[] = [];
   private isPaused = true;
   private needsDrain = false;
   private hasEnded = false;
   private hasSentEnd = false;
   private hasSeenEnd = false;
   /** The other end has lost this connection's state, and responds with a reset. */
-  private isForgotten = false;
+  private hasPeerLostState = false;
   /** The network permanently drops this connection's packets. */
   private isSilenced = false;
-  private readonly onGone: () => void;
+  private readonly onDestroyed: () => void;
 
   constructor(
     host: SimMachine,
     wire: Wire,
     allowHalfOpen: boolean,
-    onGone: () => void = () => undefined,
+    onDestroyed: () => void = () => undefined,
   ) {
     super();
-    this.onGone = onGone;
+    this.onDestroyed = onDestroyed;
     this.host = host;
     this.process = host.processNumber;
     this.wire = wire;
@@ -104,9 +104,9 @@ export class SimSocket extends EventEmitter implements Socket {
 
   destroy(error?: Error): void {
     if (this.destroyed) return;
-    this.die();
-    this.hangUp();
-    this.later(0, () => {
+    this.markDestroyed();
+    this.notifyPeerOfClose();
+    this.schedule(0, () => {
       if (error !== undefined) this.emit('error', error);
       this.emit('close');
     });
@@ -119,7 +119,7 @@ export class SimSocket extends EventEmitter implements Socket {
   resume(): void {
     if (!this.isPaused) return;
     this.isPaused = false;
-    if (this.arrived.length > 0) this.later(0, () => this.read());
+    if (this.arrived.length > 0) this.schedule(0, () => this.read());
   }
 
   setNoDelay(): void {
@@ -139,7 +139,7 @@ export class SimSocket extends EventEmitter implements Socket {
     this.remoteAddress = peer.host.address;
     this.remotePort = port;
     this.pump();
-    if (this.arrived.length > 0) this.later(0, () => this.read());
+    if (this.arrived.length > 0) this.schedule(0, () => this.read());
   }
 
   /** Silences both directions if the other end is on one of `hosts`, and on `port` if given. */
@@ -154,7 +154,7 @@ export class SimSocket extends EventEmitter implements Socket {
   /** Fails the connection with an error. */
   fail(code: string): void {
     if (this.destroyed) return;
-    this.die();
+    this.markDestroyed();
     this.emit('error', Object.assign(new Error(`${code} (simulated)`), { code }));
     this.emit('close');
   }
@@ -164,26 +164,26 @@ export class SimSocket extends EventEmitter implements Socket {
     if (this.destroyed) return;
     this.state = 'destroyed';
     this.removeAllListeners();
-    this.hangUp();
+    this.notifyPeerOfClose();
   }
 
   /** The machine has lost power; the other end is not notified. */
-  vanish(): void {
+  losePower(): void {
     if (this.destroyed) return;
     this.state = 'destroyed';
     this.removeAllListeners();
-    if (this.peer !== null) this.peer.isForgotten = true;
+    if (this.peer !== null) this.peer.hasPeerLostState = true;
   }
 
-  private die(): void {
+  private markDestroyed(): void {
     this.state = 'destroyed';
     this.pending = [];
     this.pendingBytes = 0;
     this.arrived = [];
-    this.onGone();
+    this.onDestroyed();
   }
 
-  private later(delayMs: number, action: () => void): void {
+  private schedule(delayMs: number, action: () => void): void {
     const { host } = this;
     host.time.at(host.time.nowMs + delayMs, () => host.run(this.process, action));
   }
@@ -198,17 +198,17 @@ export class SimSocket extends EventEmitter implements Socket {
       this.pendingBytes -= first.bytes.length;
       this.inFlightBytes += first.bytes.length;
       this.sendBytes(first.bytes);
-      if (first.done !== undefined) this.later(0, first.done);
+      if (first.done !== undefined) this.schedule(0, first.done);
     }
     if (this.pending.length > 0) return;
     if (this.hasEnded && !this.hasSentEnd) {
       this.hasSentEnd = true;
       this.send({ isEnd: true });
-      this.closeIfOver();
+      this.closeIfBothEnded();
     }
     if (!this.needsDrain) return;
     this.needsDrain = false;
-    this.later(0, () => {
+    this.schedule(0, () => {
       if (!this.destroyed) this.emit('drain');
     });
   }
@@ -219,30 +219,30 @@ export class SimSocket extends EventEmitter implements Socket {
     this.send({ bytes: bytes.subarray(at) });
   }
 
-  private send(piece: Piece): void {
+  private send(segment: Segment): void {
     const { peer, host, wire } = this;
     if (peer === null) return;
     const { time } = host;
     const atMs = Math.max(this.lastArrivalMs, time.nowMs + wire.delayMs());
     this.lastArrivalMs = atMs;
-    time.at(atMs, () => wire.whenUp(host, peer.host, () => this.reach(peer, piece)));
+    time.at(atMs, () => wire.whenUp(host, peer.host, () => this.arriveAt(peer, segment)));
   }
 
   /** A piece has crossed the network. */
-  private reach(peer: SimSocket, piece: Piece): void {
+  private arriveAt(peer: SimSocket, segment: Segment): void {
     if (this.isSilenced) return;
-    if (this.isForgotten) {
+    if (this.hasPeerLostState) {
       // The machine has rebooted and has no state for this connection.
       if (peer.host.isOn) this.wire.whenUp(peer.host, this.host, () => this.reset());
       return;
     }
     if (!peer.host.isOn) return;
     if (peer.destroyed) {
-      if ('bytes' in piece) this.wire.whenUp(peer.host, this.host, () => this.reset());
+      if ('bytes' in segment) this.wire.whenUp(peer.host, this.host, () => this.reset());
       return;
     }
-    peer.arrived.push(piece);
-    peer.later(0, () => peer.read());
+    peer.arrived.push(segment);
+    peer.schedule(0, () => peer.read());
   }
 
   private reset(): void {
@@ -254,49 +254,49 @@ export class SimSocket extends EventEmitter implements Socket {
 
   private read(): void {
     while (!this.isPaused && this.state === 'open') {
-      const piece = this.arrived.shift();
-      if (piece === undefined) return;
-      if ('isEnd' in piece) this.sawEnd();
+      const segment = this.arrived.shift();
+      if (segment === undefined) return;
+      if ('isEnd' in segment) this.handleEnd();
       else {
         const { peer } = this;
         if (peer !== null) {
-          peer.inFlightBytes -= piece.bytes.length;
+          peer.inFlightBytes -= segment.bytes.length;
           if (!peer.destroyed) peer.pump();
         }
-        this.emit('data', piece.bytes);
+        this.emit('data', segment.bytes);
       }
     }
   }
 
-  private sawEnd(): void {
+  private handleEnd(): void {
     this.hasSeenEnd = true;
     this.emit('end');
     if (!this.allowHalfOpen) this.end();
-    this.closeIfOver();
+    this.closeIfBothEnded();
   }
 
-  private closeIfOver(): void {
+  private closeIfBothEnded(): void {
     if (!this.hasSeenEnd || !this.hasSentEnd || this.destroyed) return;
-    this.die();
-    this.later(0, () => this.emit('close'));
+    this.markDestroyed();
+    this.schedule(0, () => this.emit('close'));
   }
 
   /** Notifies the other end, with a FIN after the sent data or with a reset. */
-  private hangUp(): void {
+  private notifyPeerOfClose(): void {
     const { peer, wire, host } = this;
     if (peer === null || peer.destroyed || this.hasSentEnd) return;
     const { time } = host;
-    const cuts = wire.cutsTail();
-    const atMs = cuts
+    const dropsData = wire.dropsInFlight();
+    const atMs = dropsData
       ? time.nowMs + wire.delayMs()
       : Math.max(this.lastArrivalMs, time.nowMs + wire.delayMs());
     time.at(atMs, () => {
       wire.whenUp(host, peer.host, () => {
         if (peer.destroyed || !peer.host.isOn || this.isSilenced) return;
-        if (cuts) peer.host.run(peer.process, () => peer.fail('ECONNRESET'));
+        if (dropsData) peer.host.run(peer.process, () => peer.fail('ECONNRESET'));
         else {
           peer.arrived.push({ isEnd: true });
-          peer.later(0, () => peer.read());
+          peer.schedule(0, () => peer.read());
         }
       });
     });

@@ -21,9 +21,9 @@ const COPIES = 3;
 
 const STATUS_MS = 500;
 /** The supervisor detects a power loss after two readings of each of six boards. */
-const FALL_SEEN_MS_MAX = 2;
+const DETECTION_MS_MAX = 2;
 /** Power must be stable for this long to count as restored. */
-const BACK_MS = 50;
+const POWER_STABLE_MS = 50;
 const LATE_MS_MAX = 3000;
 /** A ceramic resonator is accurate to half a percent. */
 const RATE_SPREAD = 0.005;
@@ -38,7 +38,7 @@ export interface SupervisorWires {
 }
 
 export class SimSupervisor {
-  private readonly wires: SupervisorWires;
+  private readonly connections: SupervisorWires;
   private readonly rate: number;
   /** 0 while the supervisor is down. */
   private boot = 0;
@@ -47,13 +47,13 @@ export class SimSupervisor {
   private silences = 0;
   private lateMs = 0;
 
-  constructor(wires: SupervisorWires) {
-    this.wires = wires;
-    this.rate = 1 + ((wires.prng.below(2001) - 1000) / 1000) * RATE_SPREAD;
+  constructor(connections: SupervisorWires) {
+    this.connections = connections;
+    this.rate = 1 + ((connections.prng.below(2001) - 1000) / 1000) * RATE_SPREAD;
   }
 
   start(): void {
-    const { time, prng } = this.wires;
+    const { time, prng } = this.connections;
     this.boot = 1 + prng.below(2 ** 32 - 1);
     this.startedMs = time.nowMs;
     this.states = Array.from({ length: BOARDS_MAX }, () => UNSEEN);
@@ -61,7 +61,7 @@ export class SimSupervisor {
     const { boot } = this;
     const sendStatus = (): void => {
       if (this.boot !== boot) return;
-      this.status(0, 0);
+      this.sendStatusFrame(0, 0);
       time.at(time.nowMs + STATUS_MS, sendStatus);
     };
     sendStatus();
@@ -79,7 +79,7 @@ export class SimSupervisor {
           this.silences -= 1;
         };
       case 'is late':
-        this.lateMs = this.wires.prng.below(LATE_MS_MAX);
+        this.lateMs = this.connections.prng.below(LATE_MS_MAX);
         return () => {
           this.lateMs = 0;
         };
@@ -97,14 +97,14 @@ export class SimSupervisor {
     return new FrameReader((bytes) => {
       const items = decodeItems(bytes);
       const [, kind, from = 0, seq = 0] = items ?? [];
-      if (kind === HELLO) this.status(from, seq);
+      if (kind === HELLO) this.sendStatusFrame(from, seq);
       return items !== null;
     });
   }
 
   powerLost(board: number): void {
-    this.later(this.wires.prng.below(FALL_SEEN_MS_MAX * 16) / 16, () => {
-      if (this.wires.hasPower(board) || this.states[board - 1] !== POWERED) return;
+    this.schedule(this.connections.prng.below(DETECTION_MS_MAX * 16) / 16, () => {
+      if (this.connections.hasPower(board) || this.states[board - 1] !== POWERED) return;
       this.states[board - 1] = FALLEN;
       const { boot, now } = this;
       for (let count = 0; count < COPIES; count += 1) {
@@ -114,16 +114,16 @@ export class SimSupervisor {
   }
 
   powerReturned(board: number): void {
-    this.later(BACK_MS, () => {
-      if (this.wires.hasPower(board)) this.states[board - 1] = POWERED;
+    this.schedule(POWER_STABLE_MS, () => {
+      if (this.connections.hasPower(board)) this.states[board - 1] = POWERED;
     });
   }
 
   private get now(): number {
-    return Math.floor((this.wires.time.nowMs - this.startedMs) * this.rate);
+    return Math.floor((this.connections.time.nowMs - this.startedMs) * this.rate);
   }
 
-  private status(to: number, seq: number): void {
+  private sendStatusFrame(to: number, seq: number): void {
     const boards = this.states.flatMap((state) => [state, state === POWERED ? 5000 : 0, 0]);
     this.send([VERSION, STATUS, to, seq, this.boot, this.now, 0, ...boards]);
   }
@@ -131,13 +131,13 @@ export class SimSupervisor {
   private send(items: readonly number[]): void {
     if (this.boot === 0 || this.silences > 0) return;
     const frame = encodeFrame(encodeItems(items));
-    if (this.lateMs === 0) this.wires.send(frame);
-    else this.later(this.lateMs, () => this.wires.send(frame));
+    if (this.lateMs === 0) this.connections.send(frame);
+    else this.schedule(this.lateMs, () => this.connections.send(frame));
   }
 
   /** Schedules an action, which is dropped if the supervisor resets first. */
-  private later(delayMs: number, action: () => void): void {
-    const { time } = this.wires;
+  private schedule(delayMs: number, action: () => void): void {
+    const { time } = this.connections;
     const { boot } = this;
     time.at(time.nowMs + delayMs, () => {
       if (this.boot === boot) action();

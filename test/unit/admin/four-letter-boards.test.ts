@@ -12,7 +12,7 @@ import { board, boardsView, ensemble } from '../../helpers/boards/board-views.ts
 
 const MEMBERS = { own: '1:2:3', differing: new Map([[2, '1:2']]), remembered: ['1:2:3'] };
 
-function answer(word: string, view: ServerView, allowed: readonly string[] = []): string {
+function runWord(word: string, view: ServerView, allowed: readonly string[] = []): string {
   const whitelist = fourLetterWhitelist(allowed);
   const server = { view: () => view, control: new RecordingControl(), whitelist };
   const text = runFourLetterWord(word, new Uint8Array(0), server);
@@ -22,14 +22,14 @@ function answer(word: string, view: ServerView, allowed: readonly string[] = [])
 
 describe('brds', () => {
   it('is one line of JSON with the ensemble view, the version and the time', () => {
-    const text = answer('brds', { ...LEADER, version: 'v', boards: boardsView(ensemble()) });
+    const text = runWord('brds', { ...LEADER, version: 'v', boards: boardsView(ensemble()) });
     assert.match(text, /^\{.*\}\n$/);
     assert.deepEqual(JSON.parse(text), { version: 'v', ...boardsView(ensemble()) });
   });
 
   it('works without a leader and regardless of the whitelist', () => {
     const boards = boardsView(ensemble({ leaderSid: null, mayFail: null }));
-    const text = answer('brds', { ...LEADER, isServing: false, boards }, ['ruok']);
+    const text = runWord('brds', { ...LEADER, isServing: false, boards }, ['ruok']);
     assert.equal(JSON.parse(text).leaderSid, null);
   });
 
@@ -55,7 +55,7 @@ describe('brds', () => {
 
 describe('the board gauges', () => {
   const gauges = (view: EnsembleView): (string | undefined)[] => {
-    const values = parseMntr(answer('mntr', { ...LEADER, boards: boardsView(view) }, ['*']));
+    const values = parseMntr(runWord('mntr', { ...LEADER, boards: boardsView(view) }, ['*']));
     return ['zk_board_health', 'zk_boards_that_may_fail'].map((name) => values.get(name));
   };
 

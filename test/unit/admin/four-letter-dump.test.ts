@@ -30,25 +30,25 @@ const apache: Readonly<Record<string, Readonly<Record<string, string>>>> = JSON.
   fs.readFileSync(FIXTURE, 'utf8'),
 );
 
-function captured(server: string, word: string): string {
+function capturedOutput(server: string, word: string): string {
   const text = apache[server]?.[word];
   assert.ok(text !== undefined, `no capture of ${word} from ${server}`);
   return text;
 }
 
 const ALL = fourLetterWhitelist(['*']);
-const NOTHING = new Uint8Array(0);
+const NO_ARGUMENT = new Uint8Array(0);
 const NOT_SERVING = 'This ZooKeeper instance is not currently serving requests';
 
-function ask(
+function runWord(
   word: string,
   view: ServerView,
   control = new RecordingControl(),
-  argument: Uint8Array = NOTHING,
+  argument: Uint8Array = NO_ARGUMENT,
 ): string | null {
   const server = { view: () => view, control, whitelist: ALL };
-  const answer = runFourLetterWord(word, argument, server);
-  return typeof answer === 'string' || answer === null ? answer : [...answer].join('');
+  const response = runFourLetterWord(word, argument, server);
+  return typeof response === 'string' || response === null ? response : [...response].join('');
 }
 
 /** Takes a session id as the captures print it. */
@@ -56,12 +56,12 @@ function session(hex: bigint): SessionId {
   return SessionId.fromBigInt(hex);
 }
 
-function at(hour: number, minute: number, second: number): number {
+function utcTime(hour: number, minute: number, second: number): number {
   return Date.UTC(2026, 10, 24, hour, minute, second);
 }
 
 /** A server with one client that has the same watches as the captured one. */
-function watched(base: ServerView, id: SessionId): ServerView {
+function withWatches(base: ServerView, id: SessionId): ServerView {
   const paths = ['/app', '/other', '/nope'];
   return {
     ...base,
@@ -71,13 +71,13 @@ function watched(base: ServerView, id: SessionId): ServerView {
   };
 }
 
-function connections(id: SessionId, port: number, askerPort: number, expiresAtMs: number) {
+function connections(id: SessionId, port: number, commandPort: number, expiresAtMs: number) {
   const own = client(port, 6, { session: { ...LEADER_SESSION, id }, expiresAtMs });
-  return [own, { ...fourLetterConnection(askerPort), expiresAtMs }];
+  return [own, { ...fourLetterConnection(commandPort), expiresAtMs }];
 }
 
 const [S1, S2, S3] = [0x100004ccd770000n, 0x200004ccdad0000n, 0x300004ccd880000n].map(session);
-const ALONE = session(0x100004ccf190000n);
+const STANDALONE_SESSION = session(0x100004ccf190000n);
 assert.ok(S1 !== undefined && S2 !== undefined && S3 !== undefined);
 
 const ephemerals: ServerView['ephemerals'] = [
@@ -90,23 +90,23 @@ describe('dump', () => {
     const leader: ServerView = {
       ...LEADER,
       sessions: {
-        global: { kind: 'tracked', sets: [{ expiresAtMs: at(13, 23, 45), ids: [S1, S3, S2] }] },
+        global: { kind: 'tracked', sets: [{ expiresAtMs: utcTime(13, 23, 45), ids: [S1, S3, S2] }] },
         local: null,
       },
       ephemerals,
-      connections: connections(S3, 39_130, 39_160, at(13, 23, 49)),
+      connections: connections(S3, 39_130, 39_160, utcTime(13, 23, 49)),
     };
-    assert.equal(ask('dump', leader), captured('leader', 'dump'));
+    assert.equal(runWord('dump', leader), capturedOutput('leader', 'dump'));
     const standalone: ServerView = {
       ...STANDALONE,
       sessions: {
-        global: { kind: 'tracked', sets: [{ expiresAtMs: at(13, 21, 45), ids: [ALONE] }] },
+        global: { kind: 'tracked', sets: [{ expiresAtMs: utcTime(13, 21, 45), ids: [STANDALONE_SESSION] }] },
         local: null,
       },
-      ephemerals: [[ALONE, ['/app/e1', '/other/e', '/app/e2']]],
-      connections: connections(ALONE, 51_668, 51_686, at(13, 21, 49)),
+      ephemerals: [[STANDALONE_SESSION, ['/app/e1', '/other/e', '/app/e2']]],
+      connections: connections(STANDALONE_SESSION, 51_668, 51_686, utcTime(13, 21, 49)),
     };
-    assert.equal(ask('dump', standalone), captured('standalone', 'dump'));
+    assert.equal(runWord('dump', standalone), capturedOutput('standalone', 'dump'));
   });
 
   it('matches ZooKeeper exactly on a follower, which only lists sessions', () => {
@@ -115,15 +115,15 @@ describe('dump', () => {
       ...FOLLOWER,
       sessions: { global: { kind: 'known', sessions }, local: null },
       ephemerals,
-      connections: connections(S1, 41_004, 41_034, at(13, 23, 49)),
+      connections: connections(S1, 41_004, 41_034, utcTime(13, 23, 49)),
     };
-    assert.equal(ask('dump', follower), captured('follower', 'dump'));
+    assert.equal(runWord('dump', follower), capturedOutput('follower', 'dump'));
   });
 
   it('lists local sessions before global ones, as ZooKeeper does if they are enabled', () => {
-    const local = [{ expiresAtMs: at(15, 18, 6), ids: [S1, S2] }];
+    const local = [{ expiresAtMs: utcTime(15, 18, 6), ids: [S1, S2] }];
     const sessionsOf = (view: ServerView): string => {
-      const text = ask('dump', view);
+      const text = runWord('dump', view);
       return typeof text === 'string' ? text.slice(0, text.indexOf('ephemeral nodes')) : '';
     };
     const localLines =
@@ -141,10 +141,10 @@ describe('dump', () => {
   });
 
   it('counts sets and members, and groups connections by expiry time', () => {
-    const [one, two] = connections(S1, 1, 2, at(1, 0, 0));
+    const [one, two] = connections(S1, 1, 2, utcTime(1, 0, 0));
     assert.ok(one !== undefined && two !== undefined);
-    const later = { ...one, expiresAtMs: at(2, 0, 0) };
-    const text = ask('dump', { ...LEADER, connections: [later, one, two] });
+    const laterConnection = { ...one, expiresAtMs: utcTime(2, 0, 0) };
+    const text = runWord('dump', { ...LEADER, connections: [laterConnection, one, two] });
     assert.ok(typeof text === 'string');
     assert.match(text, /^Session Sets \(0\)\/\(0\):\nephemeral/m);
     assert.match(
@@ -157,30 +157,30 @@ describe('dump', () => {
 describe('wchs, wchc, wchp and dirs', () => {
   it('match ZooKeeper exactly', () => {
     for (const [name, base, id] of [
-      ['standalone', STANDALONE, ALONE],
+      ['standalone', STANDALONE, STANDALONE_SESSION],
       ['leader', LEADER, S3],
       ['follower', FOLLOWER, S1],
     ] as const) {
-      const view = watched(base, id);
+      const view = withWatches(base, id);
       for (const word of ['wchs', 'wchc', 'wchp']) {
-        assert.equal(ask(word, view), captured(name, word), `${word} of ${name}`);
+        assert.equal(runWord(word, view), capturedOutput(name, word), `${word} of ${name}`);
       }
     }
-    assert.equal(ask('dirs', STANDALONE), captured('standalone', 'dirs'));
+    assert.equal(runWord('dirs', STANDALONE), capturedOutput('standalone', 'dirs'));
   });
 
   it('list nothing if there are no watches', () => {
-    assert.equal(ask('wchs', LEADER), '0 connections watching 0 paths\nTotal watches:0\n');
-    assert.equal(ask('wchc', LEADER), '\n');
-    assert.equal(ask('wchp', LEADER), '\n');
+    assert.equal(runWord('wchs', LEADER), '0 connections watching 0 paths\nTotal watches:0\n');
+    assert.equal(runWord('wchc', LEADER), '\n');
+    assert.equal(runWord('wchp', LEADER), '\n');
   });
 });
 
 describe('crst and srst', () => {
   it("reset statistics and print ZooKeeper's confirmation", () => {
     const control = new RecordingControl();
-    assert.equal(ask('crst', LEADER, control), captured('leader', 'crst'));
-    assert.equal(ask('srst', LEADER, control), captured('leader', 'srst'));
+    assert.equal(runWord('crst', LEADER, control), capturedOutput('leader', 'crst'));
+    assert.equal(runWord('srst', LEADER, control), capturedOutput('leader', 'srst'));
     assert.deepEqual(control.calls, ['resetConnections', 'resetStatistics']);
   });
 });
@@ -188,23 +188,23 @@ describe('crst and srst', () => {
 describe('gtmk and stmk', () => {
   it('store a signed 64-bit mask', () => {
     const control = new RecordingControl();
-    assert.equal(ask('gtmk', LEADER, control), captured('leader', 'gtmk'));
+    assert.equal(runWord('gtmk', LEADER, control), capturedOutput('leader', 'gtmk'));
     const mask = Buffer.from('0000000000000103', 'hex');
-    assert.equal(ask('stmk', LEADER, control, mask), captured('leader', 'stmk'));
-    assert.equal(ask('gtmk', LEADER, control), '259');
-    assert.equal(ask('stmk', LEADER, control, Buffer.alloc(9, 0xff)), '-1');
+    assert.equal(runWord('stmk', LEADER, control, mask), capturedOutput('leader', 'stmk'));
+    assert.equal(runWord('gtmk', LEADER, control), '259');
+    assert.equal(runWord('stmk', LEADER, control, Buffer.alloc(9, 0xff)), '-1');
   });
 
   it('close the connection if the mask is missing', () => {
     const control = new RecordingControl();
-    assert.equal(ask('stmk', LEADER, control, Buffer.alloc(7)), null);
+    assert.equal(runWord('stmk', LEADER, control, Buffer.alloc(7)), null);
     assert.equal(control.traceMask, 306n);
   });
 });
 
 describe('hash', () => {
   it('prints each zxid in hex and its digest as a signed number', () => {
-    assert.equal(ask('hash', LEADER), '100000080: -5\n100000083: 4886718345\n');
+    assert.equal(runWord('hash', LEADER), '100000080: -5\n100000083: 4886718345\n');
   });
 });
 
@@ -213,10 +213,10 @@ describe('a server that is not serving', () => {
     const view = { ...LEADER, isServing: false };
     const control = new RecordingControl();
     for (const word of ['dirs', 'dump', 'wchs', 'wchc', 'wchp', 'crst', 'srst']) {
-      assert.equal(ask(word, view, control), `${NOT_SERVING}\n`, word);
+      assert.equal(runWord(word, view, control), `${NOT_SERVING}\n`, word);
     }
-    assert.equal(ask('hash', view, control), NOT_SERVING);
-    assert.equal(ask('gtmk', view, control), '306');
+    assert.equal(runWord('hash', view, control), NOT_SERVING);
+    assert.equal(runWord('gtmk', view, control), '306');
     assert.deepEqual(control.calls, []);
   });
 });

@@ -25,57 +25,57 @@ import {
   STANDALONE,
 } from '../../helpers/admin/server-view.ts';
 
-type Answers = Readonly<Record<string, string>>;
+type Responses = Readonly<Record<string, string>>;
 const FIXTURES = new URL('../../../../test/fixtures/four-letter/', import.meta.url);
-const apache: Readonly<Record<string, Answers>> = JSON.parse(
+const apache: Readonly<Record<string, Responses>> = JSON.parse(
   fs.readFileSync(new URL('apache-3.8.json', FIXTURES), 'utf8'),
 );
 
-function captured(server: string, word: string): string {
+function capturedOutput(server: string, word: string): string {
   const text = apache[server]?.[word];
   assert.ok(text !== undefined, `no capture of ${word} from ${server}`);
   return text;
 }
 
 const ALL = fourLetterWhitelist(['*']);
-const NOTHING = new Uint8Array(0);
+const NO_ARGUMENT = new Uint8Array(0);
 
-function answer(word: string, view: ServerView, whitelist = ALL): string {
+function runWord(word: string, view: ServerView, whitelist = ALL): string {
   const server = { view: () => view, control: new RecordingControl(), whitelist };
-  const text = runFourLetterWord(word, NOTHING, server);
+  const text = runFourLetterWord(word, NO_ARGUMENT, server);
   assert.ok(text !== null, `${word} is answered`);
   return typeof text === 'string' ? text : [...text].join('');
 }
 
 describe('srvr and stat', () => {
   it('match ZooKeeper exactly on a leader', () => {
-    assert.equal(answer('srvr', LEADER), captured('leader', 'srvr'));
+    assert.equal(runWord('srvr', LEADER), capturedOutput('leader', 'srvr'));
     const connections = [client(50066, 6, {}), fourLetterConnection(50094)];
-    const later = { ...LEADER, connections, packetsReceived: 11, packetsSent: 10 };
-    assert.equal(answer('stat', later), captured('leader', 'stat'));
+    const laterView = { ...LEADER, connections, packetsReceived: 11, packetsSent: 10 };
+    assert.equal(runWord('stat', laterView), capturedOutput('leader', 'stat'));
   });
 
   it('match ZooKeeper exactly on a follower', () => {
-    assert.equal(answer('srvr', FOLLOWER), captured('follower', 'srvr'));
+    assert.equal(runWord('srvr', FOLLOWER), capturedOutput('follower', 'srvr'));
   });
 
   it("can be parsed by zktop with Picket's version string", () => {
     const version = '3.9.5-picket-0.1.0, built on 2026-11-24 12:00 UTC';
-    const lines = answer('stat', { ...LEADER, version }).split('\n');
+    const lines = runWord('stat', { ...LEADER, version }).split('\n');
     assert.match(lines[0] ?? '', /.*: (\d+\.\d+\.\d+)-.*/);
     assert.equal(lines[lines.indexOf('Clients:') + LEADER.connections.length + 1], '');
   });
 
   it('report read-only mode', () => {
-    const lines = answer('srvr', { ...FOLLOWER, mode: 'read-only' }).split('\n');
+    const lines = runWord('srvr', { ...FOLLOWER, mode: 'read-only' }).split('\n');
     assert.equal(lines[1], 'READ-ONLY mode; serving only read-only clients');
     assert.ok(lines.includes('Mode: read-only'));
   });
 
   it('omit quorum details in read-only mode', () => {
     const view = { ...FOLLOWER, mode: 'read-only' as const };
-    assert.match(answer('conf', view), /\nelectionPort=\d+\nquorumPort=\d+\npeerType=0\n$/);
-    const mntr = answer('mntr', view);
+    assert.match(runWord('conf', view), /\nelectionPort=\d+\nquorumPort=\d+\npeerType=0\n$/);
+    const mntr = runWord('mntr', view);
     assert.match(mntr, /^zk_server_state\tread-only$/m);
     assert.doesNotMatch(mntr, /^zk_(peer_state|quorum_size|learners)\t/m);
   });
@@ -86,12 +86,12 @@ describe('cons', () => {
     const session = LEADER_SESSION;
     const established = { session, establishedMs: 1_795_522_666_817 };
     const connections = [client(50066, 6, established), fourLetterConnection(50120)];
-    assert.equal(answer('cons', { ...LEADER, connections }), captured('leader', 'cons'));
+    assert.equal(runWord('cons', { ...LEADER, connections }), capturedOutput('leader', 'cons'));
   });
 
   it('omits lcxid before the first request', () => {
     const session = { ...LEADER_SESSION, lastOp: undefined, lastCxid: -1, lastZxid: -1 };
-    const line = answer('cons', { ...LEADER, connections: [client(1, 0, { session })] });
+    const line = runWord('cons', { ...LEADER, connections: [client(1, 0, { session })] });
     assert.match(line, /,lop=NA,est=0,to=10000,lzxid=0xffffffffffffffff,lresp=/);
   });
 
@@ -100,15 +100,15 @@ describe('cons', () => {
       { ...fourLetterConnection(1), remoteAddress: '::ffff:10.0.0.7' },
       { ...fourLetterConnection(2), remoteAddress: 'fe80::1' },
     ];
-    const text = answer('cons', { ...LEADER, connections });
+    const text = runWord('cons', { ...LEADER, connections });
     assert.match(text, /^ \/10\.0\.0\.7:1\[0\].*\n \/\[fe80::1\]:2\[0\]/);
   });
 });
 
 describe('conf', () => {
   it('matches ZooKeeper exactly, in an ensemble and standalone', () => {
-    assert.equal(answer('conf', LEADER), captured('leader', 'conf'));
-    assert.equal(answer('conf', STANDALONE), captured('standalone', 'conf'));
+    assert.equal(runWord('conf', LEADER), capturedOutput('leader', 'conf'));
+    assert.equal(runWord('conf', STANDALONE), capturedOutput('standalone', 'conf'));
   });
 });
 
@@ -116,7 +116,7 @@ describe('mntr', () => {
   const quantile = (q: number): number => q * 1000;
 
   /** Parses only the gauges. The pipeline metrics that follow them are tested separately. */
-  function gaugesOf(text: string): Map<string, string> {
+  function parseGauges(text: string): Map<string, string> {
     const lines = text.trimEnd().split('\n');
     const end = lines.findIndex((line) => line.startsWith('zk_proposal_count'));
     const pairs = lines.slice(0, end === -1 ? undefined : end).map((line) => line.split('\t'));
@@ -124,18 +124,18 @@ describe('mntr', () => {
   }
 
   it("matches the values and formats of ZooKeeper's gauges on a leader", () => {
-    const expected = gaugesOf(captured('leader', 'mntr'));
+    const expected = parseGauges(capturedOutput('leader', 'mntr'));
     const view = { ...LEADER, packetsReceived: 12, packetsSent: 11 };
-    const ours = gaugesOf(answer('mntr', view));
-    assert.deepEqual([...ours].sort(), [...expected].sort());
+    const actual = parseGauges(runWord('mntr', view));
+    assert.deepEqual([...actual].sort(), [...expected].sort());
     assert.ok(expected.size > 30);
   });
 
   it("has exactly ZooKeeper's keys on a follower and a standalone server", () => {
-    const keys = (text: string): string[] => [...gaugesOf(text).keys()].sort();
-    assert.deepEqual(keys(answer('mntr', FOLLOWER)), keys(captured('follower', 'mntr')));
-    const standalone = keys(captured('standalone', 'mntr'));
-    assert.deepEqual(keys(answer('mntr', STANDALONE)), standalone);
+    const keys = (text: string): string[] => [...parseGauges(text).keys()].sort();
+    assert.deepEqual(keys(runWord('mntr', FOLLOWER)), keys(capturedOutput('follower', 'mntr')));
+    const standalone = keys(capturedOutput('standalone', 'mntr'));
+    assert.deepEqual(keys(runWord('mntr', STANDALONE)), standalone);
   });
 
   it('starts with version and state, and ends with counters and summaries', () => {
@@ -148,7 +148,7 @@ describe('mntr', () => {
       sets: [['read_per_namespace', [['app', reads]]]] as const,
       detailedSets: [['ack_latency', [['2', fsyncs]]]] as const,
     };
-    const lines = answer('mntr', { ...LEADER, metrics }).split('\n');
+    const lines = runWord('mntr', { ...LEADER, metrics }).split('\n');
     assert.deepEqual(lines.slice(0, 2), [
       `zk_version\t${APACHE_VERSION}`,
       'zk_server_state\tleader',
@@ -180,8 +180,8 @@ describe('envi', () => {
     const version = '3.9.5-picket-0.1.0, built on 2026-11-24';
     const view = { ...LEADER, version, isServing: false };
     const expected = `Environment:\nzookeeper.version=${version}\nhost.name=pi2\nos.name=Linux\n`;
-    assert.equal(answer('envi', view), expected);
-    const [title, first] = captured('leader', 'envi').split('\n');
+    assert.equal(runWord('envi', view), expected);
+    const [title, first] = capturedOutput('leader', 'envi').split('\n');
     assert.equal(title, 'Environment:');
     assert.equal(first, `zookeeper.version=${APACHE_VERSION}`);
   });
@@ -200,16 +200,16 @@ describe('a server that is not serving', () => {
   it('responds as ZooKeeper does', () => {
     const view = { ...LEADER, isServing: false };
     for (const word of ['ruok', 'srvr', 'stat', 'mntr', 'conf', 'cons', 'isro']) {
-      assert.equal(answer(word, view), captured('notServing', word), word);
+      assert.equal(runWord(word, view), capturedOutput('notServing', word), word);
     }
   });
 });
 
 describe('ruok and isro', () => {
   it('have no newline', () => {
-    assert.equal(answer('ruok', LEADER), captured('leader', 'ruok'));
-    assert.equal(answer('isro', LEADER), captured('leader', 'isro'));
-    assert.equal(answer('isro', { ...LEADER, mode: 'read-only' }), 'ro');
+    assert.equal(runWord('ruok', LEADER), capturedOutput('leader', 'ruok'));
+    assert.equal(runWord('isro', LEADER), capturedOutput('leader', 'isro'));
+    assert.equal(runWord('isro', { ...LEADER, mode: 'read-only' }), 'ro');
   });
 });
 
@@ -236,7 +236,7 @@ describe('the whitelist', () => {
 
   it("rejects with ZooKeeper's message", () => {
     assert.equal(
-      answer('conf', LEADER, fourLetterWhitelist([])),
+      runWord('conf', LEADER, fourLetterWhitelist([])),
       'conf is not executed because it is not in the whitelist.\n',
     );
   });

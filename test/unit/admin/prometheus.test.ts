@@ -7,24 +7,24 @@ import { Summary } from '../../../node/metrics/summary.ts';
 import { FOLLOWER, LEADER } from '../../helpers/admin/server-view.ts';
 import { RecordingLog } from '../../helpers/net/ports.ts';
 
-const open: PrometheusPort[] = [];
+const openPorts: PrometheusPort[] = [];
 
 afterEach(async () => {
-  for (const port of open.splice(0)) await port.close();
+  for (const port of openPorts.splice(0)) await port.close();
 });
 
 async function serve(view: () => ServerView, hasProcessMetrics = false) {
   const log = new RecordingLog();
   const host = '127.0.0.1';
   const metrics = new PrometheusPort({ host, port: 0, hasProcessMetrics, view, log });
-  open.push(metrics);
+  openPorts.push(metrics);
   await metrics.start();
-  const ask = (path: string, method = 'GET') =>
+  const request = (path: string, method = 'GET') =>
     fetch(`http://127.0.0.1:${metrics.port}${path}`, { method });
-  return { metrics, log, ask };
+  return { metrics, log, ask: request };
 }
 
-function summaryOf(...values: number[]): Summary {
+function createSummary(...values: number[]): Summary {
   const summary = new Summary();
   for (const value of values) summary.record(value);
   return summary;
@@ -36,14 +36,14 @@ describe('the metrics port', () => {
       ...LEADER,
       metrics: {
         counters: [['commit_count', 7]],
-        summaries: [['fsynctime', summaryOf(1.5, 3)]],
-        detailed: [['readlatency', summaryOf(1, 2, 30)]],
-        sets: [['write_per_namespace', new Map([['app"', summaryOf(5)]])]],
-        detailedSets: [['ack_latency', new Map([['2', summaryOf(7)]])]],
+        summaries: [['fsynctime', createSummary(1.5, 3)]],
+        detailed: [['readlatency', createSummary(1, 2, 30)]],
+        sets: [['write_per_namespace', new Map([['app"', createSummary(5)]])]],
+        detailedSets: [['ack_latency', new Map([['2', createSummary(7)]])]],
       },
     };
-    const { ask } = await serve(() => view);
-    const response = await ask('/metrics');
+    const { ask: request } = await serve(() => view);
+    const response = await request('/metrics');
     assert.equal(response.status, 200);
     assert.equal(response.headers.get('content-type'), 'text/plain; version=0.0.4; charset=utf-8');
     const lines = (await response.text()).split('\n');
@@ -92,48 +92,48 @@ describe('the metrics port', () => {
 
   it('reads fresh values on every scrape', async () => {
     let view = LEADER;
-    const { ask } = await serve(() => view);
-    assert.match(await (await ask('/metrics')).text(), /^synced_followers 2$/m);
+    const { ask: request } = await serve(() => view);
+    assert.match(await (await request('/metrics')).text(), /^synced_followers 2$/m);
     view = { ...FOLLOWER, nodeCount: 99 };
-    const text = await (await ask('/metrics?x=1')).text();
+    const text = await (await request('/metrics?x=1')).text();
     assert.match(text, /^znode_count 99$/m);
     assert.doesNotMatch(text, /synced_followers/);
   });
 
   it('adds process memory and event-loop metrics', async () => {
-    const { ask } = await serve(() => LEADER, true);
-    const text = await (await ask('/metrics')).text();
+    const { ask: request } = await serve(() => LEADER, true);
+    const text = await (await request('/metrics')).text();
     assert.match(text, /^process_resident_memory_bytes \d+$/m);
     assert.match(text, /^nodejs_eventloop_lag_p99_seconds /m);
     assert.match(text, /^process_open_fds \d+$/m);
   });
 
   it('exports the heap under the JVM metric names that alerts use', async () => {
-    const { ask } = await serve(() => LEADER, true);
-    const sampleOf = async (sample: string): Promise<number> => {
-      const line = (await (await ask('/metrics')).text())
+    const { ask: request } = await serve(() => LEADER, true);
+    const readSample = async (sample: string): Promise<number> => {
+      const line = (await (await request('/metrics')).text())
         .split('\n')
         .find((it) => it.startsWith(`${sample} `));
       return Number(line?.split(' ')[1]);
     };
-    const used = await sampleOf('jvm_memory_bytes_used{area="heap"}');
+    const used = await readSample('jvm_memory_bytes_used{area="heap"}');
     const { rss } = process.memoryUsage();
     assert.ok(used > 1e6 && used < rss, `${used} of ${rss} bytes`);
-    assert.ok((await sampleOf('jvm_memory_bytes_max{area="heap"}')) > used);
-    assert.ok((await sampleOf('jvm_memory_pool_bytes_used{pool="old_space"}')) < used);
+    assert.ok((await readSample('jvm_memory_bytes_max{area="heap"}')) > used);
+    assert.ok((await readSample('jvm_memory_pool_bytes_used{pool="old_space"}')) < used);
     // Allocate until a collection has run and the GC observer has reported it.
     for (let collections = 0; !(collections > 0); ) {
       for (let garbage = 0; garbage < 200; garbage += 1) new Array(10_000).fill({});
-      collections = await sampleOf('jvm_gc_collection_seconds_count{gc="minor"}');
+      collections = await readSample('jvm_gc_collection_seconds_count{gc="minor"}');
     }
-    assert.ok((await sampleOf('jvm_gc_collection_seconds_sum{gc="minor"}')) > 0);
+    assert.ok((await readSample('jvm_gc_collection_seconds_sum{gc="minor"}')) > 0);
   });
 
   it('rejects other paths and methods', async () => {
-    const { ask } = await serve(() => LEADER);
-    assert.equal((await ask('/')).status, 404);
-    assert.equal((await ask('/metrics', 'POST')).status, 405);
-    const head = await ask('/metrics', 'HEAD');
+    const { ask: request } = await serve(() => LEADER);
+    assert.equal((await request('/')).status, 404);
+    assert.equal((await request('/metrics', 'POST')).status, 405);
+    const head = await request('/metrics', 'HEAD');
     assert.deepEqual([head.status, await head.text()], [200, '']);
   });
 

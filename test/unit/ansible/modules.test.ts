@@ -5,7 +5,7 @@ import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import { describe, it } from 'node:test';
-import { collectionIn } from '../../helpers/commands/ansible.ts';
+import { linkCollection } from '../../helpers/commands/ansible.ts';
 import { REPO_DIR } from '../../helpers/servers/picket.ts';
 import { run } from '../../helpers/system/processes.ts';
 import { readFile } from '../../tidy/source-files.ts';
@@ -24,7 +24,7 @@ describe('the Ansible collection', () => {
     const tests = path.join(REPO_DIR, 'test/unit/ansible');
     try {
       const args = ['-m', 'unittest', 'discover', '-s', tests];
-      const output = await run(PYTHON, args, { env: collectionIn(dir) });
+      const output = await run(PYTHON, args, { env: linkCollection(dir) });
       assert.match(output, /^Ran [1-9]\d* tests/m);
     } finally {
       fs.rmSync(dir, { recursive: true, force: true });

@@ -26,7 +26,7 @@ test('Adler-32 matches zlib, in one piece and incrementally', () => {
   assert.equal(adler32(ones), deflateSync(ones).readUInt32BE(deflateSync(ones).length - 4));
 });
 
-function snappyStream(...blocks: readonly string[]): Buffer {
+function buildSnappyStream(...blocks: readonly string[]): Buffer {
   const parts: Buffer[] = [Buffer.from('\x82SNAPPY\0\0\0\0\x01\0\0\0\x01', 'latin1')];
   for (const block of blocks) {
     const packed = snappyCompress(new TextEncoder().encode(block));
@@ -37,8 +37,8 @@ function snappyStream(...blocks: readonly string[]): Buffer {
 
 function decode(stream: Buffer, chunkBytes: number): Promise<string> {
   const decoder = new SnappyDecoder();
-  for (let at = 0; at < stream.length; at += chunkBytes) {
-    decoder.write(stream.subarray(at, at + chunkBytes));
+  for (let offset = 0; offset < stream.length; offset += chunkBytes) {
+    decoder.write(stream.subarray(offset, offset + chunkBytes));
   }
   decoder.end();
   return text(decoder);
@@ -46,46 +46,46 @@ function decode(stream: Buffer, chunkBytes: number): Promise<string> {
 
 test('a snappy-java stream decodes with any chunking, and invalid streams are rejected', async () => {
   const blocks = ['a'.repeat(30_000), 'b', 'snow '.repeat(100)];
-  const stream = snappyStream(...blocks);
+  const stream = buildSnappyStream(...blocks);
   for (const chunkBytes of [1, 7, stream.length]) {
     assert.equal(await decode(stream, chunkBytes), blocks.join(''));
   }
   await assert.rejects(decode(stream.subarray(0, -1), 100), /ends in the middle of a block/);
   await assert.rejects(decode(Buffer.alloc(40), 100), /does not have a snappy-java header/);
-  const huge = Buffer.concat([stream.subarray(0, 16), Buffer.from('7fffffff', 'hex')]);
-  await assert.rejects(decode(huge, 100), /block length 2147483647/);
-  const lying = Buffer.concat([stream.subarray(0, 16), Buffer.from('00000005ffffffff7f', 'hex')]);
-  await assert.rejects(decode(lying, 100), /invalid uncompressed length/);
+  const oversized = Buffer.concat([stream.subarray(0, 16), Buffer.from('7fffffff', 'hex')]);
+  await assert.rejects(decode(oversized, 100), /block length 2147483647/);
+  const badLength = Buffer.concat([stream.subarray(0, 16), Buffer.from('00000005ffffffff7f', 'hex')]);
+  await assert.rejects(decode(badLength, 100), /invalid uncompressed length/);
 });
 
 test('a snapshot may end with a digest, the last zxid, both or neither', async () => {
   const fixture = new ApacheFixture();
   try {
     const file = fixture.write(create('/a')).snapshot();
-    const whole = fs.readFileSync(file);
+    const original = fs.readFileSync(file);
     const seal = (bytes: Buffer): Buffer =>
       Buffer.concat([bytes, new JuteWriter().long(adler32(bytes)).string('/').take()]);
-    const bare = whole.subarray(0, -33);
+    const withoutDigest = original.subarray(0, -33);
     const zxid = new JuteWriter().long(3).take();
     const read = async (bytes: Buffer): Promise<[hasDigest: boolean, writtenUntil: number]> => {
       fs.writeFileSync(file, bytes);
       const { digest, writtenUntil } = await readApacheSnapshot(file, new TreeImage());
       return [digest !== null, writtenUntil];
     };
-    assert.deepEqual(await read(whole), [true, 1]);
-    assert.deepEqual(await read(bare), [false, 0]);
-    assert.deepEqual(await read(seal(Buffer.concat([bare, zxid]))), [false, 3]);
-    assert.deepEqual(await read(seal(Buffer.concat([whole, zxid]))), [true, 3]);
-    for (const bad of [Buffer.concat([whole, zxid]), Buffer.concat([whole, Buffer.alloc(99)])]) {
-      await assert.rejects(read(bad), ApacheSnapshotDamagedError);
+    assert.deepEqual(await read(original), [true, 1]);
+    assert.deepEqual(await read(withoutDigest), [false, 0]);
+    assert.deepEqual(await read(seal(Buffer.concat([withoutDigest, zxid]))), [false, 3]);
+    assert.deepEqual(await read(seal(Buffer.concat([original, zxid]))), [true, 3]);
+    for (const invalid of [Buffer.concat([original, zxid]), Buffer.concat([original, Buffer.alloc(99)])]) {
+      await assert.rejects(read(invalid), ApacheSnapshotDamagedError);
     }
     // Every byte is covered by a checksum or by the fixed string after it.
-    for (let at = 0; at < whole.length; at += 7) {
-      const flipped = Buffer.from(whole);
-      flipped[at] = (flipped[at] ?? 0) ^ 1;
-      await assert.rejects(read(flipped), ApacheSnapshotDamagedError, `byte ${at}`);
-      if (at === bare.length) continue;
-      await assert.rejects(read(whole.subarray(0, at)), ApacheSnapshotDamagedError);
+    for (let offset = 0; offset < original.length; offset += 7) {
+      const flipped = Buffer.from(original);
+      flipped[offset] = (flipped[offset] ?? 0) ^ 1;
+      await assert.rejects(read(flipped), ApacheSnapshotDamagedError, `byte ${offset}`);
+      if (offset === withoutDigest.length) continue;
+      await assert.rejects(read(original.subarray(0, offset)), ApacheSnapshotDamagedError);
     }
   } finally {
     fixture.remove();

@@ -24,7 +24,7 @@ function restore(options: Partial<RestoreOptions> = {}): Promise<RestoredTree> {
   return restoreApacheTree({ dataDir, mustMatchDigests: true, onProgress: () => {}, ...options });
 }
 
-async function refused(
+async function assertMissing(
   missing: 'log' | 'snapshot',
   message: RegExp,
   options: Partial<RestoreOptions> = {},
@@ -37,17 +37,17 @@ async function refused(
   });
 }
 
-function file(name: string): string {
+function filePath(name: string): string {
   return path.join(fixture.files, name);
 }
 
 function setTime(name: string, timeMs: number): void {
-  fs.utimesSync(name === '.' ? fixture.files : file(name), timeMs / 1000, timeMs / 1000);
+  fs.utimesSync(name === '.' ? fixture.files : filePath(name), timeMs / 1000, timeMs / 1000);
 }
 
 /** Sets up the files as they are after an election that no write followed. */
 function enterEpochWithoutWrites(epoch: number): void {
-  fs.writeFileSync(file('currentEpoch'), String(epoch));
+  fs.writeFileSync(filePath('currentEpoch'), String(epoch));
   for (const name of fs.readdirSync(fixture.files)) setTime(name, TIME_MS);
   setTime('currentEpoch', TIME_MS + 60_000);
   setTime('.', TIME_MS + 60_100);
@@ -61,25 +61,25 @@ describe('a missing log', () => {
 
   it('is detected when there are only snapshots, unless declared complete', async () => {
     fixture.write(create('/a')).snapshot();
-    fs.rmSync(file('log.1'));
+    fs.rmSync(filePath('log.1'));
     const message = /version-2 contains no log: .* after 0x1 would be missing.*--log-is-complete/;
-    await refused('log', message);
-    await refused('log', message, { dataLogDir: fixture.dataDir });
+    await assertMissing('log', message);
+    await assertMissing('log', message, { dataLogDir: fixture.dataDir });
     assert.equal((await restore({ isLogComplete: true })).tree.lastZxid, 1);
   });
 
   it('is accepted for a server that never wrote, if the log directory is known', async () => {
-    await refused('log', /contains no log: .* after 0x0/);
+    await assertMissing('log', /contains no log: .* after 0x0/);
     assert.equal((await restore({ dataLogDir: fixture.dataDir })).tree.lastZxid, 0);
-    fs.writeFileSync(file('currentEpoch'), '1');
-    await refused('log', /contains no log/, { dataLogDir: fixture.dataDir });
+    fs.writeFileSync(filePath('currentEpoch'), '1');
+    await assertMissing('log', /contains no log/, { dataLogDir: fixture.dataDir });
   });
 
   it('is detected when a snapshot is newer than the last log', async () => {
     fixture.write(create('/a')).snapshot();
     fixture.write(create('/b')).snapshot();
-    fs.rmSync(file('log.2'));
-    await refused('log', /log ends at 0x1, but .*snapshot\.2 shows .* reached 0x2/);
+    fs.rmSync(filePath('log.2'));
+    await assertMissing('log', /log ends at 0x1, but .*snapshot\.2 shows .* reached 0x2/);
     assert.equal((await restore({ isLogComplete: true })).tree.lastZxid, 2);
   });
 
@@ -87,25 +87,25 @@ describe('a missing log', () => {
     fixture.write(create('/a')).snapshot();
     fixture.write(create('/b'));
     flipByte(fixture.snapshot(), 100);
-    fs.rmSync(file('log.2'));
-    await refused('log', /log ends at 0x1, but the damaged snapshot .*snapshot\.2 reached 0x2/);
+    fs.rmSync(filePath('log.2'));
+    await assertMissing('log', /log ends at 0x1, but the damaged snapshot .*snapshot\.2 reached 0x2/);
   });
 
   it('is detected when the server reached a later epoch, unless that epoch had no writes', async () => {
     fixture.writeAt(makeZxid(1, 1), create('/a'));
-    fs.writeFileSync(file('currentEpoch'), '2');
+    fs.writeFileSync(filePath('currentEpoch'), '2');
     const log = path.basename(fixture.logFile);
-    const later = /log ends at 0x100000001, but .*currentEpoch shows .* reached epoch 2/;
-    await refused('log', later);
+    const laterEpochMessage = /log ends at 0x100000001, but .*currentEpoch shows .* reached epoch 2/;
+    await assertMissing('log', laterEpochMessage);
     enterEpochWithoutWrites(2);
     assert.equal((await restore()).currentEpoch, 2);
     // A later log was created in the directory and is now missing.
     setTime('.', TIME_MS + 120_000);
-    await refused('log', later);
+    await assertMissing('log', laterEpochMessage);
     enterEpochWithoutWrites(2);
     // The timestamp shows that this is a copy, which may be incomplete.
     setTime(log, TIME_MS + 50_000);
-    await refused('log', later);
+    await assertMissing('log', laterEpochMessage);
   });
 
   it('may be in another directory if the transactions have no digests', async () => {
@@ -113,7 +113,7 @@ describe('a missing log', () => {
     fixture = new ApacheFixture(false);
     fixture.writeAt(makeZxid(1, 1), create('/a'));
     enterEpochWithoutWrites(2);
-    await refused('log', /epoch 2/);
+    await assertMissing('log', /epoch 2/);
     assert.equal((await restore({ dataLogDir: fixture.dataDir })).currentEpoch, 2);
   });
 });
@@ -121,7 +121,7 @@ describe('a missing log', () => {
 describe('a log without a snapshot', () => {
   beforeEach(() => {
     fixture = new ApacheFixture();
-    fs.rmSync(file('snapshot.0'));
+    fs.rmSync(filePath('snapshot.0'));
   });
   afterEach(() => fixture.remove());
 
@@ -136,9 +136,9 @@ describe('a log without a snapshot', () => {
     fixture.write(create('/a'));
     fs.rmSync(fixture.snapshot());
     fixture.write(create('/b'));
-    fs.rmSync(file('log.1'));
-    await refused('snapshot', /there is no snapshot, and the log starts at 0x2/);
-    await refused('snapshot', /starts at 0x2/, { isLogComplete: true });
+    fs.rmSync(filePath('log.1'));
+    await assertMissing('snapshot', /there is no snapshot, and the log starts at 0x2/);
+    await assertMissing('snapshot', /starts at 0x2/, { isLogComplete: true });
   });
 
   it('is validated by its digests if it starts in a later epoch', async () => {
@@ -146,9 +146,9 @@ describe('a log without a snapshot', () => {
     assert.equal((await restore()).tree.lastZxid, makeZxid(3, 1));
     fixture.remove();
     fixture = new ApacheFixture(false);
-    fs.rmSync(file('snapshot.0'));
+    fs.rmSync(filePath('snapshot.0'));
     fixture.writeAt(makeZxid(3, 1), create('/a'));
-    await refused('snapshot', /starts at 0x300000001/);
+    await assertMissing('snapshot', /starts at 0x300000001/);
     assert.equal((await restore({ isLogComplete: true })).tree.lastZxid, makeZxid(3, 1));
   });
 
@@ -158,8 +158,8 @@ describe('a log without a snapshot', () => {
     fixture.writeAt(makeZxid(1, 1), create('/a'));
     fs.rmSync(fixture.snapshot());
     fixture.writeAt(makeZxid(2, 1), create('/a/b'));
-    fs.rmSync(file('log.100000001'));
-    fs.rmSync(file('snapshot.0'));
+    fs.rmSync(filePath('log.100000001'));
+    fs.rmSync(filePath('snapshot.0'));
     await assert.rejects(restore({ isLogComplete: true }), (error) => {
       return (
         error instanceof ApacheDataDamagedError && /does not apply to the tree/.test(error.message)

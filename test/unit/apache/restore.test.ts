@@ -30,7 +30,7 @@ async function assertRestored(): Promise<RestoredTree> {
   return restored;
 }
 
-function damaged(message: RegExp): (error: unknown) => boolean {
+function isDamageError(message: RegExp): (error: unknown) => boolean {
   return (error) => error instanceof ApacheDataDamagedError && message.test(error.message);
 }
 
@@ -69,7 +69,7 @@ describe('restoring a ZooKeeper data directory', () => {
     const { acceptedEpoch, currentEpoch } = await restore();
     assert.deepEqual({ acceptedEpoch, currentEpoch }, { acceptedEpoch: 6, currentEpoch: 4 });
     fs.writeFileSync(path.join(fixture.files, 'acceptedEpoch'), 'six');
-    await assert.rejects(restore(), damaged(/acceptedEpoch does not contain an epoch/));
+    await assert.rejects(restore(), isDamageError(/acceptedEpoch does not contain an epoch/));
   });
 
   it('accepts the version-2 path and a separate log directory', async () => {
@@ -93,16 +93,16 @@ describe('restoring a ZooKeeper data directory', () => {
   it('keeps everything before a torn last record, wherever it is torn', async () => {
     fixture.write(create('/a'), create('/b'));
     const { logFile } = fixture;
-    const before = fs.statSync(logFile).size;
+    const intactBytes = fs.statSync(logFile).size;
     fixture.write(create('/torn'));
-    const whole = fs.readFileSync(logFile);
-    for (let length = before + 1; length < whole.length; length += 1) {
-      fs.writeFileSync(logFile, Buffer.concat([whole.subarray(0, length), Buffer.alloc(100)]));
+    const original = fs.readFileSync(logFile);
+    for (let length = intactBytes + 1; length < original.length; length += 1) {
+      fs.writeFileSync(logFile, Buffer.concat([original.subarray(0, length), Buffer.alloc(100)]));
       const { tree, warnings } = await restore();
-      assert.equal(tree.lastZxid, 2, `cut at byte ${length} of ${whole.length}`);
+      assert.equal(tree.lastZxid, 2, `cut at byte ${length} of ${original.length}`);
       // A torn record that contains only zeros is indistinguishable from padding.
-      const isSeen = whole.subarray(before, length).some((byte) => byte !== 0);
-      assert.equal(warnings.length, isSeen ? 1 : 0);
+      const isDetectable = original.subarray(intactBytes, length).some((byte) => byte !== 0);
+      assert.equal(warnings.length, isDetectable ? 1 : 0);
     }
   });
 
@@ -110,7 +110,7 @@ describe('restoring a ZooKeeper data directory', () => {
     fixture.write(create('/a'), create('/b'), create('/c'));
     const bytes = fs.readFileSync(fixture.logFile);
     flipByte(fixture.logFile, bytes.indexOf('/b'));
-    await assert.rejects(restore(), damaged(/log\.1 is damaged at byte \d+.*zkTxnLogToolkit/));
+    await assert.rejects(restore(), isDamageError(/log\.1 is damaged at byte \d+.*zkTxnLogToolkit/));
   });
 
   it('continues in a new log that reuses the zxid of a torn record', async () => {
@@ -152,7 +152,7 @@ describe('restoring a ZooKeeper data directory', () => {
     assert.equal(replayed.snapshot, null, 'the log is complete');
     assert.match(replayed.warnings.join(), /snapshot\.0 is damaged.*using the complete log/);
     fs.rmSync(path.join(fixture.files, 'log.1'));
-    await assert.rejects(restore(), damaged(/no valid snapshot(\n.*snapshot\.\d.*){3}/));
+    await assert.rejects(restore(), isDamageError(/no valid snapshot(\n.*snapshot\.\d.*){3}/));
   });
 
   it('refuses a gap between two logs', async () => {
@@ -163,7 +163,7 @@ describe('restoring a ZooKeeper data directory', () => {
     fixture.write(create('/c'));
     fs.rmSync(middle);
     fs.rmSync(path.join(fixture.files, 'snapshot.2'));
-    await assert.rejects(restore(), damaged(/transactions between 0x1 and 0x3 are missing/));
+    await assert.rejects(restore(), isDamageError(/transactions between 0x1 and 0x3 are missing/));
   });
 
   it('refuses a digest mismatch unless digests are ignored', async () => {
@@ -178,7 +178,7 @@ describe('restoring a ZooKeeper data directory', () => {
     fixture.write(create('/c'));
     await assert.rejects(
       restore(),
-      damaged(
+      isDamageError(
         /differs from the logged digests.*zxid 0x2: its digest is \w{16}, .* logged \w{16}.*--ign/,
       ),
     );
@@ -194,7 +194,7 @@ describe('restoring a ZooKeeper data directory', () => {
     fs.renameSync(file, path.join(fixture.files, 'snapshot.1'));
     await assert.rejects(
       restore(),
-      damaged(/changes up to 0x2, but the logs end at 0x1.*--log-dir/),
+      isDamageError(/changes up to 0x2, but the logs end at 0x1.*--log-dir/),
     );
   });
 
@@ -210,8 +210,8 @@ describe('restoring a ZooKeeper data directory', () => {
 
   it('warns about ACLs with unsupported schemes or other digest algorithms', async () => {
     const acl = (scheme: string, id: string) => [{ perms: 31, id: { scheme, id } }];
-    const plain = [...acl('digest', 'ann:4CwTK01Cpcq3wARRnmeuNO3K/U8='), ...acl('ip', '10.0.0.1')];
-    fixture.write(create('/a'), { ...SET_ACL, path: '/a', acl: plain });
+    const supportedAcl = [...acl('digest', 'ann:4CwTK01Cpcq3wARRnmeuNO3K/U8='), ...acl('ip', '10.0.0.1')];
+    fixture.write(create('/a'), { ...SET_ACL, path: '/a', acl: supportedAcl });
     assert.deepEqual((await restore()).warnings, []);
     const sha256 = acl('digest', 'ann:qD91EIkhWo8Z3m/lZycYPqlrg8F7+yDmBD1zYTjhBXM=');
     fixture.write(create('/b'), { ...SET_ACL, path: '/b', acl: sha256 });
@@ -259,17 +259,17 @@ describe('a directory without ZooKeeper data', () => {
     fixture = new ApacheFixture();
     try {
       for (const name of fs.readdirSync(fixture.files)) fs.rmSync(path.join(fixture.files, name));
-      const refused = (directory: string, message: RegExp): Promise<void> =>
+      const assertRejected = (directory: string, message: RegExp): Promise<void> =>
         assert.rejects(restore(true, directory), (error) => {
           return error instanceof NotApacheDataError && message.test(error.message);
         });
-      await refused(fixture.dataDir, /no ZooKeeper snapshot or log.*zoo\.cfg/);
+      await assertRejected(fixture.dataDir, /no ZooKeeper snapshot or log.*zoo\.cfg/);
       fs.rmdirSync(fixture.files);
-      await refused(fixture.dataDir, /has no version-2/);
-      await refused(path.join(fixture.dataDir, 'none'), /none does not exist/);
+      await assertRejected(fixture.dataDir, /has no version-2/);
+      await assertRejected(path.join(fixture.dataDir, 'none'), /none does not exist/);
       fs.mkdirSync(fixture.files);
       fs.writeFileSync(path.join(fixture.files, 'log.1'), 'text that somebody put here');
-      await refused(fixture.dataDir, /does not have a ZooKeeper log header/);
+      await assertRejected(fixture.dataDir, /does not have a ZooKeeper log header/);
     } finally {
       fixture.remove();
     }

@@ -25,35 +25,35 @@ function open(clock: VirtualClock, events: LoadEvents, error: string | null): Lo
 }
 
 /** Advances the clock by a second per event-loop iteration, until the result is called. */
-function passing(clock: VirtualClock): () => void {
-  const turn = (): void => {
+function startClock(clock: VirtualClock): () => void {
+  const tick = (): void => {
     clock.time.runFor(1000);
-    next = setImmediate(turn);
+    next = setImmediate(tick);
   };
-  let next = setImmediate(turn);
+  let next = setImmediate(tick);
   return () => clearImmediate(next);
 }
 
 interface FakeKind {
   readonly kind: ServerKind;
-  readonly works: BenchWork[];
+  readonly workloads: BenchWork[];
   running: number;
 }
 
 /** `launchError` makes the launch fail, and `readError` the reads. */
-function fake(name: string, failing: { launchError?: string; readError?: string } = {}): FakeKind {
-  const works: BenchWork[] = [];
+function createFakeKind(name: string, failing: { launchError?: string; readError?: string } = {}): FakeKind {
+  const workloads: BenchWork[] = [];
   const launch: ServerKind['launch'] = () => {
     if (failing.launchError !== undefined) return Promise.reject(new Error(failing.launchError));
-    found.running += 1;
+    fakeKind.running += 1;
     const clock = new VirtualClock();
-    const stopTime = passing(clock);
+    const stopClock = startClock(clock);
     return Promise.resolve({
       pids: [process.pid],
       version: () => Promise.resolve('1.0'),
       probe: (_index, _attempt, events) => open(clock, events, null),
       prepare: (work) => {
-        works.push(work);
+        workloads.push(work);
         const error = work.workload === 'read' ? (failing.readError ?? null) : null;
         const client = (_: number, __: number, events: LoadEvents): LoadClient =>
           open(clock, events, error);
@@ -61,21 +61,21 @@ function fake(name: string, failing: { launchError?: string; readError?: string 
         return Promise.resolve({ driver, remove: () => Promise.resolve() });
       },
       stop: () => {
-        stopTime();
-        found.running -= 1;
+        stopClock();
+        fakeKind.running -= 1;
         return Promise.resolve();
       },
     });
   };
-  const found: FakeKind = { kind: { name, missing: () => undefined, launch }, works, running: 0 };
-  return found;
+  const fakeKind: FakeKind = { kind: { name, skipReason: () => undefined, launch }, workloads, running: 0 };
+  return fakeKind;
 }
 
 it('a failing kind of server loses only its own figures', async () => {
   const kinds = [
-    fake('Picket', { readError: 'NoNode' }),
-    fake('ZooKeeper'),
-    fake('etcd', { launchError: 'no such program' }),
+    createFakeKind('Picket', { readError: 'NoNode' }),
+    createFakeKind('ZooKeeper'),
+    createFakeKind('etcd', { launchError: 'no such program' }),
   ];
   const rounds: Results[] = [];
   const visits: string[] = [];
@@ -85,7 +85,7 @@ it('a failing kind of server loses only its own figures', async () => {
     rounds: 2,
     seconds: 0.004,
     log: (line) => visits.push(/^round (\d of 2: \w+)$/.exec(line)?.[1] ?? ''),
-    onRound: (soFar) => rounds.push(structuredClone(soFar)),
+    onRound: (partial) => rounds.push(structuredClone(partial)),
   }).run();
 
   // The order rotates between rounds.
@@ -124,8 +124,8 @@ it('a failing kind of server loses only its own figures', async () => {
   assert.ok(first !== undefined && rounds.length === 2);
 
   // All kinds use the same rate: 30 % of ZooKeeper's throughput in the first round.
-  const zookeepers = valueFor(first, 'write-64x16', 'ZooKeeper') ?? 0;
-  const rates = kinds.flatMap(({ works }) => works.flatMap(({ rate }) => rate ?? []));
-  assert.deepEqual(new Set(rates), new Set([Math.round(0.3 * zookeepers)]));
+  const baselineRate = valueFor(first, 'write-64x16', 'ZooKeeper') ?? 0;
+  const rates = kinds.flatMap(({ workloads }) => workloads.flatMap(({ rate }) => rate ?? []));
+  assert.deepEqual(new Set(rates), new Set([Math.round(0.3 * baselineRate)]));
   assert.equal(rates.length, 4);
 });

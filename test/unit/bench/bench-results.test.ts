@@ -1,13 +1,13 @@
 /** Benchmark reporting: medians, ratios, tables, the chart and the manual page. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { asSvg } from '../../bench/chart.ts';
-import { trafficOf } from '../../bench/data-disks.ts';
-import { filledIn } from '../../bench/docs-page.ts';
-import { trendOf } from '../../bench/memory-trend.ts';
-import { cpuSecondsOf, residentMbOf } from '../../bench/process-usage.ts';
-import { advantageOf, medianOf, parseResults, type Results } from '../../bench/results.ts';
-import { asMarkdown, asText, shown } from '../../bench/table.ts';
+import { renderSvg } from '../../bench/chart.ts';
+import { parseDiskStat } from '../../bench/data-disks.ts';
+import { updatePage } from '../../bench/docs-page.ts';
+import { computeTrend } from '../../bench/memory-trend.ts';
+import { parseCpuSeconds, parseResidentMb } from '../../bench/process-usage.ts';
+import { computeSpeedup, medianOf, parseResults, type Results } from '../../bench/results.ts';
+import { formatMarkdown, formatText, formatNumber } from '../../bench/table.ts';
 
 const RESULTS: Results = {
   machine: '2 × <board>',
@@ -34,20 +34,20 @@ describe('benchmark results', () => {
   });
 
   it('are compared in the direction that is better', () => {
-    assert.equal(advantageOf(RESULTS, 'read'), 200 / 45);
-    assert.equal(advantageOf(RESULTS, 'start'), 0.5);
-    assert.equal(advantageOf(RESULTS, 'watch'), undefined);
+    assert.equal(computeSpeedup(RESULTS, 'read'), 200 / 45);
+    assert.equal(computeSpeedup(RESULTS, 'start'), 0.5);
+    assert.equal(computeSpeedup(RESULTS, 'watch'), undefined);
   });
 
   it('round-trip through JSON, and invalid files are rejected', () => {
     assert.deepEqual(parseResults(JSON.stringify(RESULTS)), RESULTS);
     assert.throws(() => parseResults('{"values":{}}'), /not a result file from npm run bench/);
-    const strange = { ...RESULTS, values: { speed: {} } };
-    assert.throws(() => parseResults(JSON.stringify(strange)), /unknown figure 'speed'/);
+    const unknownFigure = { ...RESULTS, values: { speed: {} } };
+    assert.throws(() => parseResults(JSON.stringify(unknownFigure)), /unknown figure 'speed'/);
   });
 
   it('show three significant digits', () => {
-    assert.deepEqual([12_345.6, 123.4, 12.34, 1.234, 0.1234, 0].map(shown), [
+    assert.deepEqual([12_345.6, 123.4, 12.34, 1.234, 0.1234, 0].map(formatNumber), [
       '12,346',
       '123',
       '12.3',
@@ -61,7 +61,7 @@ describe('benchmark results', () => {
 describe('the benchmark table', () => {
   it('has a column for each kind of server, and a comparison column', () => {
     assert.equal(
-      asMarkdown(RESULTS).split('\n').slice(0, 5).join('\n'),
+      formatMarkdown(RESULTS).split('\n').slice(0, 5).join('\n'),
       [
         '|  | Picket 0.1.0 | ZooKeeper 3.8.0 | etcd 3.4.23 | Picket vs. ZooKeeper |',
         '|---|--:|--:|--:|--:|',
@@ -71,32 +71,32 @@ describe('the benchmark table', () => {
       ].join('\n'),
     );
     assert.match(
-      asText(RESULTS),
+      formatText(RESULTS),
       /^read throughput, 64 × 16 +200\/s +45\/s +10\/s +4\.44 × better$/m,
     );
-    assert.match(asText(RESULTS), /^etcd, watch, round 1: ended$/m);
+    assert.match(formatText(RESULTS), /^etcd, watch, round 1: ended$/m);
   });
 
   it('omits the comparison without a baseline', () => {
-    const alone = { ...RESULTS, kinds: RESULTS.kinds.slice(0, 1) };
-    assert.match(asMarkdown(alone), /^\| {2}\| Picket 0\.1\.0 \|$/m);
+    const picketOnly = { ...RESULTS, kinds: RESULTS.kinds.slice(0, 1) };
+    assert.match(formatMarkdown(picketOnly), /^\| {2}\| Picket 0\.1\.0 \|$/m);
   });
 
   it('updates the manual idempotently', () => {
     const empty = 'before\n<!-- npm run bench -- --docs -->\n<!-- end -->\nafter\n';
-    const filled = filledIn(empty, RESULTS, 'figures.svg');
+    const filled = updatePage(empty, RESULTS, 'figures.svg');
     assert.match(
       filled,
       /^before\n[\s\S]*\n\| read throughput, [\s\S]*\(figures\.svg\)\n\n<!-- end -->\nafter\n$/,
     );
-    assert.equal(filledIn(filled, RESULTS, 'figures.svg'), filled);
-    assert.throws(() => filledIn('# Picket\n', RESULTS, 'figures.svg'), /\.md lacks the markers/);
+    assert.equal(updatePage(filled, RESULTS, 'figures.svg'), filled);
+    assert.throws(() => updatePage('# Picket\n', RESULTS, 'figures.svg'), /\.md lacks the markers/);
   });
 });
 
 describe('the benchmark chart', () => {
   it("has proportional bars and the table's labels", () => {
-    const svg = asSvg(RESULTS);
+    const svg = renderSvg(RESULTS);
     const widths = [...svg.matchAll(/<rect [^>]*width="(\d+)"/g)].map(([, width]) => Number(width));
     // The groups are read throughput, watch notifications and startup time.
     assert.deepEqual(widths, [540, 122, 27, 540, 540, 270]);
@@ -109,17 +109,17 @@ describe('the benchmark chart', () => {
 describe('process and disk statistics', () => {
   it("are parsed from the kernel's files", () => {
     const stat = `7 (a) b) S 1 7 7 0 -1 4194560 5 0 0 0 250 50 0 0 20 0 11 0 100 0 0`;
-    assert.equal(cpuSecondsOf(stat), 3);
-    assert.equal(residentMbOf('Name:\tnode\nVmRSS:\t   50000 kB\nThreads:\t11\n'), 51.2);
-    assert.throws(() => residentMbOf('Name:\tnode\nState:\tZ (zombie)\n'), /has exited/);
+    assert.equal(parseCpuSeconds(stat), 3);
+    assert.equal(parseResidentMb('Name:\tnode\nVmRSS:\t   50000 kB\nThreads:\t11\n'), 51.2);
+    assert.throws(() => parseResidentMb('Name:\tnode\nState:\tZ (zombie)\n'), /has exited/);
     const disk = '  1 0 8 1  40 5 400 9  0 60 70  0 0 0 0  33 12\n';
-    assert.deepEqual(trafficOf(disk), { bytes: 204_800, flushes: 33 });
+    assert.deepEqual(parseDiskStat(disk), { bytes: 204_800, flushes: 33 });
   });
 });
 
 describe('the memory of a process under steady load', () => {
-  const trend = (mbAt: (i: number) => number): ReturnType<typeof trendOf> =>
-    trendOf(Array.from({ length: 200 }, (_, i) => ({ atMs: 1000 * i, mb: mbAt(i) })));
+  const trend = (mbAt: (i: number) => number): ReturnType<typeof computeTrend> =>
+    computeTrend(Array.from({ length: 200 }, (_, i) => ({ atMs: 1000 * i, mb: mbAt(i) })));
 
   it('is flat if it only grows at first or oscillates', () => {
     const { isFlat, meanMb } = trend((i) => Math.min(100, 50 + i) + (i % 2 === 0 ? 10 : -10));

@@ -47,7 +47,7 @@ describe('the etcd load client', () => {
       rangeRequest('key'),
       putRequest('refuse', new Uint8Array(200)),
     ];
-    const answers = new Map<number, string | null>();
+    const results = new Map<number, string | null>();
     await new Promise<void>((resolve, reject) => {
       let sent = 0;
       const next = (): EtcdRequest => requests[sent++] ?? rangeRequest('');
@@ -57,15 +57,15 @@ describe('the etcd load client', () => {
           client.flush();
         },
         done: (_count, index, error) => {
-          answers.set(index, error);
-          if (answers.size === requests.length) client.close().then(resolve, reject);
+          results.set(index, error);
+          if (results.size === requests.length) client.close().then(resolve, reject);
         },
         free: () => undefined,
         batchDone: () => client.flush(),
         lost: reject,
       });
     });
-    assert.deepEqual([...answers].sort(), [
+    assert.deepEqual([...results].sort(), [
       [0, null],
       [1, null],
       [2, 'refused'],

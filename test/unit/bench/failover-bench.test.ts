@@ -1,8 +1,8 @@
 /** The failover benchmark's calculations and table. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { type Gap, gapOf } from '../../bench/failover-gap.ts';
-import { asTable } from '../../bench/failover-table.ts';
+import { type Gap, computeGap } from '../../bench/failover-gap.ts';
+import { formatTable } from '../../bench/failover-table.ts';
 
 describe('the gap of a round', () => {
   it('is the longest time without any write, and the longest wait of one writer', () => {
@@ -10,7 +10,7 @@ describe('the gap of a round', () => {
       { ackedAtMs: [10, 12, 14, 40, 41], errors: 0 },
       { ackedAtMs: [11, 13, 20, 45], errors: 2 },
     ];
-    assert.deepEqual(gapOf(writers, 13.5), {
+    assert.deepEqual(computeGap(writers, 13.5), {
       anyMs: 20,
       sinceMs: 6.5,
       beforeMs: 1,
@@ -21,7 +21,7 @@ describe('the gap of a round', () => {
 
   it('ignores gaps before the failure', () => {
     const writers = [{ ackedAtMs: [0, 50, 100, 101, 103], errors: 0 }];
-    const { beforeMs, ...after } = gapOf(writers, 100);
+    const { beforeMs, ...after } = computeGap(writers, 100);
     assert.deepEqual(after, { anyMs: 2, sinceMs: 1, worstMs: 2, errors: 0 });
     assert.equal(beforeMs, 50);
   });
@@ -37,7 +37,7 @@ describe('the table', () => {
   });
 
   it('shows medians, extremes and the ratio to the other server', () => {
-    const rows = asTable(
+    const rows = formatTable(
       [
         { server: 'Picket', end: 'kill', gaps: [30, 10, 20].map(gap) },
         { server: 'ZooKeeper', end: 'kill', gaps: [400, 200].map(gap) },

@@ -10,8 +10,8 @@ import {
   type InspectionOptions,
   inspectBoard,
 } from '../../../node/cli/board/board-inspection.ts';
-import { boardLines } from '../../../node/cli/board/board-text.ts';
-import { policyLines } from '../../../node/cli/board/policy-lines.ts';
+import { formatBoardReport } from '../../../node/cli/board/board-text.ts';
+import { formatPolicy } from '../../../node/cli/board/policy-lines.ts';
 import { type BoardKind, BoardTree, UPS } from '../../helpers/boards/board-tree.ts';
 import { UpsServer } from '../../helpers/boards/ups-server.ts';
 
@@ -22,7 +22,7 @@ afterEach(() => {
   for (const tree of trees.splice(0)) tree.remove();
 });
 
-function made(kind: BoardKind): BoardTree {
+function createBoard(kind: BoardKind): BoardTree {
   const tree = new BoardTree(kind);
   trees.push(tree);
   return tree;
@@ -37,8 +37,8 @@ function inspect(
 
 describe('picket board', () => {
   it("prints the board's health first, then its signals", async () => {
-    const tree = made('pi4');
-    const [first, , , heat, voltage, input] = boardLines(await inspect(tree));
+    const tree = createBoard('pi4');
+    const [first, , , heat, voltage, input] = formatBoardReport(await inspect(tree));
     assert.equal(first, 'this Raspberry Pi 4 is healthy: no known faults');
     assert.deepEqual(
       [heat, voltage, input],
@@ -48,15 +48,15 @@ describe('picket board', () => {
         '  inputVoltage  –  only a Raspberry Pi 5 measures its input voltage',
       ],
     );
-    tree.heat(83);
-    const hot = await inspect(tree);
-    assert.equal(hot.health, 'degraded');
-    assert.deepEqual(boardLines(hot).slice(0, 3), [
+    tree.setTemperature(83);
+    const hotReport = await inspect(tree);
+    assert.equal(hotReport.health, 'degraded');
+    assert.deepEqual(formatBoardReport(hotReport).slice(0, 3), [
       'this Raspberry Pi 4 is degraded:',
       '  the processor was at 83 °C, over its limit of 80 °C',
       '  if this persists, the server transfers leadership, holds snapshots',
     ]);
-    tree.heat(106);
+    tree.setTemperature(106);
     assert.equal((await inspect(tree)).health, 'failed');
   });
 
@@ -64,30 +64,30 @@ describe('picket board', () => {
     const service = await UpsServer.start({ 'ups.status': 'OB LB', 'battery.charge': '31' });
     t.after(() => service.stop());
     const supplies = { ups: service.ups, mainsLost: undefined };
-    assert.equal((await inspect(made('pi4'), { supplies })).health, 'failed');
+    assert.equal((await inspect(createBoard('pi4'), { supplies })).health, 'failed');
     service.variables = { 'ups.status': 'OB DISCHRG LB CAL', 'battery.charge': '9' };
-    assert.equal((await inspect(made('pi4'), { supplies })).health, 'sound');
+    assert.equal((await inspect(createBoard('pi4'), { supplies })).health, 'sound');
   });
 
   it('notes that the wear of an eMMC dates from the last boot', async () => {
     assert.match(
-      boardLines(await inspect(made('cm4'))).join('\n'),
+      formatBoardReport(await inspect(createBoard('cm4'))).join('\n'),
       /% used \(as of the last boot\)/,
     );
   });
 
   it('reports a board with a read-only journal disk as unhealthy', async () => {
-    const tree = made('pi4');
+    const tree = createBoard('pi4');
     tree.put('proc/fs/ext4/mmcblk0p2/options', 'rw\nemergency_ro');
     const report = await inspect(tree);
     assert.equal(report.health, 'failed');
-    assert.match(boardLines(report).join('\n'), /read-only: a server exits with code 21/);
+    assert.match(formatBoardReport(report).join('\n'), /read-only: a server exits with code 21/);
   });
 
   it('marks actions that need a host agent, and reads the UPS service', async () => {
     const run = async (): Promise<string> => 'throttled=0x50005';
-    const report = await inspect(made('pi4'), { run });
-    const [first, second, third] = boardLines(report);
+    const report = await inspect(createBoard('pi4'), { run });
+    const [first, second, third] = formatBoardReport(report);
     assert.deepEqual(
       [first, second, third],
       [
@@ -98,7 +98,7 @@ describe('picket board', () => {
     );
     const service = await UpsServer.start({ 'ups.status': 'OB DISCHRG', 'battery.charge': '64' });
     const supplies = { ups: service.ups, mainsLost: undefined };
-    const { signals, findings } = await inspect(made('pi4'), { supplies });
+    const { signals, findings } = await inspect(createBoard('pi4'), { supplies });
     await service.stop();
     assert.deepEqual(
       [signals.mains, signals.battery],
@@ -114,17 +114,17 @@ describe('picket board', () => {
   });
 
   it('never reports a PC as unhealthy, whatever its signals', async () => {
-    const tree = made('pc');
+    const tree = createBoard('pc');
     tree.put('proc/pressure/memory', 'full avg10=90.00 avg60=90.00 avg300=90.00 total=1');
     const report = await inspect(tree);
     assert.deepEqual([report.health, report.findings.length], ['sound', 1]);
   });
 
   it("does not pass a device's control characters to the terminal", async () => {
-    const tree = made('pc');
+    const tree = createBoard('pc');
     tree.put('sys/class/net/enp3s0/operstate', 'up\u001b[2J');
     assert.ok(
-      !boardLines(await inspect(tree))
+      !formatBoardReport(await inspect(tree))
         .join('')
         .includes('\u001b'),
     );
@@ -139,13 +139,13 @@ describe('picket board', () => {
     assert.match(facts.disk, /^\/\S* [\d.]+ GB \([\d.]+ free\)/);
     assert.equal(status, { sound: 0, degraded: 33, failed: 34 }[String(health)]);
     assert.equal(signals.clock.text, 'steady');
-    const wrong = run('/no/such/zoo.cfg');
-    assert.deepEqual([wrong.status, wrong.stdout], [2, '']);
-    assert.match(wrong.stderr, /cannot be read; specify an existing zoo\.cfg/);
+    const missingConfig = run('/no/such/zoo.cfg');
+    assert.deepEqual([missingConfig.status, missingConfig.stdout], [2, '']);
+    assert.match(missingConfig.stderr, /cannot be read; specify an existing zoo\.cfg/);
   });
 
   it('applies the rules of a zoo.cfg', () => {
-    const { root } = made('pc');
+    const { root } = createBoard('pc');
     const file = path.join(root, 'zoo.cfg');
     const data = path.join(root, 'not/there/yet');
     fs.writeFileSync(file, `dataDir=${data}\nclientPort=2181\npicket.trial=true\n`);
@@ -158,12 +158,12 @@ describe('picket board', () => {
 });
 
 describe('the fault policy table', () => {
-  const lines = ({ root, device }: BoardTree, rules = DEFAULT_FAULT_RULES): Promise<string[]> =>
-    policyLines({ rules, root, device });
+  const renderPolicy = ({ root, device }: BoardTree, rules = DEFAULT_FAULT_RULES): Promise<string[]> =>
+    formatPolicy({ rules, root, device });
 
   it('lists the signals that the board has', async () => {
-    const tree = made('pi4');
-    const table = await lines(tree);
+    const tree = createBoard('pi4');
+    const table = await renderPolicy(tree);
     assert.deepEqual(table.slice(0, 5), [
       'fault policy for this Raspberry Pi 4:',
       '  signal      limit        for             the server',
@@ -177,29 +177,29 @@ describe('the fault policy table', () => {
       'a host agent (picket host) adds: throttling, a UPS configured in picket.ups',
     );
     tree.putAll(UPS);
-    const withUps = await lines(tree);
+    const withUps = await renderPolicy(tree);
     assert.ok(withUps.includes('  battery     10 %         4 s in 10 s     halts'));
     assert.ok(withUps.every((line) => line.length <= 80));
     assert.equal(withUps.at(-1), 'a host agent (picket host) adds: throttling');
     const supplies = { ups: undefined, mainsLost: { offset: 6, isLostWhenHigh: true } };
-    const { root, device } = made('pi5');
+    const { root, device } = createBoard('pi5');
     assert.equal(
-      (await policyLines({ rules: DEFAULT_FAULT_RULES, root, device, supplies })).at(-1),
+      (await formatPolicy({ rules: DEFAULT_FAULT_RULES, root, device, supplies })).at(-1),
       'a host agent (picket host) adds: inputVoltage, throttling, mains',
     );
   });
 
   it('follows the keys in zoo.cfg', async () => {
-    const most = new Map([
+    const maxActions = new Map([
       ['heat', 'degrade'],
       ['voltage', 'off'],
     ] as const);
-    const table = await lines(made('pi4'), { ...DEFAULT_FAULT_RULES, most });
+    const table = await renderPolicy(createBoard('pi4'), { ...DEFAULT_FAULT_RULES, maxActions });
     assert.equal(table.filter((line) => /heat|voltage/.test(line)).length, 1);
   });
 
   it('is omitted on an unknown board', async () => {
-    assert.deepEqual(await lines(made('container')), [
+    assert.deepEqual(await renderPolicy(createBoard('container')), [
       'signals are only logged, because the limits of this board are unknown: unknown board',
     ]);
   });

@@ -9,7 +9,7 @@ const root = fs.realpathSync(fs.mkdtempSync(path.join(os.tmpdir(), 'picket-comma
 after(() => fs.rmSync(root, { recursive: true, force: true }));
 
 /** Creates a file or a symlink, with its parent directories. */
-function make(name: string, target?: string): string {
+function createEntry(name: string, target?: string): string {
   const file = path.join(root, name);
   fs.mkdirSync(path.dirname(file), { recursive: true });
   if (target === undefined) fs.writeFileSync(file, '');
@@ -17,51 +17,51 @@ function make(name: string, target?: string): string {
   return file;
 }
 
-const installed = make('global/lib/picket.js');
-make('global/bin/picket', installed);
-const local = make('project/node_modules/picket-zk/picket.js');
-make('project/node_modules/.bin/picket', local);
-make('project/package.json');
-make('project/part/package.json');
-make('project/docs/web-ui.md');
-make('stranger/bin/picket');
-const clone = make('a clone/deploy/bin/picket.js');
-make('a clone/package.json');
+const globalProgram = createEntry('global/lib/picket.js');
+createEntry('global/bin/picket', globalProgram);
+const localProgram = createEntry('project/node_modules/picket-zk/picket.js');
+createEntry('project/node_modules/.bin/picket', localProgram);
+createEntry('project/package.json');
+createEntry('project/part/package.json');
+createEntry('project/docs/web-ui.md');
+createEntry('stranger/bin/picket');
+const cloneProgram = createEntry('a clone/deploy/bin/picket.js');
+createEntry('a clone/package.json');
 
 /** `folder` and the entries of `searchPath` are relative to `root`. */
-function typed(program: string, folder: string, ...searchPath: string[]): string {
+function resolveCommand(program: string, folder: string, ...searchPath: string[]): string {
   const absolute = searchPath.map((it) => path.join(root, it)).join(path.delimiter);
   return ownCommand({ program, directory: path.join(root, folder), searchPath: absolute });
 }
 
 test('uses `picket` if the PATH resolves it to this program', () => {
-  assert.equal(typed(installed, 'project', 'empty', 'global/bin', 'stranger/bin'), 'picket');
-  assert.notEqual(typed(installed, 'project', 'stranger/bin', 'global/bin'), 'picket');
-  assert.notEqual(typed(installed, 'project'), 'picket');
+  assert.equal(resolveCommand(globalProgram, 'project', 'empty', 'global/bin', 'stranger/bin'), 'picket');
+  assert.notEqual(resolveCommand(globalProgram, 'project', 'stranger/bin', 'global/bin'), 'picket');
+  assert.notEqual(resolveCommand(globalProgram, 'project'), 'picket');
 });
 
 test('uses `npx picket` only where npm finds this program', () => {
-  assert.equal(typed(local, 'project'), 'npx picket');
-  assert.equal(typed(local, 'project/docs'), 'npx picket');
+  assert.equal(resolveCommand(localProgram, 'project'), 'npx picket');
+  assert.equal(resolveCommand(localProgram, 'project/docs'), 'npx picket');
   // The PATH entries that npm adds for scripts are missing in the user's next shell.
-  assert.equal(typed(local, 'project', 'project/node_modules/.bin'), 'npx picket');
-  for (const elsewhere of ['project/part', 'stranger', 'a clone']) {
-    assert.equal(typed(local, elsewhere), `node ${local}`);
+  assert.equal(resolveCommand(localProgram, 'project', 'project/node_modules/.bin'), 'npx picket');
+  for (const folder of ['project/part', 'stranger', 'a clone']) {
+    assert.equal(resolveCommand(localProgram, folder), `node ${localProgram}`);
   }
 });
 
 test('uses the quoted path of the program in a clone', () => {
-  assert.equal(typed(clone, 'a clone'), 'node deploy/bin/picket.js');
-  assert.equal(typed(clone, 'a clone/deploy'), 'node bin/picket.js');
-  assert.equal(typed(clone, 'project'), `node '${clone}'`);
+  assert.equal(resolveCommand(cloneProgram, 'a clone'), 'node deploy/bin/picket.js');
+  assert.equal(resolveCommand(cloneProgram, 'a clone/deploy'), 'node bin/picket.js');
+  assert.equal(resolveCommand(cloneProgram, 'project'), `node '${cloneProgram}'`);
 });
 
 test('rewrites the commands in a text and leaves other words unchanged', () => {
-  const own = ownCommand();
+  const command = ownCommand();
   assert.equal(
     withOwnCommand('`picket check FILE` says; picket import A'),
-    `\`${own} check FILE\` says; ${own} import A`,
+    `\`${command} check FILE\` says; ${command} import A`,
   );
-  const other = 'picket is up; /var/lib/picket server; picket-zk up';
-  assert.equal(withOwnCommand(other), other);
+  const unrelatedText = 'picket is up; /var/lib/picket server; picket-zk up';
+  assert.equal(withOwnCommand(unrelatedText), unrelatedText);
 });

@@ -7,16 +7,16 @@ describe('LatencyHistogram', () => {
   it('matches the exact percentiles within 1%', () => {
     const prng = new Prng(7);
     const histogram = new LatencyHistogram();
-    const all = Array.from({ length: 20_000 }, () => 10 ** (prng.below(7000) / 1000 - 2));
-    for (const ms of all) histogram.add(ms);
-    all.sort((a, b) => a - b);
+    const samples = Array.from({ length: 20_000 }, () => 10 ** (prng.below(7000) / 1000 - 2));
+    for (const ms of samples) histogram.add(ms);
+    samples.sort((a, b) => a - b);
     for (const percent of [1, 50, 90, 99, 99.9, 100]) {
-      const exact = all[Math.ceil((percent / 100) * all.length) - 1] ?? 0;
-      const found = histogram.percentileMs(percent);
-      assert.ok(Math.abs(found - exact) <= 0.01 * exact + 0.001, `p${percent}: ${found}, ${exact}`);
+      const expected = samples[Math.ceil((percent / 100) * samples.length) - 1] ?? 0;
+      const actual = histogram.percentileMs(percent);
+      assert.ok(Math.abs(actual - expected) <= 0.01 * expected + 0.001, `p${percent}: ${actual}, ${expected}`);
     }
-    assert.equal(histogram.count, all.length);
-    assert.equal(histogram.maxMs, Math.round((all.at(-1) ?? 0) * 1000) / 1000);
+    assert.equal(histogram.count, samples.length);
+    assert.equal(histogram.maxMs, Math.round((samples.at(-1) ?? 0) * 1000) / 1000);
   });
 
   it('returns 0 when empty, and clamps out-of-range values', () => {

@@ -72,17 +72,17 @@ interface Run {
 async function run(
   shape: LoadShape,
   delayMs: (nowMs: number) => number | null,
-  more: { error?: string; during?: (clock: VirtualClock, clients: FakeClient[]) => void } = {},
+  options: { error?: string; onStarted?: (clock: VirtualClock, clients: FakeClient[]) => void } = {},
 ): Promise<Run> {
   const clock = new VirtualClock();
   const clients: FakeClient[] = [];
   const open = (_index: number, _attempt: number, events: LoadEvents): LoadClient => {
-    const client = new FakeClient(clock, delayMs, events, more.error ?? null);
+    const client = new FakeClient(clock, delayMs, events, options.error ?? null);
     clients.push(client);
     return client;
   };
   const result = new LoadDriver(shape, open, clock).run();
-  more.during?.(clock, clients);
+  options.onStarted?.(clock, clients);
   clock.time.runFor(60_000);
   return { result: await result, clients };
 }
@@ -109,9 +109,9 @@ describe('load without a rate', () => {
 
   it('reconnects when a connection is lost', async () => {
     const { result, clients } = await run(SHAPE, () => 10, {
-      during: (clock, opened) => {
+      onStarted: (clock, openClients) => {
         clock.time.runFor(505);
-        const [first] = opened;
+        const [first] = openClients;
         if (first === undefined) return;
         first.isClosed = true;
         first.events.lost(new Error('reset'));
@@ -141,7 +141,7 @@ describe('load without a rate', () => {
 });
 
 describe('load that is stopped early', () => {
-  const stopped = async (afterMs: number): Promise<LoadResult> => {
+  const runAndStop = async (afterMs: number): Promise<LoadResult> => {
     const clock = new VirtualClock();
     const open = (_index: number, _attempt: number, events: LoadEvents): LoadClient =>
       new FakeClient(clock, () => 10, events);
@@ -154,7 +154,7 @@ describe('load that is stopped early', () => {
   };
 
   it('reports the results so far', async () => {
-    const { perSecond, latency, errors } = await stopped(700);
+    const { perSecond, latency, errors } = await runAndStop(700);
     assert.equal(latency.count, 400);
     // The connections were ready after 1 ms, and the warm-up took 200 ms.
     assert.equal(perSecond, (400 * 1000) / 499);
@@ -162,7 +162,7 @@ describe('load that is stopped early', () => {
   });
 
   it('reports no operations if it had not started', async () => {
-    const { perSecond, answered } = await stopped(0);
+    const { perSecond, answered } = await runAndStop(0);
     assert.deepEqual([perSecond, answered], [0, 0]);
   });
 });
@@ -182,8 +182,8 @@ describe('load at a fixed rate', () => {
     assert.equal(result.latency.count, 1000);
     // Half of all requests were due during the stall, so a quarter waited 250 ms or more, plus
     // about 70 ms for the backlog. Only 8 were actually in flight.
-    const waited = result.latency.percentileMs(75);
-    assert.ok(waited > 250 && waited < 320, `p75 is ${waited} ms`);
+    const p75Ms = result.latency.percentileMs(75);
+    assert.ok(p75Ms > 250 && p75Ms < 320, `p75 is ${p75Ms} ms`);
     assert.ok(result.latency.maxMs > 495);
   });
 

@@ -5,10 +5,10 @@ import { LoadSession } from '../../../node/cli/bench/load-session.ts';
 import {
   CreateRequests,
   EncodedRequests,
-  mixture,
+  createMixedFactory,
   type Requests,
-  reads,
-  writes,
+  createReadFactory,
+  createWriteFactory,
 } from '../../../node/cli/bench/requests.ts';
 import { parseConnectString } from '../../../node/client/connect-string.ts';
 import { OpCode } from '../../../node/core/request/op-code.ts';
@@ -44,27 +44,27 @@ describe('requests of the load generator', () => {
   });
 
   /** Sends `count` requests in one flush and returns what the server received. */
-  async function sent(requests: Requests, count: number): Promise<Request[]> {
+  async function sendAndReceive(requests: Requests, count: number): Promise<Request[]> {
     requests.send(session, count, 0);
     session.flush();
-    const all: Request[] = [];
-    while (all.length < count) {
+    const receivedRequests: Request[] = [];
+    while (receivedRequests.length < count) {
       const received = await connection.next();
       xid += 1;
       assert.equal(received.xid, xid);
-      all.push(received.request);
+      receivedRequests.push(received.request);
     }
-    return all;
+    return receivedRequests;
   }
 
   it('are sent in the requested number, across all znodes', async () => {
     for (const count of [1, 16, 1000]) {
-      for (const request of await sent(new EncodedRequests(reads(PATHS)), count)) {
+      for (const request of await sendAndReceive(new EncodedRequests(createReadFactory(PATHS)), count)) {
         assert.equal(request.type, OpCode.getData);
       }
     }
-    const all = await sent(new EncodedRequests(writes(PATHS, 100)), 1000);
-    const paths = all.map((request) => {
+    const receivedRequests = await sendAndReceive(new EncodedRequests(createWriteFactory(PATHS, 100)), 1000);
+    const paths = receivedRequests.map((request) => {
       assert.ok(request.type === OpCode.setData && request.data?.length === 100);
       return request.path;
     });
@@ -72,15 +72,15 @@ describe('requests of the load generator', () => {
   });
 
   it('mix reads and writes in exactly the requested ratio', () => {
-    let written = 0;
+    let writeCount = 0;
     const count = (): Buffer => {
-      written += 1;
+      writeCount += 1;
       return Buffer.alloc(1);
     };
-    const make = mixture(0.9, () => Buffer.alloc(1), count);
+    const createFrame = createMixedFactory(0.9, () => Buffer.alloc(1), count);
     for (let block = 1; block <= 20; block += 1) {
-      for (let i = 0; i < 100; i += 1) make();
-      assert.equal(written, 10 * block);
+      for (let i = 0; i < 100; i += 1) createFrame();
+      assert.equal(writeCount, 10 * block);
     }
   });
 
@@ -89,7 +89,7 @@ describe('requests of the load generator', () => {
     const numbers: number[] = [];
     const data = new Set<string>();
     for (const count of [9, 16, 200]) {
-      for (const request of await sent(requests, count)) {
+      for (const request of await sendAndReceive(requests, count)) {
         assert.ok(request.type === OpCode.create && request.data?.length === 100);
         data.add(Buffer.from(request.data).toString('latin1'));
         numbers.push(Number(/^\/load\/(\d{10})$/.exec(request.path)?.[1]));

@@ -12,7 +12,7 @@ import { type FakeConnection, FakeZooKeeper } from '../../helpers/clients/fake-z
 const READ = requestFrame({ type: OpCode.getData, path: '/a/17', watch: true });
 
 /** A reply whose data looks like another reply to a misaligned parser. */
-function withFrameInside(xid: number): Buffer {
+function buildNestedReply(xid: number): Buffer {
   const writer = new JuteWriter();
   writeHeaderReply(writer, 999, 1, 0);
   const data = writer.take();
@@ -55,9 +55,9 @@ describe('a session under load', () => {
     connection = await server.connection();
     connection.accept(30_000);
     const sync = await connection.next();
-    const over = nextChunk();
+    const processed = nextChunk();
     connection.reply(sync.xid);
-    await over;
+    await processed;
     assert.deepEqual(events.splice(0), ['ready']);
   });
 
@@ -65,42 +65,42 @@ describe('a session under load', () => {
     await Promise.all([session.close(), server.stop()]);
   });
 
-  async function arrives(bytes: Uint8Array): Promise<void> {
-    const over = nextChunk();
+  async function deliver(bytes: Uint8Array): Promise<void> {
+    const processed = nextChunk();
     connection.send((writer) => writer.raw(bytes));
-    await over;
+    await processed;
   }
 
   it('reports the same events wherever the reply stream is split', async () => {
-    const xids = async (): Promise<number[]> => {
+    const sendFourReads = async (): Promise<number[]> => {
       session.send(Buffer.concat([READ, READ]), 7);
       session.send(READ, 8);
       session.send(READ, 8);
       session.flush();
-      const all: number[] = [];
-      while (all.length < 4) all.push((await connection.next()).xid);
-      return all;
+      const sentXids: number[] = [];
+      while (sentXids.length < 4) sentXids.push((await connection.next()).xid);
+      return sentXids;
     };
-    for (let cut = 1, length = 2; cut < length; cut += 1) {
-      const [first = 0, second = 0, third = 0, fourth = 0] = await xids();
+    for (let splitOffset = 1, length = 2; splitOffset < length; splitOffset += 1) {
+      const [first = 0, second = 0, third = 0, fourth = 0] = await sendFourReads();
       assert.deepEqual([second, third, fourth], [first + 1, first + 2, first + 3]);
       const writer = new JuteWriter();
       writeHeaderReply(writer, first, 1, 0);
       writeHeaderReply(writer, second, 1, 0);
       writeWatcherEvent(writer, -1, 3, '/a/17');
       writeHeaderReply(writer, third, 1, ErrorCode.noNode);
-      const bytes = Buffer.concat([writer.take(), withFrameInside(fourth)]);
+      const bytes = Buffer.concat([writer.take(), buildNestedReply(fourth)]);
       length = bytes.length;
-      await arrives(bytes.subarray(0, cut));
-      await arrives(bytes.subarray(cut));
-      const [one, two] = [events.shift(), events[0]];
+      await deliver(bytes.subarray(0, splitOffset));
+      await deliver(bytes.subarray(splitOffset));
+      const [firstEvent, secondEvent] = [events.shift(), events[0]];
       // Two consecutive replies are reported together unless they arrive in separate chunks.
-      if (JSON.stringify(one) === '[1,7,null]') {
-        assert.deepEqual(two, [1, 7, null], `cut at ${cut}`);
+      if (JSON.stringify(firstEvent) === '[1,7,null]') {
+        assert.deepEqual(secondEvent, [1, 7, null], `cut at ${splitOffset}`);
         events.shift();
-      } else assert.deepEqual(one, [2, 7, null], `cut at ${cut}`);
-      const rest = ['/a/17', [1, 8, 'NoNode'], [1, 8, null]];
-      assert.deepEqual(events.splice(0), rest, `cut at ${cut}`);
+      } else assert.deepEqual(firstEvent, [2, 7, null], `cut at ${splitOffset}`);
+      const remainingEvents = ['/a/17', [1, 8, 'NoNode'], [1, 8, null]];
+      assert.deepEqual(events.splice(0), remainingEvents, `cut at ${splitOffset}`);
     }
   });
 
@@ -111,12 +111,12 @@ describe('a session under load', () => {
     const writer = new JuteWriter();
     writeHeaderReply(writer, xid, 1, 0);
     writeHeaderReply(writer, xid, 1, 0);
-    await arrives(writer.take());
+    await deliver(writer.take());
     assert.deepEqual(events, [`received reply ${xid}, expected ${xid + 1}`]);
   });
 
   it('closes the connection on a frame with an invalid length', async () => {
-    await arrives(Buffer.from([0xff, 0xff, 0xff, 0xff, ...new Uint8Array(20)]));
+    await deliver(Buffer.from([0xff, 0xff, 0xff, 0xff, ...new Uint8Array(20)]));
     assert.deepEqual(events, ['Len error -1']);
   });
 });

@@ -5,8 +5,8 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
-import { allCommands } from '../../../deploy/debian/command-tree.ts';
-import { commandLine } from '../../../node/cli/command-line.ts';
+import { flattenCommands } from '../../../deploy/debian/command-tree.ts';
+import { createProgram } from '../../../node/cli/command-line.ts';
 
 const MAIN = fileURLToPath(new URL('../../../node/cli/main.js', import.meta.url));
 
@@ -16,11 +16,11 @@ interface Result {
   readonly stderr: string;
 }
 
-function picket(...argv: string[]): Result {
-  return node(MAIN, ...argv);
+function runPicket(...argv: string[]): Result {
+  return runNode(MAIN, ...argv);
 }
 
-function node(...argv: string[]): Result {
+function runNode(...argv: string[]): Result {
   const { status, stdout, stderr } = spawnSync(process.execPath, argv, {
     encoding: 'utf8',
     input: '',
@@ -30,7 +30,7 @@ function node(...argv: string[]): Result {
 }
 
 test('--version prints the package version', () => {
-  const { code, stdout } = picket('--version');
+  const { code, stdout } = runPicket('--version');
   assert.equal(code, 0);
   assert.match(stdout, /^\d+\.\d+\.\d+\n$/);
 });
@@ -38,26 +38,26 @@ test('--version prints the package version', () => {
 test("the package's command runs the program", () => {
   const repo = fileURLToPath(new URL('../../../../', import.meta.url));
   const { bin } = JSON.parse(fs.readFileSync(path.join(repo, 'package.json'), 'utf8'));
-  assert.equal(node(path.join(repo, bin.picket), '--version').stdout, picket('--version').stdout);
-  assert.equal(node(path.join(repo, bin.picket), 'nosuch').code, 2);
+  assert.equal(runNode(path.join(repo, bin.picket), '--version').stdout, runPicket('--version').stdout);
+  assert.equal(runNode(path.join(repo, bin.picket), 'nosuch').code, 2);
 });
 
 test('--help lists the subcommands', () => {
-  const { code, stdout } = picket('--help');
+  const { code, stdout } = runPicket('--help');
   assert.equal(code, 0);
   for (const name of ['server', 'up', 'cli', 'bench'])
     assert.match(stdout, new RegExp(`^  ${name} `, 'm'));
 });
 
 test('--help groups all commands, most used first', () => {
-  const { stdout } = picket('--help');
+  const { stdout } = runPicket('--help');
   assert.match(stdout, /^Getting started:\n {2}up /m);
   // Commander lists commands without a group under this heading.
   assert.doesNotMatch(stdout, /^Commands:/m);
 });
 
 test('the help of every command and subcommand has an example', () => {
-  const lacking = allCommands(commandLine('picket', () => undefined)).filter(
+  const withoutExample = flattenCommands(createProgram('picket', () => undefined)).filter(
     ({ words, command }) => {
       let help = '';
       const writeOut = (text: string): void => {
@@ -68,11 +68,11 @@ test('the help of every command and subcommand has an example', () => {
     },
   );
   assert.deepEqual(
-    lacking.map(({ words }) => words),
+    withoutExample.map(({ words }) => words),
     [],
   );
   // `picket cli` prints its own help.
-  assert.match(picket('cli', '--help').stdout, /^Example:\n {2}picket cli /m);
+  assert.match(runPicket('cli', '--help').stdout, /^Example:\n {2}picket cli /m);
 });
 
 for (const [argv, message] of [
@@ -90,21 +90,21 @@ for (const [argv, message] of [
   [['cli', '-server', 'a:b:c', 'ls', '/'], /write an IPv6 address as/],
 ] as const) {
   test(`picket ${argv.join(' ')} prints an error and exits with code 2`, () => {
-    const { code, stderr } = picket(...argv);
+    const { code, stderr } = runPicket(...argv);
     assert.equal(code, 2);
     assert.match(stderr, message);
   });
 }
 
 test('cli parses its own single-dash options', () => {
-  const { code, stdout, stderr } = picket('cli', '-timeout', '50', '-server', '127.0.0.1:1', 'ls');
+  const { code, stdout, stderr } = runPicket('cli', '-timeout', '50', '-server', '127.0.0.1:1', 'ls');
   assert.equal(code, 1);
   assert.equal(stdout, 'Connecting to 127.0.0.1:1\n');
   assert.match(stderr, /^ls \[-s\] \[-w\] \[-R\] path$/m);
 });
 
 test('without a server, cli prints the reason and gives up after the timeout', () => {
-  const { code, stderr } = picket('cli', '-server', '127.0.0.1:1', '-timeout', '100', 'ls', '/');
+  const { code, stderr } = runPicket('cli', '-server', '127.0.0.1:1', '-timeout', '100', 'ls', '/');
   assert.equal(code, 1);
   assert.match(stderr, /Cannot connect to 127\.0\.0\.1:1: .*ECONNREFUSED/);
   assert.match(stderr, /KeeperErrorCode = ConnectionLoss for \/$/m);

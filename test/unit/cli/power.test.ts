@@ -6,8 +6,8 @@ import os from 'node:os';
 import path from 'node:path';
 import process from 'node:process';
 import { afterEach, beforeEach, describe, it } from 'node:test';
-import { plainCommand } from '../../../firmware-host/host/power/protocol.ts';
-import { isUnderSudo, repeatCommand } from '../../../node/cli/power/power-command.ts';
+import { createCommand } from '../../../firmware-host/host/power/protocol.ts';
+import { isUnderSudo, formatOverrideCommand } from '../../../node/cli/power/power-command.ts';
 
 const CLI = path.join(import.meta.dirname, '../../../node/cli');
 /** The conventional uid and gid of `nobody`. */
@@ -34,11 +34,11 @@ function configure(...lines: readonly string[]): void {
 }
 
 function run(...args: readonly string[]): { code: number | null; text: string } {
-  const ended = spawnSync(process.execPath, args, { encoding: 'utf8' });
-  return { code: ended.status, text: ended.stdout + ended.stderr };
+  const child = spawnSync(process.execPath, args, { encoding: 'utf8' });
+  return { code: child.status, text: child.stdout + child.stderr };
 }
 
-function picket(...args: readonly string[]): { code: number | null; text: string } {
+function runPicket(...args: readonly string[]): { code: number | null; text: string } {
   return run(path.join(CLI, 'main.js'), ...args);
 }
 
@@ -66,23 +66,23 @@ describe('picket power', () => {
   });
 
   it('prefixes errors with its name, and prints a command that can be pasted', () => {
-    const wrong = picket('power', 'off', 'board9', '--config', config);
-    assert.match(wrong.text, /^picket power: unknown board board9/);
-    const alone = picket('power', 'status', '--config', config);
-    assert.equal(alone.code, 36);
+    const unknownBoard = runPicket('power', 'off', 'board9', '--config', config);
+    assert.match(unknownBoard.text, /^picket power: unknown board board9/);
+    const withoutAgent = runPicket('power', 'status', '--config', config);
+    assert.equal(withoutAgent.code, 36);
     assert.match(
-      alone.text,
+      withoutAgent.text,
       new RegExp(`^picket power: no host .*picket(?:\\.js)? host ${config}$`, 'm'),
     );
   });
 
   it('repeats a refused command as it was typed', () => {
-    const order = { ...plainCommand('off', 2), forMs: 600_000, isNow: true };
-    const plain = repeatCommand(order, 6881, { configFile: undefined, isSudo: false });
-    assert.equal(plain, 'picket power off 2 --for 600s --now --anyway 6881');
-    const other = repeatCommand(order, 6881, { configFile: '/my files/a', isSudo: true });
+    const powerCommand = { ...createCommand('off', 2), forMs: 600_000, isNow: true };
+    const defaultText = formatOverrideCommand(powerCommand, 6881, { configFile: undefined, isSudo: false });
+    assert.equal(defaultText, 'picket power off 2 --for 600s --now --anyway 6881');
+    const sudoText = formatOverrideCommand(powerCommand, 6881, { configFile: '/my files/a', isSudo: true });
     assert.equal(
-      other,
+      sudoText,
       "sudo picket power off 2 --for 600s --now --config '/my files/a' --anyway 6881",
     );
     assert.equal(isUnderSudo(0, { SUDO_USER: 'pi' }), true);
@@ -96,30 +96,30 @@ describe('picket check', () => {
 
   it('reports a shutdown program that does not exist', () => {
     configure('picket.host.poweroff=/nowhere/at/all -h');
-    assert.match(picket('check', config).text, /poweroff: there is no program \/nowhere\/at\/all;/);
+    assert.match(runPicket('check', config).text, /poweroff: there is no program \/nowhere\/at\/all;/);
     configure('picket.host.poweroff=true');
-    assert.doesNotMatch(picket('check', config).text, /there is no program/);
+    assert.doesNotMatch(runPicket('check', config).text, /there is no program/);
   });
 
   it('advises by-path for an LCUS, which has no serial number', () => {
     const lcus = (port: string): string => `picket.power.2=lcus,port=${port},relay=1,contact=nc`;
     for (const port of ['/dev/serial/by-id/usb-1a86_USB_Serial-if00-port0', '/dev/ttyUSB0']) {
       configure(lcus(port));
-      assert.match(picket('check', config).text, /picket\.power\.2.* \/dev\/serial\/by-path/);
+      assert.match(runPicket('check', config).text, /picket\.power\.2.* \/dev\/serial\/by-path/);
     }
     configure(lcus('/dev/serial/by-path/platform-usb-0:1.2:1.0-port0'));
-    assert.doesNotMatch(picket('check', config).text, /by-path/);
+    assert.doesNotMatch(runPicket('check', config).text, /by-path/);
   });
 
   it('warns about relays without a cluster key', () => {
     configure(relay);
     assert.match(
-      picket('check', config).text,
+      runPicket('check', config).text,
       /without .*keyFile, a host agent cannot switch the power of another/,
     );
     configure(relay, `picket.cluster.keyFile=${directory}/key`);
     assert.doesNotMatch(
-      picket('check', config).text,
+      runPicket('check', config).text,
       /a host agent cannot switch the power of another/,
     );
   });

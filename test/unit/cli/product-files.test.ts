@@ -12,17 +12,17 @@ const FILES_MAX = 8;
 const IMPORT = /\b(?:from|import) ?['"]([^'"]+)['"];/g;
 
 /** The static imports of a file: the files, including itself, and the bare module names. */
-function loadedWith(entry: URL): { files: Set<string>; named: string[] } {
+function collectStaticImports(entry: URL): { files: Set<string>; bareImports: string[] } {
   const files = new Set([entry.href]);
-  const named: string[] = [];
+  const bareImports: string[] = [];
   for (const file of files) {
     const text = fs.readFileSync(new URL(file), 'utf8');
     for (const [, from = ''] of text.matchAll(IMPORT)) {
       if (from.startsWith('.')) files.add(new URL(from, file).href);
-      else named.push(from);
+      else bareImports.push(from);
     }
   }
-  return { files, named };
+  return { files, bareImports };
 }
 
 test('the bundle imports no package, statically or dynamically', () => {
@@ -31,15 +31,15 @@ test('the bundle imports no package, statically or dynamically', () => {
   const shared = fs.readdirSync(new URL('../shared', COMMANDS)).filter((name) => /js$/.test(name));
   for (const file of [...commands, ...shared.map((name) => `../shared/${name}`)]) {
     const text = fs.readFileSync(new URL(file, COMMANDS), 'utf8');
-    const later = Array.from(text.matchAll(/\bimport\("([^"]+)"\)/g), ([, from = '']) => from);
-    const now = Array.from(text.matchAll(IMPORT), ([, from = '']) => from);
-    const foreign = [...later, ...now].filter((from) => !from.startsWith('.') && !isBuiltin(from));
-    deepEqual(foreign, [], file);
+    const dynamicImports = Array.from(text.matchAll(/\bimport\("([^"]+)"\)/g), ([, from = '']) => from);
+    const staticImports = Array.from(text.matchAll(IMPORT), ([, from = '']) => from);
+    const packages = [...dynamicImports, ...staticImports].filter((from) => !from.startsWith('.') && !isBuiltin(from));
+    deepEqual(packages, [], file);
   }
 });
 
 test('the server loads neither serialport nor systeminformation', () => {
-  const { files } = loadedWith(new URL('server-command.js', COMMANDS));
+  const { files } = collectStaticImports(new URL('server-command.js', COMMANDS));
   for (const file of files) {
     const text = fs.readFileSync(new URL(file), 'utf8');
     ok(!/serialport|systeminformation/.test(text), file);
@@ -48,9 +48,9 @@ test('the server loads neither serialport nor systeminformation', () => {
 
 for (const name of ['main.js', 'server-command.js']) {
   test(`${name} loads only a few bundled files`, () => {
-    const { files, named } = loadedWith(new URL(name, COMMANDS));
+    const { files, bareImports } = collectStaticImports(new URL(name, COMMANDS));
     // Not even Node's built-in modules: see `lazyBuiltins` in bundle.js.
-    deepEqual(named, []);
+    deepEqual(bareImports, []);
     ok(files.size <= FILES_MAX, `${files.size} files: was the bundling step skipped?`);
   });
 }

@@ -15,12 +15,12 @@ function youngBytes(): number {
 
 test('the young generation grows under load', { timeout: 60_000 }, async ({ signal }) => {
   keepHeapSmall();
-  const before = youngBytes();
+  const initialBytes = youngBytes();
   // Keep the newest few thousand objects alive, as requests in flight would.
-  const alive: number[][] = [];
+  const liveObjects: number[][] = [];
   for (let i = 0; youngBytes() < 8 * MIB && !signal.aborted; i += 1) {
-    for (let n = 0; n < 3000; n += 1) alive[n] = new Array(50).fill(i);
+    for (let n = 0; n < 3000; n += 1) liveObjects[n] = new Array(50).fill(i);
     await setImmediate();
   }
-  ok(before < 8 * MIB, `${before} bytes before there was load`);
+  ok(initialBytes < 8 * MIB, `${initialBytes} bytes before there was load`);
 });

@@ -8,18 +8,18 @@ import { decodeBoards } from '../../../node/cli/status/boards-response.ts';
 import type { BoardStatus, EnsembleStatus } from '../../../node/cli/status/ensemble-status.ts';
 import { isSrvrResponse, srvrStatusLines } from '../../../node/cli/status/srvr-response.ts';
 import { statusLines } from '../../../node/cli/status/status-text.ts';
-import { durationText } from '../../../node/core/boards/board-format.ts';
+import { formatAge } from '../../../node/core/boards/board-format.ts';
 import type { BoardView } from '../../../node/core/boards/board-report.ts';
 import { board, boardsView, ensemble } from '../../helpers/boards/board-views.ts';
 
 const MINUTE_MS = 60_000;
 
-function boardStatus(sid: number, more: Partial<BoardStatus> = {}): BoardStatus {
-  const { sinceMs, ...known } = board(sid, { host: `board${sid}.local` });
-  return { ...known, forMs: sinceMs, ...more };
+function boardStatus(sid: number, overrides: Partial<BoardStatus> = {}): BoardStatus {
+  const { sinceMs, ...fields } = board(sid, { host: `board${sid}.local` });
+  return { ...fields, forMs: sinceMs, ...overrides };
 }
 
-function status(more: Partial<EnsembleStatus> = {}): EnsembleStatus {
+function status(overrides: Partial<EnsembleStatus> = {}): EnsembleStatus {
   return {
     state: 'well',
     toldBySid: 1,
@@ -29,11 +29,11 @@ function status(more: Partial<EnsembleStatus> = {}): EnsembleStatus {
     hasGroups: false,
     domains: { lethal: [], shared: [] },
     voters: { own: '1:2:3', others: [], remembered: ['1:2:3'] },
-    ...more,
+    ...overrides,
   };
 }
 
-const DEAD = { health: null, celsius: null, card: null, behind: null } as const;
+const NO_READINGS = { health: null, celsius: null, card: null, behind: null } as const;
 
 describe('picket status output', () => {
   it('warns about different voter lists, and shows which voters a server waits for', () => {
@@ -79,12 +79,12 @@ describe('picket status output', () => {
     const boards = [
       boardStatus(1, { facts }),
       boardStatus(2, { role: 'leading' }),
-      boardStatus(3, { ...DEAD }),
+      boardStatus(3, { ...NO_READINGS }),
     ];
-    const asked = status({
+    const ensembleStatus = status({
       boards: boards.map((it, i) => (i < 2 ? it : { ...it, role: 'offline' })),
     });
-    const lines = statusLines(asked, 1, true);
+    const lines = statusLines(ensembleStatus, 1, true);
     assert.deepEqual(
       lines.filter((line) => line.startsWith('        ')),
       [
@@ -94,7 +94,7 @@ describe('picket status output', () => {
         '        no hardware details: no host agent is running on this board',
       ],
     );
-    assert.equal(statusLines(asked, 1).length, lines.length - 4);
+    assert.equal(statusLines(ensembleStatus, 1).length, lines.length - 4);
   });
 
   it('shows why and for how long a board is unhealthy, followed by notes', () => {
@@ -110,14 +110,14 @@ describe('picket status output', () => {
       }),
       boardStatus(2, { role: 'leading' }),
       boardStatus(3, {
-        ...DEAD,
+        ...NO_READINGS,
         role: 'offline',
         health: 'failed',
         reason: 'no power',
         forMs: 9000,
       }),
-      boardStatus(4, { ...DEAD, role: 'offline', forMs: 50 * 60 * MINUTE_MS }),
-      boardStatus(5, { ...DEAD, role: 'observing', isObserver: true }),
+      boardStatus(4, { ...NO_READINGS, role: 'offline', forMs: 50 * 60 * MINUTE_MS }),
+      boardStatus(5, { ...NO_READINGS, role: 'observing', isObserver: true }),
     ];
     const remedy = 'move server 2 to power=c';
     const domains = { lethal: [{ domain: 'power=a', sids: [1, 2], remedy }], shared: ['site=x'] };
@@ -171,9 +171,9 @@ describe('picket status output', () => {
       const boards = roles.split(' ').map((role, i) => {
         return boardStatus(i + 1, { role: role as BoardStatus['role'] });
       });
-      const none = { state: 'noQuorum', leaderSid: null, mayFail: null } as const;
-      const text = (more = {}): string => {
-        const lines = statusLines(status({ ...none, boards, ...more }), 1);
+      const noLeader = { state: 'noQuorum', leaderSid: null, mayFail: null } as const;
+      const text = (overrides = {}): string => {
+        const lines = statusLines(status({ ...noLeader, boards, ...overrides }), 1);
         return lines.slice(0, lines.indexOf('')).join(' ');
       };
       assert.equal(text(), `Unhealthy. No leader, so writes are unavailable. ${outlook}`);
@@ -183,7 +183,7 @@ describe('picket status output', () => {
 
   it('formats durations in readable units', () => {
     const texts = [999, 59_999, 60_000, 3_599_999, 47 * 3_600_000, 48 * 3_600_000].map(
-      durationText,
+      formatAge,
     );
     assert.deepEqual(texts, ['0 s', '59 s', '1 min', '59 min', '47 h', '2 days']);
   });
@@ -193,13 +193,13 @@ describe('decodeBoards', () => {
   const encode = (value: unknown): string => `${JSON.stringify(value)}\n`;
 
   it("decodes a server's response", () => {
-    const answer = { version: '1', ...boardsView(ensemble()) };
-    assert.deepEqual(decodeBoards(encode(answer)), answer);
+    const response = { version: '1', ...boardsView(ensemble()) };
+    assert.deepEqual(decodeBoards(encode(response)), response);
   });
 
   it('maps unknown values from a later version to null', () => {
-    const later = { ...board(1), role: 'dreaming', health: 'happy', celsius: 'warm', more: [1] };
-    const view = { ...boardsView(ensemble()), boards: [later], hasGroups: undefined, domains: 5 };
+    const futureBoard = { ...board(1), role: 'dreaming', health: 'happy', celsius: 'warm', overrides: [1] };
+    const view = { ...boardsView(ensemble()), boards: [futureBoard], hasGroups: undefined, domains: 5 };
     const decoded = decodeBoards(encode(view));
     assert.deepEqual(decoded?.boards, [board(1, { role: null, health: null, celsius: null })]);
     assert.equal(decoded?.hasGroups, true);
@@ -207,23 +207,23 @@ describe('decodeBoards', () => {
   });
 
   it('replaces control characters and discards invalid numbers', () => {
-    const evil = 'a\u001b[2J\u009b1m\u202eb\u2028\n';
-    const lies: Partial<Record<keyof BoardView, unknown>> = { clientPort: 2181.5, behind: -1 };
-    const texts = { reason: evil, card: evil, host: evil, facts: { model: evil } };
-    const first = { ...board(1, texts), ...lies };
-    const domains = { lethal: [{ domain: evil, sids: [1, 999], remedy: evil }], shared: [evil] };
-    const view = { ...boardsView(ensemble()), version: evil, boards: [first], domains };
+    const controlText = 'a\u001b[2J\u009b1m\u202eb\u2028\n';
+    const invalidNumbers: Partial<Record<keyof BoardView, unknown>> = { clientPort: 2181.5, behind: -1 };
+    const texts = { reason: controlText, card: controlText, host: controlText, facts: { model: controlText } };
+    const first = { ...board(1, texts), ...invalidNumbers };
+    const domains = { lethal: [{ domain: controlText, sids: [1, 999], remedy: controlText }], shared: [controlText] };
+    const view = { ...boardsView(ensemble()), version: controlText, boards: [first], domains };
     const decoded = decodeBoards(encode(view));
     assert.ok(decoded !== null);
-    const clean = 'a?[2J?1m?b??';
+    const sanitized = 'a?[2J?1m?b??';
     const [{ reason, card, host, facts, clientPort, behind } = board(9)] = decoded.boards;
-    assert.deepEqual([reason, card, host, facts], [clean, clean, clean, { model: clean }]);
+    assert.deepEqual([reason, card, host, facts], [sanitized, sanitized, sanitized, { model: sanitized }]);
     assert.deepEqual([clientPort, behind], [null, null]);
-    const lethal = [{ domain: clean, sids: [1], remedy: clean }];
-    assert.deepEqual([decoded.version, decoded.domains], [clean, { lethal, shared: [clean] }]);
+    const lethal = [{ domain: sanitized, sids: [1], remedy: sanitized }];
+    assert.deepEqual([decoded.version, decoded.domains], [sanitized, { lethal, shared: [sanitized] }]);
   });
 
-  for (const [what, text] of [
+  for (const [description, text] of [
     ['nothing', ''],
     ['not JSON', 'This ZooKeeper instance is not currently serving requests\n'],
     ['a truncated response', encode({ version: '1', ...boardsView(ensemble()) }).slice(0, 200)],
@@ -233,7 +233,7 @@ describe('decodeBoards', () => {
     ['boards without the queried server', encode(boardsView(ensemble({ askedSid: 9 })))],
     ['a board without a host', encode(boardsView(ensemble({ boards: [board(1, { host: '' })] })))],
   ] as const) {
-    it(`rejects invalid input: ${what}`, () => assert.equal(decodeBoards(text), null));
+    it(`rejects invalid input: ${description}`, () => assert.equal(decodeBoards(text), null));
   }
 });
 

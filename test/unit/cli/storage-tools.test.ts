@@ -38,14 +38,14 @@ function read(): ReturnType<typeof readPicketData> {
 }
 
 /** The entries of `dataDir`, except for the permanent lock file. */
-function contents(): string[] {
+function listDataDir(): string[] {
   const names = fs.readdirSync(dataDir).sort();
   return names.filter((name) => name !== KERNEL_LOCK_NAME);
 }
 
 test('the written data is a valid initial history', async () => {
   await write(3);
-  assert.deepEqual(contents(), ['journal', 'myid', 'snapshots']);
+  assert.deepEqual(listDataDir(), ['journal', 'myid', 'snapshots']);
   const { tree, history } = read();
   assert.equal(tree.digest.text, fixture.tree.digest.text);
   assert.equal(tree.sessions.get(SESSION), 4000);
@@ -57,15 +57,15 @@ test('the written data is a valid initial history', async () => {
 
 test('existing data is never overwritten, and a failure leaves no files', async () => {
   await write();
-  const before = fs.readdirSync(dataDir, { recursive: true });
+  const initialFiles = fs.readdirSync(dataDir, { recursive: true });
   await assert.rejects(write(), TargetExistsError);
-  assert.deepEqual(fs.readdirSync(dataDir, { recursive: true }), before);
+  assert.deepEqual(fs.readdirSync(dataDir, { recursive: true }), initialFiles);
 });
 
 const FOREVER = 'await new Promise((resolve) => setInterval(resolve, 2 ** 31 - 1))';
 
-/** Starts staging into `dataDir` in a child process, which then runs the code `next`. */
-async function interrupted(next: string): Promise<Program> {
+/** Starts staging into `dataDir` in a child process, which then runs the code `extraCode`. */
+async function startStaging(extraCode: string): Promise<Program> {
   const staging = new URL('../../../node/cli/storage/staging.js', import.meta.url);
   const code = `
     import fs from 'node:fs';
@@ -75,7 +75,7 @@ async function interrupted(next: string): Promise<Program> {
       const staged = stagingDirectoryOf(dataDir);
       for (const name of ['snapshots', 'journal']) fs.mkdirSync(staged + '/' + name);
       console.log('writing');
-      ${next};
+      ${extraCode};
     });`;
   const program = new Program(process.execPath, ['--input-type=module', '-e', code]);
   await program.waitFor(/writing/);
@@ -84,22 +84,22 @@ async function interrupted(next: string): Promise<Program> {
 
 test('an interruption leaves no files, and the next import cleans up after a kill', async () => {
   for (const signal of ['SIGINT', 'SIGTERM'] as const) {
-    const program = await interrupted(FOREVER);
+    const program = await startStaging(FOREVER);
     assert.equal((await program.stop(signal)).signal, signal);
-    assert.deepEqual(contents(), []);
+    assert.deepEqual(listDataDir(), []);
   }
-  const killed = await interrupted(FOREVER);
+  const killed = await startStaging(FOREVER);
   await assert.rejects(write(), DataDirLockedError);
   await killed.stop('SIGKILL');
-  assert.deepEqual(contents(), ['picket.lock', 'picket.unfinished']);
+  assert.deepEqual(listDataDir(), ['picket.lock', 'picket.unfinished']);
   await write();
-  assert.deepEqual(contents(), ['journal', 'myid', 'snapshots']);
+  assert.deepEqual(listDataDir(), ['journal', 'myid', 'snapshots']);
 });
 
 test('no server starts from a partly published import, and the next import works', async () => {
   const directories = { dataDir, dataLogDir: dataDir };
   for (const [renames, published] of [[], ['snapshots']].entries()) {
-    const killed = await interrupted(`
+    const killed = await startStaging(`
       const { renameSync } = fs;
       let left = ${renames};
       fs.renameSync = (from, to) => {
@@ -107,13 +107,13 @@ test('no server starts from a partly published import, and the next import works
         left -= 1;
         renameSync(from, to);
       }`);
-    assert.equal((await killed.ended).signal, 'SIGKILL');
+    assert.equal((await killed.exited).signal, 'SIGKILL');
     const names = ['picket.lock', 'picket.unfinished', ...published];
-    assert.deepEqual(contents(), names);
+    assert.deepEqual(listDataDir(), names);
     assert.throws(() => openDataDirs(directories), /import was interrupted: run it again/);
     assert.equal(verifyData(directories).state, 'damaged');
     await write();
-    assert.deepEqual(contents(), ['journal', 'myid', 'snapshots']);
+    assert.deepEqual(listDataDir(), ['journal', 'myid', 'snapshots']);
     read();
     fs.rmSync(dataDir, { recursive: true });
   }
@@ -124,21 +124,21 @@ test('data that a server has used is never mistaken for import leftovers', async
   const directories = { dataDir, dataLogDir };
   await writePicketData(directories, 1, fixture.tree, EPOCHS);
   // Simulate an import that was killed before its cleanup.
-  const unfinished = path.join(dataDir, 'picket.unfinished');
-  fs.mkdirSync(unfinished);
-  fs.writeFileSync(path.join(unfinished, 'publishing'), path.join(dataLogDir, 'journal'));
+  const stagingDirectory = path.join(dataDir, 'picket.unfinished');
+  fs.mkdirSync(stagingDirectory);
+  fs.writeFileSync(path.join(stagingDirectory, 'publishing'), path.join(dataLogDir, 'journal'));
   await assert.rejects(write(), TargetExistsError, 'the journal exists in another directory');
   openDataDirs(directories).lock.release();
-  assert.deepEqual(contents(), ['myid', 'snapshots']);
+  assert.deepEqual(listDataDir(), ['myid', 'snapshots']);
   // Simulate an unmounted journal disk.
   fs.renameSync(dataLogDir, path.join(fixture.dataDir, 'away'));
   await assert.rejects(writePicketData(directories, 1, fixture.tree, EPOCHS), TargetExistsError);
 });
 
 test('a signal that arrives during blocking work is not lost', async () => {
-  const program = await interrupted("process.kill(process.pid, 'SIGTERM')");
-  assert.equal((await program.ended).signal, 'SIGTERM');
-  assert.deepEqual(contents(), []);
+  const program = await startStaging("process.kill(process.pid, 'SIGTERM')");
+  assert.equal((await program.exited).signal, 'SIGTERM');
+  assert.deepEqual(listDataDir(), []);
 });
 
 test('the data of a running or diverged server is not read', async () => {
@@ -196,14 +196,14 @@ test('data without its journal or its snapshot is reported as damaged', async ()
     ['whole', true],
   );
   const journal = path.join(dataDir, 'journal');
-  const away = path.join(dataDir, 'away');
-  fs.renameSync(journal, away);
+  const movedJournal = path.join(dataDir, 'away');
+  fs.renameSync(journal, movedJournal);
   fs.mkdirSync(journal);
-  const orphaned = verifyData(directories);
-  assert.deepEqual([orphaned.state, orphaned.canStart], ['damaged', false]);
-  assert.match(orphaned.problem ?? '', /expected the journal that .*snap belongs to/);
+  const report = verifyData(directories);
+  assert.deepEqual([report.state, report.canStart], ['damaged', false]);
+  assert.match(report.problem ?? '', /expected the journal that .*snap belongs to/);
   fs.rmdirSync(journal);
-  fs.renameSync(away, journal);
+  fs.renameSync(movedJournal, journal);
   fs.rmSync(path.join(dataDir, 'snapshots'), { recursive: true });
   assert.equal(verifyData(directories).state, 'damaged');
 });

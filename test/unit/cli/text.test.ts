@@ -12,7 +12,7 @@ import { readClientConfiguration } from '../../../node/cli/shell/client-configur
 import { completeLine } from '../../../node/cli/shell/completion.ts';
 import { parseFlags } from '../../../node/cli/shell/flags.ts';
 import { hexDumpLines } from '../../../node/cli/shell/hex-dump.ts';
-import { parseMemoryUsage, treeReason, watchReason } from '../../../node/cli/shell/memory-usage.ts';
+import { parseMemoryUsage, explainTreeLimit, explainWatchLimit } from '../../../node/cli/shell/memory-usage.ts';
 import { parseCliOptions } from '../../../node/cli/shell/options.ts';
 import { longListWarning } from '../../../node/cli/shell/read-commands.ts';
 import { statLines } from '../../../node/cli/shell/stat-text.ts';
@@ -94,9 +94,9 @@ test('a client configuration causes warnings, and is rejected if it requires TLS
   context.after(() => fs.rmSync(dir, { recursive: true, force: true }));
   const file = path.join(dir, 'client.properties');
   fs.writeFileSync(file, '# none\nzookeeper.request.timeout=5\n');
-  const [warning, ...more] = readClientConfiguration(file);
+  const [warning, ...otherWarnings] = readClientConfiguration(file);
   assert.match(warning ?? '', /zookeeper\.request\.timeout has no effect/);
-  assert.deepEqual(more, []);
+  assert.deepEqual(otherWarnings, []);
   fs.writeFileSync(file, 'zookeeper.client.secure=true\n');
   assert.throws(() => readClientConfiguration(file), /requires TLS/);
   assert.throws(
@@ -219,7 +219,7 @@ test("server errors use zkCli's messages", () => {
 
 test('Tab completes commands, then paths', async () => {
   const source = {
-    childrenOf: async (path: string) => (path === '/a' ? ['y2', 'x', 'y1'] : ['a', 'b']),
+    listChildren: async (path: string) => (path === '/a' ? ['y2', 'x', 'y1'] : ['a', 'b']),
   };
   const complete = (line: string) => completeLine(source, line);
   assert.deepEqual(await complete('pri'), [['printwatches '], 'pri']);
@@ -229,7 +229,7 @@ test('Tab completes commands, then paths', async () => {
 });
 
 test('Tab completes options, keywords and quoted paths', async () => {
-  const source = { childrenOf: async () => ['two words', 'one', "it's"] };
+  const source = { listChildren: async () => ['two words', 'one', "it's"] };
   const complete = (line: string) => completeLine(source, line);
   assert.deepEqual(await complete('get -'), [['-s', '-w', '-b', '-x'], '-']);
   assert.deepEqual(await complete('reconfig -re'), [['-remove '], '-re']);
@@ -260,16 +260,16 @@ test('a child list that is too large for Java clients causes a warning with the 
 });
 
 test('a full tree is explained with the enforcing server, the usage and the key to raise', () => {
-  const answer = roomText({ ...LEADER, memory: { ...LEADER.memory, treeBytes: 2 * 1024 * 1024 } });
-  const room = parseMemoryUsage(answer, 'a:1');
-  assert.ok(room !== null);
-  const reason = treeReason(room);
+  const response = roomText({ ...LEADER, memory: { ...LEADER.memory, treeBytes: 2 * 1024 * 1024 } });
+  const usage = parseMemoryUsage(response, 'a:1');
+  assert.ok(usage !== null);
+  const reason = explainTreeLimit(usage);
   assert.match(reason, /full: the leader, server 3 at 127\.0\.0\.1, rejects/);
   assert.match(reason, / uses 2\.0 MiB of 1\.9 MiB; .*picket\.tree\.bytesMax/);
-  assert.match(watchReason(room, 'a:1'), /200 bytes of 400 bytes at a:1, and one .* 200 bytes/);
+  assert.match(explainWatchLimit(usage, 'a:1'), /200 bytes of 400 bytes at a:1, and one .* 200 bytes/);
   const follower = parseMemoryUsage(roomText(FOLLOWER), 'a:1');
   assert.ok(follower !== null);
-  assert.doesNotMatch(treeReason(follower), / of 1\.9 MiB/, "a follower's limit is not shown");
+  assert.doesNotMatch(explainTreeLimit(follower), / of 1\.9 MiB/, "a follower's limit is not shown");
   for (const other of ['', 'This ZooKeeper instance is not currently serving requests\n']) {
     assert.equal(parseMemoryUsage(other, 'a:1'), null);
   }

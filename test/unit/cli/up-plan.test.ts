@@ -3,9 +3,9 @@ import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import { test } from 'node:test';
-import { loginOf } from '../../../node/cli/up/login.ts';
+import { loadOrCreateLogin } from '../../../node/cli/up/login.ts';
 import { describeExit } from '../../../node/cli/up/messages.ts';
-import { makePlan, zooCfg } from '../../../node/cli/up/plan.ts';
+import { makePlan, generateZooCfg } from '../../../node/cli/up/plan.ts';
 import { loadConfigFile } from '../../../node/config/load-config.ts';
 
 const ARGUMENTS = { peers: 3, dir: '.picket', basePort: 2181 };
@@ -41,17 +41,17 @@ test('the server reads the generated configuration without warnings, in any dire
   const dir = path.join(root, 'a \u00e9\u6f22#=b\\users\\new');
   for (const peers of [1, 3, 5]) {
     const plan = makePlan({ ...ARGUMENTS, dir, peers });
-    for (const peer of plan.peers) {
-      fs.mkdirSync(peer.dataDir, { recursive: true });
-      fs.writeFileSync(path.join(peer.dataDir, 'myid'), `${peer.sid}\n`);
-      fs.writeFileSync(peer.configFile, zooCfg(plan, peer, loginOf(dir).digest));
-      const { config, warnings } = loadConfigFile(peer.configFile);
+    for (const server of plan.peers) {
+      fs.mkdirSync(server.dataDir, { recursive: true });
+      fs.writeFileSync(path.join(server.dataDir, 'myid'), `${server.sid}\n`);
+      fs.writeFileSync(server.configFile, generateZooCfg(plan, server, loadOrCreateLogin(dir).digest));
+      const { config, warnings } = loadConfigFile(server.configFile);
       assert.deepEqual(warnings, []);
       assert.deepEqual(
         [config.sid, config.dataDir, config.mode, config.servers.length, config.mqtt?.url],
         [
-          peer.sid,
-          peer.dataDir,
+          server.sid,
+          server.dataDir,
           peers === 1 ? 'standalone' : 'replicated',
           peers === 1 ? 0 : peers,
           'mqtt://127.0.0.1:1883',

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { hasCode, MultiError, ZooKeeperError } from '../../../node/client/client-error.ts';
-import { shuffled } from '../../../node/client/client-options.ts';
+import { shuffleItems } from '../../../node/client/client-options.ts';
 import { pathProblem, prependChroot, stripChroot } from '../../../node/client/client-path.ts';
 import { createRequest } from '../../../node/client/create-request.ts';
 import { HostRotation } from '../../../node/client/host-rotation.ts';
@@ -12,17 +12,17 @@ import { OpCode } from '../../../node/core/request/op-code.ts';
 import { validatePath } from '../../../node/core/tree/path.ts';
 
 test('invalid paths get the same messages as in ZooKeeper', () => {
-  const invalid = (path: string, cause: string) =>
+  const assertInvalid = (path: string, cause: string) =>
     assert.equal(pathProblem(path), `Invalid path string "${path}" caused by ${cause}`);
   assert.equal(pathProblem(''), 'Path length must be > 0');
   assert.equal(pathProblem('a'), 'Path must start with / character');
   assert.equal(pathProblem('/a/'), 'Path must not end with / character');
-  invalid('/a//b', 'empty node name specified @3');
-  invalid('/a/../b', 'relative paths not allowed @4');
-  invalid('/a/.', 'relative paths not allowed @3');
-  invalid('/a\u0000', 'null character not allowed @2');
-  invalid('/a\u001f', 'invalid character @2');
-  invalid('/\ud800', 'invalid character @1');
+  assertInvalid('/a//b', 'empty node name specified @3');
+  assertInvalid('/a/../b', 'relative paths not allowed @4');
+  assertInvalid('/a/.', 'relative paths not allowed @3');
+  assertInvalid('/a\u0000', 'null character not allowed @2');
+  assertInvalid('/a\u001f', 'invalid character @2');
+  assertInvalid('/\ud800', 'invalid character @1');
 });
 
 test('client and server agree on every kind of path', () => {
@@ -84,23 +84,23 @@ test('a failed multi identifies the failed operation, not the skipped ones', () 
 test('each server is tried without delay, then the backoff doubles up to a second', () => {
   const hosts = ['a', 'b'].map((host) => ({ host, port: 1 }));
   const rotation = new HostRotation(hosts, () => 1);
-  const tried = Array.from({ length: 14 }, () => rotation.next());
+  const attempts = Array.from({ length: 14 }, () => rotation.next());
   assert.deepEqual(
-    tried
+    attempts
       .slice(0, 5)
       .map(({ host }) => host.host)
       .join(''),
     'ababa',
   );
   assert.deepEqual(
-    tried.map(({ delayMs }) => delayMs),
+    attempts.map(({ delayMs }) => delayMs),
     [0, 0, 100, 100, 200, 200, 400, 400, 800, 800, 1000, 1000, 1000, 1000],
   );
   rotation.reset();
   assert.deepEqual(rotation.next(), { host: hosts[0], delayMs: 0 });
-  const early = new HostRotation(hosts, () => 0);
+  const withoutJitter = new HostRotation(hosts, () => 0);
   assert.deepEqual(
-    [1, 2, 3].map(() => early.next().delayMs),
+    [1, 2, 3].map(() => withoutJitter.next().delayMs),
     [0, 0, 50],
   );
 });
@@ -128,18 +128,18 @@ test('an event fires each matching one-shot watcher once', () => {
 
 test('persistent watches fire repeatedly, and recursive ones also for descendants', () => {
   const registry = new WatchRegistry();
-  const [here, below] = [() => undefined, () => undefined];
-  registry.add('persistent', '/x', here);
-  registry.add('recursive', '/x', below);
+  const [persistentWatcher, recursiveWatcher] = [() => undefined, () => undefined];
+  registry.add('persistent', '/x', persistentWatcher);
+  registry.add('recursive', '/x', recursiveWatcher);
   const take = (type: WatchEvent['type'], path: string) => registry.take({ type, path });
   for (let round = 0; round < 2; round += 1) {
-    assert.deepEqual(take('NodeDataChanged', '/x'), [here, below]);
-    assert.deepEqual(take('NodeChildrenChanged', '/x'), [here]);
-    assert.deepEqual(take('NodeDeleted', '/x/a/b'), [below]);
+    assert.deepEqual(take('NodeDataChanged', '/x'), [persistentWatcher, recursiveWatcher]);
+    assert.deepEqual(take('NodeChildrenChanged', '/x'), [persistentWatcher]);
+    assert.deepEqual(take('NodeDeleted', '/x/a/b'), [recursiveWatcher]);
     assert.deepEqual(take('NodeCreated', '/xa'), []);
   }
-  registry.add('recursive', '/', below);
-  assert.deepEqual(take('NodeCreated', '/xa'), [below]);
+  registry.add('recursive', '/', recursiveWatcher);
+  assert.deepEqual(take('NodeCreated', '/xa'), [recursiveWatcher]);
 });
 
 test('removing a group of watches returns the event for each watcher', () => {
@@ -170,14 +170,14 @@ test('watches are sent again in batches of bounded size', () => {
   for (const path of ['/1', '/2', '/3']) registry.add('data', path, () => undefined);
   registry.add('child', '/4', () => undefined);
   registry.add('recursive', '/5', () => undefined);
-  const none = {
+  const emptyLists = {
     ...{ dataWatches: [], existWatches: [], childWatches: [] },
     ...{ persistentWatches: [], recursiveWatches: [] },
   };
   assert.deepEqual(registry.batches(12), [
-    { ...none, dataWatches: ['/1', '/2'] },
-    { ...none, dataWatches: ['/3'], childWatches: ['/4'] },
-    { ...none, recursiveWatches: ['/5'] },
+    { ...emptyLists, dataWatches: ['/1', '/2'] },
+    { ...emptyLists, dataWatches: ['/3'], childWatches: ['/4'] },
+    { ...emptyLists, recursiveWatches: ['/5'] },
   ]);
 });
 
@@ -192,5 +192,5 @@ test('a create uses the op code for its mode', () => {
 
 test('shuffling keeps every item', () => {
   const items = [1, 2, 3, 4, 5, 6, 7, 8];
-  assert.deepEqual(shuffled(items).sort(), items);
+  assert.deepEqual(shuffleItems(items).sort(), items);
 });

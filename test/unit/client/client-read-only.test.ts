@@ -19,18 +19,18 @@ function test(name: string, body: () => Promise<void>): void {
   nodeTest(name, { timeout: 30_000 }, body);
 }
 
-const FAKE = new SessionId(0x01000000, 1);
-const REAL = new SessionId(0x02000000, 2);
+const READ_ONLY_SESSION = new SessionId(0x01000000, 1);
+const REAL_SESSION = new SessionId(0x02000000, 2);
 
-let near: FakeZooKeeper;
-let far: FakeZooKeeper;
+let firstServer: FakeZooKeeper;
+let secondServer: FakeZooKeeper;
 let client: ZooKeeperClient;
 
 beforeEach(async () => {
-  near = await FakeZooKeeper.start();
-  far = await FakeZooKeeper.start();
+  firstServer = await FakeZooKeeper.start();
+  secondServer = await FakeZooKeeper.start();
   client = new ZooKeeperClient({
-    connectString: `${near.address},${far.address}`,
+    connectString: `${firstServer.address},${secondServer.address}`,
     sessionTimeoutMs: 10_000,
     canBeReadOnly: true,
     shuffle: (hosts) => hosts,
@@ -38,70 +38,70 @@ beforeEach(async () => {
 });
 afterEach(async () => {
   const closed = client.close();
-  await Promise.all([near.stop(), far.stop()]);
+  await Promise.all([firstServer.stop(), secondServer.stop()]);
   await closed;
 });
 
-function reaches(state: ClientState): Promise<unknown> {
+function waitForState(state: ClientState): Promise<unknown> {
   return until(`the client to be ${state}`, 10_000, () => client.state === state);
 }
 
 test('a read-only session id is replaced by a real one on a read-write server', async () => {
-  near.isro = 'ro';
-  far.isro = 'ro';
+  firstServer.isro = 'ro';
+  secondServer.isro = 'ro';
   const connecting = client.connect();
-  const first = await near.connection();
-  assert.equal((await first.greeting()).readOnly, true);
-  first.accept(10_000, FAKE, true);
+  const first = await firstServer.connection();
+  assert.equal((await first.awaitConnectRequest()).readOnly, true);
+  first.accept(10_000, READ_ONLY_SESSION, true);
   await connecting;
   assert.equal(client.state, 'CONNECTEDREADONLY');
-  const refused = client.setData('/a', 'x');
+  const pendingWrite = client.setData('/a', 'x');
   first.reply((await first.next()).xid, ErrorCode.notReadOnly);
-  await assert.rejects(refused, (error) => {
+  await assert.rejects(pendingWrite, (error) => {
     return error instanceof ZooKeeperError && error.name === 'NotReadOnly';
   });
-  const watching = client.exists('/a', true);
+  const pendingExists = client.exists('/a', true);
   first.reply((await first.next()).xid, ErrorCode.noNode, 5);
-  await watching;
+  await pendingExists;
 
-  far.isro = 'rw';
-  const second = await far.connection();
-  await first.closed();
-  const hello = await second.greeting();
-  assert.ok(hello.session.equals(NO_SESSION), 'the read-only id is not reused');
-  assert.deepEqual(hello.password, Buffer.alloc(16));
-  assert.equal(hello.lastZxidSeen, 5);
-  second.accept(10_000, REAL);
+  secondServer.isro = 'rw';
+  const second = await secondServer.connection();
+  await first.awaitClosed();
+  const handshake = await second.awaitConnectRequest();
+  assert.ok(handshake.session.equals(NO_SESSION), 'the read-only id is not reused');
+  assert.deepEqual(handshake.password, Buffer.alloc(16));
+  assert.equal(handshake.lastZxidSeen, 5);
+  second.accept(10_000, REAL_SESSION);
   assert.equal((await second.next()).request.type, OpCode.setWatches);
-  await reaches('CONNECTED');
-  assert.equal(client.sessionId, REAL.toBigInt());
+  await waitForState('CONNECTED');
+  assert.equal(client.sessionId, REAL_SESSION.toBigInt());
 });
 
 test('a real session keeps its id across a read-only server', async () => {
   const connecting = client.connect();
-  const first = await near.connection();
-  await first.greeting();
-  first.accept(10_000, REAL);
+  const first = await firstServer.connection();
+  await first.awaitConnectRequest();
+  first.accept(10_000, REAL_SESSION);
   await connecting;
-  far.isro = 'ro';
-  near.isro = 'rw';
+  secondServer.isro = 'ro';
+  firstServer.isro = 'rw';
   first.drop();
-  const second = await far.connection();
-  assert.ok((await second.greeting()).session.equals(REAL));
-  second.accept(10_000, REAL, true);
-  const third = await near.connection();
-  assert.ok((await third.greeting()).session.equals(REAL));
-  third.accept(10_000, REAL);
-  await reaches('CONNECTED');
+  const second = await secondServer.connection();
+  assert.ok((await second.awaitConnectRequest()).session.equals(REAL_SESSION));
+  second.accept(10_000, REAL_SESSION, true);
+  const third = await firstServer.connection();
+  assert.ok((await third.awaitConnectRequest()).session.equals(REAL_SESSION));
+  third.accept(10_000, REAL_SESSION);
+  await waitForState('CONNECTED');
 });
 
 test('closing a read-only session stops the search', async () => {
-  near.isro = 'ro';
-  far.isro = 'ro';
+  firstServer.isro = 'ro';
+  secondServer.isro = 'ro';
   const connecting = client.connect();
-  const first = await near.connection();
-  await first.greeting();
-  first.accept(10_000, FAKE, true);
+  const first = await firstServer.connection();
+  await first.awaitConnectRequest();
+  first.accept(10_000, READ_ONLY_SESSION, true);
   await connecting;
   const closed = client.close();
   first.reply((await first.next()).xid);
@@ -111,38 +111,38 @@ test('closing a read-only session stops the search', async () => {
 
 const HOSTS = parseConnectString('a:1,b:2').hosts;
 
-function searching(answers: readonly boolean[]) {
+function createSearch(responses: readonly boolean[]) {
   const timers = new ManualTimers();
   const probed: string[] = [];
   const found: HostPort[] = [];
-  const left = [...answers];
+  const remaining = [...responses];
   const search = new ReadWriteSearch({
     hosts: HOSTS,
     onFound: (host) => found.push(host),
     after: (delayMs, action) => timers.after(delayMs, action),
     probe: async ({ host }) => {
       probed.push(host);
-      return left.shift() ?? false;
+      return remaining.shift() ?? false;
     },
   });
   /** Advances the clock and lets the response be handled. */
-  const pass = async (ms: number): Promise<void> => {
+  const advance = async (ms: number): Promise<void> => {
     timers.advance(ms);
     await new Promise((next) => setImmediate(next));
   };
-  return { search, timers, probed, found, pass };
+  return { search, timers, probed, found, pass: advance };
 }
 
 test('the search probes the servers in turn, with exponential backoff', async () => {
-  const { search, timers, probed, found, pass } = searching([]);
+  const { search, timers, probed, found, pass: advance } = createSearch([]);
   search.start();
-  let pauseMs = 100;
+  let backoffMs = 100;
   for (let i = 1; i <= 12; i += 1) {
-    await pass(pauseMs - 1);
-    assert.equal(probed.length, i - 1, `no probe before ${pauseMs} ms`);
-    await pass(1);
+    await advance(backoffMs - 1);
+    assert.equal(probed.length, i - 1, `no probe before ${backoffMs} ms`);
+    await advance(1);
     assert.equal(probed.length, i);
-    pauseMs = Math.min(pauseMs * 2, 60_000);
+    backoffMs = Math.min(backoffMs * 2, 60_000);
   }
   assert.deepEqual(probed.slice(0, 4), ['a', 'b', 'a', 'b']);
   assert.deepEqual(found, []);
@@ -151,20 +151,20 @@ test('the search probes the servers in turn, with exponential backoff', async ()
 });
 
 test('the search stops at the first read-write server and can be restarted', async () => {
-  const { search, timers, probed, found, pass } = searching([false, true, true]);
+  const { search, timers, probed, found, pass: advance } = createSearch([false, true, true]);
   search.start();
-  await pass(100);
-  await pass(200);
+  await advance(100);
+  await advance(200);
   assert.deepEqual(found, [HOSTS[1]]);
   assert.equal(timers.pendingCount, 0);
   search.start();
-  await pass(100);
+  await advance(100);
   assert.deepEqual(probed, ['a', 'b', 'a']);
   assert.deepEqual(found, [HOSTS[1], HOSTS[0]]);
 });
 
 test('a response that arrives after the search was stopped is ignored', async () => {
-  const { search, timers, found } = searching([true]);
+  const { search, timers, found } = createSearch([true]);
   search.start();
   timers.advance(100);
   search.stop();
@@ -173,9 +173,9 @@ test('a response that arrives after the search was stopped is ignored', async ()
 });
 
 test('only the response rw indicates a read-write server', async () => {
-  const [host] = parseConnectString(near.address).hosts;
+  const [host] = parseConnectString(firstServer.address).hosts;
   assert.ok(host !== undefined);
-  for (const [answer, expected] of [
+  for (const [response, expected] of [
     ['rw', true],
     ['rw\n', true],
     ['ro', false],
@@ -183,8 +183,8 @@ test('only the response rw indicates a read-write server', async () => {
     ['isro is not executed because it is not in the whitelist.\n', false],
     ['rw'.repeat(1000), false],
   ] as const) {
-    near.isro = answer;
-    assert.equal(await isReadWrite(host), expected, answer.slice(0, 40));
+    firstServer.isro = response;
+    assert.equal(await isReadWrite(host), expected, response.slice(0, 40));
   }
   const [port] = await freePorts(1);
   assert.equal(await isReadWrite({ host: '127.0.0.1', port: port ?? 1 }), false);

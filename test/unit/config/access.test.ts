@@ -7,7 +7,7 @@ import { describe, it } from 'node:test';
 import { ConfigError } from '../../../node/config/config-error.ts';
 import { type LoadedConfig, loadConfig } from '../../../node/config/load-config.ts';
 import { OpCode } from '../../../node/core/request/op-code.ts';
-import { idsAfter } from '../../../node/sessions/authentication.ts';
+import { addAuthenticatedIds } from '../../../node/sessions/authentication.ts';
 
 const STANDALONE = 'dataDir=/d\nclientPort=2181\n';
 const ENSEMBLE = `${STANDALONE}initLimit=5\nsyncLimit=2
@@ -23,7 +23,7 @@ function warningsOf(lines: string, base = STANDALONE): string {
   return load(lines, base).warnings.join('\n');
 }
 
-function refused(lines: string, message: RegExp, base = STANDALONE): void {
+function assertRejected(lines: string, message: RegExp, base = STANDALONE): void {
   assert.throws(
     () => load(lines, base),
     (error) => error instanceof ConfigError && message.test(error.message),
@@ -39,8 +39,8 @@ describe('skipACL', () => {
     for (const value of ['true', 'YES', 'Yes', 'on', '1', 'false', '']) {
       const { config, warnings } = load(`skipACL=${value}`);
       assert.equal(config.skipAcl, false, value);
-      const why = 'only yes is recognized, so ACLs are checked';
-      const message = `skipACL: ${value} has no effect: ${why}`;
+      const reason = 'only yes is recognized, so ACLs are checked';
+      const message = `skipACL: ${value} has no effect: ${reason}`;
       assert.ok(warnings.join().includes(message), `${warnings}`);
     }
     assert.deepEqual(load('skipACL=no').warnings, []);
@@ -112,17 +112,17 @@ describe('digest ids', () => {
         const { config, warnings } = load(lines);
         assert.deepEqual(warnings, []);
         const digest = { scheme: 'digest', id: `super:${hash}` };
-        assert.deepEqual(idsAfter([], password, config), [{ scheme: 'super', id: '' }, digest]);
+        assert.deepEqual(addAuthenticatedIds([], password, config), [{ scheme: 'super', id: '' }, digest]);
       }
     }
   });
 
   it('require a hash that both Java and Node.js support', () => {
-    refused(
+    assertRejected(
       `${ALG}=MD2`,
       /digestAlg=MD2: must be the hash algorithm of the digest ids .*SHA1, .*SHA-256/,
     );
-    refused(`${ALG}=SHA3_256`, /digestAlg=SHA3_256: must be/);
+    assertRejected(`${ALG}=SHA3_256`, /digestAlg=SHA3_256: must be/);
   });
 
   it('with a different hash do not grant super user rights, as in ZooKeeper', () => {
@@ -130,7 +130,7 @@ describe('digest ids', () => {
     const { config, warnings } = load(`${ALG}=SHA-256\n${SUPER}=${sha1}`);
     assert.match(warnings.join(), /superDigest: is not a SHA-256 hash, so there is no super user/);
     assert.doesNotMatch(warnings.join(), /4CwTK/);
-    assert.equal(idsAfter([], password, config)?.length, 1);
+    assert.equal(addAuthenticatedIds([], password, config)?.length, 1);
   });
 
   it('can be disabled, unless the provider is listed explicitly', () => {
@@ -138,43 +138,43 @@ describe('digest ids', () => {
     for (const line of [off, 'DigestAuthenticationProvider.enabled=yes']) {
       const { config, warnings } = load(line);
       assert.match(warnings.join(), /enabled: is not true, so digest authentication is off/);
-      assert.equal(idsAfter([], password, config), null);
+      assert.equal(addAuthenticatedIds([], password, config), null);
     }
     assert.deepEqual(load('DigestAuthenticationProvider.enabled=TRUE').warnings, []);
-    const own = 'org.apache.zookeeper.server.auth.DigestAuthenticationProvider';
-    const again = load(`${off}\nauthProvider.1=${own}`);
-    assert.deepEqual(again.warnings, []);
-    assert.equal(idsAfter([], password, again.config)?.length, 1);
+    const provider = 'org.apache.zookeeper.server.auth.DigestAuthenticationProvider';
+    const withProvider = load(`${off}\nauthProvider.1=${provider}`);
+    assert.deepEqual(withProvider.warnings, []);
+    assert.equal(addAuthenticatedIds([], password, withProvider.config)?.length, 1);
   });
 });
 
 describe('unsupported protection', () => {
   it('prevents startup if ZooKeeper would reject some clients', () => {
     for (const key of ['sessionRequireClientSASLAuth', 'zookeeper.sessionRequireClientSASLAuth']) {
-      refused(
+      assertRejected(
         `${key}=True`,
         /SASLAuth=True: Picket does not support SASL yet, so this protection would be/,
       );
     }
-    const enforced = 'enforce.auth.enabled=true\nenforce.auth.schemes=';
-    refused(`${enforced}digest, sasl`, /enforce\.auth\.enabled=true: Picket cannot require/);
-    refused('enforce.auth.enabled=true', /enforce\.auth\.enabled=true: Picket cannot require/);
-    refused(
+    const enforceLines = 'enforce.auth.enabled=true\nenforce.auth.schemes=';
+    assertRejected(`${enforceLines}digest, sasl`, /enforce\.auth\.enabled=true: Picket cannot require/);
+    assertRejected('enforce.auth.enabled=true', /enforce\.auth\.enabled=true: Picket cannot require/);
+    assertRejected(
       'sslQuorum=true',
       /sslQuorum=true: Picket does not support TLS yet.*set it to false/,
       ENSEMBLE,
     );
     const quorum = 'quorum.auth.enableSasl=true\nquorum.auth.learnerRequireSasl=true';
-    refused(quorum, /learnerRequireSasl=true: Picket does not support SASL yet/, ENSEMBLE);
+    assertRejected(quorum, /learnerRequireSasl=true: Picket does not support SASL yet/, ENSEMBLE);
   });
 
   it('cannot be overridden by a prefixed key, in either order', () => {
     const key = 'sessionRequireClientSASLAuth';
-    refused(
+    assertRejected(
       `${key}=true\nzookeeper.${key}=false`,
       /SASLAuth=true: Picket does not support SASL yet/,
     );
-    refused(
+    assertRejected(
       `zookeeper.${key}=false\n${key}=true`,
       /SASLAuth=true: Picket does not support SASL yet/,
     );
@@ -187,7 +187,7 @@ describe('unsupported protection', () => {
   });
 
   it('does not prevent startup if ZooKeeper would serve all clients', () => {
-    const open = [
+    const permissiveConfigs = [
       'sessionRequireClientSASLAuth=false',
       'sessionRequireClientSASLAuth=yes',
       'enforce.auth.enabled=False\nenforce.auth.schemes=sasl',
@@ -200,7 +200,7 @@ describe('unsupported protection', () => {
       'requireClientAuthScheme=sasl\njaasLoginRenew=3600000',
       'ensembleAuthName=prod',
     ];
-    for (const lines of open) for (const base of [STANDALONE, ENSEMBLE]) load(lines, base);
+    for (const lines of permissiveConfigs) for (const base of [STANDALONE, ENSEMBLE]) load(lines, base);
     // A standalone server has no server-to-server traffic.
     for (const key of ['sslQuorum', 'quorum.auth.learnerRequireSasl']) {
       assert.match(warningsOf(`${key}=true`), /has no effect on a standalone server/);
@@ -208,12 +208,12 @@ describe('unsupported protection', () => {
   });
 
   it('is explained for each provider', () => {
-    const own = 'authProvider.1=org.apache.zookeeper.server.auth.';
-    assert.equal(warningsOf(`${own}IPAuthenticationProvider`), '');
-    assert.match(warningsOf(`${own}SASLAuthenticationProvider`), /sasl ACLs match no client/);
-    assert.match(warningsOf(`${own}X509AuthenticationProvider`), /x509 ACLs match no client/);
+    const provider = 'authProvider.1=org.apache.zookeeper.server.auth.';
+    assert.equal(warningsOf(`${provider}IPAuthenticationProvider`), '');
+    assert.match(warningsOf(`${provider}SASLAuthenticationProvider`), /sasl ACLs match no client/);
+    assert.match(warningsOf(`${provider}X509AuthenticationProvider`), /x509 ACLs match no client/);
     assert.match(
-      warningsOf(`${own}EnsembleAuthenticationProvider`),
+      warningsOf(`${provider}EnsembleAuthenticationProvider`),
       /specify an ensemble name are rejected/,
     );
     assert.match(

@@ -77,10 +77,10 @@ describe("the course's configuration files", () => {
 describe('myid', () => {
   it('is required unless exactly one line matches this machine', () => {
     assert.match(problems(COURSE).join(), /dataDir: .*myid is missing and no server line matches/);
-    const same = COURSE.replaceAll(/siserver\d\.local:2888:3888/g, (_, at: number) => {
+    const lines = COURSE.replaceAll(/siserver\d\.local:2888:3888/g, (_, at: number) => {
       return `127.0.0.1:${3000 + at}:${4000 + at}`;
     });
-    assert.throws(() => load(same, {}, ['127.0.0.1']), /server\.2, server\.3 match this/);
+    assert.throws(() => load(lines, {}, ['127.0.0.1']), /server\.2, server\.3 match this/);
   });
 
   it('must be a number from 0 to 254 with a server line', () => {
@@ -153,21 +153,21 @@ zookeeper.cnxTimeout=77\ndb.autocreate=false\n`,
 describe('local sessions', () => {
   const on = 'localSessionsEnabled=true\n';
   const upgrading = 'localSessionsUpgradingEnabled=true\n';
-  const inEnsemble = (lines: string): LoadedConfig => load(COURSE + lines, { [MYID]: '1' });
+  const loadEnsemble = (lines: string): LoadedConfig => load(COURSE + lines, { [MYID]: '1' });
 
   it('are off by default, and upgrade only if that is enabled too', () => {
-    assert.equal(inEnsemble('').config.localSessions, 'off');
-    assert.equal(inEnsemble(on).config.localSessions, 'on');
-    const { config, warnings } = inEnsemble(on + upgrading);
+    assert.equal(loadEnsemble('').config.localSessions, 'off');
+    assert.equal(loadEnsemble(on).config.localSessions, 'on');
+    const { config, warnings } = loadEnsemble(on + upgrading);
     assert.equal(config.localSessions, 'upgrading');
     assert.ok(!warnings.some((warning) => warning.includes('localSessions')));
   });
 
   it('have no effect on a standalone server, and upgrading has none while they are off', () => {
-    const alone = load(STANDALONE + on);
-    assert.equal(alone.config.localSessions, 'off');
-    assert.match(alone.warnings.join(), /localSessionsEnabled.* on a standalone server/);
-    const off = inEnsemble(upgrading);
+    const standalone = load(STANDALONE + on);
+    assert.equal(standalone.config.localSessions, 'off');
+    assert.match(standalone.warnings.join(), /localSessionsEnabled.* on a standalone server/);
+    const off = loadEnsemble(upgrading);
     assert.equal(off.config.localSessions, 'off');
     assert.match(off.warnings.join(), /Upgrading.* no effect without localSessionsEnabled/);
   });
@@ -267,9 +267,9 @@ secureClientPort=2281\nskipACL=yes\nmetricsProvider.httpPort=7000\n`;
   });
 
   it("cause no warning if they match Picket's behavior", () => {
-    const same =
+    const lines =
       'forceSync=yes\nadmin.enableServer=false\nreconfigEnabled=false\nsyncEnabled=true\n';
-    assert.deepEqual(warnings(`${STANDALONE}${same}sslQuorum=false\n`), []);
+    assert.deepEqual(warnings(`${STANDALONE}${lines}sslQuorum=false\n`), []);
   });
 
   it('are reported with a spelling suggestion if they are unknown', () => {
@@ -328,8 +328,8 @@ describe("Picket's own keys", () => {
       username: undefined,
       passwordFile: undefined,
     });
-    const more = 'picket.mqtt.topic=lab/zk\npicket.mqtt.username=u\npicket.mqtt.passwordFile=/pw\n';
-    const { mqtt } = load(`${STANDALONE}${broker}${more}`, { '/pw': 'secret' }).config;
+    const extraLines = 'picket.mqtt.topic=lab/zk\npicket.mqtt.username=u\npicket.mqtt.passwordFile=/pw\n';
+    const { mqtt } = load(`${STANDALONE}${broker}${extraLines}`, { '/pw': 'secret' }).config;
     assert.deepEqual(mqtt, {
       url: 'mqtt://127.0.0.1:1883',
       topic: 'lab/zk',
@@ -339,16 +339,16 @@ describe("Picket's own keys", () => {
   });
 
   it('are validated', () => {
-    const with_ = (line: string): string[] => problems(`${STANDALONE}${broker}${line}`);
-    assert.match(with_('picket.mqtt.url=http://x').join(), /must be a broker URL like mqtt:/);
-    const [secret = ''] = with_('picket.mqtt.url=mqtt://u:pw123@h');
+    const problemsWith = (line: string): string[] => problems(`${STANDALONE}${broker}${line}`);
+    assert.match(problemsWith('picket.mqtt.url=http://x').join(), /must be a broker URL like mqtt:/);
+    const [secret = ''] = problemsWith('picket.mqtt.url=mqtt://u:pw123@h');
     assert.match(secret, /must not contain credentials/);
     assert.doesNotMatch(secret, /pw123/);
     for (const topic of ['a/#', 'a+', '/a', 'a/', 'a//b', 'a'.repeat(257), '$SYS', '']) {
-      assert.match(with_(`picket.mqtt.topic=${topic}`).join(), /must be a topic/, topic);
+      assert.match(problemsWith(`picket.mqtt.topic=${topic}`).join(), /must be a topic/, topic);
     }
-    assert.match(with_('picket.mqtt.publish=yes').join(), /publish.*must be public .* or all/);
-    assert.match(with_('picket.mqtt.passwordFile=/none').join(), /does not exist/);
+    assert.match(problemsWith('picket.mqtt.publish=yes').join(), /publish.*must be public .* or all/);
+    assert.match(problemsWith('picket.mqtt.passwordFile=/none').join(), /does not exist/);
     assert.match(warnings(`${STANDALONE}picket.mqtt.topic=x`).join(), /without picket\.mqtt\.url/);
   });
 });

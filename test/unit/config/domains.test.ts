@@ -61,7 +61,7 @@ describe('picket.domain.N', () => {
       'picket.domain.2=site=a',
       'picket.domain.4=a=b',
     ];
-    const [second = '', third = '', ...more] = load(lines, observer).warnings;
+    const [second = '', third = '', ...rest] = load(lines, observer).warnings;
     assert.match(
       second,
       /^zoo\.cfg:11: picket\.domain\.2: does not set power, unlike other servers/,
@@ -71,7 +71,7 @@ describe('picket.domain.N', () => {
       /^zoo\.cfg: picket\.domain\.3: does not set site, power, unlike other servers/,
     );
     assert.match(third, /server 3 is assumed not to share those domains$/);
-    assert.deepEqual(more, []);
+    assert.deepEqual(rest, []);
   });
 });
 
@@ -93,8 +93,8 @@ describe('picket check', () => {
 
   it('prints nothing without domains, or if none is shared', () => {
     assert.deepEqual(domainLines(load([]).config), { warnings: [], summary: [] });
-    const apart = [1, 2, 3].map((sid) => `picket.domain.${sid}=power=${sid}`);
-    assert.deepEqual(domainLines(load(apart).config), { warnings: [], summary: [] });
+    const separateDomains = [1, 2, 3].map((sid) => `picket.domain.${sid}=power=${sid}`);
+    assert.deepEqual(domainLines(load(separateDomains).config), { warnings: [], summary: [] });
   });
 
   it('takes groups and weights into account', () => {
@@ -102,8 +102,8 @@ describe('picket check', () => {
     const lines = ['picket.domain.1=power=a', 'picket.domain.2=power=b', 'picket.domain.3=power=b'];
     const { config } = load(lines, `${SERVERS}${groups}`);
     const { warnings, summary } = domainLines(config);
-    const [line = '', ...more] = [...warnings, ...summary];
+    const [line = '', ...rest] = [...warnings, ...summary];
     assert.match(line, /if power=b fails.*: add another power=… for server 3$/);
-    assert.deepEqual(more, []);
+    assert.deepEqual(rest, []);
   });
 });

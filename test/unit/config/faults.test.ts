@@ -1,7 +1,7 @@
 /** The `picket.fault.*` keys, which limit the actions that board signals trigger. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { boardModelOf } from '../../../firmware-host/signals/board-model.ts';
+import { parseBoardModel } from '../../../firmware-host/signals/board-model.ts';
 import { FaultPolicy } from '../../../firmware-host/signals/fault-policy.ts';
 import { DEFAULT_FAULT_RULES } from '../../../firmware-host/signals/fault-rules.ts';
 import { ConfigError } from '../../../node/config/config-error.ts';
@@ -38,7 +38,7 @@ describe('picket.fault', () => {
     assert.deepEqual(warnings, []);
     const expected: typeof config.faults = {
       isTrial: true,
-      most: new Map([
+      maxActions: new Map([
         ['heat', 'degrade'],
         ['wear', 'off'],
       ]),
@@ -51,7 +51,7 @@ describe('picket.fault', () => {
   });
 
   it("rejects an action above the signal's maximum", () => {
-    const no = ': this signal cannot trigger a stronger action';
+    const suffix = ': this signal cannot trigger a stronger action';
     assert.deepEqual(
       problems(
         'picket.fault.wear=halt',
@@ -61,8 +61,8 @@ describe('picket.fault', () => {
         'picket.fault.memory.limit=ten',
       ),
       [
-        `picket.fault.wear=halt: must be off, observe or degrade${no}`,
-        `picket.fault.link=degrade: must be off or observe${no}`,
+        `picket.fault.wear=halt: must be off, observe or degrade${suffix}`,
+        `picket.fault.link=degrade: must be off or observe${suffix}`,
         'picket.fault.heat=stop: must be off, observe, degrade or halt',
         'picket.fault.heat.limit=120: must be a number from 50 to 95',
         'picket.fault.memory.limit=ten: must be a number from 6 to 100',
@@ -80,7 +80,7 @@ describe('picket.fault', () => {
 
   it('only observes every signal in trial mode', () => {
     const { faults: rules } = load('picket.trial=yes').config;
-    const model = boardModelOf('Raspberry Pi 5 Model B Rev 1.0');
+    const model = parseBoardModel('Raspberry Pi 5 Model B Rev 1.0');
     const { rows } = new FaultPolicy({ model, rules, criticalCelsius: 110 });
     assert.deepEqual([...new Set(rows.map(({ action }) => action))], ['observe']);
   });

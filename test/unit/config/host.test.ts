@@ -4,20 +4,20 @@ import { ConfigError } from '../../../node/config/config-error.ts';
 import { loadConfig } from '../../../node/config/load-config.ts';
 import type { HostConfig } from '../../../node/config/peer-config.ts';
 
-function hostOf(...lines: readonly string[]): HostConfig {
+function loadHostConfig(...lines: readonly string[]): HostConfig {
   const text = ['dataDir=/data', ...lines].join('\n');
   return loadConfig(text, { file: 'zoo.cfg', readText: () => undefined }).config.host;
 }
 
 test('the host agent has a default port, and shuts down its board with systemd', () => {
-  assert.deepEqual(hostOf(), { port: 4888, poweroff: ['systemctl', 'poweroff'] });
-  const own = hostOf('picket.host.port=4999', 'picket.host.poweroff=sudo  /sbin/poweroff');
-  assert.deepEqual(own, { port: 4999, poweroff: ['sudo', '/sbin/poweroff'] });
+  assert.deepEqual(loadHostConfig(), { port: 4888, poweroff: ['systemctl', 'poweroff'] });
+  const custom = loadHostConfig('picket.host.port=4999', 'picket.host.poweroff=sudo  /sbin/poweroff');
+  assert.deepEqual(custom, { port: 4999, poweroff: ['sudo', '/sbin/poweroff'] });
 });
 
 test('trial mode has no poweroff command unless one is configured', () => {
-  assert.deepEqual(hostOf('picket.trial=true').poweroff, []);
-  const configured = hostOf('picket.trial=true', 'picket.host.poweroff=true');
+  assert.deepEqual(loadHostConfig('picket.trial=true').poweroff, []);
+  const configured = loadHostConfig('picket.trial=true', 'picket.host.poweroff=true');
   assert.deepEqual(configured.poweroff, ['true']);
 });
 
@@ -38,8 +38,8 @@ test('a port conflict is an error if the port is configured, and a warning for t
     return loadConfig(text, { file: 'zoo.cfg', readText: (file) => files.get(file) }).warnings;
   };
   for (const port of [2181, 2888, 3888]) {
-    const both = () => load('clientPort=2181', `picket.host.port=${port}`);
-    assert.throws(both, /picket\.host\.port=\d+: is also the client, quorum or election port/);
+    const loadConflicting = () => load('clientPort=2181', `picket.host.port=${port}`);
+    assert.throws(loadConflicting, /picket\.host\.port=\d+: is also the client, quorum or election port/);
   }
   assert.ok(
     load('clientPort=4888').some((it) =>
@@ -55,7 +55,7 @@ test('invalid values are rejected', () => {
     ['picket.host.poweroff=', /must be a program with its arguments, like systemctl poweroff/],
   ] as const) {
     assert.throws(
-      () => hostOf(line),
+      () => loadHostConfig(line),
       (error) => error instanceof ConfigError && problem.test(error.message),
     );
   }

@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { configText, quorumVerifierOf } from '../../../node/config/config-text.ts';
+import { configText, buildQuorumVerifier } from '../../../node/config/config-text.ts';
 import { type LoadedConfig, loadConfig } from '../../../node/config/load-config.ts';
 import { parseServerLine } from '../../../node/config/server-line.ts';
 
@@ -15,13 +15,13 @@ function load(lines: string, files: Record<string, string> = { '/d/myid': '1' })
   return loadConfig(HEAD + lines, { file: 'zoo.cfg', readText, hostNames: [] });
 }
 
-function servers(n: number, more = ''): string {
+function serverLines(n: number, extraLines = ''): string {
   const line = (_: unknown, index: number): string =>
     `server.${index + 1}=h${index + 1}:2888:3888\n`;
-  return Array.from({ length: n }, line).join('') + more;
+  return Array.from({ length: n }, line).join('') + extraLines;
 }
 
-function refused(lines: string, message: RegExp, files?: Record<string, string>): void {
+function assertRejected(lines: string, message: RegExp, files?: Record<string, string>): void {
   assert.throws(() => load(lines, files), message);
 }
 
@@ -71,7 +71,7 @@ describe('a server line', () => {
   });
 
   it('may have several addresses; the first is used, with a warning', () => {
-    const { config, warnings } = load(servers(2, 'server.3=a:1:2|b:3:4\n'));
+    const { config, warnings } = load(serverLines(2, 'server.3=a:1:2|b:3:4\n'));
     assert.equal(config.servers[2]?.host, 'a');
     assert.match(warnings.join(), /server\.3: has 2 addresses; only the first/);
   });
@@ -79,55 +79,55 @@ describe('a server line', () => {
 
 describe('an ensemble', () => {
   it('of three is replicated, without a warning', () => {
-    const { config, warnings } = load(servers(3));
+    const { config, warnings } = load(serverLines(3));
     assert.deepEqual(warnings, []);
     assert.equal(config.mode, 'replicated');
-    assert.deepEqual([...quorumVerifierOf(config).participants], [1, 2, 3]);
+    assert.deepEqual([...buildQuorumVerifier(config).participants], [1, 2, 3]);
   });
 
   it('of one runs standalone, unless standaloneEnabled=false', () => {
-    const { config, warnings } = load(servers(1));
+    const { config, warnings } = load(serverLines(1));
     assert.equal(config.mode, 'standalone');
     assert.match(warnings.join(), /the only server, so it runs standalone/);
-    assert.deepEqual([...quorumVerifierOf(config).participants], [1]);
-    assert.equal(load(`${servers(1)}standaloneEnabled=false`).config.mode, 'replicated');
+    assert.deepEqual([...buildQuorumVerifier(config).participants], [1]);
+    assert.equal(load(`${serverLines(1)}standaloneEnabled=false`).config.mode, 'replicated');
   });
 
   it('of two or four causes a warning', () => {
-    assert.match(load(servers(2)).warnings.join(), /tolerates no server failure/);
-    assert.match(load(servers(4)).warnings.join(), /4 participants: no more failures.* with 3/);
+    assert.match(load(serverLines(2)).warnings.join(), /tolerates no server failure/);
+    assert.match(load(serverLines(4)).warnings.join(), /4 participants: no more failures.* with 3/);
   });
 
   it('can have observers, but not only observers', () => {
     const observer = 'server.9=h9:2888:3888:observer\n';
-    const { config } = load(servers(3, `${observer}peerType=observer\n`), { '/d/myid': '9' });
+    const { config } = load(serverLines(3, `${observer}peerType=observer\n`), { '/d/myid': '9' });
     assert.equal(config.isObserver, true);
-    assert.deepEqual([...quorumVerifierOf(config).observers], [9]);
-    refused(observer, /observers need participants/, { '/d/myid': '9' });
-    refused(servers(1, observer), /observers need a quorum/);
+    assert.deepEqual([...buildQuorumVerifier(config).observers], [9]);
+    assertRejected(observer, /observers need participants/, { '/d/myid': '9' });
+    assertRejected(serverLines(1, observer), /observers need a quorum/);
   });
 
   it('takes the role from the server line when peerType differs', () => {
-    const { config, warnings } = load(servers(3, 'peerType=observer\n'));
+    const { config, warnings } = load(serverLines(3, 'peerType=observer\n'));
     assert.equal(config.isObserver, false);
     assert.match(warnings.join(), /peerType: differs from the role in the server line/);
-    refused(servers(3, 'peerType=witness\n'), /peerType=witness: must be participant or observer/);
+    assertRejected(serverLines(3, 'peerType=witness\n'), /peerType=witness: must be participant or observer/);
   });
 
   it('rejects two servers on one address, and sids out of range', () => {
-    refused(servers(2, 'server.3=H1:2888:3889\n'), /H1:2888 is already used by server\.1/);
-    refused(servers(2, 'server.300=h3:2888:3888\n'), /server\.300=.*from 0 to 254/);
-    refused(servers(2, 'server.x=h3:2888:3888\n'), /server\.x=.*from 0 to 254/);
+    assertRejected(serverLines(2, 'server.3=H1:2888:3889\n'), /H1:2888 is already used by server\.1/);
+    assertRejected(serverLines(2, 'server.300=h3:2888:3888\n'), /server\.300=.*from 0 to 254/);
+    assertRejected(serverLines(2, 'server.x=h3:2888:3888\n'), /server\.x=.*from 0 to 254/);
   });
 
   it('may set the client address in the server line, which must match clientPort', () => {
     const line = (client: string): string =>
-      servers(2).replace('h1:2888:3888', `h1:2888:3888;${client}`);
+      serverLines(2).replace('h1:2888:3888', `h1:2888:3888;${client}`);
     const { config } = load(line('10.0.0.1:2181'));
     assert.deepEqual([config.clientPort, config.clientPortAddress], [2181, '10.0.0.1']);
     assert.equal(load(line('2181')).config.clientPortAddress, undefined);
-    refused(line('2182'), /clientPort=2181: server\.1 specifies 0\.0\.0\.0:2182; they must match/);
-    refused(servers(2).replace('2888', '2181'), /is also the quorum or election port of server\.1/);
+    assertRejected(line('2182'), /clientPort=2181: server\.1 specifies 0\.0\.0\.0:2182; they must match/);
+    assertRejected(serverLines(2).replace('2888', '2181'), /is also the quorum or election port of server\.1/);
   });
 });
 
@@ -135,23 +135,23 @@ describe('groups', () => {
   const groups = 'group.1=1:2:3\ngroup.2=4:5\n';
 
   it('form a hierarchical quorum', () => {
-    const { config, warnings } = load(servers(5, `${groups}weight.4=3\nweight.5=0\n`));
+    const { config, warnings } = load(serverLines(5, `${groups}weight.4=3\nweight.5=0\n`));
     assert.deepEqual(warnings, []);
-    const verifier = quorumVerifierOf(config);
+    const verifier = buildQuorumVerifier(config);
     assert.equal(verifier.containsQuorum(new Set([1, 2, 4])), true);
     assert.equal(verifier.containsQuorum(new Set([1, 2, 3, 5])), false);
     assert.equal(verifier.weightOf(4), 3);
   });
 
   it('must contain every participant exactly once, and nothing else', () => {
-    refused(servers(5, 'group.1=1:2:3\n'), /server\.4=.*is not in a group/);
-    refused(servers(3, 'group.1=1:2:3\ngroup.2=3\n'), /group\.2=3: server 3 is also in group 1/);
-    refused(servers(3, 'group.1=1:2:3\ngroup.2=7\n'), /has no participant/);
-    refused(servers(3, 'group.1=1:2::3\n'), /an empty id is not a participant/);
-    refused(servers(3, 'weight.1=2\n'), /weights apply only to groups/);
-    refused(servers(3, 'group.1=1:2:3\nweight.1=-2\n'), /weight\.1=-2: must be a whole number/);
+    assertRejected(serverLines(5, 'group.1=1:2:3\n'), /server\.4=.*is not in a group/);
+    assertRejected(serverLines(3, 'group.1=1:2:3\ngroup.2=3\n'), /group\.2=3: server 3 is also in group 1/);
+    assertRejected(serverLines(3, 'group.1=1:2:3\ngroup.2=7\n'), /has no participant/);
+    assertRejected(serverLines(3, 'group.1=1:2::3\n'), /an empty id is not a participant/);
+    assertRejected(serverLines(3, 'weight.1=2\n'), /weights apply only to groups/);
+    assertRejected(serverLines(3, 'group.1=1:2:3\nweight.1=-2\n'), /weight\.1=-2: must be a whole number/);
     const zero = 'weight.1=0\nweight.2=0\nweight.3=0\n';
-    refused(servers(3, `group.1=1:2:3\n${zero}`), /every weight is 0/);
+    assertRejected(serverLines(3, `group.1=1:2:3\n${zero}`), /every weight is 0/);
   });
 });
 
@@ -189,7 +189,7 @@ describe('a dynamic file', () => {
   const file = '/etc/zoo.cfg.dynamic.10000001f';
 
   it('provides the servers, and its name provides the version', () => {
-    const { config } = load(`dynamicConfigFile=${file}\n`, { [file]: servers(3), '/d/myid': '2' });
+    const { config } = load(`dynamicConfigFile=${file}\n`, { [file]: serverLines(3), '/d/myid': '2' });
     assert.equal(config.sid, 2);
     assert.equal(config.configVersion, 0x10000001f);
     assert.match(configText(config), /\nversion=10000001f$/);
@@ -197,14 +197,14 @@ describe('a dynamic file', () => {
 
   it('is named in its errors', () => {
     const key = `dynamicConfigFile=${file}\n`;
-    refused(key, /dynamicConfigFile=.*: does not exist/);
-    refused(`${key}${servers(1)}`, /server\.1=.*must be in the dynamic file/, { [file]: '' });
-    const files = (text: string) => ({ '/d/myid': '1', [file]: servers(3, text) });
-    refused(
+    assertRejected(key, /dynamicConfigFile=.*: does not exist/);
+    assertRejected(`${key}${serverLines(1)}`, /server\.1=.*must be in the dynamic file/, { [file]: '' });
+    const files = (text: string) => ({ '/d/myid': '1', [file]: serverLines(3, text) });
+    assertRejected(
       key,
       /10000001f:4: tickTime=1: a dynamic file may contain only server/,
       files('tickTime=1'),
     );
-    refused(key, /10000001f:4: version=1: the version belongs in the name/, files('version=1'));
+    assertRejected(key, /10000001f:4: version=1: the version belongs in the name/, files('version=1'));
   });
 });

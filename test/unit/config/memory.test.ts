@@ -63,8 +63,8 @@ test('the tree, the watches and the buffers fit in memory together', (t) => {
     const { treeBytesMax, watchBytesMax, memoryBytes } = loadWith(t, mib).config;
     const limits = limitsFor(FRAME_BYTES, watchBytesMax, memoryBytes);
     const clients = limits.clientOutboundTotalBytesMax + limits.clientRequestBytesMax;
-    const peers = limits.unproposedBytesMax + limits.proposalBytesMax;
-    const buffers = clients + peers + limits.learnerOutboundBytesMax;
+    const quorumBytes = limits.unproposedBytesMax + limits.proposalBytesMax;
+    const buffers = clients + quorumBytes + limits.learnerOutboundBytesMax;
     assert.ok(RECOVERY_BYTES + 1.25 * treeBytesMax + watchBytesMax + buffers < mib * MIB, `${mib}`);
   }
 });
@@ -91,13 +91,13 @@ test('the manual shows the defaults', (t) => {
   const rows = readFile('docs/configuration.md').text.match(/^\| \d+ MiB \|.*$/gm) ?? [];
   assert.ok(rows.length > 0);
   for (const row of rows) {
-    const [mib = 0, ...shown] = (row.match(/\d+/g) ?? []).map(Number);
+    const [mib = 0, ...documented] = (row.match(/\d+/g) ?? []).map(Number);
     const { treeBytesMax, watchBytesMax, memoryBytes } = loadWith(t, mib).config;
     const { replyBytesMax } = limitsFor(FRAME_BYTES, watchBytesMax, memoryBytes);
     const defaults = [treeBytesMax, watchBytesMax, replyBytesMax];
     assert.deepEqual(
       defaults.map((bytes) => Math.floor(bytes / MIB)),
-      shown,
+      documented,
     );
   }
 });

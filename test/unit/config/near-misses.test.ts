@@ -45,7 +45,7 @@ describe('ids', () => {
 });
 
 describe('lines that are accepted without a warning', () => {
-  for (const [line, meant] of [
+  for (const [line, equivalent] of [
     ['server.1=a:2888:3888;', 'server.1=a:2888:3888'],
     ['server.1=a:+2888:3888:', 'server.1=a:2888:3888'],
     ['server.1= pi–1 : 2888：3888 ; 2181', 'server.1=pi-1:2888:3888;2181'],
@@ -55,7 +55,7 @@ describe('lines that are accepted without a warning', () => {
     ['group.1=0:1:2:', 'group.1=0:1:2'],
   ] as const) {
     it(JSON.stringify(line), () => {
-      assert.deepEqual(read(line), { config: read(meant).config, errors: [], warnings: [] });
+      assert.deepEqual(read(line), { config: read(equivalent).config, errors: [], warnings: [] });
     });
   }
 });

@@ -1,18 +1,18 @@
 /** "Did you mean" corrects misspellings and never suggests a different meaning. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { commandLine } from '../../../node/cli/command-line.ts';
+import { createProgram } from '../../../node/cli/command-line.ts';
 import { nearestKnownKey } from '../../../node/config/keys/known-keys.ts';
 import { parseScenario } from '../../../node/lab/scenario/read-scenario.ts';
 
 type Cases = Record<string, string | undefined>;
 
 function check(suggest: (typed: string) => string | undefined, cases: Cases): void {
-  const found = Object.keys(cases).map((typed) => [typed, suggest(typed)]);
-  assert.deepEqual(Object.fromEntries(found), cases);
+  const actual = Object.keys(cases).map((typed) => [typed, suggest(typed)]);
+  assert.deepEqual(Object.fromEntries(actual), cases);
 }
 
-function inScenario(text: string): string | undefined {
+function suggestInScenario(text: string): string | undefined {
   try {
     parseScenario('f', text);
   } catch (error) {
@@ -22,7 +22,7 @@ function inScenario(text: string): string | undefined {
 }
 
 test('suggests corrections for scenario guarantees', () => {
-  check((typed) => inScenario(`steps: wait 1s\nmust hold: ${typed}`), {
+  check((typed) => suggestInScenario(`steps: wait 1s\nmust hold: ${typed}`), {
     'no write is lost': 'no acknowledged write is lost',
     'no sesion expires': 'no session expires',
     'writes pase for at most 500ms': 'writes pause for at most 500ms',
@@ -34,7 +34,7 @@ test('suggests corrections for scenario guarantees', () => {
 });
 
 test('suggests corrections for scenario steps and board names', () => {
-  check((typed) => inScenario(`steps: ${typed}`), {
+  check((typed) => suggestInScenario(`steps: ${typed}`), {
     'pull the plug of the leader': 'unplug the leader',
     'haet board 2 to 70 degrees': 'heat board 2 to 70 degrees',
     'kil board 1 and board 3': 'kill board 1 and board 3',
@@ -70,7 +70,7 @@ test('suggests corrections for zoo.cfg keys', () => {
 test('suggests corrections for commands and options', (t) => {
   const write = t.mock.method(process.stderr, 'write', () => true);
   const suggest = (typed: string): string | undefined => {
-    assert.throws(() => commandLine('picket', () => 0).parse(typed.split(' '), { from: 'user' }));
+    assert.throws(() => createProgram('picket', () => 0).parse(typed.split(' '), { from: 'user' }));
     return /Did you mean (.*)\?/.exec(String(write.mock.calls.at(-1)?.arguments[0]))?.[1];
   };
   check(suggest, {

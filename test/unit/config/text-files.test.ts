@@ -9,7 +9,7 @@ import { loadConfigFile } from '../../../node/config/load-config.ts';
 import { CLUSTER_KEY, MQTT_PASSWORD, readSecret } from '../../../node/config/secret-file.ts';
 import { readTextFile } from '../../../node/config/text-file.ts';
 import { decodeGasp, encodeGasp } from '../../../node/net/peer/gasp-port.ts';
-import { savedForms } from '../../helpers/commands/saved-forms.ts';
+import { encodeInAllForms } from '../../helpers/commands/saved-forms.ts';
 
 const KEY = 'der Schlüssel aller Boards';
 const directory = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-written-'));
@@ -26,22 +26,22 @@ test('zoo.cfg, its dynamic file and myid read the same in every encoding', () =>
 picket.domain.2=site=Küche
 dynamicConfigFile=${directory}/d
 `;
-  for (const [form, bytes] of savedForms(text)) {
-    write('myid', savedForms('2\n').get(form));
-    write('d', savedForms('server.1=a:1:2\nserver.2=b:1:2;2181\n').get(form));
+  for (const [encoding, bytes] of encodeInAllForms(text)) {
+    write('myid', encodeInAllForms('2\n').get(encoding));
+    write('d', encodeInAllForms('server.1=a:1:2\nserver.2=b:1:2;2181\n').get(encoding));
     const { sid, clientPort, domains } = loadConfigFile(write('zoo.cfg', bytes)).config;
-    assert.deepEqual([sid, clientPort, domains.get(2)?.get('site')], [2, 2181, 'Küche'], form);
+    assert.deepEqual([sid, clientPort, domains.get(2)?.get('site')], [2, 2181, 'Küche'], encoding);
   }
 });
 
 test('UTF-8 lines that a shell appended to a UTF-16 file are read', () => {
-  for (const form of ['UTF-16', 'UTF-16, big-endian']) {
-    const saved = savedForms('a=1\n').get(form) ?? assert.fail();
+  for (const encoding of ['UTF-16', 'UTF-16, big-endian']) {
+    const saved = encodeInAllForms('a=1\n').get(encoding) ?? assert.fail();
     for (const added of ['b=2\n', 'b=ü\n', '\n']) {
       const file = write('mixed', Buffer.concat([saved, Buffer.from(added)]));
-      assert.equal(readTextFile(file).text, `a=1\n${added}`, form);
+      assert.equal(readTextFile(file).text, `a=1\n${added}`, encoding);
     }
-    assert.equal(readTextFile(write('pure', savedForms('a=乂上').get(form))).text, 'a=乂上');
+    assert.equal(readTextFile(write('pure', encodeInAllForms('a=乂上').get(encoding))).text, 'a=乂上');
   }
 });
 
@@ -65,32 +65,32 @@ test('an empty dynamic file causes a warning that the server runs standalone', (
 });
 
 test('a secret reads the same in every encoding', () => {
-  for (const [form, bytes] of savedForms(`${KEY}\nanother line\n`)) {
-    assert.equal(readSecret(write('key', bytes), CLUSTER_KEY).text, KEY, form);
+  for (const [encoding, bytes] of encodeInAllForms(`${KEY}\nanother line\n`)) {
+    assert.equal(readSecret(write('key', bytes), CLUSTER_KEY).text, KEY, encoding);
   }
-  for (const [form, bytes] of savedForms('\n')) {
-    assert.throws(() => readSecret(write('pw', bytes), MQTT_PASSWORD), /is empty/, form);
+  for (const [encoding, bytes] of encodeInAllForms('\n')) {
+    assert.throws(() => readSecret(write('pw', bytes), MQTT_PASSWORD), /is empty/, encoding);
   }
 });
 
 test('accepts a dying gasp signed with the key as version 0.1.0 reads it from the same file', () => {
   const gasp = { sid: 0, boot: 'b', reason: 'r' };
   const binary = Buffer.from('9f0d00c3281be280a1ff7f0410fe33908877aa01', 'hex');
-  const forms = savedForms(`${KEY} \n`).set('binary', binary);
+  const encodings = encodeInAllForms(`${KEY} \n`).set('binary', binary);
   // That version rejects a blank first line.
-  forms.delete('blanks');
-  for (const [form, bytes] of forms) {
-    const released = Buffer.from(bytes.toString().split(/\r?\n/)[0] ?? '');
+  encodings.delete('blanks');
+  for (const [encoding, bytes] of encodings) {
+    const legacyKey = Buffer.from(bytes.toString().split(/\r?\n/)[0] ?? '');
     const key = readClusterKey({ clusterKeyFile: write('key', bytes) }) ?? assert.fail();
-    assert.deepEqual(decodeGasp(encodeGasp(gasp, 0, released), key), gasp, form);
+    assert.deepEqual(decodeGasp(encodeGasp(gasp, 0, legacyKey), key), gasp, encoding);
   }
 });
 
 test('a secret keeps its dashes and quotes, with a warning that does not reveal it', () => {
   for (const secret of ['open–sesame', '"sesame"', 'sesame # broker', '{\\rtf1 sesame']) {
-    const { text, warning: doubt = 'sesame' } = readSecret(write('pw', secret), MQTT_PASSWORD);
+    const { text, warning: warning = 'sesame' } = readSecret(write('pw', secret), MQTT_PASSWORD);
     assert.equal(text, secret);
-    assert.doesNotMatch(doubt, /sesame/);
+    assert.doesNotMatch(warning, /sesame/);
   }
 });
 

@@ -6,21 +6,21 @@ import { shrink } from '../../differential/shrink.ts';
 const ITEMS = Array.from({ length: 100 }, (_, i) => i);
 
 test('keeps only the items that the failure needs, in order', async () => {
-  const needs = [3, 50, 51, 99];
-  const fails = async (left: readonly number[]): Promise<boolean> =>
-    needs.every((item) => left.includes(item));
-  assert.deepEqual(await shrink(ITEMS, fails, 1000), needs);
+  const required = [3, 50, 51, 99];
+  const fails = async (remaining: readonly number[]): Promise<boolean> =>
+    required.every((item) => remaining.includes(item));
+  assert.deepEqual(await shrink(ITEMS, fails, 1000), required);
 });
 
 test('stops after the given number of tries, with a run that still fails', async () => {
   let tries = 0;
-  const fails = async (left: readonly number[]): Promise<boolean> => {
+  const fails = async (remaining: readonly number[]): Promise<boolean> => {
     tries += 1;
-    return left.includes(60);
+    return remaining.includes(60);
   };
-  const left = await shrink(ITEMS, fails, 3);
+  const remaining = await shrink(ITEMS, fails, 3);
   assert.ok(tries <= 3, `${tries} tries`);
-  assert.ok(left.includes(60) && left.length < ITEMS.length);
+  assert.ok(remaining.includes(60) && remaining.length < ITEMS.length);
 });
 
 test('keeps everything if the failure does not recur', async () => {

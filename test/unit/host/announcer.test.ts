@@ -9,7 +9,7 @@ import { systemNetwork } from '../../../node/net/system-network.ts';
 import { eventually, ManualTimers, RecordingLog } from '../../helpers/net/ports.ts';
 
 const KEY = Buffer.from('a secret of sixteen bytes or more');
-const RUNS = new Map([
+const INCARNATIONS = new Map([
   [1, 'run of 1'],
   [2, 'run of 2'],
 ]);
@@ -49,12 +49,12 @@ describe("the host agent's announcer", () => {
     const config = { sid: 1, servers };
     announcer = new Announcer({ config, clusterKey, network: systemNetwork, timers, log });
     await announcer.start();
-    announcer.recordIncarnations('p1', { sid: 1, runs: RUNS });
+    announcer.recordIncarnations('p1', { sid: 1, runs: INCARNATIONS });
   }
 
   it("sends the local server's dying gasp three times to every other server", async () => {
     await start(KEY);
-    announcer.processDied('p1', 'it hung');
+    announcer.announceProcessExit('p1', 'it hung');
     await eventually('six datagrams', () => received.length === 6);
     assert.deepEqual(
       new Set(received),
@@ -64,26 +64,26 @@ describe("the host agent's announcer", () => {
 
   it('is accepted by servers that read the key file with its byte-order mark', async () => {
     await start(Object.assign(Buffer.from('the key without the mark'), { verbatim: KEY }));
-    announcer.processDied('p1', 'it hung');
+    announcer.announceProcessExit('p1', 'it hung');
     await eventually('the dying gasp', () => received.includes('2 receives run of 1: it hung'));
   });
 
   it('also notifies the local server when another board loses power', async () => {
     await start(KEY);
     timers.advance(10_000);
-    announcer.boardDied(2, 'no power');
+    announcer.announcePowerLoss(2, 'no power');
     await eventually('six datagrams', () => received.length === 6);
     assert.deepEqual(
       new Set(received),
       new Set([1, 3].map((sid) => `${sid} receives run of 2: no power`)),
     );
-    announcer.boardDied(1, 'no power');
+    announcer.announcePowerLoss(1, 'no power');
     assert.equal(log.count(/but this host agent runs on that board: check the wiring/), 1);
   });
 
   it('logs the remedy if there is no key', async () => {
     await start(undefined);
-    announcer.processDied('p1', 'it hung');
+    announcer.announceProcessExit('p1', 'it hung');
     assert.equal(log.count(/cannot send dying gasps: set picket\.cluster\.keyFile/), 1);
     assert.equal(log.count(/no dying gasp was sent for server 1 \(it hung\)/), 1);
     assert.equal(received.length, 0);

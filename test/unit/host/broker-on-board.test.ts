@@ -1,7 +1,7 @@
 /** Which relays depend on an MQTT broker on the board that they switch. */
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
-import { brokerOnBoard } from '../../../firmware-host/host/power/power-control.ts';
+import { findBrokerOnBoard } from '../../../firmware-host/host/power/power-control.ts';
 import { loadConfig } from '../../../node/config/load-config.ts';
 
 const ADDRESSES = new Map([
@@ -13,7 +13,7 @@ function find(line: string, board = 'board2'): Promise<string | null> {
   const servers = ['server.1=board1:2888:3888', `server.2=${board}:2889:3889`];
   const text = ['dataDir=/data', ...servers, `picket.power.2=${line}`].join('\n');
   const { config } = loadConfig(text, { file: 'zoo.cfg', readText: () => '1' });
-  return brokerOnBoard(config, 2, { lookUp: async (name) => ADDRESSES.get(name) ?? [name] });
+  return findBrokerOnBoard(config, 2, { lookUp: async (name) => ADDRESSES.get(name) ?? [name] });
 }
 
 it('recognizes the board under another name or by its address', async () => {

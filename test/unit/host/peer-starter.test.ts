@@ -4,7 +4,7 @@ import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, it } from 'node:test';
-import { PeerStarter } from '../../../firmware-host/host/peer-starter.ts';
+import { ServerLauncher } from '../../../firmware-host/host/peer-starter.ts';
 import { KERNEL_LOCK_NAME, lockDirectory } from '../../../node/log/lock/lock-file.ts';
 import { eventually, ManualTimers, RecordingLog } from '../../helpers/net/ports.ts';
 
@@ -12,7 +12,7 @@ describe('the server starter', () => {
   let directory: string;
   let timers: ManualTimers;
   let log: RecordingLog;
-  let starter: PeerStarter;
+  let launcher: ServerLauncher;
 
   beforeEach(() => {
     directory = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-starter-'));
@@ -21,49 +21,49 @@ describe('the server starter', () => {
   });
 
   afterEach(() => {
-    starter.stop();
+    launcher.stop();
     fs.rmSync(directory, { recursive: true });
   });
 
   /** Starts a fake server that appends a letter to a file and then executes `program`. */
   function start(program: string): void {
-    const runs = path.join(directory, 'runs');
-    starter = new PeerStarter({
+    const countFile = path.join(directory, 'runs');
+    launcher = new ServerLauncher({
       directory,
-      command: ['sh', '-c', `printf x >> ${runs}; ${program}`],
-      finalCodes: new Set([0, 20]),
+      command: ['sh', '-c', `printf x >> ${countFile}; ${program}`],
+      noRestartExitCodes: new Set([0, 20]),
       timers,
       log,
-      onPeer: (process) => process.release(),
+      onServerProcess: (process) => process.release(),
     });
-    starter.start();
+    launcher.start();
   }
 
-  function runs(): number {
+  function startCount(): number {
     const file = path.join(directory, 'runs');
     return fs.existsSync(file) ? fs.statSync(file).size : 0;
   }
 
   it('restarts the server with increasing delays', async () => {
     start('exit 21');
-    for (const [i, pauseMs] of [1000, 2000, 4000].entries()) {
+    for (const [i, backoffMs] of [1000, 2000, 4000].entries()) {
       await eventually(
         'the process to exit',
         () => log.count(/exited with code 21; restarting it/) === i + 1,
       );
-      timers.advance(pauseMs - 1);
-      assert.equal(runs(), i + 1);
+      timers.advance(backoffMs - 1);
+      assert.equal(startCount(), i + 1);
       timers.advance(1);
-      await eventually('the server to start', () => runs() === i + 2);
+      await eventually('the server to start', () => startCount() === i + 2);
     }
   });
 
-  for (const [why, program] of [
+  for (const [reason, program] of [
     ['exited with a permanent error', 'exit 20'],
     ['was stopped on purpose', 'exit 0'],
     ['was terminated before it could handle the signal', 'kill -TERM $$'],
   ] as const) {
-    it(`does not restart a server that ${why}`, async () => {
+    it(`does not restart a server that ${reason}`, async () => {
       start(program);
       await eventually('the process to exit', () => log.count(/will not be restarted/) === 1);
       assert.equal(timers.pendingCount, 0);
@@ -75,24 +75,24 @@ describe('the server starter', () => {
     // The lock file names an unknown process, as it would for a server in another container.
     fs.writeFileSync(path.join(directory, KERNEL_LOCK_NAME), 'somebody\n');
     start('exit 0');
-    for (let second = 0; second < 5; second += 1) timers.advance(60_000);
+    for (let minute = 0; minute < 5; minute += 1) timers.advance(60_000);
     assert.equal(log.count(/is in use by a process that is not visible/), 1);
-    assert.equal(runs(), 0);
+    assert.equal(startCount(), 0);
     lock.release();
     timers.advance(60_000);
-    await eventually('the server to start', () => runs() === 1);
+    await eventually('the server to start', () => startCount() === 1);
   });
 
   it('logs why it cannot start the server', async () => {
-    starter = new PeerStarter({
+    launcher = new ServerLauncher({
       directory,
       command: [path.join(directory, 'none')],
-      finalCodes: new Set(),
+      noRestartExitCodes: new Set(),
       timers,
       log,
-      onPeer: () => assert.fail(),
+      onServerProcess: () => assert.fail(),
     });
-    starter.start();
+    launcher.start();
     await eventually('the error', () => log.count(/cannot start the server: .*ENOENT/) === 1);
     assert.equal(timers.pendingCount, 1);
   });

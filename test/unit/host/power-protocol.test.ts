@@ -7,7 +7,7 @@ import {
   decodePowerMessage,
   OFF_MS_MAX,
   outcome,
-  plainCommand,
+  createCommand,
 } from '../../../firmware-host/host/power/protocol.ts';
 
 const OFF = { deed: 'off', sid: 2, forMs: 60_000, isNow: false, anyway: 4711 };
@@ -19,12 +19,12 @@ function decode(fields: object): object | null {
 describe('a power command', () => {
   it('decodes unchanged', () => {
     assert.deepEqual(decode(OFF), OFF);
-    assert.deepEqual(decode(plainCommand('status')), plainCommand('status'));
-    assert.deepEqual(decode(plainCommand('on', 0)), plainCommand('on', 0));
+    assert.deepEqual(decode(createCommand('status')), createCommand('status'));
+    assert.deepEqual(decode(createCommand('on', 0)), createCommand('on', 0));
   });
 
   it('is rejected with an invalid board, off time or action', () => {
-    for (const wrong of [
+    for (const invalid of [
       { deed: 'toggle' },
       { deed: undefined },
       { sid: -1 },
@@ -36,7 +36,7 @@ describe('a power command', () => {
       { forMs: Number.POSITIVE_INFINITY },
       { isNow: 'yes' },
     ]) {
-      assert.equal(decode({ ...OFF, ...wrong }), null, JSON.stringify(wrong));
+      assert.equal(decode({ ...OFF, ...invalid }), null, JSON.stringify(invalid));
     }
   });
 });
@@ -60,34 +60,34 @@ describe("a host agent's response", () => {
   });
 
   it('is busy only if it has the isBusy field, which released host agents omit', () => {
-    for (const mark of [{ isBusy: true }, { isBusy: 'yes' }, {}]) {
-      const sent = { type: 'outcome', outcome: { end: 'failed', text: 'No.', ...mark } };
+    for (const busyField of [{ isBusy: true }, { isBusy: 'yes' }, {}]) {
+      const sent = { type: 'outcome', outcome: { end: 'failed', text: 'No.', ...busyField } };
       assert.deepEqual(decodePowerMessage(new Map(Object.entries(sent))), {
         type: 'outcome',
-        outcome: outcome('failed', 'No.', { isBusy: mark.isBusy === true }),
+        outcome: outcome('failed', 'No.', { isBusy: busyField.isBusy === true }),
       });
     }
   });
 });
 
 describe('authorization', () => {
-  const own = { ownSid: 1, sid: 1 };
-  const other = { ownSid: 1, sid: 2 };
+  const localBoard = { ownSid: 1, sid: 1 };
+  const remoteBoard = { ownSid: 1, sid: 2 };
 
   it('allows a user to switch any board, but only the local one without a key', () => {
-    const person = { asker: 'person', deed: 'off' } as const;
-    assert.equal(denialReason({ ...person, ...other, hasKey: true }), null);
-    assert.equal(denialReason({ ...person, ...own, hasKey: false }), null);
+    const user = { requester: 'person', deed: 'off' } as const;
+    assert.equal(denialReason({ ...user, ...remoteBoard, hasKey: true }), null);
+    assert.equal(denialReason({ ...user, ...localBoard, hasKey: false }), null);
     assert.match(
-      denialReason({ ...person, ...other, hasKey: false }) ?? '',
+      denialReason({ ...user, ...remoteBoard, hasKey: false }) ?? '',
       /cannot switch other boards/,
     );
   });
 
   it('allows only another host agent to request a shutdown, and only of this board', () => {
-    const host = { asker: 'host', deed: 'shutDown', hasKey: true } as const;
-    assert.equal(denialReason({ ...host, ...own }), null);
-    assert.notEqual(denialReason({ ...host, ...other }), null);
-    assert.notEqual(denialReason({ ...host, ...own, asker: 'person' }), null);
+    const host = { requester: 'host', deed: 'shutDown', hasKey: true } as const;
+    assert.equal(denialReason({ ...host, ...localBoard }), null);
+    assert.notEqual(denialReason({ ...host, ...remoteBoard }), null);
+    assert.notEqual(denialReason({ ...host, ...localBoard, requester: 'person' }), null);
   });
 });

@@ -19,17 +19,17 @@ import { Program } from '../../helpers/system/processes.ts';
  */
 async function shutDownWith(
   poweroff?: string,
-  isOurs = true,
+  canRestart = true,
 ): Promise<readonly [string, string, number]> {
   const lines = ['dataDir=/nowhere', 'picket.trial=true'];
   if (poweroff !== undefined) lines.push(`picket.host.poweroff=${poweroff}`);
   const { config } = loadConfig(lines.join('\n'), { file: 'zoo.cfg', readText: () => undefined });
   let stops = 0;
-  const peer: LocalServer = {
-    word: null,
+  const server: LocalServer = {
+    message: null,
     send: () => undefined,
-    restart: () => isOurs,
-    powerFails: () => undefined,
+    restart: () => canRestart,
+    notifyPowerFailure: () => undefined,
     stop: async () => {
       stops += 1;
     },
@@ -39,7 +39,7 @@ async function shutDownWith(
     clock: systemClock,
     log: new RecordingLog(),
     clusterKey: undefined,
-    peer,
+    server,
   };
   const { end, text } = await shutDown(context);
   return [end, text, stops];
@@ -64,7 +64,7 @@ describe('shutting the board down', () => {
 
   it('restarts the server if the program fails', async () => {
     const directory = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-shut-down-'));
-    const runs = path.join(directory, 'runs');
+    const pidFile = path.join(directory, 'runs');
     const lines = [`dataDir=${directory}`, 'picket.trial=true', 'picket.host.poweroff=false'];
     const { config } = loadConfig(lines.join('\n'), { file: 'zoo.cfg' });
     const contexts: HostContext[] = [];
@@ -73,15 +73,15 @@ describe('shutting the board down', () => {
       clusterKey: undefined,
       clock: systemClock,
       log: new RecordingLog(),
-      command: ['sh', '-c', `echo $$ >> ${runs}; exec sleep 60`],
-      finalCodes: new Set([0]),
-      parts: (context) => {
+      command: ['sh', '-c', `echo $$ >> ${pidFile}; exec sleep 60`],
+      noRestartExitCodes: new Set([0]),
+      components: (context) => {
         contexts.push(context);
         return [];
       },
     });
     const pids = (): string[] => {
-      return fs.existsSync(runs) ? fs.readFileSync(runs, 'utf8').trim().split('\n') : [];
+      return fs.existsSync(pidFile) ? fs.readFileSync(pidFile, 'utf8').trim().split('\n') : [];
     };
     await host.start();
     try {
@@ -105,11 +105,11 @@ describe('shutting the board down', () => {
 
 describe('the liveness probe', () => {
   it('succeeds with an open port and with a closed one', async () => {
-    const open = await RawServer.listen();
-    const machine = await createLivenessProbe({ host: 'localhost', port: open.port });
-    assert.equal(await machine.isReachable(), true);
-    await open.close();
-    assert.equal(await machine.isReachable(), true);
+    const listener = await RawServer.listen();
+    const probe = await createLivenessProbe({ host: 'localhost', port: listener.port });
+    assert.equal(await probe.isReachable(), true);
+    await listener.close();
+    assert.equal(await probe.isReachable(), true);
   });
 
   it('fails if the machine is unreachable', {
@@ -121,7 +121,7 @@ describe('the liveness probe', () => {
       const machine = await createLivenessProbe({ host: '127.0.0.1', port: 4888 });
       console.log('reachable', await machine.isReachable());`;
     const node = [process.execPath, '--input-type=module', '-e', script];
-    const output = await new Program('unshare', ['--net', ...node]).succeeded(20_000);
+    const output = await new Program('unshare', ['--net', ...node]).awaitSuccess(20_000);
     assert.match(output, /^reachable false$/m);
   });
 });

@@ -10,13 +10,13 @@ import { afterEach, beforeEach, describe, it } from 'node:test';
 import type { HostContext, LocalServer } from '../../../firmware-host/host/component.ts';
 import { Confirmations } from '../../../firmware-host/host/power/confirmations.ts';
 import { PowerDispatcher } from '../../../firmware-host/host/power/dispatcher.ts';
-import { OffTimes } from '../../../firmware-host/host/power/off-times.ts';
+import { RestoreScheduler } from '../../../firmware-host/host/power/off-times.ts';
 import {
   outcome,
   type PowerAction,
   type PowerCommand,
   type PowerOutcome,
-  plainCommand,
+  createCommand,
 } from '../../../firmware-host/host/power/protocol.ts';
 import { RelayBank } from '../../../firmware-host/host/power/relay-bank.ts';
 import { RemoteAgents } from '../../../firmware-host/host/power/remote-agents.ts';
@@ -24,13 +24,13 @@ import type { BoardProbeResult } from '../../../firmware-host/host/power/switch-
 import { POWER_TIMEOUTS, pause } from '../../../firmware-host/host/power/switch-context.ts';
 import type { Relay } from '../../../firmware-host/relays/relay.ts';
 import { loadConfig } from '../../../node/config/load-config.ts';
-import { RecordingLog, turns } from '../../helpers/net/ports.ts';
+import { RecordingLog, runIterations } from '../../helpers/net/ports.ts';
 import { VirtualClock } from '../../helpers/sim/virtual-time.ts';
 
 /** The time from power-on until the server responds. */
 const BOOT_MS = 1000;
 /** ZooKeeper servers take this long to notice that a board is offline. */
-const MISS_MS = 10_000;
+const DETECTION_MS = 10_000;
 const STEP_MS = 50;
 const CYCLE_NOW = { forMs: 5000, isNow: true };
 const KEY = Buffer.from('the key of these boards');
@@ -40,7 +40,7 @@ class SwitchedBoard {
   readonly clock = new VirtualClock();
   /** When the relay was switched, and how. */
   readonly switches: (readonly [number, 'on' | 'off'])[] = [];
-  run = 1;
+  incarnation = 1;
   /** How long it keeps responding after a shutdown request. */
   haltsAfterMs = 3000;
   shutDownMs: number | null = null;
@@ -50,7 +50,7 @@ class SwitchedBoard {
   private hasPower = true;
   private bootedMs = 0;
   /** When the other servers notice the outage, unless the board is back by then. */
-  private missedMs = 0;
+  private detectedAtMs = 0;
   private readonly isInverted: boolean;
 
   constructor(isInverted = false) {
@@ -70,12 +70,12 @@ class SwitchedBoard {
   };
 
   /** Switches the power, as the relay or a user would. */
-  power(hasPower: boolean): void {
+  setPower(hasPower: boolean): void {
     if (hasPower === this.hasPower) return;
     this.hasPower = hasPower;
-    if (!hasPower) this.missedMs = this.clock.nowMs() + MISS_MS;
+    if (!hasPower) this.detectedAtMs = this.clock.nowMs() + DETECTION_MS;
     else this.bootedMs = this.clock.nowMs() + BOOT_MS;
-    if (hasPower) this.run += 1;
+    if (hasPower) this.incarnation += 1;
     this.shutDownMs = null;
   }
 
@@ -85,18 +85,18 @@ class SwitchedBoard {
   }
 
   get commands(): string[] {
-    return this.switches.map(([, to]) => to);
+    return this.switches.map(([, state]) => state);
   }
 
   probe(): BoardProbeResult {
     const nowMs = this.clock.nowMs();
-    const answers = this.hasPower && nowMs >= this.bootedMs && this.shutDownMs === null;
-    return { answers, isOnline: answers || nowMs < this.missedMs, offline: [] };
+    const isResponding = this.hasPower && nowMs >= this.bootedMs && this.shutDownMs === null;
+    return { isResponding, isOnline: isResponding || nowMs < this.detectedAtMs, offline: [] };
   }
 
-  private switch(to: 'on' | 'off'): void {
-    this.switches.push([this.clock.nowMs(), to]);
-    this.power((to === 'on') !== this.isInverted);
+  private switch(state: 'on' | 'off'): void {
+    this.switches.push([this.clock.nowMs(), state]);
+    this.setPower((state === 'on') !== this.isInverted);
   }
 }
 
@@ -109,22 +109,22 @@ describe('switching a board', () => {
 
   afterEach(() => fs.rmSync(directory, { recursive: true }));
 
-  function dispatcherFor(board: SwitchedBoard): PowerDispatcher {
+  function createDispatcher(board: SwitchedBoard): PowerDispatcher {
     const { clock, relay } = board;
     const log = new RecordingLog();
     const text = `dataDir=${directory}\npicket.trial=true`;
     const { config } = loadConfig(text, { file: 'zoo.cfg', readText: () => undefined });
-    const peer: LocalServer = {
-      word: null,
+    const server: LocalServer = {
+      message: null,
       send: () => undefined,
-      powerFails: () => undefined,
+      notifyPowerFailure: () => undefined,
       stop: async () => undefined,
       restart: () => false,
     };
-    const context: HostContext = { config, clock, log, clusterKey: KEY, peer };
+    const context: HostContext = { config, clock, log, clusterKey: KEY, server };
     const restore = (): Promise<void> => relay.on();
-    const others = new RemoteAgents({ sid: 1, key: KEY, addresses: new Map(), timers: clock });
-    others.request = async () => {
+    const agents = new RemoteAgents({ sid: 1, key: KEY, addresses: new Map(), timers: clock });
+    agents.request = async () => {
       board.shutDownMs = clock.nowMs();
       return outcome('done', 'Board 2 is shutting down.');
     };
@@ -132,16 +132,16 @@ describe('switching a board', () => {
       ownSid: 1,
       clock,
       relays: new RelayBank(new Map([[2, async () => relay]])),
-      times: new OffTimes({ directory, clock, log, restore }),
+      scheduler: new RestoreScheduler({ directory, clock, log, restore }),
       confirmations: new Confirmations(clock),
       ensemble: {
         checkSpare: async () => ({ isSpare: true, text: 'Yes.' }),
         probe: async () => board.probe(),
       },
-      others,
+      agents,
       createLivenessProbe: async () => ({ isReachable: async () => board.isUp }),
-      brokerOn: async () => board.broker,
-      incarnationOf: () => `run ${board.run}`,
+      findBrokerOnBoard: async () => board.broker,
+      incarnationOf: () => `run ${board.incarnation}`,
       timeouts: POWER_TIMEOUTS,
     });
   }
@@ -150,37 +150,37 @@ describe('switching a board', () => {
   function start(
     dispatcher: PowerDispatcher,
     board: SwitchedBoard,
-    deed: PowerAction,
-    more: Partial<PowerCommand> = {},
+    action: PowerAction,
+    overrides: Partial<PowerCommand> = {},
   ) {
-    const ends: PowerOutcome[] = [];
+    const outcomes: PowerOutcome[] = [];
     const lines: string[] = [];
-    const asked = { ...plainCommand(deed, 2), forMs: 600_000, ...more };
+    const command = { ...createCommand(action, 2), forMs: 600_000, ...overrides };
     void dispatcher
-      .execute(asked, 'person', (line) => lines.push(line))
-      .then((end) => ends.push(end));
+      .execute(command, 'person', (line) => lines.push(line))
+      .then((end) => outcomes.push(end));
     const end = async (): Promise<PowerOutcome> => {
-      await pass(board, 300_000, () => ends.length > 0);
-      assert.ok(ends[0] !== undefined, 'the command did not complete');
-      return ends[0];
+      await advance(board, 300_000, () => outcomes.length > 0);
+      assert.ok(outcomes[0] !== undefined, 'the command did not complete');
+      return outcomes[0];
     };
     return { lines, end };
   }
 
-  async function pass({ clock }: SwitchedBoard, ms: number, isOver = () => false): Promise<void> {
-    for (let elapsedMs = 0; elapsedMs < ms && !isOver(); elapsedMs += STEP_MS) {
-      await turns(2);
+  async function advance({ clock }: SwitchedBoard, ms: number, isDone = () => false): Promise<void> {
+    for (let elapsedMs = 0; elapsedMs < ms && !isDone(); elapsedMs += STEP_MS) {
+      await runIterations(2);
       clock.time.runFor(STEP_MS);
     }
   }
 
   /** Runs a command with `--now` to completion. */
-  function order(deed: PowerAction, forMs: number, board: SwitchedBoard): Promise<PowerOutcome> {
-    return start(dispatcherFor(board), board, deed, { forMs, isNow: true }).end();
+  function runNow(action: PowerAction, forMs: number, board: SwitchedBoard): Promise<PowerOutcome> {
+    return start(createDispatcher(board), board, action, { forMs, isNow: true }).end();
   }
 
   it('does not blame the wiring if the board is back before the others notice', async () => {
-    const { end, text } = await order('off', 5000, new SwitchedBoard());
+    const { end, text } = await runNow('off', 5000, new SwitchedBoard());
     assert.deepEqual(
       [end, text],
       ['done', 'Board 2 was off for 5 s. Its power is being restored.'],
@@ -189,118 +189,118 @@ describe('switching a board', () => {
 
   it('does not blame the wiring if the board was plugged in again by hand', async () => {
     const board = new SwitchedBoard();
-    void pause(board.clock, 3000).then(() => board.power(true));
-    const { end, text } = await order('off', 600_000, board);
+    void pause(board.clock, 3000).then(() => board.setPower(true));
+    const { end, text } = await runNow('off', 600_000, board);
     assert.equal(end, 'done', text);
     assert.match(text, /already has power again: its server has restarted/);
   });
 
   it('detects an inverted contact before the off timer would cut the power', async () => {
     const board = new SwitchedBoard(true);
-    const { end, text } = await order('off', 5000, board);
+    const { end, text } = await runNow('off', 5000, board);
     assert.equal(end, 'failed');
     assert.match(text, /contact is inverted/);
     board.clock.time.runFor(60_000);
     assert.deepEqual(
-      board.switches.map(([, to]) => to),
+      board.switches.map(([, state]) => state),
       ['off'],
     );
-    assert.equal(board.run, 1);
+    assert.equal(board.incarnation, 1);
   });
 
   it('counts the time of a cycle from the cut', async () => {
     const board = new SwitchedBoard();
-    const { end, text } = await order('cycle', 5000, board);
+    const { end, text } = await runNow('cycle', 5000, board);
     assert.equal(end, 'done', text);
-    const [[cutMs = 0] = [], [backMs = 0] = []] = board.switches;
-    assert.ok(backMs - cutMs >= 5000 && backMs - cutMs < 5500, `off for ${backMs - cutMs} ms`);
+    const [[cutMs = 0] = [], [restoredMs = 0] = []] = board.switches;
+    assert.ok(restoredMs - cutMs >= 5000 && restoredMs - cutMs < 5500, `off for ${restoredMs - cutMs} ms`);
   });
 
   it('retries the cut of a halted board', async () => {
     const board = new SwitchedBoard();
     board.refusesUntilMs = 25_000;
-    const { end, text } = await start(dispatcherFor(board), board, 'off').end();
+    const { end, text } = await start(createDispatcher(board), board, 'off').end();
     assert.equal(end, 'done', text);
     assert.deepEqual(board.commands, ['off']);
   });
 
   it('reports a board that stays halted, with a command that starts it', async () => {
     const board = new SwitchedBoard();
-    const dispatcher = dispatcherFor(board);
+    const dispatcher = createDispatcher(board);
     board.refusesUntilMs = 100_000;
     const { end, text } = await start(dispatcher, board, 'off').end();
     assert.equal(end, 'failed');
     assert.match(text, /^Board 2 is halted\. .*it is busy.*`picket power cycle 2 --now`/);
     board.refusesUntilMs = 0;
     assert.equal((await start(dispatcher, board, 'cycle', CYCLE_NOW).end()).end, 'done');
-    assert.equal(board.run, 2);
+    assert.equal(board.incarnation, 2);
   });
 
   it('cuts the power of a board that halts just before the time limit', async () => {
     const board = new SwitchedBoard();
-    board.haltsAfterMs = POWER_TIMEOUTS.downMsMax - 2000;
-    await start(dispatcherFor(board), board, 'off').end();
+    board.haltsAfterMs = POWER_TIMEOUTS.shutdownMsMax - 2000;
+    await start(createDispatcher(board), board, 'off').end();
     assert.deepEqual(board.commands, ['off']);
   });
 
   it('does not shut down a board whose relay would refuse, or depends on that board', async () => {
-    const [locked, hosting] = [new SwitchedBoard(), new SwitchedBoard()];
+    const [locked, brokerHost] = [new SwitchedBoard(), new SwitchedBoard()];
     locked.relay.checkOff = () => Promise.reject(new Error('it is locked'));
-    hosting.broker = 'mqtt://board2';
-    for (const [board, why] of [
+    brokerHost.broker = 'mqtt://board2';
+    for (const [board, pattern] of [
       [locked, /^Board 2 was not shut down: it is locked/],
-      [hosting, /^Board 2 was not shut down: .* mqtt:\/\/board2, which runs on that board/],
+      [brokerHost, /^Board 2 was not shut down: .* mqtt:\/\/board2, which runs on that board/],
     ] as const) {
-      assert.match((await start(dispatcherFor(board), board, 'off').end()).text, why);
+      assert.match((await start(createDispatcher(board), board, 'off').end()).text, pattern);
       assert.deepEqual([board.shutDownMs, board.commands], [null, []]);
     }
   });
 
   it('reports progress while a board keeps responding, and lets `on` cancel', async () => {
     const board = new SwitchedBoard();
-    const dispatcher = dispatcherFor(board);
+    const dispatcher = createDispatcher(board);
     board.haltsAfterMs = Number.POSITIVE_INFINITY;
     const off = start(dispatcher, board, 'off');
-    await pass(board, 25_000);
+    await advance(board, 25_000);
     const progress = off.lines.filter((line) => /To cancel, run `picket power on 2`/.test(line));
     assert.equal(progress.length, 2, off.lines.join('\n'));
     assert.match((await start(dispatcher, board, 'off').end()).text, /being switched.* To cancel/);
     assert.equal((await start(dispatcher, board, 'on').end()).end, 'done');
     assert.match((await off.end()).text, /^Canceled: the power was not cut\. .* cycle 2 --now/);
     assert.ok(board.clock.nowMs() < 30_000);
-    await pass(board, 1000);
+    await advance(board, 1000);
     board.clock.time.runFor(3_600_000);
     assert.deepEqual(board.commands, []);
   });
 
   it('restarts a board that has already halted when `on` cancels', async () => {
     const board = new SwitchedBoard();
-    const dispatcher = dispatcherFor(board);
+    const dispatcher = createDispatcher(board);
     start(dispatcher, board, 'off');
-    await pass(board, 5000);
+    await advance(board, 5000);
     const { end, text } = await start(dispatcher, board, 'on').end();
     assert.equal(end, 'done', text);
-    assert.deepEqual([board.commands, board.run], [['off', 'on'], 2]);
+    assert.deepEqual([board.commands, board.incarnation], [['off', 'on'], 2]);
   });
 
   it('lets `on` end a long cycle, but not before the board was off for five seconds', async () => {
     const board = new SwitchedBoard();
-    const dispatcher = dispatcherFor(board);
-    board.probe = () => ({ answers: board.isUp, isOnline: board.isUp, offline: [] });
+    const dispatcher = createDispatcher(board);
+    board.probe = () => ({ isResponding: board.isUp, isOnline: board.isUp, offline: [] });
     const cycle = start(dispatcher, board, 'cycle', { forMs: 3_600_000, isNow: true });
-    await pass(board, 1000);
+    await advance(board, 1000);
     assert.equal((await start(dispatcher, board, 'on').end()).end, 'done');
     assert.match((await cycle.end()).text, /^Canceled/);
-    const [[cutMs = 0] = [], [backMs = 0] = []] = board.switches;
-    assert.ok(backMs - cutMs >= 5000 && backMs - cutMs < 6000, `off for ${backMs - cutMs} ms`);
+    const [[cutMs = 0] = [], [restoredMs = 0] = []] = board.switches;
+    assert.ok(restoredMs - cutMs >= 5000 && restoredMs - cutMs < 6000, `off for ${restoredMs - cutMs} ms`);
   });
 
   it('reports progress while a server does not start, and lets `--now` take over', async () => {
     const board = new SwitchedBoard();
-    const dispatcher = dispatcherFor(board);
+    const dispatcher = createDispatcher(board);
     board.shutDownMs = 0;
     const on = start(dispatcher, board, 'on');
-    await pass(board, 15_000);
+    await advance(board, 15_000);
     assert.match(on.lines.join('\n'), /^After 10 s: waiting for server 2 to start/m);
     assert.equal((await start(dispatcher, board, 'cycle', CYCLE_NOW).end()).end, 'done');
     assert.match((await on.end()).text, /^Canceled/);

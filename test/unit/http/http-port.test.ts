@@ -12,19 +12,19 @@ import { HttpService } from '../../../node/http/http-service.ts';
 import type { HttpLimits } from '../../../node/http/limits.ts';
 import { Logins } from '../../../node/http/logins.ts';
 import { OriginGuard } from '../../../node/http/origin-guard.ts';
-import { digestOf } from '../../../node/sessions/authentication.ts';
+import { computeAuthDigest } from '../../../node/sessions/authentication.ts';
 import {
   type HttpCall,
   httpRequest,
-  loggedIn,
-  open,
+  withLogin,
+  openRequest,
   SUPER_LOGIN,
 } from '../../helpers/admin/admin-port.ts';
 import { eventually, ManualTimers, RawSocket, RecordingLog } from '../../helpers/net/ports.ts';
 import { until } from '../../helpers/system/processes.ts';
 
 const ANA = 'ana:pão com: queijo';
-const NODES_FETCH = { 'accept-language': '*', 'sec-fetch-mode': 'cors', 'user-agent': 'node' };
+const NODE_FETCH = { 'accept-language': '*', 'sec-fetch-mode': 'cors', 'user-agent': 'node' };
 const PROXIED = { 'x-forwarded-for': '127.0.0.1' };
 
 async function start(
@@ -45,11 +45,11 @@ async function start(
     streams.add(stream);
     stream.onClose(() => streams.delete(stream));
   };
-  const site = { handle: handle, isApiPath: (path: string) => path === '/probe' };
-  const config = { digestAlgorithm: 'sha1', superDigest: digestOf(SUPER_LOGIN, 'sha1') };
-  const logins = new Logins({ config, timers, isNamed: (id) => id === digestOf(ANA, 'sha1') });
-  const names = new OriginGuard(['board1.home.arpa', 'example.org'], ['Home.test']);
-  const load = async () => new HttpService({ site, logins, names, log, limits });
+  const site = { handle, isApiPath: (path: string) => path === '/probe' };
+  const config = { digestAlgorithm: 'sha1', superDigest: computeAuthDigest(SUPER_LOGIN, 'sha1') };
+  const logins = new Logins({ config, timers, isInAnyAcl: (id) => id === computeAuthDigest(ANA, 'sha1') });
+  const originGuard = new OriginGuard(['board1.home.arpa', 'example.org'], ['Home.test']);
+  const load = async () => new HttpService({ site, logins, originGuard, log, limits });
   const http = new HttpPort({ connectionsMax: 64, open: load, log, ...options });
   t.after(() => http.close());
   const { port } = await http.listen({ host: '127.0.0.1', port: 0, purpose: '', setting: '', log });
@@ -66,17 +66,17 @@ describe('the caller of an HTTP port', () => {
     assert.equal((await json({ headers: PROXIED })).address, '0.0.0.0');
     const bareProxy = await RawSocket.connect(port);
     bareProxy.write('GET / HTTP/1.0\r\n\r\n');
-    await bareProxy.closed();
+    await bareProxy.awaitClosed();
     assert.match(String(bareProxy.received), /"address":"0.0.0.0"/);
   });
 
   it('can log in only as a user named in an ACL', async (t) => {
     const { json, port } = await start(t);
     const authorization = Buffer.from(`digest ${ANA}`).toString('latin1');
-    for (const call of [loggedIn(ANA), { headers: { authorization } }]) {
+    for (const call of [withLogin(ANA), { headers: { authorization } }]) {
       assert.deepEqual((await json(call)).auth, [{ scheme: 'digest', auth: ANA }]);
     }
-    for (const call of [loggedIn('ana:typo'), { headers: { authorization: 'x509' } }]) {
+    for (const call of [withLogin('ana:typo'), { headers: { authorization: 'x509' } }]) {
       const { status, headers } = await httpRequest(port, '/', call);
       assert.deepEqual([status, headers['www-authenticate']], [401, undefined]);
     }
@@ -84,38 +84,38 @@ describe('the caller of an HTTP port', () => {
 
   it('can be the super user only over loopback, and elsewhere gets the generic error', async (t) => {
     const { json } = await start(t);
-    assert.equal((await json(loggedIn(SUPER_LOGIN))).isSuper, true);
-    assert.deepEqual(await json(loggedIn(SUPER_LOGIN, PROXIED)), await json(loggedIn('super:x')));
+    assert.equal((await json(withLogin(SUPER_LOGIN))).isSuper, true);
+    assert.deepEqual(await json(withLogin(SUPER_LOGIN, PROXIED)), await json(withLogin('super:x')));
   });
 
   it('gets ten failed logins a minute, which lock nobody else out', async (t) => {
     const { status, timers } = await start(t);
     for (let i = 0; i < 10; i += 1) {
-      assert.equal(await status(loggedIn(ANA, PROXIED)), 200);
-      assert.equal(await status(loggedIn(`ana:${i}`, { 'x-forwarded-for': `10.0.0.${i}` })), 401);
+      assert.equal(await status(withLogin(ANA, PROXIED)), 200);
+      assert.equal(await status(withLogin(`ana:${i}`, { 'x-forwarded-for': `10.0.0.${i}` })), 401);
     }
-    assert.equal(await status(loggedIn(ANA, PROXIED)), 429);
+    assert.equal(await status(withLogin(ANA, PROXIED)), 429);
     assert.equal(await status({ headers: PROXIED }), 200);
-    assert.equal(await status(loggedIn(ANA)), 200);
+    assert.equal(await status(withLogin(ANA)), 200);
     timers.advance(60_000);
-    assert.equal(await status(loggedIn(ANA, PROXIED)), 200);
+    assert.equal(await status(withLogin(ANA, PROXIED)), 200);
   });
 
   it('locks nobody out by repeating one wrong password', async (t) => {
     const { status } = await start(t);
-    for (let i = 0; i < 20; i += 1) assert.equal(await status(loggedIn('ana:typo')), 401);
-    assert.equal(await status(loggedIn(ANA)), 200);
+    for (let i = 0; i < 20; i += 1) assert.equal(await status(withLogin('ana:typo')), 401);
+    assert.equal(await status(withLogin(ANA)), 200);
   });
 
   it('gets errors as plain text in a browser, and as JSON in Java', async (t) => {
     const { port, json } = await start(t);
     const headers = { host: 'other.test', accept: 'text/html, */*' };
     const { error } = await json({ headers });
-    const shown = await httpRequest(port, '/', {
+    const browserResponse = await httpRequest(port, '/', {
       headers: { ...headers, 'accept-language': 'en' },
     });
-    assert.deepEqual([shown.status, shown.text], [421, `${error}\n`]);
-    assert.equal(shown.headers['content-type'], 'text/plain; charset=utf-8');
+    assert.deepEqual([browserResponse.status, browserResponse.text], [421, `${error}\n`]);
+    assert.equal(browserResponse.headers['content-type'], 'text/plain; charset=utf-8');
   });
 
   it('is rejected with a foreign host name or origin', async (t) => {
@@ -130,9 +130,9 @@ describe('the caller of an HTTP port', () => {
       [421, { 'x-forwarded-host': 'other.test' }],
       [200, { host: 'other.test' }, '/probe'],
       [421, { host: 'other.test', 'accept-language': '' }, '/probe'],
-      [200, { host: 'other.test', ...NODES_FETCH }, '/probe'],
-      [421, { host: 'other.test', ...NODES_FETCH, 'sec-fetch-site': 'same-origin' }, '/probe'],
-      [421, { host: 'other.test', ...NODES_FETCH, 'user-agent': 'Mozilla/5.0' }, '/probe'],
+      [200, { host: 'other.test', ...NODE_FETCH }, '/probe'],
+      [421, { host: 'other.test', ...NODE_FETCH, 'sec-fetch-site': 'same-origin' }, '/probe'],
+      [421, { host: 'other.test', ...NODE_FETCH, 'user-agent': 'Mozilla/5.0' }, '/probe'],
       [200, { host: 'home.test:8080', origin: 'http://home.test:8080' }],
       [403, { host: 'home.test:8080', origin: 'http://home.test:8123' }],
       [200, { ...PROXIED, origin: 'https://home.test:8123' }],
@@ -141,8 +141,8 @@ describe('the caller of an HTTP port', () => {
       [403, { 'sec-fetch-site': 'cross-site', 'sec-fetch-mode': 'no-cors' }],
       [200, { 'sec-fetch-site': 'cross-site', 'sec-fetch-mode': 'navigate' }],
     ];
-    for (const [wanted, headers, path] of cases) {
-      assert.equal(await status({ headers }, path), wanted, JSON.stringify(headers));
+    for (const [expected, headers, path] of cases) {
+      assert.equal(await status({ headers }, path), expected, JSON.stringify(headers));
     }
   });
 });
@@ -179,13 +179,13 @@ describe('an HTTP port', () => {
 
   it('sends events, and drops a subscriber that does not read them', async (t) => {
     const { port, status, streams } = await start(t, { streamsMax: 1, heldBytesMax: 2 ** 40 });
-    const reader = await open(port, '/live');
+    const reader = await openRequest(port, '/live');
     const [stream] = streams;
     assert.equal(await status({}, '/live'), 503);
     stream?.send('news', 'a\n\nb');
-    const wanted = ':\n\nevent: news\ndata: "a\\n\\nb"\n\n';
-    await eventually('the event', () => reader.readableLength >= wanted.length);
-    assert.equal(String(reader.read()), wanted);
+    const expected = ':\n\nevent: news\ndata: "a\\n\\nb"\n\n';
+    await eventually('the event', () => reader.readableLength >= expected.length);
+    assert.equal(String(reader.read()), expected);
     const event = Buffer.alloc(2 ** 20);
     for (let i = 0; i < 32; i += 1) stream?.write(event);
     await eventually('the stream to close', () => streams.size === 0);
@@ -206,23 +206,23 @@ describe('an HTTP port', () => {
   it('closes a connection whose headers never end', async (t) => {
     const socket = await RawSocket.connect((await start(t, { headersTimeoutMs: 50 })).port);
     socket.write('GET / HTTP/1.1\r\n');
-    await socket.closed();
+    await socket.awaitClosed();
     assert.match(String(socket.received), /^HTTP\/1.1 408/);
   });
 
   it('closes an idle connection, but not one that is waiting for its response', async (t) => {
     const { port, status } = await start(t, { idleTimeoutMs: 1000, headersTimeoutMs: 60_000 });
-    const silent = await RawSocket.connect(port);
+    const idleSocket = await RawSocket.connect(port);
     assert.equal(await status({}, '/slow'), 200);
-    await silent.closed();
+    await idleSocket.awaitClosed();
   });
 
   it('limits one address to half of its connections', async (t) => {
     const { port, status } = await start(t, {}, { connectionsMax: 4 });
     const call = { headers: { connection: 'keep-alive' } };
-    const readers = [await open(port, '/live', call), await open(port, '/live', call)];
-    const kept = readers.map(({ headers }) => headers.connection);
-    assert.deepEqual(kept, ['keep-alive', 'close']);
+    const readers = [await openRequest(port, '/live', call), await openRequest(port, '/live', call)];
+    const connectionHeaders = readers.map(({ headers }) => headers.connection);
+    assert.deepEqual(connectionHeaders, ['keep-alive', 'close']);
     await assert.rejects(status({}));
     for (const reader of readers) reader.destroy();
     await until('the port to accept requests again', 5000, () => status({}).catch(() => undefined));

@@ -34,7 +34,7 @@ test('reports the cause and position of a syntax error', () => {
 
 test('finds an error exactly when JSON.parse throws', () => {
   const pieces = ['{', '}', '[', ']', ',', ':', '"a"', '"', '\\', '-0.5e1', 'null', ' '];
-  const check = (text: string, more: number): void => {
+  const check = (text: string, depth: number): void => {
     let isValid = true;
     try {
       JSON.parse(text);
@@ -42,7 +42,7 @@ test('finds an error exactly when JSON.parse throws', () => {
       isValid = false;
     }
     assert.equal(jsonSyntaxError(text) === null, isValid, text);
-    if (more > 0) for (const piece of pieces) check(text + piece, more - 1);
+    if (depth > 0) for (const piece of pieces) check(text + piece, depth - 1);
   };
   for (const start of ['', '{"a":', '[{"a":1', '{"a":[]']) check(start, 3);
 });

@@ -5,7 +5,7 @@ import {
   decodeInstance,
   encodeInstance,
   isStored,
-  registrationOf,
+  parseRegistration,
 } from '../../../node/isos/service-instance.ts';
 
 test('without a uriSpec, the endpoint is built from address and port', () => {
@@ -49,23 +49,23 @@ test('a registration round-trips, so that renewals do not write', () => {
 
 test('a renewal replaces what 0.2.0 stored in a form that Java cannot read', () => {
   const payload = { '@class': 'a.Unknown' };
-  for (const sent of [
+  for (const registration of [
     { endpoint: 'http://pi3:80/items/{id}', data: {} },
     { endpoint: 'http://pi3:80/', data: { payload } },
   ]) {
-    const stored = JSON.parse(encodeInstance('/ISoS/a/b/c/i', sent, '0x1', 'a.B'));
-    assert.ok(isStored(stored, sent, 'a.B'));
+    const stored = JSON.parse(encodeInstance('/ISoS/a/b/c/i', registration, '0x1', 'a.B'));
+    assert.ok(isStored(stored, registration, 'a.B'));
     const old = {
       ...stored,
-      payload: sent.data.payload ?? null,
-      uriSpec: { parts: [{ value: sent.endpoint, variable: false }] },
+      payload: registration.data.payload ?? null,
+      uriSpec: { parts: [{ value: registration.endpoint, variable: false }] },
       isos: { lease: '0x1', data: {} },
     };
-    assert.equal(decodeInstance('i', old).endpoint, sent.endpoint);
-    assert.ok(!isStored(old, sent, 'a.B'));
+    assert.equal(decodeInstance('i', old).endpoint, registration.endpoint);
+    assert.ok(!isStored(old, registration, 'a.B'));
   }
 });
 
 test('a host with an umlaut is still accepted after many renewals', () => {
-  for (let i = 0; i < 30_000; i += 1) registrationOf({ endpoint: 'http://küche.local:80/' });
+  for (let i = 0; i < 30_000; i += 1) parseRegistration({ endpoint: 'http://küche.local:80/' });
 });

@@ -45,22 +45,22 @@ describe('connect', () => {
   });
 
   it('round-trips every field of a request', () => {
-    const old = { ...REQUEST, readOnly: false, hasReadOnly: false };
-    const bare = { ...old, password: null };
-    for (const request of [REQUEST, old, bare]) {
+    const legacy = { ...REQUEST, readOnly: false, hasReadOnly: false };
+    const withoutPassword = { ...legacy, password: null };
+    for (const request of [REQUEST, legacy, withoutPassword]) {
       const frame = encodeConnectRequest(request);
       assert.equal(frame.readInt32BE(), frame.length - 4);
       assert.deepEqual(decodeConnectRequest(frame.subarray(4)), request);
     }
     assert.equal(encodeConnectRequest(REQUEST).length, 4 + 45);
-    assert.equal(encodeConnectRequest(old).length, 4 + 44);
+    assert.equal(encodeConnectRequest(legacy).length, 4 + 44);
   });
 
   it('rejects a request truncated anywhere except before readOnly', () => {
     const frame = encodeConnectRequest(REQUEST).subarray(4);
     assertTrailingBytesIgnored(frame, decodeConnectRequest, [44]);
-    const cut = decodeConnectRequest(frame.subarray(0, 44));
-    assert.deepEqual(cut, { ...REQUEST, readOnly: false, hasReadOnly: false });
+    const truncated = decodeConnectRequest(frame.subarray(0, 44));
+    assert.deepEqual(truncated, { ...REQUEST, readOnly: false, hasReadOnly: false });
   });
 
   it('encodes a response byte for byte', () => {
@@ -79,9 +79,9 @@ describe('connect', () => {
     );
     assert.deepEqual(decodeConnectResponse(frame.subarray(4)), response);
     assertExactLengthRequired(frame.subarray(4), decodeConnectResponse, [36]);
-    const old = { ...response, hasReadOnly: false };
-    assert.equal(encodeConnectResponse(old).readInt32BE(), 36);
-    assert.deepEqual(decodeConnectResponse(encodeConnectResponse(old).subarray(4)), old);
+    const legacy = { ...response, hasReadOnly: false };
+    assert.equal(encodeConnectResponse(legacy).readInt32BE(), 36);
+    assert.deepEqual(decodeConnectResponse(encodeConnectResponse(legacy).subarray(4)), legacy);
   });
 
   it('encodes a refusal as timeout 0, session 0 and a password of zeros', () => {

@@ -6,7 +6,7 @@ import { FrameParser } from '../../../node/jute/frame-parser.ts';
 
 const FRAME_BYTES_MAX = 1_048_575;
 
-function framed(body: Uint8Array): Buffer {
+function addLengthPrefix(body: Uint8Array): Buffer {
   const length = Buffer.alloc(4);
   length.writeInt32BE(body.length);
   return Buffer.concat([length, body]);
@@ -21,13 +21,13 @@ function drain(parser: FrameParser): string[] {
 }
 
 const BODIES = ['', 'a', '', '', 'hello', 'x'.repeat(300), ''].map((text) => Buffer.from(text));
-const STREAM = Buffer.concat(BODIES.map(framed));
+const STREAM = Buffer.concat(BODIES.map(addLengthPrefix));
 const EXPECTED = BODIES.map((body) => body.toString('hex'));
 
 describe('frame parser', () => {
   it('returns the frames of one chunk as views of it', () => {
     const parser = new FrameParser(FRAME_BYTES_MAX);
-    const chunk = framed(Buffer.from('view'));
+    const chunk = addLengthPrefix(Buffer.from('view'));
     parser.push(chunk);
     const frame = parser.next();
     chunk[4] = 0x21;
@@ -58,14 +58,14 @@ describe('frame parser', () => {
   it('finds frames in one-byte chunks and counts the buffered bytes', () => {
     const parser = new FrameParser(FRAME_BYTES_MAX);
     const frames: string[] = [];
-    let returned = 0;
+    let consumedBytes = 0;
     for (let i = 0; i < STREAM.length; i += 1) {
       parser.push(STREAM.subarray(i, i + 1));
       for (const frame of drain(parser)) {
         frames.push(frame);
-        returned += 4 + frame.length / 2;
+        consumedBytes += 4 + frame.length / 2;
       }
-      assert.equal(parser.buffered, i + 1 - returned);
+      assert.equal(parser.buffered, i + 1 - consumedBytes);
     }
     assert.deepEqual(frames, EXPECTED);
   });
@@ -85,7 +85,7 @@ describe('frame parser', () => {
     for (let seed = 1; seed <= 60; seed += 1) {
       const prng = new Prng(seed);
       const bodies = Array.from({ length: 20 }, () => prng.bytes(prng.below(3000)));
-      const stream = Buffer.concat(bodies.map(framed));
+      const stream = Buffer.concat(bodies.map(addLengthPrefix));
       const parser = new FrameParser(FRAME_BYTES_MAX);
       const frames: string[] = [];
       for (let at = 0; at < stream.length; ) {
@@ -111,16 +111,16 @@ describe('frame parser', () => {
       const bytes = Buffer.alloc(8);
       bytes.writeInt32BE(length);
       parser.push(bytes);
-      const refusal = (error: unknown) =>
+      const isLengthError = (error: unknown) =>
         error instanceof JuteError && error.message === `Len error ${length}`;
-      assert.throws(() => parser.next(), refusal);
-      assert.throws(() => parser.next(), refusal);
+      assert.throws(() => parser.next(), isLengthError);
+      assert.throws(() => parser.next(), isLengthError);
     }
   });
 
   it('accepts a frame of exactly the limit', () => {
     const parser = new FrameParser(100);
-    parser.push(framed(Buffer.alloc(100)));
+    parser.push(addLengthPrefix(Buffer.alloc(100)));
     assert.equal(parser.next()?.length, 100);
   });
 
@@ -133,20 +133,20 @@ describe('frame parser', () => {
       assert.equal(parser.next(), null);
       parsers.push(parser);
     }
-    const grown = process.memoryUsage().arrayBuffers - before;
-    assert.ok(grown < 10 * FRAME_BYTES_MAX, `${grown} bytes for ${parsers.length} parsers`);
+    const growthBytes = process.memoryUsage().arrayBuffers - before;
+    assert.ok(growthBytes < 10 * FRAME_BYTES_MAX, `${growthBytes} bytes for ${parsers.length} parsers`);
   });
 
   it('copies a big frame in small chunks a bounded number of times', (t) => {
     const copied = { bytes: 0 };
     const { copy } = Buffer.prototype;
-    function counted(this: Buffer, target: Uint8Array, ...range: number[]): number {
+    function countingCopy(this: Buffer, target: Uint8Array, ...range: number[]): number {
       const bytes = copy.call(this, target, ...range);
       copied.bytes += bytes;
       return bytes;
     }
-    t.mock.method(Buffer.prototype, 'copy', counted);
-    const stream = framed(Buffer.alloc(FRAME_BYTES_MAX, 9));
+    t.mock.method(Buffer.prototype, 'copy', countingCopy);
+    const stream = addLengthPrefix(Buffer.alloc(FRAME_BYTES_MAX, 9));
     const parser = new FrameParser(FRAME_BYTES_MAX);
     for (let at = 0; at < stream.length; at += 16) {
       parser.push(stream.subarray(at, at + 16));

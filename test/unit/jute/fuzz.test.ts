@@ -78,14 +78,14 @@ describe('decoders throw only JuteError for fuzzed', () => {
     for (let seed = 1; seed <= 200; seed += 1) {
       const prng = new Prng(300 + seed);
       const parser = new FrameParser(64);
-      let arrived = 0;
+      let receivedBytes = 0;
       try {
         for (let i = 0; i < 50; i += 1) {
           const chunk = Buffer.from(prng.bytes(prng.below(40)));
           if (chunk.length >= 4) chunk.writeInt32BE(prng.below(80) - 2, 0);
-          arrived += chunk.length;
+          receivedBytes += chunk.length;
           parser.push(chunk);
-          while (parser.next() !== null) assert.ok(parser.buffered <= arrived);
+          while (parser.next() !== null) assert.ok(parser.buffered <= receivedBytes);
           assert.ok(parser.buffered < 4 + 64, 'less than one frame is left');
         }
       } catch (error) {

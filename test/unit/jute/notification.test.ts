@@ -28,40 +28,40 @@ test('a notification has the same bytes as in ZooKeeper', () => {
 });
 
 test('notifications from older peers are decoded', () => {
-  const of28 = { ...VOTE, version: 0, config: '' };
-  assert.deepEqual(decodeNotification(hex(HEAD)), of28);
-  const of40 = hex(`${HEAD} 0000000000000004 00000001`);
-  assert.deepEqual(decodeNotification(of40), { ...of28, peerEpoch: 4 });
-  const of44 = hex(`${HEAD} 0000000000000005 00000001 00000000`);
-  assert.deepEqual(decodeNotification(of44), { ...of28, version: 1 });
+  const legacyVote = { ...VOTE, version: 0, config: '' };
+  assert.deepEqual(decodeNotification(hex(HEAD)), legacyVote);
+  const body40 = hex(`${HEAD} 0000000000000004 00000001`);
+  assert.deepEqual(decodeNotification(body40), { ...legacyVote, peerEpoch: 4 });
+  const body44 = hex(`${HEAD} 0000000000000005 00000001 00000000`);
+  assert.deepEqual(decodeNotification(body44), { ...legacyVote, version: 1 });
 });
 
 test('a later version may append bytes after the config', () => {
-  const later = hex(`${HEAD} 0000000000000005 00000003 00000001 78 ffff`);
-  assert.deepEqual(decodeNotification(later), { ...VOTE, version: 3, config: 'x' });
+  const futureBody = hex(`${HEAD} 0000000000000005 00000003 00000001 78 ffff`);
+  assert.deepEqual(decodeNotification(futureBody), { ...VOTE, version: 3, config: 'x' });
 });
 
 test('an observer votes Long.MIN_VALUE in every field', () => {
-  const none = { ...NO_VOTE, state: PeerState.looking, electionEpoch: 1, version: 2, config: '' };
-  const bytes = encodeNotification(none);
+  const observerVote = { ...NO_VOTE, state: PeerState.looking, electionEpoch: 1, version: 2, config: '' };
+  const bytes = encodeNotification(observerVote);
   assert.equal(bytes.toString('hex', 4, 20), '80000000000000008000000000000000');
-  assert.deepEqual(decodeNotification(bytes), none);
+  assert.deepEqual(decodeNotification(bytes), observerVote);
 });
 
 test('an invalid notification is rejected', () => {
-  const good = encodeNotification(VOTE);
-  for (let size = 0; size < good.length; size += 1) {
+  const valid = encodeNotification(VOTE);
+  for (let size = 0; size < valid.length; size += 1) {
     if (size === 28 || size === 40) continue;
-    assert.throws(() => decodeNotification(good.subarray(0, size)), JuteError, `${size} bytes`);
+    assert.throws(() => decodeNotification(valid.subarray(0, size)), JuteError, `${size} bytes`);
   }
-  assert.throws(() => decodeNotification(Buffer.concat([good, Buffer.alloc(1)])), /trailing/);
-  const state = Buffer.from(good);
+  assert.throws(() => decodeNotification(Buffer.concat([valid, Buffer.alloc(1)])), /trailing/);
+  const state = Buffer.from(valid);
   state.writeInt32BE(4, 0);
   assert.throws(() => decodeNotification(state), /state 4/);
-  const epoch = Buffer.from(good);
+  const epoch = Buffer.from(valid);
   epoch.writeInt32BE(2 ** 21, 12);
   assert.throws(() => decodeNotification(epoch), /zxid/);
-  const length = Buffer.from(good);
+  const length = Buffer.from(valid);
   length.writeInt32BE(-2, 40);
   assert.throws(() => decodeNotification(length), JuteError);
 });
@@ -84,8 +84,8 @@ test('an initial message is complete only with its last byte', () => {
 
 test('several addresses, IPv6, no address, and an observer without a sid are decoded', () => {
   const text = Buffer.from('[fe80::1]:3888|board-2:3889');
-  const many = Buffer.concat([hex('ffffffffffff0001 0000000000000002 0000001b'), text]);
-  assert.deepEqual(readInitialMessage(many)?.addresses, [
+  const multiAddress = Buffer.concat([hex('ffffffffffff0001 0000000000000002 0000001b'), text]);
+  assert.deepEqual(readInitialMessage(multiAddress)?.addresses, [
     { host: 'fe80::1', port: 3888 },
     { host: 'board-2', port: 3889 },
   ]);

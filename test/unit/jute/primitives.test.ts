@@ -20,7 +20,7 @@ import {
 import { JuteWriter } from '../../../node/jute/writer.ts';
 import { assertExactLengthRequired, hex } from '../../helpers/net/jute.ts';
 
-function written(write: (writer: JuteWriter) => void): Buffer {
+function encode(write: (writer: JuteWriter) => void): Buffer {
   const writer = new JuteWriter(1);
   write(writer);
   return writer.take();
@@ -29,7 +29,7 @@ function written(write: (writer: JuteWriter) => void): Buffer {
 describe('jute primitives', () => {
   it('writes integers big-endian', () => {
     assert.deepEqual(
-      written((w) => w.int(1).int(-2).int(0x7fffffff)),
+      encode((w) => w.int(1).int(-2).int(0x7fffffff)),
       hex('00000001 fffffffe 7fffffff'),
     );
   });
@@ -37,12 +37,12 @@ describe('jute primitives', () => {
   it('round-trips every long that a double can represent', () => {
     const values = [0, 1, -1, -2, 2 ** 31, 2 ** 32, -(2 ** 32) - 1, 2 ** 53 - 1, -(2 ** 63)];
     for (const value of values) {
-      const bytes = written((w) => w.long(value));
+      const bytes = encode((w) => w.long(value));
       assert.equal(bytes.readBigInt64BE(), BigInt(value));
       assert.equal(new JuteReader(bytes).long(), value);
     }
     assert.deepEqual(
-      written((w) => w.long(2 ** 63)),
+      encode((w) => w.long(2 ** 63)),
       hex('7fffffff ffffffff'),
     );
   });
@@ -52,19 +52,19 @@ describe('jute primitives', () => {
     for (let i = 0; i < 2000; i += 1) {
       const value = prng.below(2 ** 21) * 2 ** 32 + prng.next();
       const signed = prng.oneIn(2) ? -value : value;
-      assert.equal(written((w) => w.long(signed)).readBigInt64BE(), BigInt(signed));
+      assert.equal(encode((w) => w.long(signed)).readBigInt64BE(), BigInt(signed));
     }
   });
 
   it('keeps all 64 bits of a session id', () => {
     const session = SessionId.fromBigInt(0xfedcba9876543210n);
-    const bytes = written((w) => w.session(session));
+    const bytes = encode((w) => w.session(session));
     assert.deepEqual(bytes, hex('fedcba98 76543210'));
     assert.ok(new JuteReader(bytes).session().equals(session));
   });
 
   it('distinguishes null from empty in strings, buffers and vectors', () => {
-    const bytes = written((w) => w.string(null).string('').buffer(null).buffer(Buffer.alloc(0)));
+    const bytes = encode((w) => w.string(null).string('').buffer(null).buffer(Buffer.alloc(0)));
     assert.deepEqual(bytes, hex('ffffffff 00000000 ffffffff 00000000'));
     const reader = new JuteReader(bytes);
     assert.equal(reader.stringOrNull(), null);
@@ -85,7 +85,7 @@ describe('jute primitives', () => {
 
   it('counts the bytes of a string, not its UTF-16 units', () => {
     for (const text of ['é', '日本', 'a\u{1f600}b', 'x'.repeat(1000)]) {
-      const bytes = written((w) => w.string(text));
+      const bytes = encode((w) => w.string(text));
       assert.equal(bytes.readInt32BE(), Buffer.byteLength(text));
       assert.equal(new JuteReader(bytes).string(), text);
     }
@@ -99,19 +99,19 @@ describe('jute primitives', () => {
   });
 
   it('rejects truncated input, negative lengths and invalid booleans', () => {
-    const refused = (text: string, read: (reader: JuteReader) => unknown) =>
+    const assertRejected = (text: string, read: (reader: JuteReader) => unknown) =>
       assert.throws(() => read(new JuteReader(hex(text))), JuteError);
-    refused('000000', (r) => r.int());
-    refused('00000000000000', (r) => r.long());
-    refused('', (r) => r.boolean());
-    refused('02', (r) => r.boolean());
-    refused('fffffffe', (r) => r.string());
-    refused('80000000', (r) => r.bufferOrNull());
-    refused('fffffffe', (r) => r.vectorLength(1));
-    refused('00000005 61626364', (r) => r.string());
-    refused('7fffffff 61626364', (r) => r.bufferOrNull());
-    refused('00', (r) => r.finish('test'));
-    refused('000000', (r) => r.peekInt());
+    assertRejected('000000', (r) => r.int());
+    assertRejected('00000000000000', (r) => r.long());
+    assertRejected('', (r) => r.boolean());
+    assertRejected('02', (r) => r.boolean());
+    assertRejected('fffffffe', (r) => r.string());
+    assertRejected('80000000', (r) => r.bufferOrNull());
+    assertRejected('fffffffe', (r) => r.vectorLength(1));
+    assertRejected('00000005 61626364', (r) => r.string());
+    assertRejected('7fffffff 61626364', (r) => r.bufferOrNull());
+    assertRejected('00', (r) => r.finish('test'));
+    assertRejected('000000', (r) => r.peekInt());
   });
 
   it('refuses a vector that cannot fit before it reads an item', () => {
@@ -168,7 +168,7 @@ const STAT: Stat = {
 
 describe('jute records', () => {
   it('encodes a Stat in 68 bytes', () => {
-    const bytes = written((w) => writeStat(w, STAT));
+    const bytes = encode((w) => writeStat(w, STAT));
     assert.equal(bytes.length, STAT_BYTES);
     assert.deepEqual(
       bytes,
@@ -181,25 +181,25 @@ describe('jute records', () => {
   it('decodes the open ACL to the shared instance, and round-trips other ACLs', () => {
     const open = hex('00000001 0000001f 00000005 776f726c64 00000006 616e796f6e65');
     assert.deepEqual(
-      written((w) => writeAclList(w, OPEN_ACL_UNSAFE)),
+      encode((w) => writeAclList(w, OPEN_ACL_UNSAFE)),
       open,
     );
     assert.equal(readAclList(new JuteReader(open)), OPEN_ACL_UNSAFE);
-    const equal = OPEN_ACL_UNSAFE.map((acl) => ({ ...acl }));
+    const equalAcl = OPEN_ACL_UNSAFE.map((acl) => ({ ...acl }));
     assert.deepEqual(
-      written((w) => writeAclList(w, equal)),
+      encode((w) => writeAclList(w, equalAcl)),
       open,
     );
     const other = [
       { perms: 1, id: { scheme: 'world', id: 'anyone' } },
       { perms: 31, id: { scheme: 'digest', id: 'bob:x=' } },
     ];
-    const bytes = written((w) => writeAclList(w, other));
+    const bytes = encode((w) => writeAclList(w, other));
     assert.deepEqual(readAclList(new JuteReader(bytes)), other);
     assert.equal(readAclList(new JuteReader(hex('ffffffff'))), null);
     assert.deepEqual(readAclList(new JuteReader(hex('00000000'))), []);
     assert.deepEqual(
-      written((w) => writeAclList(w, null)),
+      encode((w) => writeAclList(w, null)),
       hex('ffffffff'),
     );
   });
@@ -211,18 +211,18 @@ describe('jute records', () => {
       reader.finish('list');
     };
     assertExactLengthRequired(
-      written((w) => writeAclList(w, OPEN_ACL_UNSAFE)),
+      encode((w) => writeAclList(w, OPEN_ACL_UNSAFE)),
       decodeAcl,
     );
     assertExactLengthRequired(
-      written((w) => writeAclList(w, [{ perms: 1, id: { scheme: 'ip', id: '::1' } }])),
+      encode((w) => writeAclList(w, [{ perms: 1, id: { scheme: 'ip', id: '::1' } }])),
       decodeAcl,
     );
   });
 
   it('reads null lists of ids and strings as empty ones', () => {
     const ids = [{ scheme: 'ip', id: '127.0.0.1' }];
-    const bytes = written((w) => {
+    const bytes = encode((w) => {
       writeIds(w, ids);
       writeStrings(w, ['/a', '']);
     });

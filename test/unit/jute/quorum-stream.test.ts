@@ -16,16 +16,16 @@ import {
   READ_ACL,
   RecordingImage,
   SESSIONS,
-  sourceOf,
+  createSnapshotSource,
   TREE,
   znode,
 } from '../../helpers/net/quorum-samples.ts';
-import { processorMs } from '../../helpers/system/processor-time.ts';
+import { cpuTimeMs } from '../../helpers/system/processor-time.ts';
 
 const ZXID = makeZxid(2, 5);
 const PACKET_BYTES_MAX = 4096;
 
-function stream(from: 'leader' | 'learner' = 'leader'): QuorumStream {
+function createStream(from: 'leader' | 'learner' = 'leader'): QuorumStream {
   const newImage = () => new RecordingImage();
   return new QuorumStream({ from, packetBytesMax: PACKET_BYTES_MAX, newImage });
 }
@@ -38,11 +38,11 @@ function encode(messages: readonly ZabMessage[]): Buffer {
 
 function snapshotBytes(nodes = TREE, chunkBytes = 100): Buffer {
   const snap = encode([{ type: 'snap', zxid: ZXID, image: null }]);
-  return Buffer.concat([snap, ...snapshotChunks(sourceOf(nodes, ZXID), chunkBytes)]);
+  return Buffer.concat([snap, ...snapshotChunks(createSnapshotSource(nodes, ZXID), chunkBytes)]);
 }
 
 /** Pushes each chunk and collects the resulting messages. */
-function messagesOf(chunks: Iterable<Buffer>, parser = stream()): ZabMessage[] {
+function parseMessages(chunks: Iterable<Buffer>, parser = createStream()): ZabMessage[] {
   const messages: ZabMessage[] = [];
   for (const chunk of chunks) {
     parser.push(chunk);
@@ -51,18 +51,18 @@ function messagesOf(chunks: Iterable<Buffer>, parser = stream()): ZabMessage[] {
   return messages;
 }
 
-function* bytesOf(bytes: Buffer): Generator<Buffer> {
+function* singleByteChunks(bytes: Buffer): Generator<Buffer> {
   for (let at = 0; at < bytes.length; at += 1) yield bytes.subarray(at, at + 1);
 }
 
 /** A snapshot with messages before and after it. */
-const WITH_TREE = Buffer.concat([
+const SNAPSHOT_STREAM = Buffer.concat([
   encode(FROM_LEADER.slice(0, 3)),
   snapshotBytes(),
   encode(FROM_LEADER.slice(3)),
 ]);
 
-function assertWithTree(messages: readonly ZabMessage[]): void {
+function assertSnapshotStream(messages: readonly ZabMessage[]): void {
   const snap = messages[3];
   assert.ok(snap?.type === 'snap');
   assert.equal(snap.zxid, ZXID);
@@ -74,10 +74,10 @@ function assertWithTree(messages: readonly ZabMessage[]): void {
 }
 
 test('a stream parses in one piece, byte by byte, and split in two at any offset', () => {
-  assertWithTree(messagesOf([WITH_TREE]));
-  assertWithTree(messagesOf(bytesOf(WITH_TREE)));
-  for (let at = 0; at <= WITH_TREE.length; at += 1) {
-    assertWithTree(messagesOf([WITH_TREE.subarray(0, at), WITH_TREE.subarray(at)]));
+  assertSnapshotStream(parseMessages([SNAPSHOT_STREAM]));
+  assertSnapshotStream(parseMessages(singleByteChunks(SNAPSHOT_STREAM)));
+  for (let at = 0; at <= SNAPSHOT_STREAM.length; at += 1) {
+    assertSnapshotStream(parseMessages([SNAPSHOT_STREAM.subarray(0, at), SNAPSHOT_STREAM.subarray(at)]));
   }
 });
 
@@ -85,18 +85,18 @@ test('a stream parses with random chunk boundaries', () => {
   const prng = new Prng(3);
   for (let round = 0; round < 300; round += 1) {
     const chunks: Buffer[] = [];
-    for (let at = 0; at < WITH_TREE.length; ) {
+    for (let at = 0; at < SNAPSHOT_STREAM.length; ) {
       const end = at + 1 + prng.below(200);
-      chunks.push(WITH_TREE.subarray(at, end));
+      chunks.push(SNAPSHOT_STREAM.subarray(at, end));
       at = end;
     }
-    assertWithTree(messagesOf(chunks));
+    assertSnapshotStream(parseMessages(chunks));
   }
 });
 
 test("a learner's stream parses byte by byte", () => {
-  const parser = stream('learner');
-  assert.deepEqual(messagesOf(bytesOf(encode(FROM_LEARNER)), parser), FROM_LEARNER);
+  const parser = createStream('learner');
+  assert.deepEqual(parseMessages(singleByteChunks(encode(FROM_LEARNER)), parser), FROM_LEARNER);
   assert.equal(parser.buffered, 0);
 });
 
@@ -108,11 +108,11 @@ test('later input does not overwrite earlier messages', () => {
   const chunks = Array.from({ length: Math.ceil(bytes.length / 33) }, (_, i) =>
     bytes.subarray(i * 33, (i + 1) * 33),
   );
-  assert.deepEqual(messagesOf(chunks), proposals);
+  assert.deepEqual(parseMessages(chunks), proposals);
 });
 
 test('null and empty data stay distinct, and equal ACLs are shared', () => {
-  const [snap] = messagesOf([snapshotBytes()]);
+  const [snap] = parseMessages([snapshotBytes()]);
   assert.ok(snap?.type === 'snap' && snap.image instanceof RecordingImage);
   const [root, zookeeper, a, , b] = snap.image.nodes;
   assert.equal(root?.data, null);
@@ -122,7 +122,7 @@ test('null and empty data stay distinct, and equal ACLs are shared', () => {
 });
 
 test('a znode holds no more memory than its data', () => {
-  const [snap] = messagesOf([snapshotBytes()]);
+  const [snap] = parseMessages([snapshotBytes()]);
   assert.ok(snap?.type === 'snap' && snap.image instanceof RecordingImage);
   for (const { data } of snap.image.nodes) assert.equal(data?.buffer.byteLength, data?.byteLength);
 });
@@ -135,7 +135,7 @@ test('an ACL that is missing from the map denies all access', () => {
   const at = bytes.lastIndexOf(Buffer.from('data of /a')) + 'data of /a'.length;
   assert.equal(bytes.readInt32BE(at + 4), 1);
   bytes.writeInt32BE(2, at + 4);
-  const [snap] = messagesOf([bytes]);
+  const [snap] = parseMessages([bytes]);
   assert.ok(snap?.type === 'snap' && snap.image instanceof RecordingImage);
   assert.deepEqual(snap.image.nodes[1]?.acl, denyAll);
 });
@@ -158,12 +158,12 @@ test('the tree is passed to the sink while it arrives', () => {
 
 test('an oversized packet is rejected as soon as its length is known', () => {
   const large: ZabMessage = { type: 'proposal', zxid: 1, txn: Buffer.alloc(PACKET_BYTES_MAX) };
-  assert.throws(() => messagesOf([encode([large]).subarray(0, 16)]), /QuorumPacket of 4112 bytes/);
+  assert.throws(() => parseMessages([encode([large]).subarray(0, 16)]), /QuorumPacket of 4112 bytes/);
   const ids = Buffer.alloc(20 + PACKET_BYTES_MAX);
   ids.writeInt32BE(3, 0);
   ids.writeInt32BE(-1, 12);
   ids.writeInt32BE(0x7fffffff, 16);
-  assert.throws(() => messagesOf(bytesOf(ids)), /QuorumPacket of/);
+  assert.throws(() => parseMessages(singleByteChunks(ids)), /QuorumPacket of/);
 });
 
 test('negative lengths are refused', () => {
@@ -171,12 +171,12 @@ test('negative lengths are refused', () => {
   for (const at of [12, 16]) {
     const bad = Buffer.from(bytes);
     bad.writeInt32BE(-2, at);
-    assert.throws(() => messagesOf([bad]), JuteError);
+    assert.throws(() => parseMessages([bad]), JuteError);
   }
 });
 
 test('a failed stream cannot be read again', () => {
-  const parser = stream();
+  const parser = createStream();
   parser.push(Buffer.alloc(64, 0xff));
   assert.throws(() => parser.next(), JuteError);
   assert.throws(() => parser.next(), /not read again/);
@@ -184,22 +184,22 @@ test('a failed stream cannot be read again', () => {
 
 test('a snapshot with a bad signature, no root or invalid paths is rejected', () => {
   const bytes = snapshotBytes();
-  const wrong = Buffer.from(bytes);
-  wrong.write('BenWasGone', wrong.length - 10);
-  assert.throws(() => messagesOf([wrong]), /BenWasGone/);
-  assert.throws(() => messagesOf([snapshotBytes([])]), /no root/);
-  assert.throws(() => messagesOf([snapshotBytes([znode('/a')])]), /path "\/a"/);
-  assert.throws(() => messagesOf([snapshotBytes([znode('/'), znode('a')])]), /path "a"/);
-  assert.throws(() => messagesOf([snapshotBytes([znode('/'), znode('/a/')])]), /path "\/a\/"/);
+  const badSignature = Buffer.from(bytes);
+  badSignature.write('BenWasGone', badSignature.length - 10);
+  assert.throws(() => parseMessages([badSignature]), /BenWasGone/);
+  assert.throws(() => parseMessages([snapshotBytes([])]), /no root/);
+  assert.throws(() => parseMessages([snapshotBytes([znode('/a')])]), /path "\/a"/);
+  assert.throws(() => parseMessages([snapshotBytes([znode('/'), znode('a')])]), /path "a"/);
+  assert.throws(() => parseMessages([snapshotBytes([znode('/'), znode('/a/')])]), /path "\/a\/"/);
 });
 
 test('an error from the image propagates out of the stream', () => {
-  class Refusing extends RecordingImage {
+  class FailingImage extends RecordingImage {
     override addNode(): void {
       throw new Error('no more room');
     }
   }
-  const newImage = () => new Refusing();
+  const newImage = () => new FailingImage();
   const parser = new QuorumStream({ from: 'leader', packetBytesMax: PACKET_BYTES_MAX, newImage });
   parser.push(snapshotBytes());
   assert.throws(() => parser.next(), /no more room/);
@@ -208,12 +208,12 @@ test('an error from the image propagates out of the stream', () => {
 test('corrupted bytes cause at most a JuteError', () => {
   const prng = new Prng(1);
   for (let round = 0; round < 3000; round += 1) {
-    const bytes = Buffer.from(WITH_TREE);
-    for (let hits = 1 + prng.below(4); hits > 0; hits -= 1) {
+    const bytes = Buffer.from(SNAPSHOT_STREAM);
+    for (let corruptions = 1 + prng.below(4); corruptions > 0; corruptions -= 1) {
       bytes[prng.below(bytes.length)] = prng.below(256);
     }
     try {
-      messagesOf([bytes]);
+      parseMessages([bytes]);
     } catch (error) {
       assert.ok(error instanceof JuteError, String(error));
     }
@@ -225,19 +225,19 @@ test('a large packet in single bytes takes linear time', () => {
   const message: ZabMessage = { type: 'proposal', zxid: 1, txn: Buffer.alloc(length) };
   const newImage = () => new RecordingImage();
   const parser = new QuorumStream({ from: 'leader', packetBytesMax: 2 * length, newImage });
-  const begin = processorMs();
-  assert.deepEqual(messagesOf(bytesOf(encode([message])), parser), [message]);
+  const startedMs = cpuTimeMs();
+  assert.deepEqual(parseMessages(singleByteChunks(encode([message])), parser), [message]);
   // Quadratic copying takes minutes here, linear a fraction of a second.
-  assert.ok(processorMs() - begin < 5000);
+  assert.ok(cpuTimeMs() - startedMs < 5000);
 });
 
 test('the snapshot source is closed on completion and on abort', () => {
-  const whole = sourceOf(TREE, ZXID);
-  for (const chunk of snapshotChunks(whole)) assert.ok(chunk.length > 0);
-  assert.equal(whole.closed, 1);
-  const part = sourceOf(TREE, ZXID);
-  const chunks = snapshotChunks(part, 10);
+  const completedSource = createSnapshotSource(TREE, ZXID);
+  for (const chunk of snapshotChunks(completedSource)) assert.ok(chunk.length > 0);
+  assert.equal(completedSource.closed, 1);
+  const abortedSource = createSnapshotSource(TREE, ZXID);
+  const chunks = snapshotChunks(abortedSource, 10);
   chunks.next();
   chunks.return();
-  assert.equal(part.closed, 1);
+  assert.equal(abortedSource.closed, 1);
 });

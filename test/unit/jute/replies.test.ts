@@ -17,7 +17,7 @@ const HEADER = '00000009 0000000300000005 00000000';
 const STAT_HEX = `0000000200000011 0000000200000012 0000018bcfe5687b 0000018bcfe569c8
   00000007 ffffffff 00000009 fffffffb00000006 0000000b 0000000c 0000000200000013`;
 
-function frameOf(write: (writer: JuteWriter) => void): Buffer {
+function encodeFrame(write: (writer: JuteWriter) => void): Buffer {
   const writer = new JuteWriter();
   write(writer);
   const frame = writer.take();
@@ -31,57 +31,57 @@ function assertReply<T>(frame: Buffer, decode: (reader: JuteReader) => T, expect
   assert.deepEqual(decoder.decodeReplyHeader(reader), { xid: 9, zxid: ZXID, err: 0 });
   assert.deepEqual(decode(reader), expected);
   assertExactLengthRequired(frame, (bytes) => {
-    const cut = new JuteReader(bytes);
-    decoder.decodeReplyHeader(cut);
-    decode(cut);
+    const truncated = new JuteReader(bytes);
+    decoder.decodeReplyHeader(truncated);
+    decode(truncated);
   });
 }
 
 describe('replies', () => {
   it('writes an error and a plain success as a header', () => {
-    const failed = frameOf((w) => replies.writeHeaderReply(w, 9, ZXID, -101));
+    const failed = encodeFrame((w) => replies.writeHeaderReply(w, 9, ZXID, -101));
     assert.deepEqual(failed, hex('00000009 0000000300000005 ffffff9b'));
-    const ping = frameOf((w) => replies.writeHeaderReply(w, -2, ZXID, 0));
+    const ping = encodeFrame((w) => replies.writeHeaderReply(w, -2, ZXID, 0));
     assert.deepEqual(ping, hex('fffffffe 0000000300000005 00000000'));
-    const done = frameOf((w) => replies.writeHeaderReply(w, 9, ZXID, 0));
-    assertReply(done, decoder.decodeEmptyReply, undefined);
+    const success = encodeFrame((w) => replies.writeHeaderReply(w, 9, ZXID, 0));
+    assertReply(success, decoder.decodeEmptyReply, undefined);
   });
 
   it('writes records that hold a path, a Stat or both', () => {
-    const path = frameOf((w) => replies.writePathReply(w, 9, ZXID, '/a'));
+    const path = encodeFrame((w) => replies.writePathReply(w, 9, ZXID, '/a'));
     assert.deepEqual(path, hex(`${HEADER} 00000002 2f61`));
     assertReply(path, decoder.decodePathReply, '/a');
 
-    const created = frameOf((w) => replies.writeCreate2Reply(w, 9, ZXID, '/a', STAT));
+    const created = encodeFrame((w) => replies.writeCreate2Reply(w, 9, ZXID, '/a', STAT));
     assert.deepEqual(created, hex(`${HEADER} 00000002 2f61 ${STAT_HEX}`));
     assertReply(created, decoder.decodeCreate2Reply, { path: '/a', stat: STAT });
 
-    const stat = frameOf((w) => replies.writeStatReply(w, 9, ZXID, STAT));
+    const stat = encodeFrame((w) => replies.writeStatReply(w, 9, ZXID, STAT));
     assert.deepEqual(stat, hex(`${HEADER} ${STAT_HEX}`));
     assertReply(stat, decoder.decodeStatReply, STAT);
   });
 
   it('writes the replies to reads', () => {
-    const data = frameOf((w) => replies.writeGetDataReply(w, 9, ZXID, hex('0a0b'), STAT));
+    const data = encodeFrame((w) => replies.writeGetDataReply(w, 9, ZXID, hex('0a0b'), STAT));
     assert.deepEqual(data, hex(`${HEADER} 00000002 0a0b ${STAT_HEX}`));
     assertReply(data, decoder.decodeGetDataReply, { data: hex('0a0b'), stat: STAT });
-    const none = frameOf((w) => replies.writeGetDataReply(w, 9, ZXID, null, STAT));
-    assertReply(none, decoder.decodeGetDataReply, { data: null, stat: STAT });
+    const nullData = encodeFrame((w) => replies.writeGetDataReply(w, 9, ZXID, null, STAT));
+    assertReply(nullData, decoder.decodeGetDataReply, { data: null, stat: STAT });
 
-    const acl = frameOf((w) => replies.writeGetAclReply(w, 9, ZXID, ACL, STAT));
+    const acl = encodeFrame((w) => replies.writeGetAclReply(w, 9, ZXID, ACL, STAT));
     assertReply(acl, decoder.decodeGetAclReply, { acl: ACL, stat: STAT });
 
     const names = ['a', 'b'];
-    const children = frameOf((w) =>
+    const children = encodeFrame((w) =>
       replies.writeGetChildrenReply(w, 9, ZXID, childNames(...names)),
     );
     assert.deepEqual(children, hex(`${HEADER} 00000002 00000001 61 00000001 62`));
     assertReply(children, decoder.decodeGetChildrenReply, names);
-    const both = frameOf((w) =>
+    const childrenWithStat = encodeFrame((w) =>
       replies.writeGetChildren2Reply(w, 9, ZXID, childNames(...names), STAT),
     );
-    assert.deepEqual(both, hex(`${HEADER} 00000002 00000001 61 00000001 62 ${STAT_HEX}`));
-    assertReply(both, decoder.decodeGetChildren2Reply, { children: names, stat: STAT });
+    assert.deepEqual(childrenWithStat, hex(`${HEADER} 00000002 00000001 61 00000001 62 ${STAT_HEX}`));
+    assertReply(childrenWithStat, decoder.decodeGetChildren2Reply, { children: names, stat: STAT });
   });
 
   it('writes child names directly from the tree', () => {
@@ -90,13 +90,13 @@ describe('replies', () => {
     for (const path of ['/p', ...names.map((name) => `/p/${name}`)]) driver.write(create(path));
     const parent = driver.tree.get('/p');
     assert.ok(parent);
-    const frame = frameOf((w) => replies.writeGetChildrenReply(w, 9, ZXID, parent));
+    const frame = encodeFrame((w) => replies.writeGetChildrenReply(w, 9, ZXID, parent));
     assertReply(frame, decoder.decodeGetChildrenReply, names);
     assert.equal(parent.childNamesLength, names.join('').length);
   });
 
   it('writes a watch event with xid -1 and state 3', () => {
-    const frame = frameOf((w) => replies.writeWatcherEvent(w, ZXID, 4, '/a'));
+    const frame = encodeFrame((w) => replies.writeWatcherEvent(w, ZXID, 4, '/a'));
     assert.deepEqual(
       frame,
       hex('ffffffff 0000000300000005 00000000 00000004 00000003 00000002 2f61'),
@@ -116,7 +116,7 @@ describe('replies', () => {
 
 describe('multi replies', () => {
   it('gives each result a header and ends with a done header', () => {
-    const frame = frameOf((w) => replies.writeMultiReply(w, 9, ZXID, MULTI_RESULTS));
+    const frame = encodeFrame((w) => replies.writeMultiReply(w, 9, ZXID, MULTI_RESULTS));
     assert.deepEqual(
       frame,
       hex(`${HEADER}
@@ -135,55 +135,55 @@ describe('multi replies', () => {
   it('sends createContainer and createTtl back as create2', () => {
     for (const type of [OpCode.createContainer, OpCode.createTtl]) {
       const result: TxnResult = { type, err: 0, path: '/t', stat: STAT, results: null };
-      const frame = frameOf((w) => replies.writeMultiReply(w, 9, ZXID, [result]));
+      const frame = encodeFrame((w) => replies.writeMultiReply(w, 9, ZXID, [result]));
       assertReply(frame, decoder.decodeMultiReply, [{ ...result, type: OpCode.create2 }]);
     }
   });
 
   it('sends an operation that failed as an error, whatever its type', () => {
     const result: TxnResult = { type: 2, err: -101, path: null, stat: null, results: null };
-    const frame = frameOf((w) => replies.writeMultiReply(w, 9, ZXID, [result]));
+    const frame = encodeFrame((w) => replies.writeMultiReply(w, 9, ZXID, [result]));
     assertReply(frame, decoder.decodeMultiReply, [{ ...result, type: OpCode.error }]);
   });
 
   it('rejects a result that is not allowed in a multi', () => {
     const result: TxnResult = { type: 7, err: 0, path: null, stat: STAT, results: null };
-    assert.throws(() => frameOf((w) => replies.writeMultiReply(w, 1, 1, [result])), InvariantError);
+    assert.throws(() => encodeFrame((w) => replies.writeMultiReply(w, 1, 1, [result])), InvariantError);
     const bytes = hex('00000007 00 00000000 ffffffff 01 ffffffff');
     assert.throws(() => decoder.decodeMultiReply(new JuteReader(bytes)), JuteError);
   });
 });
 
 describe('the reply to a transaction', () => {
-  const plain = { err: 0, path: null, stat: null, results: null };
-  const same = (result: TxnResult, write: (writer: JuteWriter) => void) =>
+  const baseResult = { err: 0, path: null, stat: null, results: null };
+  const assertSameReply = (result: TxnResult, write: (writer: JuteWriter) => void) =>
     assert.deepEqual(
-      frameOf((w) => replies.writeTxnReply(w, 9, ZXID, result)),
-      frameOf(write),
+      encodeFrame((w) => replies.writeTxnReply(w, 9, ZXID, result)),
+      encodeFrame(write),
     );
 
   it('has the record of its operation', () => {
-    same({ ...plain, type: OpCode.create, path: '/a' }, (w) =>
+    assertSameReply({ ...baseResult, type: OpCode.create, path: '/a' }, (w) =>
       replies.writePathReply(w, 9, ZXID, '/a'),
     );
     for (const type of [OpCode.create2, OpCode.createContainer, OpCode.createTtl]) {
-      same({ ...plain, type, path: '/a', stat: STAT }, (w) =>
+      assertSameReply({ ...baseResult, type, path: '/a', stat: STAT }, (w) =>
         replies.writeCreate2Reply(w, 9, ZXID, '/a', STAT),
       );
     }
     for (const type of [OpCode.setData, OpCode.setAcl]) {
-      same({ ...plain, type, stat: STAT }, (w) => replies.writeStatReply(w, 9, ZXID, STAT));
+      assertSameReply({ ...baseResult, type, stat: STAT }, (w) => replies.writeStatReply(w, 9, ZXID, STAT));
     }
     for (const type of [OpCode.delete, OpCode.closeSession]) {
-      same({ ...plain, type }, (w) => replies.writeHeaderReply(w, 9, ZXID, 0));
+      assertSameReply({ ...baseResult, type }, (w) => replies.writeHeaderReply(w, 9, ZXID, 0));
     }
   });
 
   it('is a header for an error, but a failed multi succeeds with its results', () => {
-    same({ ...plain, type: OpCode.error, err: -103 }, (w) =>
+    assertSameReply({ ...baseResult, type: OpCode.error, err: -103 }, (w) =>
       replies.writeHeaderReply(w, 9, ZXID, -103),
     );
-    same({ ...plain, type: OpCode.multi, err: -110, results: MULTI_RESULTS }, (w) =>
+    assertSameReply({ ...baseResult, type: OpCode.multi, err: -110, results: MULTI_RESULTS }, (w) =>
       replies.writeMultiReply(w, 9, ZXID, MULTI_RESULTS),
     );
   });
@@ -191,7 +191,7 @@ describe('the reply to a transaction', () => {
   it('throws for a type without a reply, or for an incomplete result', () => {
     for (const type of [OpCode.createSession, OpCode.create, OpCode.setData, OpCode.error]) {
       assert.throws(
-        () => replies.writeTxnReply(new JuteWriter(), 9, ZXID, { ...plain, type }),
+        () => replies.writeTxnReply(new JuteWriter(), 9, ZXID, { ...baseResult, type }),
         InvariantError,
       );
     }

@@ -16,13 +16,13 @@ import { JuteWriter } from '../../../node/jute/writer.ts';
 import { assertTrailingBytesIgnored, hex } from '../../helpers/net/jute.ts';
 import { MULTI, REQUESTS } from '../../helpers/net/jute-samples.ts';
 
-function encoded(request: Request): Buffer {
+function encode(request: Request): Buffer {
   const writer = new JuteWriter();
   encodeRequest(writer, request);
   return writer.take();
 }
 
-const decoded = (opCode: number, bytes: Buffer) => decodeRequest(opCode, new JuteReader(bytes));
+const decode = (opCode: number, bytes: Buffer) => decodeRequest(opCode, new JuteReader(bytes));
 
 const OPEN = '00000001 0000001f 00000005 776f726c64 00000006 616e796f6e65';
 /** A request to create the ephemeral "/a" with data 01 02 and the open ACL. */
@@ -70,13 +70,13 @@ describe('requests', () => {
         { type: OpCode.setData, path: '/b', data: null, version: 4 },
       ],
     };
-    assert.deepEqual(decoded(OpCode.multi, frame), expected);
-    assert.deepEqual(encoded(expected), frame);
+    assert.deepEqual(decode(OpCode.multi, frame), expected);
+    assert.deepEqual(encode(expected), frame);
   });
 
   it('decodes a 64-bit TTL', () => {
     const frame = hex(`00000002 2f61 ffffffff ffffffff 00000005 000000ffffffffff`);
-    assert.deepEqual(decoded(OpCode.createTtl, frame), {
+    assert.deepEqual(decode(OpCode.createTtl, frame), {
       type: OpCode.createTtl,
       path: '/a',
       data: null,
@@ -88,7 +88,7 @@ describe('requests', () => {
 
   it('round-trips every request', () => {
     for (const request of REQUESTS) {
-      assert.deepEqual(decoded(request.type, encoded(request)), request);
+      assert.deepEqual(decode(request.type, encode(request)), request);
     }
   });
 
@@ -102,7 +102,7 @@ describe('requests', () => {
 
   it('rejects every truncation and ignores trailing bytes', () => {
     for (const request of REQUESTS) {
-      assertTrailingBytesIgnored(encoded(request), (bytes) => decoded(request.type, bytes));
+      assertTrailingBytesIgnored(encode(request), (bytes) => decode(request.type, bytes));
     }
   });
 
@@ -114,16 +114,16 @@ describe('requests', () => {
       ['ff', true],
     ] as const) {
       const request = { type: OpCode.exists, path: '/a', watch };
-      assert.deepEqual(decoded(OpCode.exists, hex(`00000002 2f61 ${byte}`)), request);
+      assert.deepEqual(decode(OpCode.exists, hex(`00000002 2f61 ${byte}`)), request);
     }
     const multi = hex('ffffffff 02 ffffffff');
-    assert.deepEqual(decoded(OpCode.multi, multi), { type: OpCode.multi, ops: [] });
+    assert.deepEqual(decode(OpCode.multi, multi), { type: OpCode.multi, ops: [] });
   });
 
   it('reports an unknown op code', () => {
     for (const opCode of [0, 10, OpCode.check, OpCode.deleteContainer, 999, -2]) {
       assert.throws(
-        () => decoded(opCode, Buffer.alloc(0)),
+        () => decode(opCode, Buffer.alloc(0)),
         (error) => error instanceof UnknownOpCodeError && error.opCode === opCode,
       );
       assert.equal(isClientOpCode(opCode), false);
@@ -131,7 +131,7 @@ describe('requests', () => {
   });
 
   it('accepts createSession only from servers', () => {
-    assert.deepEqual(decoded(OpCode.createSession, hex('00001388')), {
+    assert.deepEqual(decode(OpCode.createSession, hex('00001388')), {
       type: OpCode.createSession,
       timeoutMs: 5000,
     });
@@ -142,19 +142,19 @@ describe('requests', () => {
   it('rejects an operation that is not allowed in a multi', () => {
     for (const type of [OpCode.multi, OpCode.setAcl, OpCode.getData, OpCode.error, 77]) {
       const writer = new JuteWriter().int(type).boolean(false).int(-1);
-      const bytes = writer.raw(encoded(MULTI)).take();
-      assert.throws(() => decoded(OpCode.multi, bytes), JuteError);
+      const bytes = writer.raw(encode(MULTI)).take();
+      assert.throws(() => decode(OpCode.multi, bytes), JuteError);
     }
   });
 
   it('rejects a list whose count does not fit in the frame', () => {
-    const claims = [
+    const oversizedLists = [
       [OpCode.create, '00000001 2f 00000000 7fffffff 00000000'],
       [OpCode.setAcl, '00000001 2f 7fffffff 00000000'],
       [OpCode.setWatches, '0000000000000000 7fffffff 00000000'],
     ] as const;
-    for (const [opCode, bytes] of claims) {
-      assert.throws(() => decoded(opCode, hex(bytes)), /vector of 2147483647 does not fit/);
+    for (const [opCode, bytes] of oversizedLists) {
+      assert.throws(() => decode(opCode, hex(bytes)), /vector of 2147483647 does not fit/);
     }
   });
 
@@ -162,15 +162,15 @@ describe('requests', () => {
     const path = Buffer.alloc(4, 0xff);
     const rest = Buffer.alloc(20);
     for (const type of [OpCode.create, OpCode.delete, OpCode.exists, OpCode.getAcl, OpCode.sync]) {
-      assert.throws(() => decoded(type, Buffer.concat([path, rest])), /path is null/, `${type}`);
+      assert.throws(() => decode(type, Buffer.concat([path, rest])), /path is null/, `${type}`);
     }
     const set = { type: OpCode.setData, path: '', data: null, version: 1 };
-    assert.deepEqual(decoded(OpCode.setData, hex('ffffffff ffffffff 00000001')), set);
+    assert.deepEqual(decode(OpCode.setData, hex('ffffffff ffffffff 00000001')), set);
   });
 
   it('reads null watch lists as empty', () => {
     const watches = hex('0000000000000001 ffffffff 00000000 ffffffff');
-    assert.deepEqual(decoded(OpCode.setWatches, watches), {
+    assert.deepEqual(decode(OpCode.setWatches, watches), {
       type: OpCode.setWatches,
       relativeZxid: 1,
       dataWatches: [],

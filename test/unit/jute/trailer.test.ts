@@ -59,12 +59,12 @@ test('bytes that are not a map decode as an empty trailer and never throw', () =
 
 test("ZooKeeper's FOLLOWERINFO and LEADERINFO have no trailer, and Picket's round-trip", () => {
   const { boot: _, ...info } = learnerInfo(2, 6);
-  const { boot: __, ...answer } = leaderInfo(7);
+  const { boot: __, ...leaderMessage } = leaderInfo(7);
   assert.deepEqual(decodeFromLearner(encode(info)), info);
-  const apache = '0000000b 0000000600000000 00000014 0000000000000002 00010000 0000000000000000';
-  assert.deepEqual(decodeFromLearner(hex(`${apache} ffffffff`)), info);
-  assert.deepEqual(encode(info), hex(`${apache} ffffffff`));
-  assert.deepEqual(decodeFromLeader(encode(answer)), answer);
+  const zookeeperBytes = '0000000b 0000000600000000 00000014 0000000000000002 00010000 0000000000000000';
+  assert.deepEqual(decodeFromLearner(hex(`${zookeeperBytes} ffffffff`)), info);
+  assert.deepEqual(encode(info), hex(`${zookeeperBytes} ffffffff`));
+  assert.deepEqual(decodeFromLeader(encode(leaderMessage)), leaderMessage);
   for (const trailer of [
     { heartbeatMs: 20 },
     { boot: '00ff' },
@@ -73,7 +73,7 @@ test("ZooKeeper's FOLLOWERINFO and LEADERINFO have no trailer, and Picket's roun
     { acknowledged: makeZxid(2 ** 21 - 1, 2 ** 32 - 1) },
   ]) {
     const follower = { ...info, ...trailer };
-    const leader = { ...answer, ...trailer };
+    const leader = { ...leaderMessage, ...trailer };
     assert.deepEqual(decodeFromLearner(encode(follower)), follower);
     assert.deepEqual(decodeFromLeader(encode(leader)), leader);
   }

@@ -13,7 +13,7 @@ const HEADER_HEX = '01020304fffffffa 0000002a 0000000700000009 0000018bcfe56800'
 const OPEN = '00000001 0000001f 00000005 776f726c64 00000006 616e796f6e65';
 const DIGEST = hex('00000002 0102030405060708');
 
-const encoded = (txn: Txn) => encodeTxn(new JuteWriter(), HEADER, txn);
+const encode = (txn: Txn) => encodeTxn(new JuteWriter(), HEADER, txn);
 
 describe('transactions', () => {
   it('encodes a create byte for byte', () => {
@@ -25,14 +25,14 @@ describe('transactions', () => {
       ephemeral: true,
       parentCversion: 3,
     };
-    const bytes = encoded(txn);
+    const bytes = encode(txn);
     assert.deepEqual(
       bytes,
       hex(`${HEADER_HEX} 00000001 00000002 2f61 00000002 0102 ${OPEN} 01 00000003`),
     );
-    const { header, txn: back, rest } = decodeTxn(bytes);
+    const { header, txn: decodedTxn, rest } = decodeTxn(bytes);
     assert.deepEqual(header, HEADER);
-    assert.deepEqual(back, txn);
+    assert.deepEqual(decodedTxn, txn);
     assert.equal(rest.length, 0);
   });
 
@@ -57,34 +57,34 @@ describe('transactions', () => {
       00000002 00000006 00000002 2f64
       ffffffff 00000004 ffffff9b
       ffffffff 00000004 fffffffe`);
-    assert.deepEqual(encoded(FAILED_MULTI), bytes);
+    assert.deepEqual(encode(FAILED_MULTI), bytes);
     assert.deepEqual(decodeTxn(bytes).txn, FAILED_MULTI);
   });
 
   it('encodes a failed write byte for byte', () => {
     const bytes = hex(`${HEADER_HEX} ffffffff ffffff92`);
-    assert.deepEqual(encoded({ type: OpCode.error, err: -110 }), bytes);
+    assert.deepEqual(encode({ type: OpCode.error, err: -110 }), bytes);
     assert.equal(txnHeaderType(bytes), OpCode.error);
   });
 
   it('round-trips every transaction, from any Uint8Array', () => {
     for (const txn of TXNS) {
-      const bytes = encoded(txn);
+      const bytes = encode(txn);
       const padded = new Uint8Array(bytes.length + 7);
       padded.set(bytes, 3);
       const view = padded.subarray(3, 3 + bytes.length);
-      for (const form of [bytes, view]) {
-        assert.deepEqual(decodeTxn(form).txn, txn);
-        assert.deepEqual(decodeTxn(form).header, HEADER);
-        assert.deepEqual(decodeTxnHeader(form), HEADER);
-        assert.equal(txnHeaderType(form), txn.type);
+      for (const input of [bytes, view]) {
+        assert.deepEqual(decodeTxn(input).txn, txn);
+        assert.deepEqual(decodeTxn(input).header, HEADER);
+        assert.deepEqual(decodeTxnHeader(input), HEADER);
+        assert.equal(txnHeaderType(input), txn.type);
       }
     }
   });
 
   it('accepts and returns a digest after any transaction', () => {
     for (const txn of TXNS) {
-      const decoded = decodeTxn(Buffer.concat([encoded(txn), DIGEST]));
+      const decoded = decodeTxn(Buffer.concat([encode(txn), DIGEST]));
       assert.deepEqual(decoded.txn, txn);
       assert.deepEqual(decoded.rest, DIGEST);
     }
@@ -92,7 +92,7 @@ describe('transactions', () => {
 
   it('refuses any other trailing bytes', () => {
     for (const txn of TXNS) {
-      const bytes = encoded(txn);
+      const bytes = encode(txn);
       for (const count of [1, 4, 8, 11, 13, 24]) {
         // For closeSession, four zero bytes are a valid body: an empty vector.
         if (txn.type === OpCode.closeSession && txn.paths === null) continue;
@@ -104,8 +104,8 @@ describe('transactions', () => {
 
   it('rejects every truncation, except for layouts that may end early', () => {
     for (const txn of TXNS) {
-      const bytes = encoded(txn);
-      assertExactLengthRequired(bytes, decodeTxn, earlyEnds(txn, bytes));
+      const bytes = encode(txn);
+      assertExactLengthRequired(bytes, decodeTxn, validTruncations(txn, bytes));
     }
   });
 });
@@ -114,7 +114,7 @@ describe('transactions', () => {
  * A create may lack parentCVersion, and a closeSession its list. Twelve bytes that start with 2 are
  * read as a digest, so a list of two paths also parses when truncated to that length.
  */
-function earlyEnds(txn: Txn, bytes: Buffer): number[] {
+function validTruncations(txn: Txn, bytes: Buffer): number[] {
   if (txn.type === OpCode.create) return [bytes.length - 4];
   if (txn.type !== OpCode.closeSession || txn.paths === null) return [];
   return txn.paths.length === 2 ? [32, 44] : [32];
@@ -140,9 +140,9 @@ describe('transactions of older servers', () => {
   });
 
   it('reads closeSession without a body, with and without a digest', () => {
-    const bare = hex(`${HEADER_HEX} fffffff5`);
-    assert.deepEqual(decodeTxn(bare).txn, { type: OpCode.closeSession, paths: null });
-    const decoded = decodeTxn(Buffer.concat([bare, DIGEST]));
+    const withoutBody = hex(`${HEADER_HEX} fffffff5`);
+    assert.deepEqual(decodeTxn(withoutBody).txn, { type: OpCode.closeSession, paths: null });
+    const decoded = decodeTxn(Buffer.concat([withoutBody, DIGEST]));
     assert.deepEqual(decoded.txn, { type: OpCode.closeSession, paths: null });
     assert.deepEqual(decoded.rest, DIGEST);
   });

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { GuaranteeResult, RunEvent, TimedRequest, Verdict } from '../../../node/lab/record.ts';
-import { summaryAnswersOf } from '../../../node/lab/report/answers.ts';
-import { htmlReport } from '../../../node/lab/report/html-report.ts';
-import { clientWaits, latenciesOf, writeGaps } from '../../../node/lab/report/waits.ts';
+import { buildSummaryAnswers } from '../../../node/lab/report/answers.ts';
+import { renderHtmlReport } from '../../../node/lab/report/html-report.ts';
+import { clientWaits, computeLatencies, writeGaps } from '../../../node/lab/report/waits.ts';
 import { Recorder } from '../../../node/lab/run/recorder.ts';
 import type { RunClock } from '../../../node/lab/run/run-clock.ts';
 import { sampleRecord, write } from '../../helpers/lab/lab-record.ts';
@@ -11,17 +11,17 @@ import { sampleRecord, write } from '../../helpers/lab/lab-record.ts';
 const unknown = { outcome: 'unknown' } as const;
 
 test('the report claims no data loss only if a guarantee about loss held', () => {
-  const promise = (verdict: Verdict, isAboutLoss = true): GuaranteeResult => {
+  const guarantee = (verdict: Verdict, isAboutLoss = true): GuaranteeResult => {
     return { promise: 'p', expected: 'held', verdict, evidence: [], isAboutLoss };
   };
   const lost = (...promises: GuaranteeResult[]): string | undefined =>
-    summaryAnswersOf({ ...sampleRecord(), promises })[2]?.headline;
-  assert.equal(lost(promise('held')), 'No');
-  assert.equal(lost(promise('held'), { ...promise('broken'), expected: 'broken' }), 'Yes');
-  assert.equal(lost(promise('held'), promise('not tried')), 'This run is inconclusive');
-  assert.equal(lost(promise('held', false)), 'This run did not check');
+    buildSummaryAnswers({ ...sampleRecord(), promises })[2]?.headline;
+  assert.equal(lost(guarantee('held')), 'No');
+  assert.equal(lost(guarantee('held'), { ...guarantee('broken'), expected: 'broken' }), 'Yes');
+  assert.equal(lost(guarantee('held'), guarantee('not tried')), 'This run is inconclusive');
+  assert.equal(lost(guarantee('held', false)), 'This run did not check');
   assert.equal(
-    lost(promise('held'), promise('broken', false)),
+    lost(guarantee('held'), guarantee('broken', false)),
     'No, but something else went wrong',
   );
 });
@@ -33,13 +33,13 @@ test('a request in flight at the end of the run counts, and its client is named'
   recorder.request('client 9', 'write');
   nowMs += 2900;
   const record = { ...sampleRecord(), events: [], requests: recorder.unanswered() };
-  assert.equal(summaryAnswersOf(record)[3]?.headline, 'Up to 2.9 s (client 9)');
+  assert.equal(buildSummaryAnswers(record)[3]?.headline, 'Up to 2.9 s (client 9)');
 });
 
 test('concurrent leaders are reported', () => {
   const events = sampleRecord().events.filter(({ atMs }) => atMs !== 4000);
-  const [, led] = summaryAnswersOf({ ...sampleRecord(), events });
-  assert.equal(led?.headline, 'Board 3, then board 2; two leaders for 3.0 s');
+  const [, leaderSummary] = buildSummaryAnswers({ ...sampleRecord(), events });
+  assert.equal(leaderSummary?.headline, 'Board 3, then board 2; two leaders for 3.0 s');
 });
 
 test('an old leader polled just after the new one is not a concurrent leader', () => {
@@ -48,8 +48,8 @@ test('an old leader polled just after the new one is not a concurrent leader', (
     { atMs: 5000, type: 'board', board: 1, state: 'leading' },
     { atMs: 5100, type: 'board', board: 3, state: 'following' },
   ];
-  const [, led] = summaryAnswersOf({ ...sampleRecord(), events });
-  assert.deepEqual(led?.details, ['1.0 s to 5.0 s: board 3', '5.0 s to 10.0 s: board 1']);
+  const [, leaderSummary] = buildSummaryAnswers({ ...sampleRecord(), events });
+  assert.deepEqual(leaderSummary?.details, ['1.0 s to 5.0 s: board 3', '5.0 s to 10.0 s: board 1']);
 });
 
 test('a gap spans two completed writes, while a client is waiting', () => {
@@ -58,8 +58,8 @@ test('a gap spans two completed writes, while a client is waiting', () => {
   assert.deepEqual(writeGaps([write(0, 10), reader, write(5000, 10)]), []);
   const failover = [write(0, 10), write(5, 300, unknown), write(900, 10)];
   assert.deepEqual(writeGaps(failover), [{ atMs: 10, endMs: 910 }]);
-  const never = [write(0, 10), write(20, 4000, unknown)];
-  assert.deepEqual(writeGaps(never), [{ atMs: 20, endMs: 4020 }]);
+  const neverCompletes = [write(0, 10), write(20, 4000, unknown)];
+  assert.deepEqual(writeGaps(neverCompletes), [{ atMs: 20, endMs: 4020 }]);
   const othersContinue = [write(50, 10), write(130, 10), write(0, 200)];
   assert.deepEqual(writeGaps(othersContinue), []);
 });
@@ -84,14 +84,14 @@ test('lost requests and the following disconnection form one wait', () => {
 test('percentiles cover completed requests, and the maximum covers all requests', () => {
   const requests = Array.from({ length: 100 }, (_, index) => write(0, 100 - index));
   const expected = { answered: 100, unanswered: 1, medianMs: 50, p99Ms: 99, longestMs: 900 };
-  assert.deepEqual(latenciesOf([...requests, write(0, 900, unknown)]), expected);
+  assert.deepEqual(computeLatencies([...requests, write(0, 900, unknown)]), expected);
 });
 
 test('the report of a long run stays small, and that of an empty run has no invalid values', () => {
   const requests = Array.from({ length: 20_000 }, (_, index) => write(index * 200, 150));
-  assert.ok(htmlReport({ ...sampleRecord(), requests, durationMs: 4e6 }).length < 100_000);
+  assert.ok(renderHtmlReport({ ...sampleRecord(), requests, durationMs: 4e6 }).length < 100_000);
   const empty = { events: [], requests: [], promises: [], exhibits: [], durationMs: 0 };
-  assert.doesNotMatch(htmlReport({ ...sampleRecord(), ...empty }), /NaN|undefined|Infinity/);
+  assert.doesNotMatch(renderHtmlReport({ ...sampleRecord(), ...empty }), /NaN|undefined|Infinity/);
 });
 
 /** Each term is a board, the start and end of its leadership, and its epoch. */
@@ -101,7 +101,7 @@ function leaderAnswer(...terms: [number, number, number, number?][]): string | u
     { type: 'board', board, atMs: endMs, state: 'silent' },
   ]);
   events.sort((a, b) => a.atMs - b.atMs);
-  return summaryAnswersOf({ ...sampleRecord(), events })[1]?.headline;
+  return buildSummaryAnswers({ ...sampleRecord(), events })[1]?.headline;
 }
 
 test('a deposed leader that resumes is not the next leader', () => {
@@ -127,33 +127,33 @@ test('leaders of a split ensemble are listed together, with their longest overla
 });
 
 test('idle time after a slow read or a lost write is not a wait', () => {
-  const waited = (requests: TimedRequest[], events: RunEvent[] = []) => {
+  const waitSummary = (requests: TimedRequest[], events: RunEvent[] = []) => {
     const { headline, details } =
-      summaryAnswersOf({ ...sampleRecord(), events, requests })[3] ?? {};
+      buildSummaryAnswers({ ...sampleRecord(), events, requests })[3] ?? {};
     return [headline, details?.find((line) => line.startsWith('All writes'))];
   };
   const expected = ['Up to 600 ms (client 1)', 'All writes stalled for 600 ms, at 0.0 s.'];
-  assert.deepEqual(waited([write(0, 600, { type: 'read' }), write(2290, 10)]), expected);
+  assert.deepEqual(waitSummary([write(0, 600, { type: 'read' }), write(2290, 10)]), expected);
   const lost = write(0, 600, unknown);
-  assert.deepEqual(waited([lost, write(2290, 10, { client: 'client 2' })]), expected);
+  assert.deepEqual(waitSummary([lost, write(2290, 10, { client: 'client 2' })]), expected);
   const events: RunEvent[] = [
     { atMs: 300, type: 'client', client: 'client 1', state: 'disconnected' },
     { atMs: 600, type: 'client', client: 'client 1', state: 'connected', board: 2 },
   ];
-  assert.deepEqual(waited([write(0, 300, unknown), write(2290, 10)], events), expected);
+  assert.deepEqual(waitSummary([write(0, 300, unknown), write(2290, 10)], events), expected);
 });
 
 test('the longest wait in the headline matches one bar in the timeline', () => {
   const record = { ...sampleRecord(), events: [], requests: [write(0, 3100), write(50, 3500)] };
   assert.deepEqual(clientWaits(record, 'client 1'), [{ atMs: 50, endMs: 3550 }]);
-  assert.equal(summaryAnswersOf(record)[3]?.headline, 'Up to 3.5 s (client 1)');
+  assert.equal(buildSummaryAnswers(record)[3]?.headline, 'Up to 3.5 s (client 1)');
 });
 
 test('a fault that is injected twice is counted twice', () => {
   const fault = { type: 'fault', boards: [1], label: 'no power', text: '' } as const;
   const events = [1, 2].map((id) => ({ ...fault, id, atMs: 1000 * id }));
   assert.equal(
-    summaryAnswersOf({ ...sampleRecord(), events })[0]?.headline,
+    buildSummaryAnswers({ ...sampleRecord(), events })[0]?.headline,
     'Board 1: no power, twice',
   );
 });

@@ -12,7 +12,7 @@ test('"the leader" is not a deposed leader that has just resumed', async (t) => 
   const clock = new RunClock(t.signal);
   const states = new BoardStates(clock, new Recorder(clock, () => undefined));
   t.after(() => states.freeze());
-  const lead = async (sid: number, zxid: string): Promise<void> => {
+  const startLeader = async (sid: number, zxid: string): Promise<void> => {
     const server = net.createServer((socket) => {
       socket.on('error', () => undefined);
       socket.once('data', () => socket.end(`Zxid: ${zxid}\nMode: leader\n`));
@@ -20,12 +20,12 @@ test('"the leader" is not a deposed leader that has just resumed', async (t) => 
     await once(server.listen(0, '127.0.0.1'), 'listening');
     t.after(() => server.close());
     const { port } = server.address() as net.AddressInfo;
-    states.switched(sid, false, 0);
-    states.switched(sid, true, 0);
-    void states.watch({ sid, client: { host: '127.0.0.1', port } } as Board);
-    await until(`board ${sid} to lead`, 30_000, () => states.serves(sid));
+    states.onPowerChange(sid, false, 0);
+    states.onPowerChange(sid, true, 0);
+    void states.poll({ sid, client: { host: '127.0.0.1', port } } as Board);
+    await until(`board ${sid} to lead`, 30_000, () => states.isServing(sid));
   };
-  await lead(2, '0x200000001');
-  await lead(3, '0x100000009');
+  await startLeader(2, '0x200000001');
+  await startLeader(3, '0x100000009');
   assert.equal(states.leader(), 2);
 });

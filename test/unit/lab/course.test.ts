@@ -6,7 +6,7 @@ import { PeerState } from '../../../node/core/zab/election/vote.ts';
 import type { CapturedVote } from '../../../node/lab/boards/boards.ts';
 import { checkCounter } from '../../../node/lab/course/election.ts';
 import type { ClockEvent } from '../../../node/lab/course/event-log.ts';
-import { campaignOf } from '../../../node/lab/course/oral-messages.ts';
+import { runCampaign } from '../../../node/lab/course/oral-messages.ts';
 import {
   checkExpiry,
   checkLiveServices,
@@ -17,48 +17,48 @@ import { checkReplicas } from '../../../node/lab/course/state-machine.ts';
 import { checkMoves } from '../../../node/lab/course/vector.ts';
 import type { Cell } from '../../../node/lab/course/vector-service.ts';
 import {
-  type Ballot,
+  type ElectionRecord,
   checkVoteChanges,
   checkWinner,
-  diagramOf,
+  createElectionDiagram,
 } from '../../../node/lab/course/votes.ts';
 
 test('generals always agree if and only if there are more than 3 per traitor', () => {
   for (const traitors of [1, 2]) {
     for (let generals = traitors + 2; generals <= 7; generals += 1) {
-      const { battles } = campaignOf(generals, traitors, new Prng(1));
+      const { battles } = runCampaign(generals, traitors, new Prng(1));
       const isAgreed = battles.every((battle) => battle.isAgreed);
       assert.equal(isAgreed, generals > 3 * traitors, `${generals} with ${traitors}`);
     }
   }
-  const { battles } = campaignOf(4, 1, new Prng(1));
+  const { battles } = runCampaign(4, 1, new Prng(1));
   assert.equal(new Set(battles.map((it) => JSON.stringify(it))).size, 2 * (8 + 3 * 4));
 });
 
 test('a vector move is lost if its version is missing or reused', () => {
-  const at = (version: number): Cell[] => [{ path: '/vector/0', value: 1, version }];
-  assert.equal(checkMoves([at(0), at(1)], at(2)).verdict, 'held');
-  assert.equal(checkMoves([at(0), at(1)], at(1)).verdict, 'broken');
-  assert.equal(checkMoves([at(0), at(0)], at(1)).verdict, 'broken');
-  assert.equal(checkMoves([], at(0)).verdict, 'not tried');
+  const cells = (version: number): Cell[] => [{ path: '/vector/0', value: 1, version }];
+  assert.equal(checkMoves([cells(0), cells(1)], cells(2)).verdict, 'held');
+  assert.equal(checkMoves([cells(0), cells(1)], cells(1)).verdict, 'broken');
+  assert.equal(checkMoves([cells(0), cells(0)], cells(1)).verdict, 'broken');
+  assert.equal(checkMoves([], cells(0)).verdict, 'not tried');
 });
 
 test('the replica checker detects reordered, missing and repeated steps', () => {
   const events = (ticks: number[]): ClockEvent[] =>
     ticks.map((tick) => ({ clock: 1, tick, input: 'coin' }));
-  const broken = (...all: number[][]): string[] => {
+  const brokenGuarantees = (...all: number[][]): string[] => {
     const replicas = all.map((ticks) => ({ name: 'replica', steps: events(ticks) }));
-    const findings = checkReplicas(replicas, { acknowledged: events([1, 2]), repetitions: 0 });
-    return Object.keys(findings).filter((promise) => findings[promise]?.verdict !== 'held');
+    const findings = checkReplicas(replicas, { acknowledged: events([1, 2]), resendCount: 0 });
+    return Object.keys(findings).filter((guarantee) => findings[guarantee]?.verdict !== 'held');
   };
-  assert.deepEqual(broken([1, 2, 3], [1, 2]), []);
-  assert.deepEqual(broken([1, 2], [2, 1]), ['all replicas take the same steps in the same order']);
-  assert.deepEqual(broken([1, 2], [1]), ['no clock event is lost']);
-  assert.deepEqual(broken([1, 2, 2], [1, 2, 2]), ['no clock event is applied twice']);
+  assert.deepEqual(brokenGuarantees([1, 2, 3], [1, 2]), []);
+  assert.deepEqual(brokenGuarantees([1, 2], [2, 1]), ['all replicas take the same steps in the same order']);
+  assert.deepEqual(brokenGuarantees([1, 2], [1]), ['no clock event is lost']);
+  assert.deepEqual(brokenGuarantees([1, 2, 2], [1, 2, 2]), ['no clock event is applied twice']);
 });
 
 /** `2>3:1` is a vote for board 1, from board 2 to board 3. Board 1 has zxid 6, the others 5. */
-function ballotOf(votes: string, winner: number): Ballot {
+function parseElection(votes: string, winner: number): ElectionRecord {
   const received = votes.split(' ').map((vote, atMs): CapturedVote => {
     const [from = 0, to = 0, leader = 0] = vote.split(/[>:]/).map(Number);
     const rest = { peerEpoch: 0, electionEpoch: 1, version: 2, config: '' };
@@ -70,7 +70,7 @@ function ballotOf(votes: string, winner: number): Ballot {
 
 test('the election checker detects a vote for an older history and a minority winner', () => {
   const verdicts = (votes: string, winner: number): string[] =>
-    [checkWinner, checkVoteChanges].map((judge) => judge(ballotOf(votes, winner)).verdict);
+    [checkWinner, checkVoteChanges].map((check) => check(parseElection(votes, winner)).verdict);
   assert.deepEqual(verdicts('2>1:2 1>2:1 2>1:1', 1), ['held', 'held']);
   assert.deepEqual(
     verdicts('3>2:3 2>3:3 1>2:1', 3),
@@ -82,12 +82,12 @@ test('the election checker detects a vote for an older history and a minority wi
 });
 
 test('the election checker detects a counter that is behind or missing', () => {
-  const verdicts = [5, 4, 3, Number.NaN].map((found) => checkCounter(4, found).verdict);
+  const verdicts = [5, 4, 3, Number.NaN].map((finalValue) => checkCounter(4, finalValue).verdict);
   assert.deepEqual(verdicts, ['held', 'held', 'broken', 'broken']);
 });
 
 test('the election diagram explains each vote once', () => {
-  const { steps } = diagramOf(ballotOf('2>1:2 2>1:2 3>2:3 1>2:1 2>1:1', 1));
+  const { steps } = createElectionDiagram(parseElection('2>1:2 2>1:2 3>2:3 1>2:1 2>1:1', 1));
   assert.deepEqual(
     steps.filter(({ from, to }) => from !== to).map(({ label, remark }) => `${label} ${remark}`),
     [
@@ -101,16 +101,16 @@ test('the election diagram explains each vote once', () => {
 
 test('the registry checker detects missing entries, stale entries and renewals that write', () => {
   const service = { name: 'pi1', ttlMs: 6000, lastRenewalMs: 1000 };
-  const saw = (atMs: number, ...names: string[]): Lookup => {
+  const lookup = (atMs: number, ...names: string[]): Lookup => {
     return { board: 2, requestedMs: atMs, answeredMs: atMs, names };
   };
-  assert.equal(checkLiveServices([service], [saw(900, 'pi1'), saw(8000)]).verdict, 'held');
-  assert.equal(checkLiveServices([service], [saw(900)]).verdict, 'broken');
-  const late = [saw(8100, 'pi1'), saw(9000)];
-  assert.equal(checkExpiry(service, [saw(8000, 'pi1'), saw(9000)], 500, []).verdict, 'held');
-  assert.equal(checkExpiry(service, late, 500, [0]).verdict, 'broken');
-  assert.equal(checkExpiry(service, late, 500, [0, 3000]).verdict, 'held');
-  assert.equal(checkExpiry(service, [saw(2000, 'pi1')], 500, []).verdict, 'not tried');
+  assert.equal(checkLiveServices([service], [lookup(900, 'pi1'), lookup(8000)]).verdict, 'held');
+  assert.equal(checkLiveServices([service], [lookup(900)]).verdict, 'broken');
+  const lateLookups = [lookup(8100, 'pi1'), lookup(9000)];
+  assert.equal(checkExpiry(service, [lookup(8000, 'pi1'), lookup(9000)], 500, []).verdict, 'held');
+  assert.equal(checkExpiry(service, lateLookups, 500, [0]).verdict, 'broken');
+  assert.equal(checkExpiry(service, lateLookups, 500, [0, 3000]).verdict, 'held');
+  assert.equal(checkExpiry(service, [lookup(2000, 'pi1')], 500, []).verdict, 'not tried');
   assert.equal(checkRenewals([{ renewals: 6, transactions: 0 }]).verdict, 'held');
   assert.equal(checkRenewals([{ renewals: 6, transactions: 6 }]).verdict, 'broken');
 });

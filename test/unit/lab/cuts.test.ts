@@ -2,14 +2,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Fault } from '../../../node/lab/boards/faults.ts';
-import { wiringOf } from '../../../node/lab/boards/local/wiring.ts';
+import { computeWiring } from '../../../node/lab/boards/local/wiring.ts';
 import { faultText, repairText } from '../../../node/lab/run/fault-text.ts';
 
 const cut: Fault = { kind: 'partition', groups: [[3], [2]] };
 
 test('a cut blocks both directions between its sides, and nothing else', () => {
   assert.deepEqual(
-    wiringOf([cut]).cuts.map((it) => it.join(' to ')),
+    computeWiring([cut]).cuts.map((it) => it.join(' to ')),
     ['3 to 2', '2 to 3'],
   );
 });

@@ -5,9 +5,9 @@ import { createRequest } from '../../../node/client/create-request.ts';
 import { OpCode } from '../../../node/core/request/op-code.ts';
 import type { Journal } from '../../../node/lab/boards/boards.ts';
 import { sidsOf } from '../../../node/lab/boards/faults.ts';
-import { checkJournalsAgree, committedIn } from '../../../node/lab/checkers/journals.ts';
+import { checkJournalsAgree, findCommitted } from '../../../node/lab/checkers/journals.ts';
 import { ZnodeModel } from '../../../node/lab/checkers/znode-model.ts';
-import { differencesOf } from '../../../node/lab/guarantees/after-run.ts';
+import { findTreeDifferences } from '../../../node/lab/guarantees/after-run.ts';
 import { Guarantee } from '../../../node/lab/guarantees/catalog.ts';
 import {
   ClientGuarantee,
@@ -18,7 +18,7 @@ import { conclude } from '../../../node/lab/guarantees/conclusion.ts';
 import {
   checkFaultGuarantees,
   isGuaranteePending,
-  type Observed,
+  type RunObservations,
 } from '../../../node/lab/guarantees/during-faults.ts';
 import type { RunEvent, TimedRequest, Verdict } from '../../../node/lab/record.ts';
 import type { Znodes } from '../../../node/lab/run/lab-tree.ts';
@@ -44,32 +44,32 @@ function write(atMs: number, board: number, outcome: TimedRequest['outcome'] = '
   return { client: 'c', type: 'write', board, atMs, tookMs: 10, outcome };
 }
 
-function leads(atMs: number, board: number, epoch: number): RunEvent {
+function leaderEvent(atMs: number, board: number, epoch: number): RunEvent {
   return { type: 'board', state: 'leading', atMs, board, epoch };
 }
 
-function observed(
-  promise: string,
-  seen: readonly (TimedRequest | RunEvent)[],
+function createObservations(
+  guarantee: string,
+  records: readonly (TimedRequest | RunEvent)[],
   stalledMs = 0,
-): Observed {
+): RunObservations {
   return {
-    scenario: parseScenario('f', `steps: wait 1s\nmust hold: ${promise}`),
+    scenario: parseScenario('f', `steps: wait 1s\nmust hold: ${guarantee}`),
     recorder: {
-      requests: seen.filter((it) => 'tookMs' in it),
-      events: seen.filter((it): it is RunEvent => !('tookMs' in it)),
+      requests: records.filter((it) => 'tookMs' in it),
+      events: records.filter((it): it is RunEvent => !('tookMs' in it)),
     },
     clock: { stalledMs: () => stalledMs },
     faults: [CUT],
   };
 }
 
-function verdict(...run: Parameters<typeof observed>): Verdict | undefined {
-  return checkFaultGuarantees(observed(...run))[run[0]]?.verdict;
+function verdict(...run: Parameters<typeof createObservations>): Verdict | undefined {
+  return checkFaultGuarantees(createObservations(...run))[run[0]]?.verdict;
 }
 
 /** Takes the ledger entries of each board. No journal is readable, as on real boards. */
-function finalStateOf(...ledgers: string[][]): FinalState {
+function createFinalState(...ledgers: string[][]): FinalState {
   const stat = new ZnodeModel().statOf('/');
   assert.ok(stat);
   const treeOf = (ledger: string[]): Znodes =>
@@ -83,9 +83,9 @@ function finalStateOf(...ledgers: string[][]): FinalState {
 
 test('no guarantee is reported as held for an empty run', () => {
   const findings = {
-    ...checkFaultGuarantees({ ...observed(PAUSE, []), faults: [] }),
+    ...checkFaultGuarantees({ ...createObservations(PAUSE, []), faults: [] }),
     ...checkClientGuarantees(new HistoryBuilder().history, {
-      ...finalStateOf([]),
+      ...createFinalState([]),
       committed: { value: [] },
     }),
   };
@@ -96,84 +96,84 @@ test('no guarantee is reported as held for an empty run', () => {
 });
 
 test('a write counts only if it is sent and acknowledged during the fault', () => {
-  const around = [write(995, 3), write(2000, 3, 'unknown'), write(4995, 3)];
-  assert.equal(verdict(Guarantee.writesContinue, around), 'broken');
+  const boundaryWrites = [write(995, 3), write(2000, 3, 'unknown'), write(4995, 3)];
+  assert.equal(verdict(Guarantee.writesContinue, boundaryWrites), 'broken');
   assert.equal(verdict(Guarantee.writesContinue, [write(2000, 1)]), 'held');
-  assert.equal(verdict(Guarantee.minority, around), 'held');
+  assert.equal(verdict(Guarantee.minority, boundaryWrites), 'held');
   assert.equal(verdict(Guarantee.minority, [write(2000, 1)]), 'not tried');
   assert.equal(verdict(Guarantee.minority, [write(2000, 3)]), 'broken');
 });
 
 test('leader checks use board, time and epoch', () => {
-  assert.equal(verdict(Guarantee.newLeader, [leads(2000, 2, 2)]), 'held');
+  assert.equal(verdict(Guarantee.newLeader, [leaderEvent(2000, 2, 2)]), 'held');
   assert.equal(
-    verdict(Guarantee.newLeader, [leads(0, 1, 1), leads(2000, 3, 2), leads(6000, 2, 3)]),
+    verdict(Guarantee.newLeader, [leaderEvent(0, 1, 1), leaderEvent(2000, 3, 2), leaderEvent(6000, 2, 3)]),
     'broken',
   );
-  assert.equal(verdict(Guarantee.oneLeader, [leads(0, 3, 1), leads(2000, 2, 2)]), 'held');
-  assert.equal(verdict(Guarantee.oneLeader, [leads(0, 3, 1), leads(2000, 2, 1)]), 'broken');
+  assert.equal(verdict(Guarantee.oneLeader, [leaderEvent(0, 3, 1), leaderEvent(2000, 2, 2)]), 'held');
+  assert.equal(verdict(Guarantee.oneLeader, [leaderEvent(0, 3, 1), leaderEvent(2000, 2, 1)]), 'broken');
 });
 
 test('a board that led only between two pulled plugs is not a new leader', () => {
   const off: RunEvent = { type: 'board', state: 'off', atMs: 2500, board: 2 };
-  const verdictOn = (...seen: RunEvent[]) => {
-    const run = { ...observed(Guarantee.newLeader, seen), faults: [{ ...CUT, confirmedMs: 3000 }] };
+  const verdictFor = (...records: RunEvent[]) => {
+    const run = { ...createObservations(Guarantee.newLeader, records), faults: [{ ...CUT, confirmedMs: 3000 }] };
     return checkFaultGuarantees(run)[Guarantee.newLeader]?.verdict;
   };
   assert.deepEqual(
-    [verdictOn(leads(2000, 2, 2)), verdictOn(leads(2000, 2, 2), off)],
+    [verdictFor(leaderEvent(2000, 2, 2)), verdictFor(leaderEvent(2000, 2, 2), off)],
     ['held', 'broken'],
   );
 });
 
 test('a new leader is required after a cut from the majority, but not after a clock jump', () => {
-  const isDue = (...faults: InjectedFault['fault'][]): boolean => {
-    const made = faults.map((fault) => {
+  const requiresNewLeader = (...faults: InjectedFault['fault'][]): boolean => {
+    const injected = faults.map((fault) => {
       return { ...CUT, fault, sids: sidsOf(fault).slice(0, 1) };
     });
-    const run = { ...observed(Guarantee.newLeader, []), faults: made };
+    const run = { ...createObservations(Guarantee.newLeader, []), faults: injected };
     return checkFaultGuarantees(run)[Guarantee.newLeader]?.verdict === 'broken';
   };
   const cut = (...groups: number[][]): InjectedFault['fault'] => ({ kind: 'partition', groups });
-  assert.equal(isDue(cut([1, 2], [3])), true);
-  assert.equal(isDue(cut([3, 2], [1])), false);
-  assert.equal(isDue(cut([3], [1]), cut([3], [2])), true);
-  assert.equal(isDue({ kind: 'kill', sids: [1] }, cut([3], [2])), true);
-  assert.equal(isDue({ kind: 'oneWay', from: [1, 2], to: [3] }), true);
-  assert.equal(isDue({ kind: 'clock', sids: [3], byMs: 1000 }), false);
-  assert.equal(isDue({ kind: 'forgetfulCard', sids: [3] }), false);
+  assert.equal(requiresNewLeader(cut([1, 2], [3])), true);
+  assert.equal(requiresNewLeader(cut([3, 2], [1])), false);
+  assert.equal(requiresNewLeader(cut([3], [1]), cut([3], [2])), true);
+  assert.equal(requiresNewLeader({ kind: 'kill', sids: [1] }, cut([3], [2])), true);
+  assert.equal(requiresNewLeader({ kind: 'oneWay', from: [1, 2], to: [3] }), true);
+  assert.equal(requiresNewLeader({ kind: 'clock', sids: [3], byMs: 1000 }), false);
+  assert.equal(requiresNewLeader({ kind: 'forgetfulCard', sids: [3] }), false);
 });
 
 test('a slow machine extends a fault, and its stalls break no guarantee', () => {
-  for (const promise of [Guarantee.writesContinue, Guarantee.newLeader]) {
-    assert.equal(isGuaranteePending(observed(promise, []), CUT), true);
+  for (const guarantee of [Guarantee.writesContinue, Guarantee.newLeader]) {
+    assert.equal(isGuaranteePending(createObservations(guarantee, []), CUT), true);
     assert.equal(
-      isGuaranteePending(observed(promise, [write(2000, 1), leads(2000, 2, 2)]), CUT),
+      isGuaranteePending(createObservations(guarantee, [write(2000, 1), leaderEvent(2000, 2, 2)]), CUT),
       false,
     );
   }
-  const seen = [
+  const records = [
     write(0, 1),
     write(3000, 1),
     { type: 'client', client: 'c', state: 'expired', atMs: 3000 },
   ] as const;
-  for (const promise of [PAUSE, Guarantee.sessions])
+  for (const guarantee of [PAUSE, Guarantee.sessions])
     assert.deepEqual(
-      [verdict(promise, seen), verdict(promise, seen, 2000)],
+      [verdict(guarantee, records), verdict(guarantee, records, 2000)],
       ['broken', 'not tried'],
     );
 });
 
 test('without a journal, the trees reveal lost, replaced and duplicated writes', () => {
-  const told = new HistoryBuilder();
-  told.answer(
-    told.ask(told.session('c', 1), createRequest(OpCode.create2, `${LEDGER}/n`, 'a', {})),
+  const builder = new HistoryBuilder();
+  builder.addResponse(
+    builder.addRequest(builder.session('c', 1), createRequest(OpCode.create2, `${LEDGER}/n`, 'a', {})),
     zxidOf(2),
     { path: `${LEDGER}/n0` },
   );
   const verdicts = (...ledgers: string[][]): string => {
-    const findings = checkClientGuarantees(told.history, finalStateOf(...ledgers));
-    return [ClientGuarantee.nothingLost, ClientGuarantee.appliedOnce, ClientGuarantee.answers]
+    const findings = checkClientGuarantees(builder.history, createFinalState(...ledgers));
+    return [ClientGuarantee.checkDurability, ClientGuarantee.appliedOnce, ClientGuarantee.checker]
       .map((it) => findings[it]?.verdict)
       .join();
   };
@@ -183,7 +183,7 @@ test('without a journal, the trees reveal lost, replaced and duplicated writes',
   assert.equal(verdicts(['a', 'a']), 'held,broken,not tried');
   assert.equal(verdicts(), 'not tried,not tried,not tried');
   assert.match(
-    differencesOf(finalStateOf(['a'], ['a', 'b']).trees).join(),
+    findTreeDifferences(createFinalState(['a'], ['a', 'b']).trees).join(),
     /^\S+n1 is missing on board 1, but "b"/,
   );
 });
@@ -193,12 +193,12 @@ test('journals may start later and end earlier, but must match where they overla
     base,
     entries: zxids.map((zxid) => ({ zxid, txn: Uint8Array.of(zxid) })),
   });
-  const alike = [journal(1, 2, 3, 9), journal(0, 1, 2), journal(0, 1, 2, 3, 4)];
-  checkJournalsAgree(new Map(alike.entries()), 3);
-  assert.deepEqual(committedIn(alike, 3), journal(0, 1, 2, 3).entries);
-  assert.equal(committedIn(alike.slice(0, 2), 3), null);
+  const matchingJournals = [journal(1, 2, 3, 9), journal(0, 1, 2), journal(0, 1, 2, 3, 4)];
+  checkJournalsAgree(new Map(matchingJournals.entries()), 3);
+  assert.deepEqual(findCommitted(matchingJournals, 3), journal(0, 1, 2, 3).entries);
+  assert.equal(findCommitted(matchingJournals.slice(0, 2), 3), null);
   assert.throws(
-    () => checkJournalsAgree(new Map([...alike, journal(0, 1, 3)].entries()), 3),
+    () => checkJournalsAgree(new Map([...matchingJournals, journal(0, 1, 3)].entries()), 3),
     /has transaction 0x2 where .* has 0x3/,
   );
 });
@@ -208,9 +208,9 @@ test("ZooKeeper's two forms of a failed multi count as the same transaction", ()
   const failure = { type: OpCode.error, err: -101 } as const;
   const compare = (...multis: (typeof deletion | typeof failure)[][]): void => {
     const journals = multis.map((txns) => {
-      const told = new HistoryBuilder();
-      told.commit(told.session('c', 1), 1, { type: OpCode.multi, txns });
-      return { base: 0, entries: told.agreement.committed };
+      const builder = new HistoryBuilder();
+      builder.commit(builder.session('c', 1), 1, { type: OpCode.multi, txns });
+      return { base: 0, entries: builder.agreement.committed };
     });
     checkJournalsAgree(new Map(journals.entries()), zxidOf(1));
   };
@@ -227,11 +227,11 @@ test('the outcome depends on expectations, findings and skipped steps', () => {
     ['broken', 'broken', undefined, 'broken', 'as expected'],
     ['broken', 'held', undefined, 'held', 'not tried'],
   ] as const;
-  for (const [expected, found, abortReason, ...due] of cases) {
+  for (const [expected, verdictFound, abortReason, ...expectedResult] of cases) {
     const { promises, outcome } = conclude(
       { guarantees: [{ promise: 'p', expected }] },
-      { findings: { p: { verdict: found, evidence: [] } }, abortReason },
+      { findings: { p: { verdict: verdictFound, evidence: [] } }, abortReason },
     );
-    assert.deepEqual([promises[0]?.verdict, outcome], due);
+    assert.deepEqual([promises[0]?.verdict, outcome], expectedResult);
   }
 });

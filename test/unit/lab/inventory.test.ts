@@ -4,7 +4,7 @@ import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import { test } from 'node:test';
-import { listedBoards } from '../../../node/lab/boards/real/listed-boards.ts';
+import { loadBoardList } from '../../../node/lab/boards/real/listed-boards.ts';
 
 test('picket_isos_port counts as a setting, as it does for the playbooks', (t) => {
   const dir = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-inventory-'));
@@ -19,7 +19,7 @@ test('picket_isos_port counts as a setting, as it does for the playbooks', (t) =
     JSON.stringify({ _meta: { hostvars }, picket: { hosts: ['a', 'b'] } }),
   );
   assert.deepEqual(
-    listedBoards({ inventory }).map(({ settings }) => settings),
+    loadBoardList({ inventory }).map(({ settings }) => settings),
     [{ tickTime: 500, 'picket.isos.port': '2058' }, { 'picket.isos.port': '2059' }],
   );
 });

@@ -11,7 +11,7 @@ import type { PowerOutcome } from '../../../firmware-host/host/power/protocol.ts
 import type { Relay } from '../../../firmware-host/relays/relay.ts';
 import { type PowerCliAction, runPower } from '../../../node/cli/power/power-command.ts';
 import { loadConfigFile } from '../../../node/config/load-config.ts';
-import { type Launch, picketPower } from '../../../node/lab/boards/real/picket-power.ts';
+import { type Launch, runPicketPower } from '../../../node/lab/boards/real/picket-power.ts';
 import { systemClock } from '../../../node/net/system-clock.ts';
 import { eventually, RecordingLog } from '../../helpers/net/ports.ts';
 import { claimPorts } from '../../helpers/system/processes.ts';
@@ -20,7 +20,7 @@ import { claimPorts } from '../../helpers/system/processes.ts';
 async function isRetried(action: PowerCliAction, refusal: object): Promise<boolean> {
   const scripts = ['echo "$0"; exit 36'];
   const launch: Launch = () => spawn('sh', ['-c', scripts.pop() ?? '', JSON.stringify(refusal)]);
-  return (await picketPower(launch, 'zoo.cfg', action, '2')).problem === undefined;
+  return (await runPicketPower(launch, 'zoo.cfg', action, '2')).problem === undefined;
 }
 
 /** Starts the host agent of server `sid`, and returns a function that runs `picket power` there. */
@@ -32,21 +32,21 @@ async function startAgent(t: TestContext, sid: number, port: number, relays: Map
   fs.writeFileSync(file, [...lines, ...servers].join('\n'));
   fs.writeFileSync(path.join(dataDir, 'myid'), `${sid}\n`);
   const peer: LocalServer = {
-    word: null,
+    message: null,
     send: () => undefined,
-    powerFails: () => undefined,
+    notifyPowerFailure: () => undefined,
     stop: async () => undefined,
     restart: () => false,
   };
   const { config } = loadConfigFile(file);
   const clusterKey = Buffer.from('the key of these boards');
   const agent = new PowerControl(
-    { config, clock: systemClock, log: new RecordingLog(), clusterKey, peer },
+    { config, clock: systemClock, log: new RecordingLog(), clusterKey, server: peer },
     {
       relays: new Map([...relays].map(([board, relay]) => [board, async () => relay])),
       ensemble: {
         checkSpare: async () => ({ isSpare: false, text: 'No.' }),
-        probe: async () => ({ answers: true, isOnline: true, offline: [] }),
+        probe: async () => ({ isResponding: true, isOnline: true, offline: [] }),
       },
     },
   );
@@ -83,22 +83,22 @@ test('on is retried after any refusal, and off only while a host agent is busy',
   const first = await startAgent(t, 1, port, new Map([[3, relay]]));
   const second = await startAgent(t, 2, port, new Map([[1, relay]]));
 
-  const on = first('on', 3);
+  const powerOn = first('on', 3);
   await eventually('the relay to be switched', () => finishOn !== undefined);
   // Refused locally, refused after being forwarded, and refused because another agent is busy.
   const busy = [await first('off', 3), await second('off', 3), await second('off', 1)];
   finishOn?.();
-  assert.equal((await on).end, 'done');
-  const needed = await first('off', 3);
-  assert.equal(needed.end, 'needed');
+  assert.equal((await powerOn).end, 'done');
+  const quorumRefusal = await first('off', 3);
+  assert.equal(quorumRefusal.end, 'needed');
 
-  const markOnly = busy.map((refusal) => ({ ...refusal, text: 'Reworded.' }));
-  const released = busy.map((refusal) => ({ ...refusal, isBusy: undefined }));
+  const flagOnlyRefusals = busy.map((refusal) => ({ ...refusal, text: 'Reworded.' }));
+  const textOnlyRefusals = busy.map((refusal) => ({ ...refusal, isBusy: undefined }));
   await Promise.all([
-    ...[...markOnly, ...released].map(async (refusal) => {
+    ...[...flagOnlyRefusals, ...textOnlyRefusals].map(async (refusal) => {
       assert.ok(await isRetried('off', refusal), JSON.stringify(refusal));
     }),
-    isRetried('off', needed).then((result) => assert.equal(result, false)),
-    isRetried('on', needed).then((result) => assert.equal(result, true)),
+    isRetried('off', quorumRefusal).then((result) => assert.equal(result, false)),
+    isRetried('on', quorumRefusal).then((result) => assert.equal(result, true)),
   ]);
 });

@@ -7,10 +7,10 @@ import { test } from 'node:test';
 import { Prng } from '../../../node/core/prng.ts';
 import { Guarantee } from '../../../node/lab/guarantees/catalog.ts';
 import { ClientGuarantee } from '../../../node/lab/guarantees/client-guarantees.ts';
-import { planOf, sizeOf } from '../../../node/lab/scenario/plan.ts';
+import { expandSteps, estimatePlanSize } from '../../../node/lab/scenario/plan.ts';
 import {
   findScenario,
-  namesIn,
+  listScenarioNames,
   parseScenario,
   readScenario,
   SCENARIO_KEYS,
@@ -19,7 +19,7 @@ import {
 import type { FaultStep } from '../../../node/lab/scenario/scenario.ts';
 import { STEP_EXAMPLES } from '../../../node/lab/scenario/sentences.ts';
 import { resolveTarget } from '../../../node/lab/scenario/targets.ts';
-import { savedForms } from '../../helpers/commands/saved-forms.ts';
+import { encodeInAllForms } from '../../helpers/commands/saved-forms.ts';
 import { blocksOf, codesIn, pages, rowsOf } from '../../manual/pages.ts';
 import { ROOT, readFile } from '../../tidy/source-files.ts';
 
@@ -31,7 +31,7 @@ function faultStep(sentence: string): FaultStep {
   return step;
 }
 
-function errorsIn(text: string): string[] {
+function parseErrors(text: string): string[] {
   try {
     parseScenario('f', text);
     return [];
@@ -50,7 +50,7 @@ test('a sentence is parsed into a fault and a duration', () => {
     'slow the card of board 1 by 20 ms for 1s': { kind: 'slowCard', sids: [1], delayMs: 20 },
   };
   for (const [sentence, fault] of Object.entries(faults))
-    assert.deepEqual(faultStep(sentence).faultOf([1], [2]), fault);
+    assert.deepEqual(faultStep(sentence).createFault([1], [2]), fault);
   assert.deepEqual(faultStep('kill board 1 for 500ms to 2s').time, { minMs: 500, maxMs: 2000 });
   assert.deepEqual(faultStep('restart board 1').time, { minMs: 0, maxMs: 0 });
   assert.equal(faultStep('stop board 1').time, undefined);
@@ -69,11 +69,11 @@ test('targets resolve by role and rack, and random targets skip faulty boards', 
     'the followers': [1, 3],
     'a follower and a follower': null,
   };
-  for (const [who, sids] of Object.entries(targets)) {
+  for (const [target, sids] of Object.entries(targets)) {
     assert.deepEqual(
-      resolveTarget(faultStep(`kill ${who}`).target, { boards, leader: 2, named: [] }, new Prng(1)),
+      resolveTarget(faultStep(`kill ${target}`).target, { boards, leader: 2, lastTargets: [] }, new Prng(1)),
       sids,
-      who,
+      target,
     );
   }
 });
@@ -101,16 +101,16 @@ test('all errors in a file are reported together, each with line and remedy', ()
     ['  - wait: 2s', /takes no colon/],
     ['must hold: no write is lost', /did you mean "no acknowledged write is lost"/],
   ];
-  const found = errorsIn(lines.map(([line]) => line).join('\n'));
+  const errors = parseErrors(lines.map(([line]) => line).join('\n'));
   for (const [index, [, remedy]] of lines.entries()) {
     if (remedy)
-      assert.match(found.shift() ?? '', new RegExp(`^f:${index + 1}: .*${remedy.source}`));
+      assert.match(errors.shift() ?? '', new RegExp(`^f:${index + 1}: .*${remedy.source}`));
   }
-  assert.deepEqual(found, []);
-  assert.match(errorsIn('steps:\n\t- wait 1s').join(), /^f:2: .*indent with spaces/);
-  assert.match(errorsIn('steps: kill that board').join(), /no earlier step specifies a board/);
-  assert.match(errorsIn('steps: {999 times: {999 times: wait 0s}}').join(), /more than 1000 steps/);
-  assert.match(errorsIn('steps: {4 times: wait 8m}').join(), /more than 30 minutes/);
+  assert.deepEqual(errors, []);
+  assert.match(parseErrors('steps:\n\t- wait 1s').join(), /^f:2: .*indent with spaces/);
+  assert.match(parseErrors('steps: kill that board').join(), /no earlier step specifies a board/);
+  assert.match(parseErrors('steps: {999 times: {999 times: wait 0s}}').join(), /more than 1000 steps/);
+  assert.match(parseErrors('steps: {4 times: wait 8m}').join(), /more than 30 minutes/);
 });
 
 test('boards and guarantees that do not fit the workload are errors', () => {
@@ -127,7 +127,7 @@ test('boards and guarantees that do not fit the workload are errors', () => {
   };
   for (const [text, remedy] of Object.entries(remedies))
     assert.match(
-      errorsIn(`${text}\nsteps: wait 1s`).join(),
+      parseErrors(`${text}\nsteps: wait 1s`).join(),
       new RegExp(`^f:2: .*${remedy.source}`),
     );
 });
@@ -142,7 +142,7 @@ test('a scenario pasted from a web page is accepted', () => {
 
 test('a corrupted file is either accepted or rejected with a line number', () => {
   const prng = new Prng(1);
-  const texts = namesIn(BUNDLED).map((name) =>
+  const texts = listScenarioNames(BUNDLED).map((name) =>
     findScenario(BUNDLED, name).text.replace(/^.*?\n\n/s, ''),
   );
   for (let round = 0; round < 300; round += 1) {
@@ -152,22 +152,22 @@ test('a corrupted file is either accepted or rejected with a line number', () =>
       text.slice(0, at) +
       prng.pick([...':-[{*&!"\n 0', ': ', '\n- ']) +
       text.slice(at + prng.below(9));
-    for (const line of errorsIn(damaged)) assert.match(line, /^f:[1-9]\d*: /, damaged);
+    for (const line of parseErrors(damaged)) assert.match(line, /^f:[1-9]\d*: /, damaged);
   }
 });
 
 test('a seed reproduces its plan, with durations in the specified ranges', () => {
   const { steps } = findScenario(BUNDLED, 'bad-day');
-  const plan = planOf(steps, [1, 2, 3], 7);
-  assert.deepEqual(planOf(steps, [1, 2, 3], 7), plan);
-  assert.notDeepEqual(planOf(steps, [1, 2, 3], 8), plan);
-  assert.equal(plan.length, sizeOf(steps, 3).count);
+  const plan = expandSteps(steps, [1, 2, 3], 7);
+  assert.deepEqual(expandSteps(steps, [1, 2, 3], 7), plan);
+  assert.notDeepEqual(expandSteps(steps, [1, 2, 3], 8), plan);
+  assert.equal(plan.length, estimatePlanSize(steps, 3).count);
   for (const { action, ms = -1 } of plan) {
     if (action.type === 'wait') assert.ok(ms >= action.time.minMs && ms <= action.time.maxMs);
   }
-  const each = parseScenario('f', 'steps: {for each board: restart that board}').steps;
+  const perBoardSteps = parseScenario('f', 'steps: {for each board: restart that board}').steps;
   assert.deepEqual(
-    planOf(each, [4, 7], 1).map(({ board }) => board),
+    expandSteps(perBoardSteps, [4, 7], 1).map(({ board }) => board),
     [4, 7],
   );
 });
@@ -175,20 +175,20 @@ test('a seed reproduces its plan, with durations in the specified ranges', () =>
 test('"the usual promises" excludes guarantees that a workload breaks on purpose', () => {
   for (const name of ['vector', 'generals']) {
     const steps = name === 'vector' ? 'steps: wait 1s' : '';
-    const { guarantees: promises } = parseScenario('f', `workload: ${name}\n${steps}`);
+    const { guarantees } = parseScenario('f', `workload: ${name}\n${steps}`);
     for (const { promise, expected } of findScenario(BUNDLED, name).guarantees) {
-      const isUsual = promises.some((it) => it.promise === promise);
-      assert.equal(isUsual, expected === 'held', promise);
+      const isDefault = guarantees.some((it) => it.promise === promise);
+      assert.equal(isDefault, expected === 'held', promise);
     }
   }
 });
 
 test('a scenario that unplugs a board also checks the power cut guarantee', () => {
-  const has = (step: string): boolean =>
+  const checksPowerCut = (step: string): boolean =>
     parseScenario('f', `steps: ${step}`).guarantees.some(
       ({ promise }) => promise === Guarantee.powerCut,
     );
-  assert.deepEqual([has('unplug board 1'), has('kill board 1')], [true, false]);
+  assert.deepEqual([checksPowerCut('unplug board 1'), checksPowerCut('kill board 1')], [true, false]);
 });
 
 test('the manual lists every key, step, guarantee and scenario, and its examples are valid', () => {
@@ -210,23 +210,23 @@ test('the manual lists every key, step, guarantee and scenario, and its examples
   examples.push(
     JSON.stringify({ software, steps: listed('step'), 'must hold': listed('guarantee') }),
   );
-  assert.deepEqual(examples.flatMap(errorsIn), []);
+  assert.deepEqual(examples.flatMap(parseErrors), []);
   const manual = pages()
     .map(({ text }) => text)
     .join();
-  for (const name of namesIn(BUNDLED))
+  for (const name of listScenarioNames(BUNDLED))
     assert.ok(manual.includes(name) && findScenario(BUNDLED, name).lesson !== '', name);
 });
 
 test('an unexpanded template is reported', () => {
-  const errors = errorsIn('boards: {{ n }}\nsteps: wait 1s').join();
+  const errors = parseErrors('boards: {{ n }}\nsteps: wait 1s').join();
   assert.match(errors, /^f:1: \{\{ n }} is an unexpanded template/);
 });
 
 test('a scenario parses identically in every editor encoding', (t) => {
   const dir = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-scenario-'));
   t.after(() => fs.rmSync(dir, { recursive: true }));
-  const forms = savedForms('title: Küche\nboards: 5\nsteps:\n  - heat board 4 to 90 °C\n');
+  const forms = encodeInAllForms('title: Küche\nboards: 5\nsteps:\n  - heat board 4 to 90 °C\n');
   // Indentation is significant in YAML.
   forms.delete('blanks');
   for (const [form, bytes] of forms) {

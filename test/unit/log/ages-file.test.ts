@@ -15,8 +15,8 @@ import { SimDisk } from '../../helpers/storage/sim-disk.ts';
 const DIRECTORY = '/data/snapshots';
 const FILE = `${DIRECTORY}/${AGES_NAME}`;
 
-const EARLIER: SavedAges = { nowMs: 5, points: [{ zxid: 1, atMs: 0 }] };
-const LATER: SavedAges = {
+const OLD_AGES: SavedAges = { nowMs: 5, points: [{ zxid: 1, atMs: 0 }] };
+const NEW_AGES: SavedAges = {
   nowMs: 2 ** 41,
   points: [
     { zxid: 0x100000001, atMs: 7 },
@@ -33,24 +33,24 @@ function newDisk(): SimDisk {
 
 /** Returns null if the save never completed. */
 function save(disk: SimDisk, ages: SavedAges): { error: Error | null } | null {
-  let answer: { error: Error | null } | null = null;
+  let result: { error: Error | null } | null = null;
   saveAges(
     disk,
     DIRECTORY,
     ages,
     () => false,
     (error) => {
-      answer = { error };
+      result = { error };
     },
   );
   disk.run();
-  return answer;
+  return result;
 }
 
 test('loading returns the ages that were saved last', () => {
   const disk = newDisk();
   assert.equal(loadAges(disk, DIRECTORY), null);
-  for (const ages of [EARLIER, LATER, { nowMs: 0, points: [] }]) {
+  for (const ages of [OLD_AGES, NEW_AGES, { nowMs: 0, points: [] }]) {
     assert.deepEqual(save(disk, ages), { error: null });
     assert.deepEqual(loadAges(disk, DIRECTORY), ages);
   }
@@ -58,76 +58,76 @@ test('loading returns the ages that were saved last', () => {
 
 test('any damage is detected', () => {
   const disk = newDisk();
-  save(disk, LATER);
-  const whole = Buffer.from(disk.peek(FILE));
-  const refuses = (bytes: Uint8Array): void => {
+  save(disk, NEW_AGES);
+  const original = Buffer.from(disk.peek(FILE));
+  const assertRejected = (bytes: Uint8Array): void => {
     disk.poke(FILE, bytes);
     assert.throws(() => loadAges(disk, DIRECTORY), { name: 'Error', message: /frame/ });
   };
-  for (let at = 0; at < whole.length; at += 1) {
-    refuses(whole.subarray(0, at));
-    const flipped = Buffer.from(whole);
-    flipped[at] = (flipped[at] ?? 0) ^ 4;
-    refuses(flipped);
+  for (let offset = 0; offset < original.length; offset += 1) {
+    assertRejected(original.subarray(0, offset));
+    const flipped = Buffer.from(original);
+    flipped[offset] = (flipped[offset] ?? 0) ^ 4;
+    assertRejected(flipped);
   }
-  refuses(Buffer.concat([whole, Buffer.of(0)]));
+  assertRejected(Buffer.concat([original, Buffer.of(0)]));
 });
 
 test('a later version, and invalid contents with a valid checksum, are rejected', () => {
   const disk = newDisk();
-  save(disk, EARLIER);
-  const good = { kind: 'ages', version: 1, nowMs: 9, steps: [1, 4, 1, 5] };
-  const bad = [
-    { ...good, version: 2 },
-    { ...good, kind: 'header' },
-    { ...good, steps: [1, 4, 1, 6] },
-    { ...good, steps: [1, 4, 0, 1] },
-    { ...good, steps: [1, 4, 1] },
-    { ...good, steps: [1, 4, 1, -1] },
-    { ...good, nowMs: -1 },
+  save(disk, OLD_AGES);
+  const valid = { kind: 'ages', version: 1, nowMs: 9, steps: [1, 4, 1, 5] };
+  const invalidContents = [
+    { ...valid, version: 2 },
+    { ...valid, kind: 'header' },
+    { ...valid, steps: [1, 4, 1, 6] },
+    { ...valid, steps: [1, 4, 0, 1] },
+    { ...valid, steps: [1, 4, 1] },
+    { ...valid, steps: [1, 4, 1, -1] },
+    { ...valid, nowMs: -1 },
     [],
   ];
-  const put = (map: unknown): void => {
+  const writeContents = (map: unknown): void => {
     const payload = encodeCbor(map);
     disk.poke(FILE, Buffer.concat([frameHeader(payload, 0), payload]));
   };
-  put(good);
+  writeContents(valid);
   assert.deepEqual(loadAges(disk, DIRECTORY)?.points.at(-1), { zxid: 2, atMs: 9 });
-  for (const map of bad) {
-    put(map);
+  for (const map of invalidContents) {
+    writeContents(map);
     assert.throws(() => loadAges(disk, DIRECTORY), JSON.stringify(map));
   }
 });
 
 test('power loss at any step leaves either the old or the new file intact', () => {
-  const found = new Set<number | undefined>();
+  const outcomes = new Set<number | undefined>();
   for (let step = 1; step <= 8; step += 1) {
     for (let seed = 1; seed <= 10; seed += 1) {
       const disk = newDisk();
-      save(disk, EARLIER);
+      save(disk, OLD_AGES);
       disk.failAt(disk.operations + step, { type: 'crash' });
-      const answer = save(disk, LATER);
+      const result = save(disk, NEW_AGES);
       disk.powerCut(new Prng(seed));
       const ages = loadAges(disk, DIRECTORY);
-      if (answer !== null) assert.deepEqual(ages, LATER);
-      assert.ok(ages?.nowMs === EARLIER.nowMs || ages?.nowMs === LATER.nowMs);
-      found.add(ages?.nowMs);
+      if (result !== null) assert.deepEqual(ages, NEW_AGES);
+      assert.ok(ages?.nowMs === OLD_AGES.nowMs || ages?.nowMs === NEW_AGES.nowMs);
+      outcomes.add(ages?.nowMs);
     }
   }
-  assert.equal(found.size, 2);
+  assert.equal(outcomes.size, 2);
 });
 
 test('a failed step is reported, and the next attempt works', () => {
   let failures = 0;
   for (let step = 1; step <= 4; step += 1) {
     const disk = newDisk();
-    save(disk, EARLIER);
+    save(disk, OLD_AGES);
     disk.failAt(disk.operations + step, { type: 'error', code: 'ENOSPC' });
-    const answer = save(disk, LATER);
-    assert.match(answer?.error?.message ?? '', /ENOSPC/, `step ${step}`);
+    const result = save(disk, NEW_AGES);
+    assert.match(result?.error?.message ?? '', /ENOSPC/, `step ${step}`);
     failures += 1;
-    assert.deepEqual(save(disk, LATER), { error: null });
-    assert.deepEqual(loadAges(disk, DIRECTORY), LATER);
+    assert.deepEqual(save(disk, NEW_AGES), { error: null });
+    assert.deepEqual(loadAges(disk, DIRECTORY), NEW_AGES);
     assert.deepEqual(disk.listSync(DIRECTORY), [AGES_NAME]);
   }
   assert.equal(failures, 4);
@@ -139,7 +139,7 @@ test('a halted server stops writing', () => {
   saveAges(
     disk,
     DIRECTORY,
-    LATER,
+    NEW_AGES,
     () => hasHalted,
     () => assert.fail('unexpected callback'),
   );

@@ -13,9 +13,9 @@ import { SimCrash, SimDisk } from '../../helpers/storage/sim-disk.ts';
 const STEPS = 60;
 const SEEDS = 6;
 
-function runWorkload(seed: number, stopAt: number): { disk: SimDisk; workload: Workload } {
+function runWorkload(seed: number, crashAt: number): { disk: SimDisk; workload: Workload } {
   const disk = new SimDisk();
-  if (stopAt > 0) disk.failAt(stopAt, { type: 'crash' });
+  if (crashAt > 0) disk.failAt(crashAt, { type: 'crash' });
   const workload = new Workload(disk, seed);
   workload.run(STEPS);
   return { disk, workload };
@@ -25,42 +25,42 @@ for (let seed = 1; seed <= SEEDS; seed += 1) {
   test(`seed ${seed}: power loss at any operation loses nothing acknowledged`, () => {
     const { operations } = runWorkload(seed, 0).disk;
     assert.ok(operations > 100, `${operations} operations`);
-    for (let stopAt = 1; stopAt <= operations; stopAt += 1) {
-      const { disk, workload } = runWorkload(seed, stopAt);
+    for (let crashAt = 1; crashAt <= operations; crashAt += 1) {
+      const { disk, workload } = runWorkload(seed, crashAt);
       assert.ok(disk.hasCrashed);
-      disk.powerCut(new Prng(seed * 10_000 + stopAt));
+      disk.powerCut(new Prng(seed * 10_000 + crashAt));
       const recovered = recoverSmall(disk);
-      workload.check(recovered, `seed ${seed}, operation ${stopAt}`);
-      checkStable(disk, recovered, stopAt);
+      workload.check(recovered, `seed ${seed}, operation ${crashAt}`);
+      checkStable(disk, recovered, crashAt);
     }
   });
 }
 
 test('power loss at any operation of the recovery itself changes nothing', () => {
   const { operations } = runWorkload(7, 0).disk;
-  for (let stopAt = 3; stopAt <= operations; stopAt += 5) {
-    const { disk, workload } = runWorkload(7, stopAt);
-    disk.powerCut(new Prng(stopAt));
-    for (let inner = 1; ; inner += 1) {
+  for (let crashAt = 3; crashAt <= operations; crashAt += 5) {
+    const { disk, workload } = runWorkload(7, crashAt);
+    disk.powerCut(new Prng(crashAt));
+    for (let recoveryStep = 1; ; recoveryStep += 1) {
       const copy = disk.clone();
-      copy.failAt(inner, { type: 'crash' });
+      copy.failAt(recoveryStep, { type: 'crash' });
       if (!crashes(() => recoverSmall(copy))) break;
-      copy.powerCut(new Prng(inner));
+      copy.powerCut(new Prng(recoveryStep));
       const recovered = recoverSmall(copy);
       assert.deepEqual(summary(recovered), summary(recoverSmall(disk.clone())));
-      workload.check(recovered, `operation ${stopAt}, then ${inner} of the recovery`);
+      workload.check(recovered, `operation ${crashAt}, then ${recoveryStep} of the recovery`);
     }
   }
 });
 
 test('a kill at any operation loses nothing, even if power loss follows', () => {
   const { operations } = runWorkload(8, 0).disk;
-  for (let stopAt = 1; stopAt <= operations; stopAt += 1) {
-    const { disk, workload } = runWorkload(8, stopAt);
+  for (let crashAt = 1; crashAt <= operations; crashAt += 1) {
+    const { disk, workload } = runWorkload(8, crashAt);
     disk.kill();
     const recovered = recoverSmall(disk);
-    workload.check(recovered, `operation ${stopAt}`);
-    checkStable(disk, recovered, stopAt);
+    workload.check(recovered, `operation ${crashAt}`);
+    checkStable(disk, recovered, crashAt);
   }
 });
 
@@ -82,8 +82,8 @@ test('the journal stays usable across many crashes', () => {
 for (const code of ['EIO', 'ENOSPC']) {
   test(`${code} at any journal, snapshot or purge operation loses nothing acknowledged`, () => {
     for (const seed of [10, 11, 12]) {
-      const first = runWorkload(seed, 0).disk.operations;
-      for (let failAt = 1; failAt <= first; failAt += 1) {
+      const totalOperations = runWorkload(seed, 0).disk.operations;
+      for (let failAt = 1; failAt <= totalOperations; failAt += 1) {
         const disk = new SimDisk();
         const workload = new Workload(disk, seed);
         disk.failAt(failAt, { type: 'error', code });
@@ -107,9 +107,9 @@ test('a flush that fails at any operation is never acknowledged', () => {
   const { operations } = runWorkload(9, 0).disk;
   for (let failAt = 8; failAt <= operations; failAt += 1) {
     const disk = new SimDisk();
-    let failed = 0;
+    let failures = 0;
     const onFailed = (): void => {
-      failed += 1;
+      failures += 1;
     };
     const { journal } = recoverSmall(disk, onFailed);
     disk.failAt(failAt, { type: 'error', code: 'EIO' });
@@ -117,14 +117,14 @@ test('a flush that fails at any operation is never acknowledged', () => {
     for (let counter = 1; counter <= 30; counter += 1) {
       const zxid = makeZxid(1, counter);
       journal.append([{ type: 'txn', zxid, txn: txnBytes(zxid) }], 0, () => {
-        assert.equal(failed, 0, 'nothing is acknowledged after a failure');
+        assert.equal(failures, 0, 'nothing is acknowledged after a failure');
         acknowledged = counter;
       });
       disk.runNext();
       disk.runNext();
     }
     disk.run();
-    assert.ok(failed <= 1);
+    assert.ok(failures <= 1);
     disk.powerCut(new Prng(failAt));
     assert.ok(recoverSmall(disk).txns.length >= acknowledged);
   }

@@ -47,30 +47,30 @@ interface Journal {
 }
 
 /** Builds a journal of at least three recycled segments, the last with three batches. */
-function journal(): Journal {
+function buildJournal(): Journal {
   const disk = new SimDisk();
-  const on = { disk, recovered: recover(disk, { segmentBytes: 1216 }) };
-  appendNow(on, [{ type: 'promise', epoch: 1 }]);
-  appendNow(on, [{ type: 'epoch', epoch: 1, base: 0 }]);
+  const harness = { disk, recovered: recover(disk, { segmentBytes: 1216 }) };
+  appendNow(harness, [{ type: 'promise', epoch: 1 }]);
+  appendNow(harness, [{ type: 'epoch', epoch: 1, base: 0 }]);
   let last = 0;
   const append = (count: number): void => {
-    appendNow(on, txns(1, last + 1, last + count), at(1, last));
+    appendNow(harness, txns(1, last + 1, last + count), at(1, last));
     last += count;
   };
   for (let i = 0; i < 60; i += 1) {
     append(1);
     if (i % 6 !== 5) continue;
-    snapshotNow(on, at(1, last));
-    on.recovered.journal.purge();
+    snapshotNow(harness, at(1, last));
+    harness.recovered.journal.purge();
     disk.run();
   }
-  while (last < 62 || batchesOf(disk) !== 1) append(1);
+  while (last < 62 || countBatches(disk) !== 1) append(1);
   append(2);
   const proven = zxidsOf(recover(disk.clone()));
   const lastBatch = scanLast(disk).end;
   append(3);
   const paths = segmentPaths(disk);
-  const records = new Map(paths.map((path, i) => [path, spansOf(disk, path, paths[i + 1])]));
+  const records = new Map(paths.map((path, i) => [path, findRecordSpans(disk, path, paths[i + 1])]));
   return { disk, paths, records, all: zxidsOf(recover(disk.clone())), proven, lastBatch };
 }
 
@@ -79,18 +79,18 @@ function scanLast(disk: SimDisk): ScannedSegment {
   return scanSegment(openSegment(path, disk.peek(path)), null);
 }
 
-function batchesOf(disk: SimDisk): number {
+function countBatches(disk: SimDisk): number {
   return scanLast(disk).batch;
 }
 
-function spansOf(disk: SimDisk, path: string, next: string | undefined): Span[] {
+function findRecordSpans(disk: SimDisk, path: string, next: string | undefined): Span[] {
   const segment = openSegment(path, disk.peek(path));
   const seal = next === undefined ? null : openSegment(next, disk.peek(next)).begin?.previous;
   const { records } = scanSegment(segment, seal ?? null);
   return [segment.headerRecord, ...records].map(({ offset, end }) => ({ from: offset, to: end }));
 }
 
-const intact = journal();
+const intact = buildJournal();
 
 /** Recovers the journal with one file changed. Returns null if recovery reports damage. */
 function recoverChanged(path: string, change: (content: Buffer) => Uint8Array): Recovered | null {
@@ -109,23 +109,23 @@ function recoverChanged(path: string, change: (content: Buffer) => Uint8Array): 
 /**
  * Asserts that a change is reported as damage unless it touches only the last batch or no record.
  */
-function check(path: string, what: string, { from, to }: Span, recovered: Recovered | null): void {
+function assertOutcome(path: string, description: string, { from, to }: Span, recovered: Recovered | null): void {
   const spans = intact.records.get(path) ?? [];
   const touched = spans.filter((span) => span.from < to && from < span.to);
-  const context = `${what} at ${from} of ${path}`;
+  const context = `${description} at ${from} of ${path}`;
   const isLast = path === intact.paths.at(-1);
   const isProven = touched.some((span) => !isLast || span.from < intact.lastBatch);
   if (isProven) return assert.equal(recovered, null, `${context} goes unnoticed`);
   assert.ok(recovered !== null, context);
-  const found = zxidsOf(recovered);
-  assert.deepEqual(found, intact.all.slice(0, found.length), context);
-  assert.ok(found.length >= intact.proven.length, `${context} loses what is proven`);
-  if (touched.length === 0) assert.equal(found.length, intact.all.length, context);
+  const actual = zxidsOf(recovered);
+  assert.deepEqual(actual, intact.all.slice(0, actual.length), context);
+  assert.ok(actual.length >= intact.proven.length, `${context} loses what is proven`);
+  if (touched.length === 0) assert.equal(actual.length, intact.all.length, context);
   assert.equal(recovered.promisedEpoch, 1);
 }
 
 /** Visits every byte of the records, and a sample of the other bytes. */
-function everyByte(body: (path: string, offset: number, length: number) => void): void {
+function forEachByte(body: (path: string, offset: number, length: number) => void): void {
   for (const path of intact.paths) {
     const { length } = intact.disk.peek(path);
     const spans = intact.records.get(path) ?? [];
@@ -148,20 +148,20 @@ test('the test journal has the expected shape', () => {
 
 for (const mask of [0x01, 0x80, 0xff]) {
   test(`flipping any byte by 0x${mask.toString(16)} never loses proven data silently`, () => {
-    everyByte((path, from) => {
+    forEachByte((path, from) => {
       const recovered = recoverChanged(path, (content) => {
         content.writeUInt8(content.readUInt8(from) ^ mask, from);
         return content;
       });
-      check(path, 'a flipped byte', { from, to: from + 1 }, recovered);
+      assertOutcome(path, 'a flipped byte', { from, to: from + 1 }, recovered);
     });
   });
 }
 
-for (const run of [1, 8, 64, 512]) {
-  test(`any ${run} bytes zeroed never look like the end of the log`, () => {
-    everyByte((path, from, length) => {
-      const to = Math.min(from + run, length);
+for (const runLength of [1, 8, 64, 512]) {
+  test(`any ${runLength} bytes zeroed never look like the end of the log`, () => {
+    forEachByte((path, from, length) => {
+      const to = Math.min(from + runLength, length);
       const before = Buffer.from(intact.disk.peek(path));
       const changed = [...before.subarray(from, to).keys()].filter((i) => before[from + i] !== 0);
       const [first, last] = [changed[0], changed.at(-1)];
@@ -170,7 +170,7 @@ for (const run of [1, 8, 64, 512]) {
       const isLast = path === intact.paths.at(-1);
       if (isLast && from < intact.lastBatch && to > intact.lastBatch) return;
       const recovered = recoverChanged(path, (content) => content.fill(0, from, to));
-      check(path, `${run} zeroed bytes`, { from: from + first, to: from + last + 1 }, recovered);
+      assertOutcome(path, `${runLength} zeroed bytes`, { from: from + first, to: from + last + 1 }, recovered);
     });
   });
 }
@@ -205,12 +205,12 @@ test('a last batch that ends early is a torn tail', () => {
     const recovered = recoverChanged(path, (content) => content.fill(0, to));
     assert.ok(recovered !== null);
     // A tear is undetectable without a complete mark, or if only zeros were lost.
-    const isCut = intact.disk
+    const isTorn = intact.disk
       .peek(path)
       .subarray(to, end)
       .some((byte) => byte !== 0);
-    assert.equal(recovered.tornBytesDropped > 0, isCut && to >= intact.lastBatch + MARK_BYTES);
-    check(path, 'a cut', { from: to, to: end }, recovered);
+    assert.equal(recovered.tornBytesDropped > 0, isTorn && to >= intact.lastBatch + MARK_BYTES);
+    assertOutcome(path, 'a cut', { from: to, to: end }, recovered);
   }
 });
 
@@ -250,7 +250,7 @@ test('records that recovery copied are never a torn tail: they were flushed befo
   const path = segmentPaths(disk).at(-1) ?? '';
   assert.ok(!intact.paths.includes(path));
   const content = Buffer.from(disk.peek(path));
-  const spans = spansOf(disk, path, undefined);
+  const spans = findRecordSpans(disk, path, undefined);
   assert.ok(spans.length > 5, 'the segment has a header, mark, begin record and transactions');
   for (const { from, to } of spans) {
     for (let offset = from; offset < to; offset += 1) {
@@ -266,10 +266,10 @@ test('records that recovery copied are never a torn tail: they were flushed befo
 
 test('reordered records are damage even though each checksum is valid', () => {
   const disk = new SimDisk();
-  const on = { disk, recovered: recover(disk) };
+  const harness = { disk, recovered: recover(disk) };
   const [path = ''] = segmentPaths(disk);
-  appendNow(on, [{ type: 'promise', epoch: 5 }, txn(1, 1)]);
-  appendNow(on, [txn(1, 2)]);
+  appendNow(harness, [{ type: 'promise', epoch: 5 }, txn(1, 1)]);
+  appendNow(harness, [txn(1, 2)]);
   const content = Buffer.from(disk.peek(path));
   const { records } = scanSegment(openSegment(path, content), null);
   const at = records.findIndex(({ type }) => type === RecordType.promise);
@@ -302,13 +302,13 @@ test('bytes after the end of a sealed segment are ignored', () => {
 
 test('invalid records are rejected on append', () => {
   const disk = new SimDisk();
-  const on = { disk, recovered: recover(disk) };
+  const harness = { disk, recovered: recover(disk) };
   assert.throws(
-    () => on.recovered.journal.append([txn(1, 1), txn(1, 3)], 0, () => {}),
+    () => harness.recovered.journal.append([txn(1, 1), txn(1, 3)], 0, () => {}),
     /an appended record continues the journal/,
   );
   assert.throws(
-    () => on.recovered.journal.append([{ type: 'txn', zxid: 5, txn: txn(1, 2).txn }], 0, () => {}),
+    () => harness.recovered.journal.append([{ type: 'txn', zxid: 5, txn: txn(1, 2).txn }], 0, () => {}),
     /continues the journal|zxid matches its header/,
   );
 });

@@ -10,7 +10,7 @@ import { openDataDirs } from '../../../node/log/data-dir.ts';
 import {
   ApacheDataError,
   DataDirLockedError,
-  JournalElsewhereError,
+  JournalMissingError,
 } from '../../../node/log/errors.ts';
 import { recoverJournal } from '../../../node/log/journal/recovery.ts';
 import { KERNEL_LOCK_NAME, LOCK_NAME } from '../../../node/log/lock/lock-file.ts';
@@ -20,7 +20,7 @@ import { exitCodeOf } from '../../../node/runtime/halt.ts';
 /** These tests need no lock retries. */
 const NO_RETRY = { timeoutMs: 0 };
 
-function inDirectory(body: (directory: string) => Promise<void> | void): () => Promise<void> {
+function withTempDirectory(body: (directory: string) => Promise<void> | void): () => Promise<void> {
   return async () => {
     const directory = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-'));
     try {
@@ -33,7 +33,7 @@ function inDirectory(body: (directory: string) => Promise<void> | void): () => P
 
 test(
   'directories are created, locked and released',
-  inDirectory((directory) => {
+  withTempDirectory((directory) => {
     const dirs = { dataDir: path.join(directory, 'a'), dataLogDir: path.join(directory, 'b/c') };
     const opened = openDataDirs(dirs);
     assert.equal(opened.journalDirectory, path.join(directory, 'b/c/journal'));
@@ -54,7 +54,7 @@ test(
 
 test(
   'a dataLogDir that links to dataDir is locked only once',
-  inDirectory((directory) => {
+  withTempDirectory((directory) => {
     const dirs = { dataDir: path.join(directory, 'a'), dataLogDir: path.join(directory, 'log') };
     fs.mkdirSync(dirs.dataDir);
     fs.symlinkSync(dirs.dataDir, dirs.dataLogDir);
@@ -67,14 +67,14 @@ test(
 
 test(
   'a symlinked journal directory is locked at its target',
-  inDirectory((directory) => {
-    const places = ['a', 'b'].map((name) => {
+  withTempDirectory((directory) => {
+    const serverDirs = ['a', 'b'].map((name) => {
       const dataDir = path.join(directory, name);
       fs.mkdirSync(dataDir);
       fs.symlinkSync(directory, path.join(dataDir, 'journal'));
       return { dataDir, dataLogDir: dataDir };
     });
-    const [first, second] = places;
+    const [first, second] = serverDirs;
     assert.ok(first !== undefined && second !== undefined);
     const { lock } = openDataDirs(first);
     assert.throws(() => openDataDirs(second, NO_RETRY), DataDirLockedError);
@@ -85,7 +85,7 @@ test(
 
 test(
   'an unmounted journal disk is detected',
-  inDirectory((directory) => {
+  withTempDirectory((directory) => {
     const dirs = { dataDir: path.join(directory, 'a'), dataLogDir: path.join(directory, 'b') };
     const { journalDirectory, snapshotDirectory, lock } = openDataDirs(dirs);
     lock.release();
@@ -99,7 +99,7 @@ test(
     journal.abandon();
     openDataDirs(dirs).lock.release();
     fs.renameSync(dirs.dataLogDir, path.join(directory, 'away'));
-    assert.throws(() => openDataDirs(dirs), JournalElsewhereError);
+    assert.throws(() => openDataDirs(dirs), JournalMissingError);
     assert.throws(
       () => openDataDirs(dirs),
       /Mount the disk for dataLogDir/,
@@ -112,17 +112,17 @@ test(
 
 test(
   'a missing journal is detected even if no snapshot was taken',
-  inDirectory((directory) => {
+  withTempDirectory((directory) => {
     const dirs = { dataDir: directory, dataLogDir: directory };
     const { journalDirectory, snapshotDirectory, lock } = openDataDirs(dirs);
-    const place = { disk: new OsDisk(), directory: journalDirectory, snapshotDirectory, sid: 1 };
-    recoverJournal({ ...place, newSeed: () => 1, onFailed: assert.fail }).journal.abandon();
+    const location = { disk: new OsDisk(), directory: journalDirectory, snapshotDirectory, sid: 1 };
+    recoverJournal({ ...location, newSeed: () => 1, onFailed: assert.fail }).journal.abandon();
     lock.release();
     assert.equal(verifyData(dirs).state, 'whole');
     fs.rmSync(journalDirectory, { recursive: true });
-    assert.throws(() => openDataDirs(dirs), JournalElsewhereError);
+    assert.throws(() => openDataDirs(dirs), JournalMissingError);
     fs.mkdirSync(journalDirectory);
-    assert.throws(() => openDataDirs(dirs), JournalElsewhereError);
+    assert.throws(() => openDataDirs(dirs), JournalMissingError);
     const { state, canStart } = verifyData(dirs);
     assert.deepEqual({ state, canStart }, { state: 'damaged', canStart: false });
   }),
@@ -130,7 +130,7 @@ test(
 
 test(
   'ZooKeeper data is refused with a remedy, unless there is also a journal',
-  inDirectory((directory) => {
+  withTempDirectory((directory) => {
     const dirs = { dataDir: directory, dataLogDir: directory };
     fs.mkdirSync(path.join(directory, 'version-2'));
     openDataDirs(dirs).lock.release();
@@ -151,7 +151,7 @@ test(
 for (const folder of ['snapshots', 'version-2']) {
   test(
     `an empty disk mounted at ${folder} is not mistaken for data`,
-    inDirectory((directory) => {
+    withTempDirectory((directory) => {
       fs.mkdirSync(path.join(directory, folder, 'lost+found'), { recursive: true });
       fs.writeFileSync(path.join(directory, folder, '.DS_Store'), '');
       assert.doesNotThrow(() =>
@@ -163,7 +163,7 @@ for (const folder of ['snapshots', 'version-2']) {
 
 test(
   'a file system that cannot flush a directory is reported with exit code 3',
-  inDirectory((directory) => {
+  withTempDirectory((directory) => {
     const fsync = mock.method(fs, 'fsyncSync', () => {
       throw Object.assign(new Error('invalid argument'), { code: 'EINVAL', syscall: 'fsync' });
     });

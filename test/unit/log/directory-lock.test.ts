@@ -24,7 +24,7 @@ const NO_RETRY = { timeoutMs: 0 };
 const LONG_TIMEOUT = { timeoutMs: 60_000 };
 /** Long enough for a heavily loaded machine. */
 const BEAT_MS = 500;
-const BEATING = { ...NO_RETRY, beatMs: BEAT_MS };
+const HEARTBEAT_OPTIONS = { ...NO_RETRY, beatMs: BEAT_MS };
 
 let directory: string;
 let programs: Program[];
@@ -63,7 +63,7 @@ function run(
 }
 
 /** Starts a process that holds the lock until it is killed. */
-async function hold(environment?: Environment, options: LockOptions = NO_RETRY): Promise<Program> {
+async function startLockHolder(environment?: Environment, options: LockOptions = NO_RETRY): Promise<Program> {
   const program = run(
     `lockDirectory(directory, ${JSON.stringify(options)});
     console.log('locked');
@@ -75,7 +75,7 @@ async function hold(environment?: Environment, options: LockOptions = NO_RETRY):
 }
 
 /** Tries to lock from another process. Resolves to `locked` or the error message. */
-async function attempt(
+async function tryLock(
   environment?: Environment,
   options: LockOptions = NO_RETRY,
 ): Promise<string> {
@@ -88,7 +88,7 @@ async function attempt(
     }`,
     environment,
   );
-  return (await program.succeeded()).trim();
+  return (await program.awaitSuccess()).trim();
 }
 
 const { PATH } = process.env;
@@ -109,7 +109,7 @@ describe('the directory lock', () => {
     );
     assert.equal(lockOwner(directory), owner.pid);
     process.kill(owner.pid, 'SIGKILL');
-    await owner.ended;
+    await owner.exited;
     process.kill(Number(child), 0);
     assert.equal(lockOwner(directory), undefined);
     lockDirectory(directory, NO_RETRY).release();
@@ -123,7 +123,7 @@ describe('the directory lock', () => {
       console.log('locked');
       process.stdin.once('data', () => lock.release());`);
     await owner.waitFor(/locked/);
-    const next = run(`
+    const contender = run(`
       const { wait } = Atomics;
       Atomics.wait = (...call) => {
         console.log('waits');
@@ -131,25 +131,25 @@ describe('the directory lock', () => {
       };
       lockDirectory(directory, ${JSON.stringify(LONG_TIMEOUT)});
       console.log('locked');`);
-    await next.waitFor(/waits/);
+    await contender.waitFor(/waits/);
     owner.write('go\n');
-    await next.waitFor(/locked/);
+    await contender.waitFor(/locked/);
   });
 
   it('holds between processes that cannot see each other', { skip }, async () => {
-    const inside = await hold({ inNamespace: true });
+    const containedOwner = await startLockHolder({ inNamespace: true });
     const pid = lockOwner(directory);
     assert.ok(typeof pid === 'number' && pid !== 1, 'the pid is translated to this namespace');
     assert.throws(() => lockDirectory(directory, NO_RETRY), DataDirLockedError);
     const hidden =
       /^DataDirLockedError: a process in another container or on another board is using/;
-    assert.match(await attempt({ inNamespace: true }), hidden);
-    await inside.stop('SIGKILL');
-    assert.equal(await attempt({ inNamespace: true }), 'locked');
+    assert.match(await tryLock({ inNamespace: true }), hidden);
+    await containedOwner.stop('SIGKILL');
+    assert.equal(await tryLock({ inNamespace: true }), 'locked');
     const lock = lockDirectory(directory);
-    assert.match(await attempt({ inNamespace: true }), hidden);
+    assert.match(await tryLock({ inNamespace: true }), hidden);
     const probe = run('console.log(lockOwner(directory));', { inNamespace: true });
-    assert.equal((await probe.succeeded()).trim(), 'null');
+    assert.equal((await probe.awaitSuccess()).trim(), 'null');
     lock.release();
   });
 
@@ -179,7 +179,7 @@ describe('the directory lock', () => {
 
 describe('a server of version 0.1.0', () => {
   /** The lock file contents that 0.1.0 writes. */
-  function lineOf(pid: number): string {
+  function formatOldLock(pid: number): string {
     const stat = fs.readFileSync(`/proc/${pid}/stat`, 'utf8');
     const startTime = stat.slice(stat.lastIndexOf(')') + 2).split(' ')[19] ?? '';
     const bootId = fs.readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim();
@@ -187,34 +187,34 @@ describe('a server of version 0.1.0', () => {
   }
 
   it('blocks other processes from locking while it runs', async () => {
-    const peer = run("console.log('runs'); setInterval(() => {}, 1000);");
-    await peer.waitFor(/runs/);
+    const oldServer = run("console.log('runs'); setInterval(() => {}, 1000);");
+    await oldServer.waitFor(/runs/);
     const file = path.join(directory, LOCK_NAME);
-    fs.writeFileSync(file, lineOf(peer.pid));
-    assert.equal(lockOwner(directory), peer.pid);
-    const expected = new RegExp(`process ${peer.pid} is using`);
+    fs.writeFileSync(file, formatOldLock(oldServer.pid));
+    assert.equal(lockOwner(directory), oldServer.pid);
+    const expected = new RegExp(`process ${oldServer.pid} is using`);
     assert.throws(() => lockDirectory(directory, NO_RETRY), expected);
     if (hasNamespaces) {
-      const hidden = await attempt({ inNamespace: true });
+      const hidden = await tryLock({ inNamespace: true });
       assert.match(
         hidden,
         /from version 0\.1\.0\. If that server is still running in another container/,
       );
     }
-    assert.equal(fs.readFileSync(file, 'utf8'), lineOf(peer.pid));
-    await peer.stop('SIGKILL');
+    assert.equal(fs.readFileSync(file, 'utf8'), formatOldLock(oldServer.pid));
+    await oldServer.stop('SIGKILL');
     assert.equal(lockOwner(directory), undefined);
     lockDirectory(directory, NO_RETRY).release();
   });
 
   it('leaves a stale lock after a reboot, pid reuse or a partial write', () => {
-    const [pid = '', startTime = '', bootId = ''] = lineOf(process.pid).trim().split(' ');
+    const [pid = '', startTime = '', bootId = ''] = formatOldLock(process.pid).trim().split(' ');
     const stale = [`${pid} ${startTime} other-boot\n`, `${pid} 1 ${bootId}\n`, '', 'nonsense'];
     for (const content of stale) {
       fs.writeFileSync(path.join(directory, LOCK_NAME), content);
       const lock = lockDirectory(directory, NO_RETRY);
-      const own = fs.readFileSync(path.join(directory, LOCK_NAME), 'utf8');
-      assert.notEqual(own, content);
+      const newContent = fs.readFileSync(path.join(directory, LOCK_NAME), 'utf8');
+      assert.notEqual(newContent, content);
       lock.release();
     }
   });
@@ -231,7 +231,7 @@ describe('a server of version 0.1.0', () => {
 describe('locking without a reliable kernel lock', () => {
   it('warns once and detects a dead owner', async () => {
     Object.assign(process.env, { PATH: '/nowhere' });
-    const owner = await hold({ withoutFlock: true });
+    const owner = await startLockHolder({ withoutFlock: true });
     assert.equal(lockOwner(directory), owner.pid);
     assert.throws(() => lockDirectory(directory, NO_RETRY), new RegExp(`process ${owner.pid} is`));
     await owner.stop('SIGKILL');
@@ -244,13 +244,13 @@ describe('locking without a reliable kernel lock', () => {
 
   it('watches the heartbeat of an owner that is not visible', { skip }, async () => {
     const hidden = { inNamespace: true, withoutFlock: true };
-    const owner = await hold({ withoutFlock: true }, BEATING);
+    const owner = await startLockHolder({ withoutFlock: true }, HEARTBEAT_OPTIONS);
     assert.match(
-      await attempt(hidden, BEATING),
+      await tryLock(hidden, HEARTBEAT_OPTIONS),
       /a process in another container or on another board is/,
     );
     await owner.stop('SIGKILL');
-    assert.equal(await attempt(hidden, BEATING), 'locked');
+    assert.equal(await tryLock(hidden, HEARTBEAT_OPTIONS), 'locked');
   });
 
   it('watches the heartbeat of a process that uses another mount', async () => {
@@ -268,21 +268,21 @@ describe('locking without a reliable kernel lock', () => {
       }, ${BEAT_MS / 2});`);
     await owner.waitFor(/beats/);
     Object.assign(process.env, { PATH: '/nowhere' });
-    assert.throws(() => lockDirectory(directory, BEATING), DataDirLockedError);
+    assert.throws(() => lockDirectory(directory, HEARTBEAT_OPTIONS), DataDirLockedError);
     await owner.stop('SIGKILL');
-    lockDirectory(directory, BEATING).release();
+    lockDirectory(directory, HEARTBEAT_OPTIONS).release();
   });
 
   it('does not keep the process alive', async () => {
     const owner = run('lockDirectory(directory);', { withoutFlock: true });
-    assert.equal(await owner.succeeded(), '');
+    assert.equal(await owner.awaitSuccess(), '');
   });
 
   it('terminates an owner that was presumed dead', async () => {
-    const owner = await hold({ withoutFlock: true }, BEATING);
+    const owner = await startLockHolder({ withoutFlock: true }, HEARTBEAT_OPTIONS);
     fs.writeFileSync(path.join(directory, KERNEL_LOCK_NAME), '1 2 other-board 0000000000\n');
     await owner.waitFor(/stalled for so long that another one took over its lock/);
-    assert.notEqual((await owner.ended).code, 0);
+    assert.notEqual((await owner.exited).code, 0);
   });
 
   it('uses a heartbeat on a shared file system even if the lock was granted', async () => {
@@ -291,11 +291,11 @@ describe('locking without a reliable kernel lock', () => {
     mock.method(fs, 'statfsSync', () => ({ ...local, type: NFS }));
     const warnings: string[] = [];
     const warn = (message: string): unknown => warnings.push(message);
-    const lock = lockDirectory(directory, { ...BEATING, warn });
+    const lock = lockDirectory(directory, { ...HEARTBEAT_OPTIONS, warn });
     assert.match(warnings.join(), / is on NFS/);
-    const beat = (): string => fs.readFileSync(path.join(directory, KERNEL_LOCK_NAME), 'utf8');
-    const first = beat();
-    await until('a heartbeat', 10_000, () => beat() !== first);
+    const readHeartbeat = (): string => fs.readFileSync(path.join(directory, KERNEL_LOCK_NAME), 'utf8');
+    const first = readHeartbeat();
+    await until('a heartbeat', 10_000, () => readHeartbeat() !== first);
     lock.release();
   });
 });

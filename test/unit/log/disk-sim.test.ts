@@ -12,7 +12,7 @@ diskContract('simulated disk', () => {
 });
 
 /** Creates a disk with a durable file of four sectors of 1s, overwritten with unflushed 2s. */
-function overwritten(): SimDisk {
+function createDiskWithUnflushedWrite(): SimDisk {
   const disk = new SimDisk();
   disk.makeDirectorySync('/d');
   const file = disk.openSync('/d/a', 'create');
@@ -24,23 +24,23 @@ function overwritten(): SimDisk {
 }
 
 test('power loss tears an unsynced write at sector boundaries, but a kill loses nothing', () => {
-  const seen = new Set<string>();
+  const outcomes = new Set<string>();
   for (let seed = 0; seed < 60; seed += 1) {
-    const disk = overwritten();
+    const disk = createDiskWithUnflushedWrite();
     disk.powerCut(new Prng(seed));
     const content = disk.readFileSync('/d/a');
     const sectors = [0, 1, 2, 3].map((i) => content.subarray(i * 512, i * 512 + 512));
     for (const sector of sectors) assert.equal(new Set(sector).size, 1);
-    seen.add(sectors.map((sector) => sector[0]).join(''));
+    outcomes.add(sectors.map((sector) => sector[0]).join(''));
   }
-  assert.ok(seen.has('1111') && seen.has('2222'), 'some seeds keep no sector and some keep all');
+  assert.ok(outcomes.has('1111') && outcomes.has('2222'), 'some seeds keep no sector and some keep all');
   assert.ok(
-    seen.has('1212') || seen.has('2121') || seen.has('1221'),
+    outcomes.has('1212') || outcomes.has('2121') || outcomes.has('1221'),
     'sectors survive independently of their order',
   );
-  const killed = overwritten();
-  killed.kill();
-  assert.equal(killed.readFileSync('/d/a')[2047], 2);
+  const killedDisk = createDiskWithUnflushedWrite();
+  killedDisk.kill();
+  assert.equal(killedDisk.readFileSync('/d/a')[2047], 2);
 });
 
 test('a name is durable only after a sync of its directory', () => {
@@ -59,7 +59,7 @@ test('a name is durable only after a sync of its directory', () => {
 
 test('flushed data survives any power loss', () => {
   for (let seed = 0; seed < 40; seed += 1) {
-    const disk = overwritten();
+    const disk = createDiskWithUnflushedWrite();
     disk.openSync('/d/a', 'update').syncSync();
     disk.powerCut(new Prng(seed));
     assert.equal(disk.readFileSync('/d/a')[0], 2);
@@ -67,7 +67,7 @@ test('flushed data survives any power loss', () => {
 });
 
 test('a failed flush leaves pages that are readable but not durable', () => {
-  const disk = overwritten();
+  const disk = createDiskWithUnflushedWrite();
   disk.failNext({ type: 'error', code: 'EIO' });
   const file = disk.openSync('/d/a', 'update');
   assert.throws(
@@ -89,13 +89,13 @@ test('a full disk fails writes, and a crash fails all later operations', () => {
     () => file.writeSync([Buffer.alloc(11)], 90),
     (error) => errorCode(error) === 'ENOSPC',
   );
-  let completed = false;
+  let isCompleted = false;
   file.write([Buffer.alloc(1)], 0, () => {
-    completed = true;
+    isCompleted = true;
   });
   disk.failNext({ type: 'crash' });
   disk.run();
-  assert.equal(completed, false);
+  assert.equal(isCompleted, false);
   assert.equal(disk.hasCrashed, true);
   assert.throws(() => disk.removeSync('/d/a'), SimCrash);
   disk.kill();
@@ -104,7 +104,7 @@ test('a full disk fails writes, and a crash fails all later operations', () => {
 });
 
 test('a failed flush may discard its pages', () => {
-  const disk = overwritten();
+  const disk = createDiskWithUnflushedWrite();
   disk.flushFault = 'pages dropped';
   const file = disk.openSync('/d/a', 'update');
   assert.throws(
@@ -119,14 +119,14 @@ test('a failed flush may discard its pages', () => {
 });
 
 test('a sector written twice without a flush may keep the first version', () => {
-  const seen = new Set<number | undefined>();
+  const outcomes = new Set<number | undefined>();
   for (let seed = 0; seed < 60; seed += 1) {
-    const disk = overwritten();
+    const disk = createDiskWithUnflushedWrite();
     disk.openSync('/d/a', 'update').writeSync([Buffer.alloc(512, 3)], 0);
     disk.powerCut(new Prng(seed));
-    seen.add(disk.readFileSync('/d/a')[0]);
+    outcomes.add(disk.readFileSync('/d/a')[0]);
   }
-  assert.deepEqual([...seen].sort(), [1, 2, 3]);
+  assert.deepEqual([...outcomes].sort(), [1, 2, 3]);
 });
 
 test("a full disk accepts writes only up to the end of the file's last sector", () => {
@@ -147,39 +147,39 @@ test("a full disk accepts writes only up to the end of the file's last sector", 
 });
 
 test('corruption is visible once the cache is dropped, and can be undone', () => {
-  const disk = overwritten();
+  const disk = createDiskWithUnflushedWrite();
   const file = disk.openSync('/d/a', 'update');
   file.syncSync();
-  disk.rot('/d/a', 600, Uint8Array.of(9), true);
+  disk.corrupt('/d/a', 600, Uint8Array.of(9), true);
   assert.equal(disk.readFileSync('/d/a')[600], 2);
   assert.equal(
-    disk.durable().readFileSync('/d/a')[600],
+    disk.durableView().readFileSync('/d/a')[600],
     2,
     'the durable view excludes the corruption',
   );
   disk.powerCut(new Prng(1));
   assert.equal(disk.readFileSync('/d/a')[600], 9);
-  disk.rot('/d/a', 600, Uint8Array.of(8, 8), false);
+  disk.corrupt('/d/a', 600, Uint8Array.of(8, 8), false);
   assert.equal(disk.readFileSync('/d/a')[600], 8);
-  disk.healRot();
+  disk.undoCorruption();
   assert.deepEqual([...disk.readFileSync('/d/a').subarray(599, 603)], [2, 2, 2, 2]);
 });
 
 test('data written over corruption is kept', () => {
-  const disk = overwritten();
+  const disk = createDiskWithUnflushedWrite();
   const file = disk.openSync('/d/a', 'update');
   file.syncSync();
-  disk.rot('/d/a', 600, Uint8Array.of(9), true);
+  disk.corrupt('/d/a', 600, Uint8Array.of(9), true);
   file.writeSync([Buffer.alloc(512, 5)], 512);
   file.syncSync();
-  disk.healRot();
+  disk.undoCorruption();
   disk.powerCut(new Prng(1));
   assert.equal(disk.readFileSync('/d/a')[600], 5);
 });
 
 test('the durable view excludes unflushed data and does not affect the disk', () => {
-  const disk = overwritten();
-  const view = disk.durable();
+  const disk = createDiskWithUnflushedWrite();
+  const view = disk.durableView();
   assert.equal(view.readFileSync('/d/a')[0], 1);
   view.openSync('/d/a', 'update').writeSync([Buffer.alloc(512, 7)], 0);
   assert.equal(view.readFileSync('/d/a')[0], 7);

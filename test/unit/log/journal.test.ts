@@ -8,7 +8,7 @@ import { readJournal } from '../../../node/log/journal/journal-reader.ts';
 import {
   ALLOCATION_RATIO,
   LOG_BYTES_MIN,
-  snapshotIsDue,
+  isSnapshotDue,
 } from '../../../node/log/snapshots/retention.ts';
 import {
   appendNow,
@@ -62,10 +62,10 @@ test('a batch report has the queue length and the wait times', () => {
   journal.append([txn(1, 4, 600)], 0, () => {});
   journal.append([txn(1, 5, 600)], 0, () => {});
   disk.run();
-  const found = reports.map(({ queuedRecords, records, appends }) => [
+  const actual = reports.map(({ queuedRecords, records, appends }) => [
     ...[queuedRecords, records, appends.length],
   ]);
-  assert.deepEqual(found, [
+  assert.deepEqual(actual, [
     [1, 1, 1],
     [4, 3, 2],
     [1, 1, 1],
@@ -127,25 +127,25 @@ test('a batch is capped in bytes, and an append is never split', () => {
   assert.equal(zxidsOf(recover(disk)).length, 41);
 });
 
-for (const [what, operation] of [
+for (const [step, operation] of [
   ['write', 1],
   ['flush', 2],
 ] as const) {
-  test(`a failed ${what} is reported once and never retried`, () => {
+  test(`a failed ${step} is reported once and never retried`, () => {
     const disk = new SimDisk();
     const failures: Error[] = [];
     const { journal } = recover(disk, { onFailed: (error) => failures.push(error) });
-    let durable = 0;
+    let durableCount = 0;
     disk.failAt(disk.operations + operation, { type: 'error', code: 'EIO' });
     for (let counter = 1; counter <= 3; counter += 1) {
       journal.append([txn(1, counter)], 0, () => {
-        durable += 1;
+        durableCount += 1;
       });
     }
     disk.run();
     const { operations } = disk;
     journal.append([txn(1, 4)], 0, () => {
-      durable += 1;
+      durableCount += 1;
     });
     let purges = 0;
     journal.purge(() => {
@@ -154,7 +154,7 @@ for (const [what, operation] of [
     disk.run();
     assert.equal(purges, 1, 'purge still calls back');
     assert.equal(failures.length, 1);
-    assert.equal(durable, 0);
+    assert.equal(durableCount, 0);
     assert.equal(disk.operations, operations, 'no disk operation follows the failure');
   });
 }
@@ -172,17 +172,17 @@ test('a nearly full disk is reported while the open segment still has space', ()
       onFailed: (error) => events.push(error.name),
       ...(hasOnFull ? { onFull } : {}),
     });
-    let durable = 0;
+    let durableCount = 0;
     let durableWhenFull = 0;
     for (let counter = 1; counter <= 40; counter += 1) {
       journal.append([txn(1, counter)], 0, () => {
-        durable = counter;
+        durableCount = counter;
       });
       disk.run();
       if (events.length === 0) durableWhenFull = counter;
     }
     assert.deepEqual(events, hasOnFull ? ['full', 'DiskFullError'] : ['DiskFullError']);
-    assert.ok(durable >= durableWhenFull + (hasOnFull ? 3 : 0));
+    assert.ok(durableCount >= durableWhenFull + (hasOnFull ? 3 : 0));
     assert.ok(
       !disk.listSync('/j').some((name) => name.endsWith('.tmp')),
       'no temporary file remains',
@@ -190,7 +190,7 @@ test('a nearly full disk is reported while the open segment still has space', ()
     disk.kill();
     disk.clearFaults();
     assert.throws(() => recover(disk, { segmentBytes: 1024 }), DiskFullError);
-    assert.equal(readJournal(options(disk))?.history.txns.length, durable);
+    assert.equal(readJournal(options(disk))?.history.txns.length, durableCount);
   }
 });
 
@@ -234,11 +234,11 @@ test('close flushes pending appends and ignores later ones', () => {
 });
 
 test('truncations and resets below the commit point violate an invariant', () => {
-  const on = { disk: new SimDisk(), recovered: recover(new SimDisk()) };
-  on.recovered = recover(on.disk);
-  appendNow(on, txns(1, 1, 5), makeZxid(1, 4));
-  const { journal } = on.recovered;
-  const refused = (zxid: number, type: 'truncate' | 'reset'): void => {
+  const harness = { disk: new SimDisk(), recovered: recover(new SimDisk()) };
+  harness.recovered = recover(harness.disk);
+  appendNow(harness, txns(1, 1, 5), makeZxid(1, 4));
+  const { journal } = harness.recovered;
+  const assertRejected = (zxid: number, type: 'truncate' | 'reset'): void => {
     const record =
       type === 'truncate'
         ? ({ type: 'truncate', zxid } as const)
@@ -248,92 +248,92 @@ test('truncations and resets below the commit point violate an invariant', () =>
       /an appended record continues the journal/,
     );
   };
-  refused(makeZxid(1, 3), 'truncate');
-  refused(makeZxid(1, 3), 'reset');
+  assertRejected(makeZxid(1, 3), 'truncate');
+  assertRejected(makeZxid(1, 3), 'reset');
 });
 
 test('a snapshot from a leader that failed before UPTODATE may be replaced by an older one', () => {
-  const on = { disk: new SimDisk(), recovered: recover(new SimDisk()) };
-  on.recovered = recover(on.disk);
-  appendNow(on, txns(1, 1, 5), makeZxid(1, 4));
+  const harness = { disk: new SimDisk(), recovered: recover(new SimDisk()) };
+  harness.recovered = recover(harness.disk);
+  appendNow(harness, txns(1, 1, 5), makeZxid(1, 4));
   const confirmed = makeZxid(1, 4);
-  snapshotNow(on, makeZxid(2, 9), true, confirmed);
-  on.recovered = recover(on.disk);
-  assert.equal(on.recovered.committed, makeZxid(2, 9));
-  assert.equal(on.recovered.confirmed, confirmed);
-  snapshotNow(on, makeZxid(1, 5), true, confirmed);
-  on.recovered = recover(on.disk);
-  assert.equal(on.recovered.snapshotZxid, makeZxid(1, 5));
-  assert.equal(on.recovered.confirmed, confirmed);
+  snapshotNow(harness, makeZxid(2, 9), true, confirmed);
+  harness.recovered = recover(harness.disk);
+  assert.equal(harness.recovered.committed, makeZxid(2, 9));
+  assert.equal(harness.recovered.confirmed, confirmed);
+  snapshotNow(harness, makeZxid(1, 5), true, confirmed);
+  harness.recovered = recover(harness.disk);
+  assert.equal(harness.recovered.snapshotZxid, makeZxid(1, 5));
+  assert.equal(harness.recovered.confirmed, confirmed);
   // The next leader is established, so its snapshot is committed.
-  appendNow(on, [txn(1, 6)], makeZxid(1, 5));
-  on.recovered = recover(on.disk);
-  assert.equal(on.recovered.confirmed, makeZxid(1, 5));
+  appendNow(harness, [txn(1, 6)], makeZxid(1, 5));
+  harness.recovered = recover(harness.disk);
+  assert.equal(harness.recovered.confirmed, makeZxid(1, 5));
   const reset = { type: 'snapshot', zxid: makeZxid(1, 4), isReset: true } as const;
-  const again = (): void => on.recovered.journal.append([reset], 0, () => {});
+  const again = (): void => harness.recovered.journal.append([reset], 0, () => {});
   assert.throws(again, /an appended record continues the journal/);
 });
 
 test('a snapshot is due when the journal is large relative to the last snapshot', () => {
   const written = (writtenBytes: number) => ({ writtenBytes, allocatedBytes: 0 });
-  assert.equal(snapshotIsDue(written(LOG_BYTES_MIN - 1), 0), false);
-  assert.equal(snapshotIsDue(written(LOG_BYTES_MIN), 0), true);
-  assert.equal(snapshotIsDue(written(LOG_BYTES_MIN), LOG_BYTES_MIN), false);
-  assert.equal(snapshotIsDue(written(LOG_BYTES_MIN * 2), LOG_BYTES_MIN), true);
+  assert.equal(isSnapshotDue(written(LOG_BYTES_MIN - 1), 0), false);
+  assert.equal(isSnapshotDue(written(LOG_BYTES_MIN), 0), true);
+  assert.equal(isSnapshotDue(written(LOG_BYTES_MIN), LOG_BYTES_MIN), false);
+  assert.equal(isSnapshotDue(written(LOG_BYTES_MIN * 2), LOG_BYTES_MIN), true);
   const allocated = (allocatedBytes: number) => ({
     writtenBytes: 0,
-    allocatedBytes: allocatedBytes,
+    allocatedBytes,
   });
-  assert.equal(snapshotIsDue(allocated(ALLOCATION_RATIO * LOG_BYTES_MIN - 1), 0), false);
-  assert.equal(snapshotIsDue(allocated(ALLOCATION_RATIO * LOG_BYTES_MIN), 0), true);
+  assert.equal(isSnapshotDue(allocated(ALLOCATION_RATIO * LOG_BYTES_MIN - 1), 0), false);
+  assert.equal(isSnapshotDue(allocated(ALLOCATION_RATIO * LOG_BYTES_MIN), 0), true);
 });
 
 test('the snapshot trigger counts the bytes actually written, also after a restart', () => {
-  const shape = { blockBytes: 512, segmentBytes: 4096 };
+  const layout = { blockBytes: 512, segmentBytes: 4096 };
   const disk = new SimDisk();
-  const on = { disk, recovered: recover(disk, shape) };
-  for (let i = 1; i <= 10; i += 1) appendNow(on, [txn(1, i)], makeZxid(1, i));
-  const { sinceSnapshot } = on.recovered.journal;
+  const harness = { disk, recovered: recover(disk, layout) };
+  for (let i = 1; i <= 10; i += 1) appendNow(harness, [txn(1, i)], makeZxid(1, i));
+  const { sinceSnapshot } = harness.recovered.journal;
   assert.deepEqual(sinceSnapshot, { writtenBytes: 10 * 512, allocatedBytes: 4096 });
-  const again = recover(disk.clone(), shape).journal.sinceSnapshot;
+  const again = recover(disk.clone(), layout).journal.sinceSnapshot;
   // Includes the batch and the segment that the first startup wrote.
   assert.deepEqual(again, { writtenBytes: 11 * 512, allocatedBytes: 2 * 4096 });
-  snapshotNow(on, makeZxid(1, 5));
-  assert.deepEqual(on.recovered.journal.sinceSnapshot, { writtenBytes: 512, allocatedBytes: 0 });
-  const last = recover(disk.clone(), shape).journal.sinceSnapshot;
+  snapshotNow(harness, makeZxid(1, 5));
+  assert.deepEqual(harness.recovered.journal.sinceSnapshot, { writtenBytes: 512, allocatedBytes: 0 });
+  const last = recover(disk.clone(), layout).journal.sinceSnapshot;
   assert.ok(last.writtenBytes <= 512 && last.allocatedBytes === 0);
 });
 
 test('a snapshot older than one from the leader has no effect', () => {
-  const on = { disk: new SimDisk(), recovered: recover(new SimDisk()) };
-  on.recovered = recover(on.disk);
-  appendNow(on, txns(1, 1, 5), makeZxid(1, 5));
-  snapshotNow(on, makeZxid(2, 7), true);
-  snapshotNow(on, makeZxid(1, 4));
-  appendNow(on, [txn(2, 8)]);
-  const recovered = recover(on.disk);
+  const harness = { disk: new SimDisk(), recovered: recover(new SimDisk()) };
+  harness.recovered = recover(harness.disk);
+  appendNow(harness, txns(1, 1, 5), makeZxid(1, 5));
+  snapshotNow(harness, makeZxid(2, 7), true);
+  snapshotNow(harness, makeZxid(1, 4));
+  appendNow(harness, [txn(2, 8)]);
+  const recovered = recover(harness.disk);
   assert.equal(recovered.snapshotZxid, makeZxid(2, 7));
   assert.deepEqual(zxidsOf(recovered), [makeZxid(2, 8)]);
 });
 
 test('a segment rolls when the next batch does not fit', () => {
   const disk = new SimDisk();
-  const on = { disk, recovered: recover(disk, { segmentBytes: 1024 }) };
-  for (let counter = 1; counter <= 40; counter += 1) appendNow(on, [txn(1, counter)]);
+  const harness = { disk, recovered: recover(disk, { segmentBytes: 1024 }) };
+  for (let counter = 1; counter <= 40; counter += 1) appendNow(harness, [txn(1, counter)]);
   const paths = segmentPaths(disk);
   assert.ok(paths.length > 3);
   for (const path of paths) assert.equal(disk.peek(path).length, 1024);
-  assert.equal(paths.length, on.recovered.journal.segmentCount);
+  assert.equal(paths.length, harness.recovered.journal.segmentCount);
 });
 
 test('an abandoned journal stops writing and runs no callbacks', () => {
-  for (const done of [0, 1]) {
+  for (const completedWrites of [0, 1]) {
     const disk = new SimDisk();
     const { journal } = recover(disk);
     const acknowledged: number[] = [];
     journal.append([txn(1, 1)], 0, () => acknowledged.push(1));
     journal.append([txn(1, 2)], 0, () => acknowledged.push(2));
-    for (let i = 0; i < done; i += 1) disk.runNext();
+    for (let i = 0; i < completedWrites; i += 1) disk.runNext();
     journal.abandon();
     // Only operations that were already submitted may still run.
     const submitted = disk.pending;
@@ -344,8 +344,8 @@ test('an abandoned journal stops writing and runs no callbacks', () => {
     // A durable write counts as two operations: the write and the flush.
     assert.ok(
       disk.operations - before <= 2 * submitted,
-      `${disk.operations - before} after ${done}`,
+      `${disk.operations - before} after ${completedWrites}`,
     );
-    assert.deepEqual(acknowledged, done === 0 ? [] : [1]);
+    assert.deepEqual(acknowledged, completedWrites === 0 ? [] : [1]);
   }
 });

@@ -53,15 +53,15 @@ test('kill -9 loses nothing acknowledged, across several restarts', async () => 
   try {
     let acknowledged = 0;
     for (const count of [1, 150, 60, 200]) {
-      const printed = await appendAndKill(directory, count);
-      assert.ok(printed.length >= count);
-      acknowledged = printed.at(-1) ?? acknowledged;
-      const found = recover(directory);
+      const printedZxids = await appendAndKill(directory, count);
+      assert.ok(printedZxids.length >= count);
+      acknowledged = printedZxids.at(-1) ?? acknowledged;
+      const recoveredZxids = recover(directory);
       assert.deepEqual(
-        found,
-        Array.from({ length: found.length }, (_, i) => i + 1),
+        recoveredZxids,
+        Array.from({ length: recoveredZxids.length }, (_, i) => i + 1),
       );
-      assert.ok(found.length >= acknowledged, `${found.length} of ${acknowledged}`);
+      assert.ok(recoveredZxids.length >= acknowledged, `${recoveredZxids.length} of ${acknowledged}`);
     }
   } finally {
     fs.rmSync(directory, { recursive: true, force: true });

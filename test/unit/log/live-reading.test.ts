@@ -1,7 +1,7 @@
 /** Tools read the journal while the server concurrently writes, purges and recycles segments. */
 import assert from 'node:assert/strict';
 import { beforeEach, test } from 'node:test';
-import { stableReport } from '../../../node/cli/log/stable-report.ts';
+import { readStableReport } from '../../../node/cli/log/stable-report.ts';
 import type { DataReport } from '../../../node/cli/log/verify.ts';
 import { makeZxid } from '../../../node/core/zxid.ts';
 import { JournalDamagedError } from '../../../node/log/errors.ts';
@@ -21,19 +21,19 @@ import { SimDisk } from '../../helpers/storage/sim-disk.ts';
 
 let disk: SimDisk;
 let recovered: Recovered;
-let last: number;
+let lastCounter: number;
 
 beforeEach(() => {
   disk = new SimDisk();
   recovered = recover(disk, { segmentBytes: 1024 });
-  last = 0;
+  lastCounter = 0;
   write(40);
 });
 
 function write(count: number): void {
   for (let i = 0; i < count; i += 1) {
-    last += 1;
-    appendNow({ disk, recovered }, [txn(1, last)], makeZxid(1, last));
+    lastCounter += 1;
+    appendNow({ disk, recovered }, [txn(1, lastCounter)], makeZxid(1, lastCounter));
   }
 }
 
@@ -41,20 +41,20 @@ function write(count: number): void {
 function recycleAll(): void {
   for (let i = 0; i < 2; i += 1) {
     write(10);
-    snapshotNow({ disk, recovered }, makeZxid(1, last));
+    snapshotNow({ disk, recovered }, makeZxid(1, lastCounter));
   }
   recovered.journal.purge();
   disk.run();
   write(30);
 }
 
-/** Runs `act` just before `file` is first opened or read. */
-function whenRead(file: string, act: () => void): void {
-  let isDue = true;
+/** Runs `action` just before `file` is first opened or read. */
+function beforeFirstRead(file: string, action: () => void): void {
+  let isArmed = true;
   const once = (name: string): void => {
-    if (name !== file || !isDue) return;
-    isDue = false;
-    act();
+    if (name !== file || !isArmed) return;
+    isArmed = false;
+    action();
   };
   const { openSync, readFileSync } = disk;
   disk.openSync = (name, mode) => {
@@ -67,28 +67,28 @@ function whenRead(file: string, act: () => void): void {
   };
 }
 
-function seqsNow(): readonly number[] {
+function listSeqs(): readonly number[] {
   return findJournal(disk, JOURNAL, null).seqs;
 }
 
 test('segments purged during a read are reported as purged, not damaged', () => {
-  const before = seqsNow();
-  const found: [number, boolean][] = [];
+  const before = listSeqs();
+  const actual: [number, boolean][] = [];
   for (const { seq, segment, seal } of readSegments(disk, JOURNAL)) {
     if (segment !== null) scanSegment(segment, seal);
-    found.push([seq, segment !== null]);
-    if (found.length === 1) recycleAll();
+    actual.push([seq, segment !== null]);
+    if (actual.length === 1) recycleAll();
   }
   assert.ok(before.length > 3);
-  assert.ok(seqsNow().every((seq) => !before.includes(seq)));
+  assert.ok(listSeqs().every((seq) => !before.includes(seq)));
   assert.deepEqual(
-    found,
+    actual,
     before.map((seq, i) => [seq, i === 0]),
   );
 });
 
 test('a file that is recycled while it is being read is treated as purged', () => {
-  const [first = 0, ...others] = seqsNow();
+  const [first = 0, ...others] = listSeqs();
   const file = `${JOURNAL}/${segmentName(first)}`;
   const { readFileSync } = disk;
   disk.readFileSync = (name) => {
@@ -99,9 +99,9 @@ test('a file that is recycled while it is being read is treated as purged', () =
     opened.readSync(bytes, 0);
     return bytes;
   };
-  const found = [...readSegments(disk, JOURNAL)];
+  const actual = [...readSegments(disk, JOURNAL)];
   assert.deepEqual(
-    found.map(({ seq, segment }) => [seq, segment]),
+    actual.map(({ seq, segment }) => [seq, segment]),
     [first, ...others].map((seq) => [seq, null]),
   );
 });
@@ -109,16 +109,16 @@ test('a file that is recycled while it is being read is treated as purged', () =
 test('findJournal works while segments are being purged and created', () => {
   const before = segmentPaths(disk);
   for (const file of [before[1], before.at(-1)]) {
-    whenRead(file ?? '', recycleAll);
+    beforeFirstRead(file ?? '', recycleAll);
     const { seqs } = findJournal(disk, JOURNAL, null);
-    assert.deepEqual(seqs, seqsNow(), file);
+    assert.deepEqual(seqs, listSeqs(), file);
   }
 });
 
 test('batches written while the open segment is being read leave no hole', () => {
   disk = new SimDisk();
   recovered = recover(disk);
-  last = 0;
+  lastCounter = 0;
   write(5);
   const [file = ''] = segmentPaths(disk);
   const { openSync, readFileSync } = disk;
@@ -138,10 +138,10 @@ test('batches written while the open segment is being read leave no hole', () =>
     };
     return opened;
   };
-  const [found] = [...readSegments(disk, JOURNAL)];
-  assert.ok(found?.segment);
-  const { batch } = scanSegment(found.segment, found.seal);
-  assert.ok(batch > 5 && batch < last, `${batch} of ${last}`);
+  const [actual] = [...readSegments(disk, JOURNAL)];
+  assert.ok(actual?.segment);
+  const { batch } = scanSegment(actual.segment, actual.seal);
+  assert.ok(batch > 5 && batch < lastCounter, `${batch} of ${lastCounter}`);
 });
 
 test('tools also report a missing middle segment as damage', () => {
@@ -150,37 +150,37 @@ test('tools also report a missing middle segment as damage', () => {
   assert.throws(() => [...readSegments(disk, JOURNAL)], JournalDamagedError);
 });
 
-function reportOf(problem: string | null): DataReport {
+function createReport(problem: string | null): DataReport {
   return { files: [], state: problem === null ? 'whole' : 'damaged', canStart: true, problem };
 }
 
 test('damage is reported only when two consecutive passes agree', () => {
-  const moving = Array.from({ length: 50 }, (_, i) => `segment ${i}`);
-  for (const [problems, verdict] of [
+  const changingProblems = Array.from({ length: 50 }, (_, i) => `segment ${i}`);
+  for (const [problems, expectedProblem] of [
     [[null], null],
-    [[...moving, null], null],
-    [[...moving, 'rot', 'rot'], 'rot'],
+    [[...changingProblems, null], null],
+    [[...changingProblems, 'rot', 'rot'], 'rot'],
   ] as const) {
-    const left = [...problems];
-    const report = stableReport(
-      () => reportOf(left.shift() ?? null),
+    const remaining = [...problems];
+    const report = readStableReport(
+      () => createReport(remaining.shift() ?? null),
       () => false,
     );
-    assert.equal(report?.problem, verdict);
-    assert.deepEqual(left, []);
+    assert.equal(report?.problem, expectedProblem);
+    assert.deepEqual(remaining, []);
   }
-  const gone = Object.assign(new Error('gone'), { code: 'ENOENT' });
-  const failing = (): never => {
-    throw gone;
+  const enoent = Object.assign(new Error('gone'), { code: 'ENOENT' });
+  const throwEnoent = (): never => {
+    throw enoent;
   };
-  assert.throws(() => stableReport(failing, () => false), gone);
-  let reading = 0;
-  const busy = (): DataReport => {
-    reading += 1;
-    return reportOf(`segment ${reading}`);
+  assert.throws(() => readStableReport(throwEnoent, () => false), enoent);
+  let passes = 0;
+  const readChanging = (): DataReport => {
+    passes += 1;
+    return createReport(`segment ${passes}`);
   };
   assert.equal(
-    stableReport(busy, () => reading === 20),
+    readStableReport(readChanging, () => passes === 20),
     null,
     'the report is null if no two passes agree',
   );

@@ -28,14 +28,14 @@ import { SimDisk } from '../../helpers/storage/sim-disk.ts';
 
 const at = makeZxid;
 
-function start(segmentBytes?: number) {
+function openJournal(segmentBytes?: number) {
   const disk = new SimDisk();
   const recovered = recover(disk, segmentBytes === undefined ? {} : { segmentBytes });
   return { disk, recovered };
 }
 
 test('the first startup reports a new, empty journal', () => {
-  const { disk, recovered } = start();
+  const { disk, recovered } = openJournal();
   assert.equal(recovered.isNew, true);
   assert.equal(recovered.snapshotZxid, 0);
   assert.deepEqual(recovered.txns, []);
@@ -45,15 +45,15 @@ test('the first startup reports a new, empty journal', () => {
 });
 
 test('a new journal has no vote, and a vote record persists across segments and restarts', () => {
-  const on = start(1024);
-  assert.equal(on.recovered.hasVote, false);
-  appendNow(on, [{ type: 'vote', hasVote: true }]);
-  for (let i = 1; i <= 20; i += 1) appendNow(on, [txn(1, i, 50)]);
-  assert.ok(segmentPaths(on.disk).length > 1);
-  on.recovered = recover(on.disk);
-  assert.equal(on.recovered.hasVote, true);
-  appendNow(on, [{ type: 'vote', hasVote: false }]);
-  assert.equal(recover(on.disk).hasVote, false);
+  const harness = openJournal(1024);
+  assert.equal(harness.recovered.hasVote, false);
+  appendNow(harness, [{ type: 'vote', hasVote: true }]);
+  for (let i = 1; i <= 20; i += 1) appendNow(harness, [txn(1, i, 50)]);
+  assert.ok(segmentPaths(harness.disk).length > 1);
+  harness.recovered = recover(harness.disk);
+  assert.equal(harness.recovered.hasVote, true);
+  appendNow(harness, [{ type: 'vote', hasVote: false }]);
+  assert.equal(recover(harness.disk).hasVote, false);
 });
 
 test('a journal that predates the hasVote field has a vote', () => {
@@ -65,12 +65,12 @@ test('a journal that predates the hasVote field has a vote', () => {
 });
 
 test('transactions are recovered byte for byte, with epochs and commits', () => {
-  const on = start();
-  appendNow(on, [{ type: 'promise', epoch: 1 }]);
-  appendNow(on, [{ type: 'epoch', epoch: 1, base: 0 }]);
-  appendNow(on, txns(1, 1, 3), 0);
-  appendNow(on, [txn(1, 4, 0), txn(1, 5, 5000)], at(1, 2));
-  const recovered = recover(on.disk);
+  const harness = openJournal();
+  appendNow(harness, [{ type: 'promise', epoch: 1 }]);
+  appendNow(harness, [{ type: 'epoch', epoch: 1, base: 0 }]);
+  appendNow(harness, txns(1, 1, 3), 0);
+  appendNow(harness, [txn(1, 4, 0), txn(1, 5, 5000)], at(1, 2));
+  const recovered = recover(harness.disk);
   assert.deepEqual(zxidsOf(recovered), [at(1, 1), at(1, 2), at(1, 3), at(1, 4), at(1, 5)]);
   assert.deepEqual(recovered.txns[0]?.txn, txnBytes(at(1, 1)));
   assert.deepEqual(recovered.txns[4]?.txn, txnBytes(at(1, 5), 5000));
@@ -82,50 +82,50 @@ test('transactions are recovered byte for byte, with epochs and commits', () => 
 });
 
 test('a commit known before its transaction is durable counts once the transaction is', () => {
-  const on = start();
-  appendNow(on, txns(1, 1, 2), at(1, 1));
-  appendNow(on, txns(1, 3, 3), at(1, 3));
-  assert.equal(recover(on.disk).committed, at(1, 3));
+  const harness = openJournal();
+  appendNow(harness, txns(1, 1, 2), at(1, 1));
+  appendNow(harness, txns(1, 3, 3), at(1, 3));
+  assert.equal(recover(harness.disk).committed, at(1, 3));
 });
 
 test('the journal continues after recovery, across many restarts and segments', () => {
-  const on = { disk: new SimDisk(), recovered: recover(new SimDisk()) };
+  const harness = { disk: new SimDisk(), recovered: recover(new SimDisk()) };
   for (let i = 1; i <= 30; i += 1) {
-    on.recovered = recover(on.disk, { segmentBytes: 700 });
-    assert.equal(on.recovered.txns.length, (i - 1) * 2);
-    appendNow(on, [txn(1, i * 2 - 1)], at(1, Math.max(0, i * 2 - 2)));
-    appendNow(on, [txn(1, i * 2)], at(1, i * 2 - 1));
-    if (i % 3 === 0) on.disk.kill();
-    else on.disk.powerCut(new Prng(i));
+    harness.recovered = recover(harness.disk, { segmentBytes: 700 });
+    assert.equal(harness.recovered.txns.length, (i - 1) * 2);
+    appendNow(harness, [txn(1, i * 2 - 1)], at(1, Math.max(0, i * 2 - 2)));
+    appendNow(harness, [txn(1, i * 2)], at(1, i * 2 - 1));
+    if (i % 3 === 0) harness.disk.kill();
+    else harness.disk.powerCut(new Prng(i));
   }
-  const recovered = recover(on.disk);
+  const recovered = recover(harness.disk);
   assert.equal(recovered.txns.length, 60);
   assert.equal(recovered.committed, at(1, 59));
 });
 
 test('restarts that append nothing leave no files behind', () => {
-  const on = start();
-  appendNow(on, txns(1, 1, 3));
-  recover(on.disk);
-  const files = on.disk.listSync(JOURNAL).length;
+  const harness = openJournal();
+  appendNow(harness, txns(1, 1, 3));
+  recover(harness.disk);
+  const files = harness.disk.listSync(JOURNAL).length;
   for (let i = 0; i < 5; i += 1) {
-    on.disk.powerCut(new Prng(i));
-    assert.equal(recover(on.disk).txns.length, 3);
-    assert.equal(on.disk.listSync(JOURNAL).length, files + 1, 'only one spare file is added');
+    harness.disk.powerCut(new Prng(i));
+    assert.equal(recover(harness.disk).txns.length, 3);
+    assert.equal(harness.disk.listSync(JOURNAL).length, files + 1, 'only one spare file is added');
   }
 });
 
 test('a tail recovered from the page cache after a kill survives power loss', () => {
   // The write is only in the page cache: unflushed and unacknowledged, but recovery reads it.
-  const on = start();
-  on.recovered.journal.append(txns(1, 1, 4), 0, () => assert.fail('no flush has run'));
-  on.disk.failNext({ type: 'crash' });
-  on.disk.run();
-  on.disk.kill();
-  const first = recover(on.disk);
+  const harness = openJournal();
+  harness.recovered.journal.append(txns(1, 1, 4), 0, () => assert.fail('no flush has run'));
+  harness.disk.failNext({ type: 'crash' });
+  harness.disk.run();
+  harness.disk.kill();
+  const first = recover(harness.disk);
   assert.equal(first.txns.length, 4);
-  on.disk.powerCut(new Prng(5));
-  assert.deepEqual(summary(recover(on.disk)), summary(first));
+  harness.disk.powerCut(new Prng(5));
+  assert.deepEqual(summary(recover(harness.disk)), summary(first));
 });
 
 test('records recovered after a failed flush survive power loss', () => {
@@ -151,32 +151,32 @@ test('records recovered after a failed flush survive power loss', () => {
 });
 
 test('a batch never spans segments, and an oversized one gets a segment to itself', () => {
-  const on = start(1024);
-  appendNow(on, txns(1, 1, 2));
-  appendNow(on, [txn(1, 3, 5000)]);
-  appendNow(on, txns(1, 4, 6));
-  const sizes = segmentPaths(on.disk).map((path) => on.disk.peek(path).length);
+  const harness = openJournal(1024);
+  appendNow(harness, txns(1, 1, 2));
+  appendNow(harness, [txn(1, 3, 5000)]);
+  appendNow(harness, txns(1, 4, 6));
+  const sizes = segmentPaths(harness.disk).map((path) => harness.disk.peek(path).length);
   assert.equal(sizes.length, 3);
   assert.ok((sizes[1] ?? 0) > 5000);
   assert.ok((sizes[0] ?? 0) === 1024 && (sizes[2] ?? 0) <= 1024);
-  const recovered = recover(on.disk, { segmentBytes: 1024 });
+  const recovered = recover(harness.disk, { segmentBytes: 1024 });
   assert.equal(recovered.txns.length, 6);
 });
 
 test('a truncation drops everything above it, in any segment', () => {
-  const on = start(500);
-  appendNow(on, [{ type: 'promise', epoch: 4 }]);
-  appendNow(on, [{ type: 'epoch', epoch: 4, base: 0 }]);
-  for (let i = 1; i <= 12; i += 1) appendNow(on, [txn(4, i)], at(4, Math.min(i - 1, 5)));
-  appendNow(on, [{ type: 'promise', epoch: 6 }], at(4, 5));
-  const join = [
+  const harness = openJournal(500);
+  appendNow(harness, [{ type: 'promise', epoch: 4 }]);
+  appendNow(harness, [{ type: 'epoch', epoch: 4, base: 0 }]);
+  for (let i = 1; i <= 12; i += 1) appendNow(harness, [txn(4, i)], at(4, Math.min(i - 1, 5)));
+  appendNow(harness, [{ type: 'promise', epoch: 6 }], at(4, 5));
+  const joinRecords = [
     { type: 'truncate', zxid: at(4, 7) } as const,
     txn(5, 1),
     { type: 'epoch', epoch: 6, base: at(5, 1) } as const,
   ];
-  appendNow(on, join, at(4, 7));
-  appendNow(on, [txn(6, 1)], at(5, 1));
-  const recovered = recover(on.disk);
+  appendNow(harness, joinRecords, at(4, 7));
+  appendNow(harness, [txn(6, 1)], at(5, 1));
+  const recovered = recover(harness.disk);
   const expected = [...txns(4, 1, 7), txn(5, 1), txn(6, 1)].map((record) => record.zxid);
   assert.deepEqual(zxidsOf(recovered), expected);
   assert.deepEqual(recovered.epochs, [
@@ -189,24 +189,24 @@ test('a truncation drops everything above it, in any segment', () => {
 });
 
 test('a truncation can go back to zxid 0, past a joined epoch', () => {
-  const on = start();
-  appendNow(on, [{ type: 'epoch', epoch: 1, base: 0 }, ...txns(1, 1, 2)]);
-  appendNow(on, [{ type: 'epoch', epoch: 2, base: at(1, 2) }, txn(2, 1)]);
-  appendNow(on, [{ type: 'truncate', zxid: 0 }, txn(3, 1)]);
-  const recovered = recover(on.disk);
+  const harness = openJournal();
+  appendNow(harness, [{ type: 'epoch', epoch: 1, base: 0 }, ...txns(1, 1, 2)]);
+  appendNow(harness, [{ type: 'epoch', epoch: 2, base: at(1, 2) }, txn(2, 1)]);
+  appendNow(harness, [{ type: 'truncate', zxid: 0 }, txn(3, 1)]);
+  const recovered = recover(harness.disk);
   assert.deepEqual(zxidsOf(recovered), [at(3, 1)]);
   assert.deepEqual(recovered.epochs, [{ epoch: 1, base: 0 }]);
   assert.equal(recovered.currentEpoch, 2, 'a truncation does not lower the current epoch');
 });
 
 test('a snapshot from the leader replaces the history', () => {
-  const on = start();
-  appendNow(on, [{ type: 'epoch', epoch: 1, base: 0 }, ...txns(1, 1, 5)], at(1, 2));
-  appendNow(on, [{ type: 'promise', epoch: 9 }]);
-  snapshotNow(on, at(8, 40), true);
-  appendNow(on, [txn(8, 41), { type: 'epoch', epoch: 9, base: at(8, 41) }], at(8, 41));
-  appendNow(on, [txn(9, 1)], at(8, 41));
-  const recovered = recover(on.disk);
+  const harness = openJournal();
+  appendNow(harness, [{ type: 'epoch', epoch: 1, base: 0 }, ...txns(1, 1, 5)], at(1, 2));
+  appendNow(harness, [{ type: 'promise', epoch: 9 }]);
+  snapshotNow(harness, at(8, 40), true);
+  appendNow(harness, [txn(8, 41), { type: 'epoch', epoch: 9, base: at(8, 41) }], at(8, 41));
+  appendNow(harness, [txn(9, 1)], at(8, 41));
+  const recovered = recover(harness.disk);
   assert.equal(recovered.snapshotZxid, at(8, 40));
   assert.deepEqual(zxidsOf(recovered), [at(8, 41), at(9, 1)]);
   assert.deepEqual(recovered.epochs, [{ epoch: 9, base: at(8, 41) }]);
@@ -215,144 +215,144 @@ test('a snapshot from the leader replaces the history', () => {
 });
 
 test('a missing reset snapshot is damage', () => {
-  const on = start();
-  appendNow(on, txns(1, 1, 5), at(1, 2));
-  snapshotNow(on, at(8, 40), true);
-  on.disk.removeSync(snapshotPath(at(8, 40)));
-  assert.throws(() => recover(on.disk), JournalDamagedError);
+  const harness = openJournal();
+  appendNow(harness, txns(1, 1, 5), at(1, 2));
+  snapshotNow(harness, at(8, 40), true);
+  harness.disk.removeSync(snapshotPath(at(8, 40)));
+  assert.throws(() => recover(harness.disk), JournalDamagedError);
 });
 
 test('recovery starts from the newest valid snapshot, or else replays the whole journal', () => {
-  const on = start();
-  appendNow(on, txns(1, 1, 4), at(1, 4));
-  snapshotNow(on, at(1, 4));
-  appendNow(on, txns(1, 5, 8), at(1, 8));
-  snapshotNow(on, at(1, 8));
-  appendNow(on, txns(1, 9, 10), at(1, 9));
-  const newest = recover(on.disk);
+  const harness = openJournal();
+  appendNow(harness, txns(1, 1, 4), at(1, 4));
+  snapshotNow(harness, at(1, 4));
+  appendNow(harness, txns(1, 5, 8), at(1, 8));
+  snapshotNow(harness, at(1, 8));
+  appendNow(harness, txns(1, 9, 10), at(1, 9));
+  const newest = recover(harness.disk);
   assert.equal(newest.snapshotZxid, at(1, 8));
   assert.deepEqual(zxidsOf(newest), [at(1, 9), at(1, 10)]);
 
-  const content = Buffer.from(on.disk.peek(snapshotPath(at(1, 8))));
+  const content = Buffer.from(harness.disk.peek(snapshotPath(at(1, 8))));
   content.writeUInt8(content.readUInt8(60) ^ 4, 60);
-  on.disk.poke(snapshotPath(at(1, 8)), content);
-  const older = recover(on.disk);
+  harness.disk.poke(snapshotPath(at(1, 8)), content);
+  const older = recover(harness.disk);
   assert.equal(older.snapshotZxid, at(1, 4));
   assert.equal(older.txns.length, 6);
   assert.equal(older.damagedSnapshots.length, 1);
   assert.match(older.damagedSnapshots[0] ?? '', /0000000100000008\.snap/);
 
-  on.disk.poke(snapshotPath(at(1, 4)), new Uint8Array());
-  const none = recover(on.disk);
-  assert.equal(none.snapshotZxid, 0);
-  assert.equal(none.txns.length, 10);
+  harness.disk.poke(snapshotPath(at(1, 4)), new Uint8Array());
+  const withoutSnapshot = recover(harness.disk);
+  assert.equal(withoutSnapshot.snapshotZxid, 0);
+  assert.equal(withoutSnapshot.txns.length, 10);
 });
 
 test('a snapshot whose record never became durable does not count', () => {
-  const on = start();
-  appendNow(on, txns(1, 1, 4), at(1, 4));
-  snapshotNow(on, at(1, 4));
+  const harness = openJournal();
+  appendNow(harness, txns(1, 1, 4), at(1, 4));
+  snapshotNow(harness, at(1, 4));
   // Simulate a crash between the rename and the record.
-  on.disk.openSync(snapshotPath(at(1, 9)), 'create').closeSync();
-  const recovered = recover(on.disk);
+  harness.disk.openSync(snapshotPath(at(1, 9)), 'create').closeSync();
+  const recovered = recover(harness.disk);
   assert.equal(recovered.snapshotZxid, at(1, 4));
   assert.deepEqual(recovered.damagedSnapshots, []);
 });
 
 test('purge keeps what the two newest snapshots need', () => {
-  const on = start(1024);
+  const harness = openJournal(1024);
   for (let i = 1; i <= 40; i += 1) {
-    appendNow(on, [txn(1, i)], at(1, i - 1));
-    if (i % 10 === 0) snapshotNow(on, at(1, i));
+    appendNow(harness, [txn(1, i)], at(1, i - 1));
+    if (i % 10 === 0) snapshotNow(harness, at(1, i));
   }
-  const before = segmentPaths(on.disk).length;
+  const before = segmentPaths(harness.disk).length;
   let isDone = false;
-  on.recovered.journal.purge(() => {
+  harness.recovered.journal.purge(() => {
     isDone = true;
   });
-  on.disk.run();
+  harness.disk.run();
   assert.ok(isDone);
-  const after = segmentPaths(on.disk).length;
+  const after = segmentPaths(harness.disk).length;
   assert.ok(after < before / 2 + 1, `${after} of ${before} segments are left`);
-  assert.equal(after, on.recovered.journal.segmentCount);
-  const names = snapshotFiles(on.disk);
+  assert.equal(after, harness.recovered.journal.segmentCount);
+  const names = snapshotFiles(harness.disk);
   assert.deepEqual(names, ['000000010000001e.snap', '0000000100000028.snap']);
-  assert.equal(recover(on.disk).snapshotZxid, at(1, 40));
-  on.disk.poke(snapshotPath(at(1, 40)), new Uint8Array());
-  const older = recover(on.disk);
+  assert.equal(recover(harness.disk).snapshotZxid, at(1, 40));
+  harness.disk.poke(snapshotPath(at(1, 40)), new Uint8Array());
+  const older = recover(harness.disk);
   assert.equal(older.snapshotZxid, at(1, 30));
   assert.equal(older.txns.length, 10);
-  on.disk.poke(snapshotPath(at(1, 30)), new Uint8Array());
-  assert.throws(() => recover(on.disk), JournalDamagedError, 'the start of the log is purged');
+  harness.disk.poke(snapshotPath(at(1, 30)), new Uint8Array());
+  assert.throws(() => recover(harness.disk), JournalDamagedError, 'the start of the log is purged');
 });
 
 test('purge removes nothing while there is only one snapshot', () => {
-  const on = start(1024);
-  for (let i = 1; i <= 20; i += 1) appendNow(on, [txn(1, i)], at(1, i));
-  snapshotNow(on, at(1, 20));
-  const before = segmentPaths(on.disk);
-  on.recovered.journal.purge();
-  on.disk.run();
-  assert.deepEqual(segmentPaths(on.disk), before);
+  const harness = openJournal(1024);
+  for (let i = 1; i <= 20; i += 1) appendNow(harness, [txn(1, i)], at(1, i));
+  snapshotNow(harness, at(1, 20));
+  const before = segmentPaths(harness.disk);
+  harness.recovered.journal.purge();
+  harness.disk.run();
+  assert.deepEqual(segmentPaths(harness.disk), before);
 });
 
 test('a purged segment may have contained a truncated branch', () => {
-  const on = start(300);
-  for (let i = 1; i <= 9; i += 1) appendNow(on, [txn(4, i)], at(4, 3));
+  const harness = openJournal(300);
+  for (let i = 1; i <= 9; i += 1) appendNow(harness, [txn(4, i)], at(4, 3));
   // The open segment starts above (4,5), where the branch is truncated.
-  appendNow(on, [{ type: 'truncate', zxid: at(4, 5) }, ...txns(5, 1, 2)], at(4, 5));
-  for (let i = 3; i <= 9; i += 1) appendNow(on, [txn(5, i)], at(5, i - 1));
-  snapshotNow(on, at(5, 6));
-  snapshotNow(on, at(5, 8));
-  on.recovered.journal.purge();
-  on.disk.run();
-  assert.ok(!segmentPaths(on.disk).includes('/j/0000000000000001.seg'));
-  const recovered = recover(on.disk);
+  appendNow(harness, [{ type: 'truncate', zxid: at(4, 5) }, ...txns(5, 1, 2)], at(4, 5));
+  for (let i = 3; i <= 9; i += 1) appendNow(harness, [txn(5, i)], at(5, i - 1));
+  snapshotNow(harness, at(5, 6));
+  snapshotNow(harness, at(5, 8));
+  harness.recovered.journal.purge();
+  harness.disk.run();
+  assert.ok(!segmentPaths(harness.disk).includes('/j/0000000000000001.seg'));
+  const recovered = recover(harness.disk);
   assert.equal(recovered.snapshotZxid, at(5, 8));
   assert.deepEqual(zxidsOf(recovered), [at(5, 9)]);
 });
 
 test('the disk of another server is refused', () => {
-  const on = start();
-  assert.throws(() => recover(on.disk, { sid: 7 }), ForeignJournalError);
+  const harness = openJournal();
+  assert.throws(() => recover(harness.disk, { sid: 7 }), ForeignJournalError);
 });
 
 test('snapshots without a journal are damage, not a first startup', () => {
-  const on = start();
-  appendNow(on, txns(1, 1, 2), at(1, 2));
-  snapshotNow(on, at(1, 2));
-  for (const path of segmentPaths(on.disk)) on.disk.removeSync(path);
-  assert.throws(() => recover(on.disk), JournalDamagedError);
+  const harness = openJournal();
+  appendNow(harness, txns(1, 1, 2), at(1, 2));
+  snapshotNow(harness, at(1, 2));
+  for (const path of segmentPaths(harness.disk)) harness.disk.removeSync(path);
+  assert.throws(() => recover(harness.disk), JournalDamagedError);
 });
 
 test('temporary files left by a crash are removed', () => {
-  const on = start();
-  on.disk.openSync(`${JOURNAL}/0000000000000002.seg.tmp`, 'create').closeSync();
-  recover(on.disk);
-  assert.deepEqual(on.disk.listSync(JOURNAL), ['0000000000000001.spare', '0000000000000002.seg']);
+  const harness = openJournal();
+  harness.disk.openSync(`${JOURNAL}/0000000000000002.seg.tmp`, 'create').closeSync();
+  recover(harness.disk);
+  assert.deepEqual(harness.disk.listSync(JOURNAL), ['0000000000000001.spare', '0000000000000002.seg']);
 });
 
 // Small transactions sometimes fill a segment to its last block; large ones make the file grow.
 for (const bodyBytes of [21, 900]) {
   test(`after a clean shutdown, losing a ${bodyBytes}-byte transaction is detected`, () => {
     for (let count = 1; count <= 40; count += 1) {
-      const on = start(4096);
-      for (let i = 1; i <= count; i += 1) appendNow(on, [txn(1, i, bodyBytes)]);
-      on.recovered.journal.close(() => undefined);
-      on.disk.run();
-      assert.equal(recover(on.disk.clone()).txns.length, count);
-      const wanted = Buffer.from(txnBytes(at(1, count), bodyBytes));
-      const file = segmentPaths(on.disk).findLast(
-        (path) => Buffer.from(on.disk.peek(path)).indexOf(wanted) > 0,
+      const harness = openJournal(4096);
+      for (let i = 1; i <= count; i += 1) appendNow(harness, [txn(1, i, bodyBytes)]);
+      harness.recovered.journal.close(() => undefined);
+      harness.disk.run();
+      assert.equal(recover(harness.disk.clone()).txns.length, count);
+      const lastTxnBytes = Buffer.from(txnBytes(at(1, count), bodyBytes));
+      const file = segmentPaths(harness.disk).findLast(
+        (path) => Buffer.from(harness.disk.peek(path)).indexOf(lastTxnBytes) > 0,
       );
       assert.ok(file !== undefined);
-      const bytes = Buffer.from(on.disk.peek(file));
-      const last = bytes.indexOf(wanted);
-      on.disk.poke(file, bytes.subarray(0, last));
-      assert.throws(() => recover(on.disk.clone()), JournalDamagedError, `${count}, cut`);
+      const bytes = Buffer.from(harness.disk.peek(file));
+      const last = bytes.indexOf(lastTxnBytes);
+      harness.disk.poke(file, bytes.subarray(0, last));
+      assert.throws(() => recover(harness.disk.clone()), JournalDamagedError, `${count}, cut`);
       bytes[last + 30] = 1 ^ (bytes[last + 30] ?? 0);
-      on.disk.poke(file, bytes);
-      assert.throws(() => recover(on.disk), JournalDamagedError, `${count}, flipped`);
+      harness.disk.poke(file, bytes);
+      assert.throws(() => recover(harness.disk), JournalDamagedError, `${count}, flipped`);
     }
   });
 }
@@ -360,17 +360,17 @@ for (const bodyBytes of [21, 900]) {
 test('a full disk does not prevent a clean shutdown', () => {
   for (const bodyBytes of [21, 900]) {
     for (let count = 1; count <= 40; count += 1) {
-      const on = start(4096);
-      for (let i = 1; i <= count; i += 1) appendNow(on, [txn(1, i, bodyBytes)]);
-      on.disk.isFull = true;
+      const harness = openJournal(4096);
+      for (let i = 1; i <= count; i += 1) appendNow(harness, [txn(1, i, bodyBytes)]);
+      harness.disk.isFull = true;
       let isClosed = false;
-      on.recovered.journal.close(() => {
+      harness.recovered.journal.close(() => {
         isClosed = true;
       });
-      on.disk.run();
+      harness.disk.run();
       assert.ok(isClosed);
-      on.disk.isFull = false;
-      assert.equal(recover(on.disk).txns.length, count);
+      harness.disk.isFull = false;
+      assert.equal(recover(harness.disk).txns.length, count);
     }
   }
 });

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { makeZxid } from '../../../node/core/zxid.ts';
-import { DiskFullError, MediumForgetsError } from '../../../node/log/errors.ts';
+import { DiskFullError, WritesDroppedError } from '../../../node/log/errors.ts';
 import { RecordType } from '../../../node/log/journal/record.ts';
 import { openSegment, scanSegment } from '../../../node/log/journal/segment-reader.ts';
 import {
@@ -20,19 +20,19 @@ import { SimDisk } from '../../helpers/storage/sim-disk.ts';
 const at = makeZxid;
 
 /** The offsets of the batches in the open segment. */
-function marksOf(disk: SimDisk): number[] {
+function findBatchOffsets(disk: SimDisk): number[] {
   const path = segmentPaths(disk).at(-1) ?? '';
   const { records } = scanSegment(openSegment(path, disk.peek(path)), null);
   return records.filter(({ type }) => type === RecordType.mark).map(({ offset }) => offset);
 }
 
 test('a block with acknowledged data is not rewritten unless packing is on', () => {
-  const shape = { blockBytes: 4096, segmentBytes: 32_768 };
+  const layout = { blockBytes: 4096, segmentBytes: 32_768 };
   for (const isPacked of [false, true]) {
     const disk = new SimDisk();
-    const on = { disk, recovered: recover(disk, { ...shape, isPacked }) };
-    for (let i = 1; i <= 2; i += 1) appendNow(on, [txn(1, i)]);
-    const [begin = 0, first = 0, second = 0] = marksOf(disk);
+    const harness = { disk, recovered: recover(disk, { ...layout, isPacked }) };
+    for (let i = 1; i <= 2; i += 1) appendNow(harness, [txn(1, i)]);
+    const [begin = 0, first = 0, second = 0] = findBatchOffsets(disk);
     assert.equal(begin, 4096, 'the header is alone in its block');
     if (isPacked) assert.ok(second < 8192, `${second}`);
     else assert.deepEqual([first, second], [8192, 12_288]);
@@ -42,30 +42,30 @@ test('a block with acknowledged data is not rewritten unless packing is on', () 
 
 test('in steady state, files are recycled instead of created and removed', () => {
   const disk = new SimDisk();
-  const on = { disk, recovered: recover(disk, { segmentBytes: 1024 }) };
-  const inodes = new Set<string>();
+  const harness = { disk, recovered: recover(disk, { segmentBytes: 1024 }) };
+  const fileCounts = new Set<string>();
   let last = 0;
   for (let round = 0; round < 20; round += 1) {
     for (let i = 0; i < 20; i += 1) {
       last += 1;
-      appendNow(on, [txn(1, last)], at(1, last));
+      appendNow(harness, [txn(1, last)], at(1, last));
     }
-    snapshotNow(on, at(1, last));
-    on.recovered.journal.purge();
+    snapshotNow(harness, at(1, last));
+    harness.recovered.journal.purge();
     disk.run();
-    if (round > 10) inodes.add(`${disk.listSync(JOURNAL).length}`);
+    if (round > 10) fileCounts.add(`${disk.listSync(JOURNAL).length}`);
   }
-  assert.equal(inodes.size, 1, [...inodes].join());
+  assert.equal(fileCounts.size, 1, [...fileCounts].join());
   assert.equal(recover(disk).snapshotZxid, at(1, last));
 });
 
 test('rolling to the next segment adds no flush to a waiting write', () => {
   const disk = new SimDisk();
-  const on = { disk, recovered: recover(disk, { segmentBytes: 1024 }) };
+  const harness = { disk, recovered: recover(disk, { segmentBytes: 1024 }) };
   for (let i = 1; i <= 40; i += 1) {
     let isDurable = false;
     const { flushes } = disk;
-    on.recovered.journal.append([txn(1, i)], 0, () => {
+    harness.recovered.journal.append([txn(1, i)], 0, () => {
       isDurable = true;
     });
     // Only closing the old file may come before it.
@@ -74,14 +74,14 @@ test('rolling to the next segment adds no flush to a waiting write', () => {
     assert.equal(disk.flushes - flushes, 1);
     disk.run();
   }
-  assert.ok(on.recovered.journal.segmentCount > 3);
+  assert.ok(harness.recovered.journal.segmentCount > 3);
 });
 
 test('a card that drops writes stops the server, at startup and later', () => {
   const disk = new SimDisk();
   recover(disk);
   disk.dropsWrites = true;
-  assert.throws(() => recover(disk), MediumForgetsError);
+  assert.throws(() => recover(disk), WritesDroppedError);
   disk.dropsWrites = false;
   const failures: Error[] = [];
   const onFailed = (error: Error): void => {
@@ -94,19 +94,19 @@ test('a card that drops writes stops the server, at startup and later', () => {
     disk.run();
   }
   assert.equal(failures.length, 1);
-  assert.ok(failures[0] instanceof MediumForgetsError);
+  assert.ok(failures[0] instanceof WritesDroppedError);
   assert.match(failures[0].message, /Replace the disk/);
 });
 
 test('flushes are spaced out under load, and an isolated write does not wait', () => {
   const disk = new SimDisk();
   const delays: number[] = [];
-  const waiting: (() => void)[] = [];
+  const timers: (() => void)[] = [];
   const { journal } = recover(disk, {
     flushIntervalMs: 1000,
     after: (delayMs, run) => {
       delays.push(delayMs);
-      waiting.push(run);
+      timers.push(run);
     },
   });
   const durable: number[] = [];
@@ -119,7 +119,7 @@ test('flushes are spaced out under load, and an isolated write does not wait', (
   journal.close(() => durable.push(0));
   disk.run();
   assert.deepEqual(durable, [1, 2, 3, 0]);
-  for (const run of waiting) run();
+  for (const run of timers) run();
   assert.equal(disk.pending, 0);
 });
 
@@ -127,9 +127,9 @@ test('stale bytes that look like long records do not slow down recovery', () => 
   // A client may have written these bytes. Without the mask on a record's length and type, each of
   // half a million offsets would need a checksum over half a megabyte.
   const disk = new SimDisk();
-  const shape = { blockBytes: 4096, segmentBytes: 4 * 1024 * 1024 };
-  const on = { disk, recovered: recover(disk, shape) };
-  appendNow(on, txns(1, 1, 3));
+  const layout = { blockBytes: 4096, segmentBytes: 4 * 1024 * 1024 };
+  const harness = { disk, recovered: recover(disk, layout) };
+  appendNow(harness, txns(1, 1, 3));
   const path = segmentPaths(disk).at(-1) ?? '';
   const content = Buffer.from(disk.peek(path));
   const { end } = scanSegment(openSegment(path, content), null);
@@ -137,7 +137,7 @@ test('stale bytes that look like long records do not slow down recovery', () => 
   content.fill(record, end);
   disk.poke(path, content);
   const before = process.cpuUsage().user;
-  assert.equal(zxidsOf(recover(disk, shape)).length, 3);
+  assert.equal(zxidsOf(recover(disk, layout)).length, 3);
   assert.ok(
     process.cpuUsage().user - before < 5_000_000,
     'recovery takes less than 5 s of CPU time',
@@ -147,11 +147,11 @@ test('stale bytes that look like long records do not slow down recovery', () => 
 test('a torn first batch proves that the previous segment was flushed', () => {
   // A segment's first batch is written only after the previous segment's last batch is flushed.
   const disk = new SimDisk();
-  const on = { disk, recovered: recover(disk, { segmentBytes: 2048, blockBytes: 512 }) };
+  const harness = { disk, recovered: recover(disk, { segmentBytes: 2048, blockBytes: 512 }) };
   let i = 0;
-  while (on.recovered.journal.segmentCount < 3) {
+  while (harness.recovered.journal.segmentCount < 3) {
     i += 1;
-    appendNow(on, txns(1, 3 * i - 2, 3 * i));
+    appendNow(harness, txns(1, 3 * i - 2, 3 * i));
   }
   const [, before = '', open = ''] = segmentPaths(disk);
   const content = Buffer.from(disk.peek(open));
@@ -176,17 +176,17 @@ test('a torn first batch proves that the previous segment was flushed', () => {
 
 test('under heavy load a new file grows with its batches, and is full size when recycled', () => {
   const disk = new SimDisk();
-  const shape = { segmentBytes: 8192, blockBytes: 64 };
-  const on = { disk, recovered: recover(disk, shape) };
+  const layout = { segmentBytes: 8192, blockBytes: 64 };
+  const harness = { disk, recovered: recover(disk, layout) };
   const sizes = new Set<number>();
   let last = 0;
   for (let i = 0; i < 60; i += 1) {
-    appendNow(on, txns(1, last + 1, last + 12), at(1, last));
+    appendNow(harness, txns(1, last + 1, last + 12), at(1, last));
     last += 12;
     for (const path of segmentPaths(disk)) sizes.add(disk.peek(path).length);
     if (i % 20 !== 19) continue;
-    snapshotNow(on, at(1, last));
-    on.recovered.journal.purge();
+    snapshotNow(harness, at(1, last));
+    harness.recovered.journal.purge();
     disk.run();
   }
   assert.ok(sizes.size > 5, 'the file sizes increase over time');
@@ -194,15 +194,15 @@ test('under heavy load a new file grows with its batches, and is full size when 
   const sealed = files.filter((file) => file < (segmentPaths(disk).at(-1) ?? ''));
   for (const file of sealed) assert.equal(disk.peek(file).length, 8192, file);
   assert.ok(files.some((file) => file.endsWith('.spare')) && sealed.length > 1);
-  assert.equal(recover(disk, shape).committed, at(1, last));
+  assert.equal(recover(disk, layout).committed, at(1, last));
 });
 
 test('recovery keeps the transactions but not the segment buffer', () => {
   const disk = new SimDisk();
-  const shape = { segmentBytes: 1024 * 1024, blockBytes: 4096 };
-  const on = { disk, recovered: recover(disk, shape) };
-  for (let i = 1; i <= 20; i += 1) appendNow(on, [txn(1, i)]);
-  const buffers = new Set(recover(disk, shape).txns.map(({ txn: bytes }) => bytes.buffer));
+  const layout = { segmentBytes: 1024 * 1024, blockBytes: 4096 };
+  const harness = { disk, recovered: recover(disk, layout) };
+  for (let i = 1; i <= 20; i += 1) appendNow(harness, [txn(1, i)]);
+  const buffers = new Set(recover(disk, layout).txns.map(({ txn: bytes }) => bytes.buffer));
   const bytes = [...buffers].reduce((sum, buffer) => sum + buffer.byteLength, 0);
   assert.ok(bytes < 20 * 100, `${bytes} bytes for 20 transactions`);
 });
@@ -222,41 +222,41 @@ test('close completes even if the journal fails while closing', () => {
 test('a file that was still growing at a crash is not extended to full size', () => {
   // A sparse file would later be recycled as if all its blocks were allocated.
   const disk = new SimDisk();
-  const shape = { segmentBytes: 65_536, blockBytes: 64 };
-  const on = { disk, recovered: recover(disk, shape) };
+  const layout = { segmentBytes: 65_536, blockBytes: 64 };
+  const harness = { disk, recovered: recover(disk, layout) };
   let last = 0;
   const open = (): string => segmentPaths(disk).at(-1) ?? '';
-  while (disk.peek(open()).length >= shape.segmentBytes) {
-    appendNow(on, txns(1, last + 1, last + 20), at(1, last));
+  while (disk.peek(open()).length >= layout.segmentBytes) {
+    appendNow(harness, txns(1, last + 1, last + 20), at(1, last));
     last += 20;
   }
-  const grown = open();
+  const growingFile = open();
   // Write a second batch, or the next startup would replace the segment.
-  appendNow(on, txns(1, last + 1, last + 20), at(1, last));
-  recover(disk, shape);
-  assert.notEqual(open(), grown);
-  assert.ok(disk.peek(grown).length < shape.segmentBytes);
+  appendNow(harness, txns(1, last + 1, last + 20), at(1, last));
+  recover(disk, layout);
+  assert.notEqual(open(), growingFile);
+  assert.ok(disk.peek(growingFile).length < layout.segmentBytes);
 });
 
 test('a full disk is detected before a large write fails, and no write is lost', () => {
   const disk = new SimDisk({ capacityBytes: 200_000 });
-  const shape = { segmentBytes: 16_384, blockBytes: 64 };
+  const layout = { segmentBytes: 16_384, blockBytes: 64 };
   let isFull = false;
   const onFull = (error: Error): void => {
     assert.ok(error instanceof DiskFullError);
     isFull = true;
   };
-  const on = { disk, recovered: recover(disk, { ...shape, onFull }) };
+  const harness = { disk, recovered: recover(disk, { ...layout, onFull }) };
   let last = 0;
   while (!isFull) {
-    appendNow(on, txns(1, last + 1, last + 20), at(1, last));
+    appendNow(harness, txns(1, last + 1, last + 20), at(1, last));
     last += 20;
   }
   let isClosed = false;
-  on.recovered.journal.close(() => {
+  harness.recovered.journal.close(() => {
     isClosed = true;
   });
   disk.run();
   assert.ok(isClosed);
-  assert.equal(zxidsOf(recover(disk, shape)).length, last);
+  assert.equal(zxidsOf(recover(disk, layout)).length, last);
 });

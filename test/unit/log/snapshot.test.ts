@@ -14,7 +14,7 @@ import { SnapshotDamagedError } from '../../../node/log/errors.ts';
 import type { SnapshotNode, SnapshotSource } from '../../../node/log/snapshots/snapshot-format.ts';
 import { loadSnapshot, verifySnapshot } from '../../../node/log/snapshots/snapshot-reader.ts';
 import { type SnapshotReport, writeSnapshot } from '../../../node/log/snapshots/snapshot-writer.ts';
-import { node, SID, SNAPSHOTS, snapshotPath, sourceOf } from '../../helpers/storage/log-journal.ts';
+import { node, SID, SNAPSHOTS, snapshotPath, createSnapshotSource } from '../../helpers/storage/log-journal.ts';
 import { SimDisk } from '../../helpers/storage/sim-disk.ts';
 
 const ZXID = makeZxid(70_000, 12);
@@ -45,21 +45,21 @@ function load(disk: SimDisk, zxid = ZXID): { nodes: SnapshotNode[]; sessions: st
   return { nodes, sessions };
 }
 
-const ODD_ACL: AclList = [
+const EDGE_CASE_ACL: AclList = [
   { perms: 31, id: { scheme: 'digest', id: 'ann:x' } },
   { perms: 1, id: { scheme: 'world', id: 'anyone' } },
 ];
 
-const ODD_NODES: SnapshotNode[] = [
+const EDGE_CASE_NODES: SnapshotNode[] = [
   node('/', 0, { data: null, ctime: 0, mtime: 0 }),
   node('/empty', ZXID, { data: Buffer.alloc(0) }),
-  node('/ünïcode \u{1f600}', 1, { acl: ODD_ACL, version: -1, cversion: 2 ** 31 - 1 }),
-  node('/same-acl', 2, { acl: ODD_ACL.map((acl) => ({ ...acl })), aversion: -(2 ** 31) }),
+  node('/ünïcode \u{1f600}', 1, { acl: EDGE_CASE_ACL, version: -1, cversion: 2 ** 31 - 1 }),
+  node('/same-acl', 2, { acl: EDGE_CASE_ACL.map((acl) => ({ ...acl })), aversion: -(2 ** 31) }),
   node('/ephemeral', ZXID, { ephemeralOwner: new SessionId(-1, -(2 ** 31)) }),
   node('/no-acl', ZXID, { acl: [] }),
 ];
 
-function plain(nodes: readonly SnapshotNode[]): unknown {
+function toComparable(nodes: readonly SnapshotNode[]): unknown {
   return nodes.map((each) => ({
     ...each,
     data: each.data === null ? null : Buffer.from(each.data).toString('hex'),
@@ -72,7 +72,7 @@ test('every znode field and every session round-trips', () => {
   const ids = [new SessionId(-(2 ** 31), 5), new SessionId(1, -1)] as const;
   const report = write(
     disk,
-    sourceOf(ZXID, ODD_NODES, [
+    createSnapshotSource(ZXID, EDGE_CASE_NODES, [
       [ids[0], 4000],
       [ids[1], 40_000],
     ]),
@@ -85,7 +85,7 @@ test('every znode field and every session round-trips', () => {
     nodes: 6,
   });
   const { nodes, sessions } = load(disk);
-  assert.deepEqual(plain(nodes), plain(ODD_NODES));
+  assert.deepEqual(toComparable(nodes), toComparable(EDGE_CASE_NODES));
   assert.deepEqual(sessions, [`${ids[0]} 4000`, `${ids[1]} 40000`]);
   assert.equal(nodes[2]?.acl, nodes[3]?.acl, 'equal ACLs are shared');
   assert.deepEqual(disk.listSync(SNAPSHOTS), ['000111700000000c.snap']);
@@ -108,19 +108,19 @@ test('a version 1 snapshot is still readable', () => {
 test("a snapshot waits for its throttle and aborts with the throttle's error", () => {
   const disk = newDisk();
   const nodes = Array.from({ length: 5000 }, (_, i) => node(`/n${i}`, i));
-  const waiting: ((error: Error | null) => void)[] = [];
+  const callbacks: ((error: Error | null) => void)[] = [];
   let result: Error | null = null;
   const source = {
-    ...sourceOf(ZXID, nodes),
-    throttle: (_: number, done: Done) => waiting.push(done),
+    ...createSnapshotSource(ZXID, nodes),
+    throttle: (_: number, done: Done) => callbacks.push(done),
   };
   writeSnapshot(disk, SNAPSHOTS, SID, source, (error) => {
     result = error;
   });
   for (let slice = 0; slice < 3; slice += 1) {
     disk.run();
-    assert.equal(waiting.length, 1, `slice ${slice}`);
-    waiting.pop()?.(slice < 2 ? null : new Error('too hot'));
+    assert.equal(callbacks.length, 1, `slice ${slice}`);
+    callbacks.pop()?.(slice < 2 ? null : new Error('too hot'));
   }
   disk.run();
   assert.match(String(result), /too hot/);
@@ -130,11 +130,11 @@ test("a snapshot waits for its throttle and aborts with the throttle's error", (
 test('a large tree is written in slices that yield to the event loop', () => {
   const disk = newDisk();
   const nodes = Array.from({ length: 5000 }, (_, i) => node(`/n${i}`, i));
-  writeSnapshot(disk, SNAPSHOTS, SID, sourceOf(ZXID, nodes), () => {});
+  writeSnapshot(disk, SNAPSHOTS, SID, createSnapshotSource(ZXID, nodes), () => {});
   let steps = 0;
   while (disk.runNext()) steps += 1;
   assert.ok(steps > 12, `${steps} operations`);
-  assert.deepEqual(plain(load(disk).nodes), plain(nodes));
+  assert.deepEqual(toComparable(load(disk).nodes), toComparable(nodes));
 });
 
 test('a slice is also limited by its size in bytes', () => {
@@ -142,7 +142,7 @@ test('a slice is also limited by its size in bytes', () => {
   const nodes = Array.from({ length: 60 }, (_, i) =>
     node(`/n${i}`, i, { data: Buffer.alloc(100_000, i) }),
   );
-  writeSnapshot(disk, SNAPSHOTS, SID, sourceOf(ZXID, nodes), () => {});
+  writeSnapshot(disk, SNAPSHOTS, SID, createSnapshotSource(ZXID, nodes), () => {});
   const sizes: number[] = [];
   let before = 0;
   while (disk.runNext()) {
@@ -157,29 +157,29 @@ test('a slice is also limited by its size in bytes', () => {
 
 test('any flipped, missing or additional byte is damage', () => {
   const disk = newDisk();
-  write(disk, sourceOf(ZXID, ODD_NODES, [[new SessionId(1, 2), 4000]]));
+  write(disk, createSnapshotSource(ZXID, EDGE_CASE_NODES, [[new SessionId(1, 2), 4000]]));
   const path = snapshotPath(ZXID);
-  const whole = Buffer.from(disk.peek(path));
-  const damaged = (content: Uint8Array, what: string): void => {
+  const original = Buffer.from(disk.peek(path));
+  const assertDamaged = (content: Uint8Array, description: string): void => {
     disk.poke(path, content);
-    assert.throws(() => verifySnapshot(disk, SNAPSHOTS, ZXID), SnapshotDamagedError, what);
+    assert.throws(() => verifySnapshot(disk, SNAPSHOTS, ZXID), SnapshotDamagedError, description);
   };
-  for (let offset = 0; offset < whole.length; offset += 1) {
+  for (let offset = 0; offset < original.length; offset += 1) {
     for (const mask of [1, 0x80]) {
-      const content = Buffer.from(whole);
+      const content = Buffer.from(original);
       content.writeUInt8(content.readUInt8(offset) ^ mask, offset);
-      damaged(content, `byte ${offset}`);
+      assertDamaged(content, `byte ${offset}`);
     }
-    damaged(whole.subarray(0, offset), `cut at ${offset}`);
+    assertDamaged(original.subarray(0, offset), `cut at ${offset}`);
   }
-  damaged(Buffer.concat([whole, Buffer.alloc(1)]), 'a trailing byte');
+  assertDamaged(Buffer.concat([original, Buffer.alloc(1)]), 'a trailing byte');
   disk.removeSync(path);
   assert.throws(() => verifySnapshot(disk, SNAPSHOTS, ZXID), SnapshotDamagedError);
 });
 
 test('a snapshot whose file name has the wrong zxid is reported as damaged', () => {
   const disk = newDisk();
-  write(disk, sourceOf(ZXID, ODD_NODES));
+  write(disk, createSnapshotSource(ZXID, EDGE_CASE_NODES));
   disk.renameSync(snapshotPath(ZXID), snapshotPath(ZXID + 1));
   assert.throws(() => load(disk, ZXID + 1), /the snapshot of 0x111700000000d/);
 });
@@ -187,13 +187,13 @@ test('a snapshot whose file name has the wrong zxid is reported as damaged', () 
 test('a disk that fails at any operation leaves no snapshot, or a whole one', () => {
   const total = ((): number => {
     const disk = newDisk();
-    write(disk, sourceOf(ZXID, ODD_NODES));
+    write(disk, createSnapshotSource(ZXID, EDGE_CASE_NODES));
     return disk.operations;
   })();
   for (let failAt = 2; failAt <= total; failAt += 1) {
     const disk = newDisk();
     disk.failAt(failAt, { type: 'error', code: 'EIO' });
-    const result = write(disk, sourceOf(ZXID, ODD_NODES));
+    const result = write(disk, createSnapshotSource(ZXID, EDGE_CASE_NODES));
     assert.ok(result instanceof Error, `operation ${failAt}`);
     assert.equal(errorCode(result), 'EIO');
     if (disk.listSync(SNAPSHOTS).includes('000111700000000c.snap')) load(disk);
@@ -202,7 +202,7 @@ test('a disk that fails at any operation leaves no snapshot, or a whole one', ()
 
 test('a full disk is an error, and the temporary file is removed', () => {
   const disk = newDisk(300);
-  const result = write(disk, sourceOf(ZXID, ODD_NODES));
+  const result = write(disk, createSnapshotSource(ZXID, EDGE_CASE_NODES));
   assert.ok(result instanceof Error);
   assert.equal(errorCode(result), 'ENOSPC');
   assert.deepEqual(disk.listSync(SNAPSHOTS), []);
@@ -211,7 +211,7 @@ test('a full disk is an error, and the temporary file is removed', () => {
 test('a file that fails verification is not published', () => {
   const disk = newDisk();
   let result: Error | null = null;
-  writeSnapshot(disk, SNAPSHOTS, SID, sourceOf(ZXID, ODD_NODES), (error) => {
+  writeSnapshot(disk, SNAPSHOTS, SID, createSnapshotSource(ZXID, EDGE_CASE_NODES), (error) => {
     result = error;
   });
   // Corrupt a byte after the last write.
@@ -229,7 +229,7 @@ test('two snapshots of one zxid may be written concurrently', () => {
   const disk = newDisk();
   let done = 0;
   for (let i = 0; i < 2; i += 1) {
-    writeSnapshot(disk, SNAPSHOTS, SID, sourceOf(ZXID, ODD_NODES), (error) => {
+    writeSnapshot(disk, SNAPSHOTS, SID, createSnapshotSource(ZXID, EDGE_CASE_NODES), (error) => {
       assert.equal(error, null);
       done += 1;
     });
@@ -245,7 +245,7 @@ test('a snapshot abandoned while a slice is being deflated writes nothing more',
   const deflate = disk.deflate.bind(disk);
   disk.deflate = (bytes, done) => deflated.push(() => deflate(bytes, done));
   let isAbandoned = false;
-  const source = { ...sourceOf(ZXID, ODD_NODES), isAbandoned: () => isAbandoned };
+  const source = { ...createSnapshotSource(ZXID, EDGE_CASE_NODES), isAbandoned: () => isAbandoned };
   writeSnapshot(disk, SNAPSHOTS, SID, source, () => assert.fail('unexpected callback'));
   disk.run();
   const { operations } = disk;
@@ -257,27 +257,27 @@ test('a snapshot abandoned while a slice is being deflated writes nothing more',
 });
 
 test('a snapshot abandoned at any point is not published', () => {
-  const whole = newDisk();
-  write(whole, sourceOf(ZXID, ODD_NODES));
-  const operations = whole.operations;
-  for (let until = 0; until < 20; until += 1) {
+  const original = newDisk();
+  write(original, createSnapshotSource(ZXID, EDGE_CASE_NODES));
+  const operations = original.operations;
+  for (let abandonAfter = 0; abandonAfter < 20; abandonAfter += 1) {
     const disk = newDisk();
     let calls = 0;
     const isAbandoned = (): boolean => {
       calls += 1;
-      return calls > until;
+      return calls > abandonAfter;
     };
-    const result = write(disk, { ...sourceOf(ZXID, ODD_NODES), isAbandoned });
+    const result = write(disk, { ...createSnapshotSource(ZXID, EDGE_CASE_NODES), isAbandoned });
     if (result !== null) {
       assert.equal(
         disk.operations,
         operations,
         'a snapshot that completes performs all its operations',
       );
-      assert.ok(until > 2);
+      assert.ok(abandonAfter > 2);
       return;
     }
-    assert.ok(!disk.listSync(SNAPSHOTS).some((name) => name.endsWith('.snap')), `at ${until}`);
+    assert.ok(!disk.listSync(SNAPSHOTS).some((name) => name.endsWith('.snap')), `at ${abandonAfter}`);
   }
   assert.fail('the snapshot never completed');
 });

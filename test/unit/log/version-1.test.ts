@@ -25,7 +25,7 @@ import { SimDisk } from '../../helpers/storage/sim-disk.ts';
 const FIXTURE = path.join(REPO_DIR, 'test/fixtures/journal-of-version-1');
 const expected: unknown = JSON.parse(fs.readFileSync(path.join(FIXTURE, 'expected.json'), 'utf8'));
 
-function fixture(): SimDisk {
+function loadFixture(): SimDisk {
   const disk = new SimDisk();
   for (const [folder, directory] of [
     ['journal', JOURNAL],
@@ -41,7 +41,7 @@ function fixture(): SimDisk {
   return disk;
 }
 
-function contentOf(recovered: Recovered): unknown {
+function summarize(recovered: Recovered): unknown {
   const { promisedEpoch, currentEpoch, epochs, committed, snapshotZxid, txns } = recovered;
   for (const { zxid, txn } of txns) assert.deepEqual(Buffer.from(txn), Buffer.from(txnBytes(zxid)));
   const zxids = zxidsOf(recovered);
@@ -49,34 +49,34 @@ function contentOf(recovered: Recovered): unknown {
 }
 
 test('a version 1 journal reads as it did in 0.1.0, also after power loss', () => {
-  const disk = fixture();
-  assert.deepEqual(contentOf(recover(disk)), expected);
+  const disk = loadFixture();
+  assert.deepEqual(summarize(recover(disk)), expected);
   for (let start = 1; start < 5; start += 1) {
     disk.powerCut(new Prng(start));
-    assert.deepEqual(contentOf(recover(disk)), expected);
+    assert.deepEqual(summarize(recover(disk)), expected);
   }
 });
 
 test('the journal continues in the new format, and old files are purged after snapshots', () => {
-  const disk = fixture();
-  const old = segmentPaths(disk);
-  const on = { disk, recovered: recover(disk, { segmentBytes: 1024 }) };
-  let last = on.recovered.journal.last;
+  const disk = loadFixture();
+  const oldSegments = segmentPaths(disk);
+  const harness = { disk, recovered: recover(disk, { segmentBytes: 1024 }) };
+  let last = harness.recovered.journal.last;
   for (let i = 1; i <= 40; i += 1) {
     last += 1;
-    appendNow(on, [{ type: 'txn', zxid: last, txn: txnBytes(last) }], last - 1);
-    if (i % 15 === 0) snapshotNow(on, last);
+    appendNow(harness, [{ type: 'txn', zxid: last, txn: txnBytes(last) }], last - 1);
+    if (i % 15 === 0) snapshotNow(harness, last);
   }
-  on.recovered.journal.purge();
+  harness.recovered.journal.purge();
   disk.run();
   assert.deepEqual(
-    segmentPaths(disk).filter((file) => old.includes(file)),
+    segmentPaths(disk).filter((file) => oldSegments.includes(file)),
     [],
   );
   // Spares of another size cannot be reused, so they are deleted when a segment is needed.
   for (let i = 1; i <= 40; i += 1) {
     last += 1;
-    appendNow(on, [{ type: 'txn', zxid: last, txn: txnBytes(last) }], last - 1);
+    appendNow(harness, [{ type: 'txn', zxid: last, txn: txnBytes(last) }], last - 1);
   }
   const sizes = disk.listSync(JOURNAL).map((name) => disk.peek(`${JOURNAL}/${name}`).length);
   assert.deepEqual([...new Set(sizes)], [1024]);
@@ -86,7 +86,7 @@ test('the journal continues in the new format, and old files are purged after sn
 });
 
 test('damage in a version 1 journal is still detected', () => {
-  const disk = fixture();
+  const disk = loadFixture();
   for (const file of segmentPaths(disk).slice(0, -1)) {
     const content = Buffer.from(disk.peek(file));
     for (let offset = 0; offset < content.length; offset += 5) {

@@ -16,7 +16,7 @@ import { mntrText } from '../../../node/admin/words/mntr.ts';
 import { MetricsRegistry } from '../../../node/metrics/metrics.ts';
 import { PortStats } from '../../../node/net/client/connection-stats.ts';
 import { BoardMonitor } from '../../../node/runtime/board/board-monitor.ts';
-import { REJOIN_TIMES } from '../../../node/runtime/board/rejoin-backoff.ts';
+import { REJOIN_TIMEOUTS } from '../../../node/runtime/board/rejoin-backoff.ts';
 import { parseMntr } from '../../helpers/admin/four-letter.ts';
 import { LEADER } from '../../helpers/admin/server-view.ts';
 import { boardsView, ensemble } from '../../helpers/boards/board-views.ts';
@@ -38,7 +38,7 @@ const queries = fixture<readonly string[]>('dashboard-queries.json');
 const page = fs.readFileSync(new URL('docs/metrics.md', ROOT), 'utf8');
 
 /** Each metric in the manual with its kind. A row with several metrics may list several kinds. */
-function kindsInManual(): Map<string, string> {
+function readManualKinds(): Map<string, string> {
   const kinds = new Map<string, string>();
   for (const [names, kind = ''] of rowsOf(page, 'metric')) {
     const each = kind.split(', ');
@@ -68,10 +68,10 @@ async function boardGauges(): Promise<Pick<ServerView, 'flash' | 'board'>> {
     log,
     readDevice: () => CARD,
     upSeconds: () => 86_400,
-    ownBytes: () => 0,
+    processBytes: () => 0,
   });
   const source = new FakeBoardSource();
-  source.reads('heat', 50);
+  source.setReading('heat', 50);
   const board = new BoardMonitor({
     source,
     store: {
@@ -79,11 +79,11 @@ async function boardGauges(): Promise<Pick<ServerView, 'flash' | 'board'>> {
       releaseSnapshots: () => undefined,
       isLowOnSpace: false,
     },
-    boards: { setLocalState: () => undefined, isAnyBetter: () => false, waitsFor: null },
+    boards: { setLocalState: () => undefined, hasHealthyCandidate: () => false, rejoinWait: null },
     clock: new VirtualClock(),
     log,
     config: { isObserver: false, faults: DEFAULT_FAULT_RULES },
-    rejoinTimes: REJOIN_TIMES,
+    rejoinTimes: REJOIN_TIMEOUTS,
     server: {
       role: 'following',
       peer: { othersHaveLeader: true },
@@ -108,7 +108,7 @@ const CARD = {
 };
 
 /** The kind of each metric in mntr output. */
-function kindsIn(text: string): Map<string, string> {
+function parseKinds(text: string): Map<string, string> {
   const names = [...parseMntr(text).keys()].map((key) => key.slice('zk_'.length));
   const all = new Set(names);
   const kinds = new Map<string, string>();
@@ -140,7 +140,7 @@ async function scrape(): Promise<string> {
   }
 }
 
-function samplesIn(text: string): Set<string> {
+function parseSampleNames(text: string): Set<string> {
   const lines = text.split('\n').filter((line) => line !== '' && !line.startsWith('#'));
   return new Set(lines.map((line) => /^\w+/.exec(line)?.[0] ?? ''));
 }
@@ -149,34 +149,34 @@ describe('the metrics', () => {
   const missing = new Set(rowsOf(page, 'ZooKeeper metric').flatMap(([names]) => codesIn(names)));
 
   it("match ZooKeeper's in mntr, except for those that the manual lists as missing", () => {
-    const ours = kindsIn(mntrText(view()));
+    const actual = parseKinds(mntrText(view()));
     const expected = Object.entries(apache).filter(([name]) => !missing.has(name));
     assert.ok(expected.length > 130);
-    const shown = expected.map(([name]) => [name, ours.get(name) ?? 'missing']);
-    assert.deepEqual(shown, expected);
+    const exported = expected.map(([name]) => [name, actual.get(name) ?? 'missing']);
+    assert.deepEqual(exported, expected);
   });
 
   it('match the tables in the manual exactly, including their kinds', async () => {
     const mqtt = { state: 'publishing', reason: '', lag: 0, resyncs: 1 } as const;
     const boards = { ...boardsView(ensemble({ askedSid: 2 })), mqtt };
-    const product = kindsIn(mntrText({ ...view(), ...(await boardGauges()), boards }));
+    const actualKinds = parseKinds(mntrText({ ...view(), ...(await boardGauges()), boards }));
     // These values are not numeric.
-    for (const name of ['version', 'server_state', 'peer_state']) product.delete(name);
-    assert.deepEqual([...kindsInManual()].sort(), [...product].sort());
+    for (const name of ['version', 'server_state', 'peer_state']) actualKinds.delete(name);
+    assert.deepEqual([...readManualKinds()].sort(), [...actualKinds].sort());
   });
 
   it('listed as missing are absent, and known to ZooKeeper or a dashboard', async () => {
-    const shown = new Set([...kindsIn(mntrText(view())).keys(), ...samplesIn(await scrape())]);
-    const asked = new Set(Object.values(queries).flat());
+    const exported = new Set([...parseKinds(mntrText(view())).keys(), ...parseSampleNames(await scrape())]);
+    const queried = new Set(Object.values(queries).flat());
     for (const name of missing) {
-      assert.equal(shown.has(name), false, `${name} is exported`);
-      assert.ok(name in apache || asked.has(name), `${name} is not a ZooKeeper metric`);
+      assert.equal(exported.has(name), false, `${name} is exported`);
+      assert.ok(name in apache || queried.has(name), `${name} is not a ZooKeeper metric`);
     }
   });
 
-  for (const [who, names] of Object.entries(queries)) {
-    it(`used by ${who} are exported to Prometheus`, async () => {
-      const samples = samplesIn(await scrape());
+  for (const [dashboard, names] of Object.entries(queries)) {
+    it(`used by ${dashboard} are exported to Prometheus`, async () => {
+      const samples = parseSampleNames(await scrape());
       const absent = names.filter((name) => !samples.has(name) && !missing.has(familyOf(name)));
       // GC metrics appear only after the first collection.
       assert.deepEqual(

@@ -6,32 +6,32 @@ import { PeerState } from '../../../node/core/zab/election/vote.ts';
 import { MetricsRegistry } from '../../../node/metrics/metrics.ts';
 import { PortStats } from '../../../node/net/client/connection-stats.ts';
 import { Replica } from '../../../node/replica/replica.ts';
-import { counted, message, role, setUp } from '../../helpers/admin/metrics-fixture.ts';
+import { nonZeroCounters, message, role, setUp } from '../../helpers/admin/metrics-fixture.ts';
 import { create, remove, setData, TreeDriver } from '../../helpers/tree/tree-driver.ts';
 
 describe('peer metrics', () => {
   it('time the election, the synchronization and the total unavailability', () => {
     const { metrics, peerMetrics } = setUp();
-    peerMetrics.output(role('looking'), 1000);
-    peerMetrics.stepped(PeerState.looking, 1000);
-    peerMetrics.stepped(PeerState.looking, 1100);
-    peerMetrics.stepped(PeerState.following, 1200.7);
-    peerMetrics.stepped(PeerState.following, 1300);
-    peerMetrics.output(role('following'), 1350);
+    peerMetrics.onOutput(role('looking'), 1000);
+    peerMetrics.afterStep(PeerState.looking, 1000);
+    peerMetrics.afterStep(PeerState.looking, 1100);
+    peerMetrics.afterStep(PeerState.following, 1200.7);
+    peerMetrics.afterStep(PeerState.following, 1300);
+    peerMetrics.onOutput(role('following'), 1350);
     const { election_time, unavailable_time, follower_sync_time } = metrics.summaries;
     assert.deepEqual([election_time.count, election_time.sum], [1, 200]);
     assert.deepEqual([unavailable_time.count, unavailable_time.sum], [1, 350]);
     assert.deepEqual([follower_sync_time.count, follower_sync_time.sum], [1, 149]);
     assert.equal(metrics.summaries.leader_unavailable_time.count, 0);
-    assert.deepEqual(counted(metrics), { looking_count: 1 });
+    assert.deepEqual(nonZeroCounters(metrics), { looking_count: 1 });
   });
 
   it('distinguish roles', () => {
     const { metrics, peerMetrics } = setUp();
     for (const name of ['leading', 'observing'] as const) {
-      peerMetrics.output(role('looking'), 0);
-      peerMetrics.stepped(name === 'leading' ? PeerState.leading : PeerState.observing, 10);
-      peerMetrics.output(role(name), 30);
+      peerMetrics.onOutput(role('looking'), 0);
+      peerMetrics.afterStep(name === 'leading' ? PeerState.leading : PeerState.observing, 10);
+      peerMetrics.onOutput(role(name), 30);
     }
     assert.equal(metrics.summaries.leader_unavailable_time.sum, 30);
     assert.equal(metrics.summaries.observer_sync_time.sum, 20);
@@ -42,15 +42,15 @@ describe('peer metrics', () => {
 
   it('count synchronizations by type, and the messages that a learner received', () => {
     const { metrics, peerMetrics } = setUp();
-    peerMetrics.output({ type: 'sendSnapshot', link: 1 }, 0);
-    peerMetrics.output({ type: 'send', link: 1, message: { type: 'diff', zxid: 1 } }, 0);
-    peerMetrics.output({ type: 'send', link: 1, message: { type: 'trunc', zxid: 1 } }, 0);
-    peerMetrics.output({ type: 'send', link: 1, message: { type: 'upToDate' } }, 0);
-    peerMetrics.input(message({ type: 'proposal', zxid: 1, txn: new Uint8Array(1) }), 0);
-    peerMetrics.input(message({ type: 'commit', zxid: 1 }), 0);
-    peerMetrics.input(message({ type: 'inform', zxid: 2, txn: new Uint8Array(1) }), 0);
-    peerMetrics.input({ type: 'tick' }, 0);
-    assert.deepEqual(counted(metrics), {
+    peerMetrics.onOutput({ type: 'sendSnapshot', link: 1 }, 0);
+    peerMetrics.onOutput({ type: 'send', link: 1, message: { type: 'diff', zxid: 1 } }, 0);
+    peerMetrics.onOutput({ type: 'send', link: 1, message: { type: 'trunc', zxid: 1 } }, 0);
+    peerMetrics.onOutput({ type: 'send', link: 1, message: { type: 'upToDate' } }, 0);
+    peerMetrics.onInput(message({ type: 'proposal', zxid: 1, txn: new Uint8Array(1) }), 0);
+    peerMetrics.onInput(message({ type: 'commit', zxid: 1 }), 0);
+    peerMetrics.onInput(message({ type: 'inform', zxid: 2, txn: new Uint8Array(1) }), 0);
+    peerMetrics.onInput({ type: 'tick' }, 0);
+    assert.deepEqual(nonZeroCounters(metrics), {
       snap_count: 1,
       diff_count: 2,
       learner_proposal_received_count: 1,
@@ -60,18 +60,18 @@ describe('peer metrics', () => {
 
   it('clamp a negative delay to zero', () => {
     const { metrics, peerMetrics } = setUp();
-    peerMetrics.applied(-50, false, false);
-    peerMetrics.applied(30, true, false);
+    peerMetrics.onApplied(-50, false, false);
+    peerMetrics.onApplied(30, true, false);
     const { propagation_latency, quorum_ack_latency } = metrics.detailed;
     assert.deepEqual([propagation_latency.count, propagation_latency.sum], [2, 30]);
     assert.deepEqual([quorum_ack_latency.count, quorum_ack_latency.sum], [1, 30]);
-    assert.deepEqual(counted(metrics), { commit_count: 1 });
+    assert.deepEqual(nonZeroCounters(metrics), { commit_count: 1 });
   });
 
   it('are all reset together', () => {
     const { metrics, peerMetrics } = setUp();
-    peerMetrics.output(role('looking'), 0);
-    peerMetrics.applied(1, true, false);
+    peerMetrics.onOutput(role('looking'), 0);
+    peerMetrics.onApplied(1, true, false);
     metrics.recordRead('/a', 1);
     metrics.reset();
     assert.deepEqual(metrics, new MetricsRegistry());
@@ -85,7 +85,7 @@ describe('port metrics', () => {
     stats.sent = 2;
     stats.bytesReceived = 3;
     stats.refused = 4;
-    for (const ending of Object.keys(stats.endings)) Object.assign(stats.endings, { [ending]: 5 });
+    for (const ending of Object.keys(stats.closeCounts)) Object.assign(stats.closeCounts, { [ending]: 5 });
     stats.reset();
     assert.deepEqual(stats, new PortStats());
   });

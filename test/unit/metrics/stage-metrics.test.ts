@@ -12,16 +12,16 @@ import { Summary } from '../../../node/metrics/summary.ts';
 import { QuorumLink } from '../../../node/net/peer/quorum-link.ts';
 import { PrepMeter } from '../../../node/proposals/prep-meter.ts';
 import { ProposalWindow } from '../../../node/proposals/proposal-window.ts';
-import { watchPauses } from '../../../node/runtime/pause-monitor.ts';
+import { monitorPauses } from '../../../node/runtime/pause-monitor.ts';
 import type { Pending } from '../../../node/sessions/pending-request.ts';
 import { SessionQueue } from '../../../node/sessions/session-queue.ts';
-import { counted, message, role, setUp, sumOf } from '../../helpers/admin/metrics-fixture.ts';
+import { nonZeroCounters, message, role, setUp, countAndSum } from '../../helpers/admin/metrics-fixture.ts';
 import { FakeSocket } from '../../helpers/clients/client-bench.ts';
 import { VirtualClock } from '../../helpers/sim/virtual-time.ts';
 import { create, TreeDriver } from '../../helpers/tree/tree-driver.ts';
 
 /** A transaction with the leader timestamp `wallMs`. */
-function txnAt({ wallMs }: { wallMs: number }): Uint8Array {
+function createTxn({ wallMs }: { wallMs: number }): Uint8Array {
   const header = { session: NO_SESSION, cxid: 1, zxid: 1, timeMs: wallMs };
   return encodeTxn(new JuteWriter(), header, { type: OpCode.delete, path: '/a' });
 }
@@ -34,78 +34,78 @@ function append(token: number, ...txns: (readonly [zxid: number, txn: Uint8Array
 describe('a proposal', () => {
   it("is timed on a learner from the leader's timestamp", () => {
     const { metrics, clock, advance, peerMetrics } = setUp();
-    const txn = txnAt({ wallMs: clock.wallMs() });
+    const txn = createTxn({ wallMs: clock.wallMs() });
     // Transactions received during synchronization are old and are not timed.
-    peerMetrics.input(message({ type: 'proposal', zxid: 1, txn }), clock.nowMs());
-    peerMetrics.output(append(1, [1, txn]), 0);
-    peerMetrics.input({ type: 'durable', token: 1 }, clock.nowMs());
-    peerMetrics.output(role('following'), 0);
+    peerMetrics.onInput(message({ type: 'proposal', zxid: 1, txn }), clock.nowMs());
+    peerMetrics.onOutput(append(1, [1, txn]), 0);
+    peerMetrics.onInput({ type: 'durable', token: 1 }, clock.nowMs());
+    peerMetrics.onOutput(role('following'), 0);
     advance(7);
-    peerMetrics.input(message({ type: 'proposal', zxid: 2, txn }), clock.nowMs());
-    peerMetrics.output(append(2, [2, txn]), clock.nowMs());
+    peerMetrics.onInput(message({ type: 'proposal', zxid: 2, txn }), clock.nowMs());
+    peerMetrics.onOutput(append(2, [2, txn]), clock.nowMs());
     advance(5);
-    peerMetrics.output(append(3, [3, txn]), clock.nowMs());
-    peerMetrics.output(append(4, [4, txn]), clock.nowMs());
-    peerMetrics.input({ type: 'durable', token: 2 }, clock.nowMs());
+    peerMetrics.onOutput(append(3, [3, txn]), clock.nowMs());
+    peerMetrics.onOutput(append(4, [4, txn]), clock.nowMs());
+    peerMetrics.onInput({ type: 'durable', token: 2 }, clock.nowMs());
     const { proposal_latency, proposal_ack_creation_latency } = metrics.detailed;
-    assert.deepEqual(sumOf(proposal_latency), [1, 7]);
-    assert.deepEqual(sumOf(proposal_ack_creation_latency), [1, 12]);
+    assert.deepEqual(countAndSum(proposal_latency), [1, 7]);
+    assert.deepEqual(countAndSum(proposal_ack_creation_latency), [1, 12]);
     advance(8);
-    peerMetrics.input({ type: 'durable', token: 4 }, clock.nowMs());
-    assert.deepEqual(sumOf(proposal_ack_creation_latency), [3, 12 + 2 * 20]);
-    peerMetrics.applied(25, false, false);
-    assert.deepEqual(sumOf(metrics.detailed.commit_propagation_latency), [1, 25]);
+    peerMetrics.onInput({ type: 'durable', token: 4 }, clock.nowMs());
+    assert.deepEqual(countAndSum(proposal_ack_creation_latency), [3, 12 + 2 * 20]);
+    peerMetrics.onApplied(25, false, false);
+    assert.deepEqual(countAndSum(metrics.detailed.commit_propagation_latency), [1, 25]);
     assert.deepEqual([...metrics.peers.ack_latency.byKey.keys()], []);
   });
 
   it('is timed on the leader until each peer has acknowledged it', () => {
     const { metrics, clock, advance, peerMetrics } = setUp();
-    const txn = txnAt({ wallMs: clock.wallMs() });
+    const txn = createTxn({ wallMs: clock.wallMs() });
     const info = {
       isObserver: false,
       acceptedEpoch: 0,
       protocolVersion: 0x10000,
       configVersion: 0,
     };
-    peerMetrics.input(message({ type: 'learnerInfo', sid: 3, ...info }), clock.nowMs());
-    peerMetrics.output(role('leading'), 0);
-    peerMetrics.input({ type: 'propose', zxid: 5, txn }, clock.nowMs());
-    peerMetrics.output(append(1, [5, txn]), 0);
+    peerMetrics.onInput(message({ type: 'learnerInfo', sid: 3, ...info }), clock.nowMs());
+    peerMetrics.onOutput(role('leading'), 0);
+    peerMetrics.onInput({ type: 'propose', zxid: 5, txn }, clock.nowMs());
+    peerMetrics.onOutput(append(1, [5, txn]), 0);
     advance(4);
-    peerMetrics.input(message({ type: 'ack', zxid: 5 }), clock.nowMs());
+    peerMetrics.onInput(message({ type: 'ack', zxid: 5 }), clock.nowMs());
     advance(2);
-    peerMetrics.input({ type: 'durable', token: 1 }, clock.nowMs());
+    peerMetrics.onInput({ type: 'durable', token: 1 }, clock.nowMs());
     // This leader proposed neither zxid, although both map to ring slots.
-    peerMetrics.input(message({ type: 'ack', zxid: 5 + 4096 }), clock.nowMs());
-    peerMetrics.input(message({ type: 'ack', zxid: 2 ** 32 }), clock.nowMs());
+    peerMetrics.onInput(message({ type: 'ack', zxid: 5 + 4096 }), clock.nowMs());
+    peerMetrics.onInput(message({ type: 'ack', zxid: 2 ** 32 }), clock.nowMs());
     const { byKey } = metrics.peers.ack_latency;
     assert.deepEqual(
-      [...byKey].map(([sid, summary]) => [sid, ...sumOf(summary)]),
+      [...byKey].map(([sid, summary]) => [sid, ...countAndSum(summary)]),
       [
         ['3', 1, 4],
         ['1', 1, 6],
       ],
     );
-    peerMetrics.input({ type: 'linkDown', link: 1, reason: '' }, clock.nowMs());
-    peerMetrics.input(message({ type: 'ack', zxid: 5 }), clock.nowMs());
+    peerMetrics.onInput({ type: 'linkDown', link: 1, reason: '' }, clock.nowMs());
+    peerMetrics.onInput(message({ type: 'ack', zxid: 5 }), clock.nowMs());
     assert.equal(byKey.get('3')?.count, 1);
   });
 
   it('counts concurrent learner synchronizations', () => {
     const { metrics, clock, peerMetrics } = setUp();
     const { inflight_diff_count, inflight_snap_count } = metrics.summaries;
-    const diffTo = (link: number) =>
-      peerMetrics.output({ type: 'send', link, message: { type: 'diff', zxid: 1 } }, 0);
-    diffTo(1);
-    peerMetrics.output({ type: 'sendSnapshot', link: 2 }, 0);
-    diffTo(3);
-    assert.deepEqual(sumOf(inflight_diff_count), [2, 1 + 2]);
-    assert.deepEqual(sumOf(inflight_snap_count), [1, 1]);
-    peerMetrics.input(message({ type: 'ack', zxid: 2 ** 32 }), clock.nowMs());
-    peerMetrics.output({ type: 'close', link: 3, reason: '' }, 0);
-    diffTo(4);
-    assert.deepEqual(sumOf(inflight_diff_count), [3, 1 + 2 + 1]);
-    assert.deepEqual(counted(metrics), { diff_count: 3, snap_count: 1 });
+    const sendDiff = (link: number) =>
+      peerMetrics.onOutput({ type: 'send', link, message: { type: 'diff', zxid: 1 } }, 0);
+    sendDiff(1);
+    peerMetrics.onOutput({ type: 'sendSnapshot', link: 2 }, 0);
+    sendDiff(3);
+    assert.deepEqual(countAndSum(inflight_diff_count), [2, 1 + 2]);
+    assert.deepEqual(countAndSum(inflight_snap_count), [1, 1]);
+    peerMetrics.onInput(message({ type: 'ack', zxid: 2 ** 32 }), clock.nowMs());
+    peerMetrics.onOutput({ type: 'close', link: 3, reason: '' }, 0);
+    sendDiff(4);
+    assert.deepEqual(countAndSum(inflight_diff_count), [3, 1 + 2 + 1]);
+    assert.deepEqual(nonZeroCounters(metrics), { diff_count: 3, snap_count: 1 });
   });
 
   it('is timed in the queue and during preparation', () => {
@@ -114,7 +114,7 @@ describe('a proposal', () => {
     const meter = new PrepMeter(metrics, clock, preparer);
     const window = new ProposalWindow({ proposalBytesMax: 10, unproposedBytesMax: 100 }, meter);
     assert.equal(window.admit(null, 10, assert.fail), true);
-    window.proposed(1, 10);
+    window.recordProposed(1, 10);
     assert.equal(
       window.admit(null, 1, () => undefined),
       false,
@@ -124,26 +124,26 @@ describe('a proposal', () => {
       false,
     );
     advance(30);
-    window.applied(1);
+    window.recordApplied(1);
     window.next();
     const { summaries, detailed, counters } = metrics;
     assert.equal(counters.prep_processor_request_queued, 3);
-    assert.deepEqual(sumOf(summaries.prep_processor_queue_size), [3, 0 + 0 + 1]);
-    assert.deepEqual(sumOf(detailed.prep_processor_queue_time_ms), [2, 0 + 30]);
+    assert.deepEqual(countAndSum(summaries.prep_processor_queue_size), [3, 0 + 0 + 1]);
+    assert.deepEqual(countAndSum(detailed.prep_processor_queue_time_ms), [2, 0 + 30]);
     let startMs = meter.nowMs();
     advance(3);
     preparer.pendingChanges = 2;
-    const madeMs = meter.made(startMs, false);
+    const preparedMs = meter.recordBuilt(startMs, false);
     advance(2);
-    meter.proposed(madeMs);
+    meter.recordProposed(preparedMs);
     startMs = meter.nowMs();
     advance(5);
-    meter.made(startMs, true);
+    meter.recordBuilt(startMs, true);
     preparer.pendingChanges = 0;
-    meter.applied();
-    assert.deepEqual(sumOf(summaries.prep_process_time), [2, 3 + 5]);
-    assert.deepEqual(sumOf(summaries.proposal_process_time), [1, 2]);
-    assert.deepEqual(sumOf(detailed.close_session_prep_time), [1, 5]);
+    meter.recordApplied();
+    assert.deepEqual(countAndSum(summaries.prep_process_time), [2, 3 + 5]);
+    assert.deepEqual(countAndSum(summaries.proposal_process_time), [1, 2]);
+    assert.deepEqual(countAndSum(detailed.close_session_prep_time), [1, 5]);
     assert.deepEqual(
       [counters.outstanding_changes_queued, counters.outstanding_changes_removed],
       [2, 2],
@@ -156,28 +156,28 @@ describe('a batch of commits', () => {
     const { metrics, clock, advance, peerMetrics } = setUp();
     const entry = { zxid: 1, txn: new Uint8Array(1) };
     // A batch applied during synchronization is not timed.
-    peerMetrics.output({ type: 'apply', entries: [entry] }, 0);
-    peerMetrics.output(role('following'), 0);
+    peerMetrics.onOutput({ type: 'apply', entries: [entry] }, 0);
+    peerMetrics.onOutput(role('following'), 0);
     const arrivedMs = clock.monotonicMs();
     advance(2);
-    peerMetrics.output({ type: 'apply', entries: [entry, entry] }, arrivedMs);
+    peerMetrics.onOutput({ type: 'apply', entries: [entry, entry] }, arrivedMs);
     metrics.queues.drained = 1;
     metrics.queues.drainedReads = 4;
     advance(10);
-    peerMetrics.applied(0, false, true);
+    peerMetrics.onApplied(0, false, true);
     advance(30);
-    peerMetrics.applied(0, false, false);
+    peerMetrics.onApplied(0, false, false);
     const { summaries, detailed, counters } = metrics;
     assert.equal(counters.request_commit_queued, 2);
-    assert.deepEqual(sumOf(summaries.commit_commit_proc_req_queued), [1, 2]);
-    assert.deepEqual(sumOf(detailed.local_write_committed_time_ms), [1, 2]);
-    assert.deepEqual(sumOf(detailed.server_write_committed_time_ms), [1, 12]);
-    assert.deepEqual(sumOf(detailed.write_final_proc_time_ms), [2, 10 + 30]);
-    assert.deepEqual(sumOf(summaries.write_batch_time_in_commit_processor), [1, 40]);
-    assert.deepEqual(sumOf(summaries.commit_process_time), [1, 42]);
-    assert.deepEqual(sumOf(summaries.write_commit_proc_issued), [1, 2]);
-    assert.deepEqual(sumOf(summaries.session_queues_drained), [1, 1]);
-    assert.deepEqual(sumOf(summaries.reads_issued_from_session_queue), [1, 4]);
+    assert.deepEqual(countAndSum(summaries.commit_commit_proc_req_queued), [1, 2]);
+    assert.deepEqual(countAndSum(detailed.local_write_committed_time_ms), [1, 2]);
+    assert.deepEqual(countAndSum(detailed.server_write_committed_time_ms), [1, 12]);
+    assert.deepEqual(countAndSum(detailed.write_final_proc_time_ms), [2, 10 + 30]);
+    assert.deepEqual(countAndSum(summaries.write_batch_time_in_commit_processor), [1, 40]);
+    assert.deepEqual(countAndSum(summaries.commit_process_time), [1, 42]);
+    assert.deepEqual(countAndSum(summaries.write_commit_proc_issued), [1, 2]);
+    assert.deepEqual(countAndSum(summaries.session_queues_drained), [1, 1]);
+    assert.deepEqual(countAndSum(summaries.reads_issued_from_session_queue), [1, 4]);
     assert.equal(metrics.queues.drained + metrics.queues.drainedReads, 0);
   });
 });
@@ -200,35 +200,35 @@ describe('the queue of a session', () => {
     for (const item of [write, read, read]) one.push(item);
     other.push(write);
     assert.deepEqual([queues.writes, queues.reads, queues.sessions], [2, 2, 2]);
-    assert.deepEqual(sumOf(summaries.requests_in_session_queue), [4, 1 + 2 + 3 + 1]);
-    one.committed();
-    one.writeDone(9);
-    assert.deepEqual(sumOf(summaries.pending_session_queue_size), [1, 2]);
-    assert.deepEqual(sumOf(summaries.requests_in_session_queue), [5, 7 + 3]);
-    assert.deepEqual(sumOf(metrics.detailed.write_commitproc_time_ms), [1, 9]);
+    assert.deepEqual(countAndSum(summaries.requests_in_session_queue), [4, 1 + 2 + 3 + 1]);
+    one.recordCommit();
+    one.recordWrite(9);
+    assert.deepEqual(countAndSum(summaries.pending_session_queue_size), [1, 2]);
+    assert.deepEqual(countAndSum(summaries.requests_in_session_queue), [5, 7 + 3]);
+    assert.deepEqual(countAndSum(metrics.detailed.write_commitproc_time_ms), [1, 9]);
     for (let left = 3; left > 0; left -= 1) one.shift();
-    one.drained(2, true);
+    one.recordDrain(2, true);
     assert.deepEqual([queues.writes, queues.reads, queues.sessions], [1, 0, 1]);
     assert.deepEqual([queues.drained, queues.drainedReads], [1, 2]);
-    assert.deepEqual(sumOf(summaries.reads_after_write_in_session_queue), [1, 2]);
-    one.drained(1, false);
-    assert.deepEqual(sumOf(summaries.read_commit_proc_issued), [1, 1]);
+    assert.deepEqual(countAndSum(summaries.reads_after_write_in_session_queue), [1, 2]);
+    one.recordDrain(1, false);
+    assert.deepEqual(countAndSum(summaries.read_commit_proc_issued), [1, 1]);
   });
 
   it('weights a queued read by the size of its reply', () => {
     const driver = new TreeDriver();
     const queue = new SessionQueue({ metrics: new MetricsRegistry(), tree: driver.tree });
-    const readOf = (path: string): Pending => {
+    const readRequest = (path: string): Pending => {
       const request = { type: OpCode.getData, path, watch: false } as const;
       return { kind: 'read', xid: 3, request, startMs: 0 };
     };
     driver.propose({ ...create('/big'), data: new Uint8Array(100 * 512) });
     driver.commit();
-    queue.push(readOf('/big'));
+    queue.push(readRequest('/big'));
     assert.equal(queue.weight, 1, 'a read that does not wait has weight 1');
     queue.shift();
     // The queued write could create the missing znode.
-    for (const item of [{ ...write, body: Buffer.alloc(512) }, readOf('/big'), readOf('/new')]) {
+    for (const item of [{ ...write, body: Buffer.alloc(512) }, readRequest('/big'), readRequest('/new')]) {
       queue.push(item);
     }
     assert.equal(queue.weight, 1 + 101 + 2);
@@ -259,16 +259,16 @@ describe('the pause monitor', () => {
     const clock = new VirtualClock();
     const pauses = new Summary();
     let lateMs = 0;
-    const end = watchPauses((ms) => pauses.record(ms), {
+    const end = monitorPauses((ms) => pauses.record(ms), {
       nowMs: () => clock.nowMs() + lateMs,
       after: (delayMs, action) => clock.after(delayMs, action),
       afterIteration: (action) => clock.afterIteration(action),
     });
     clock.time.runFor(500);
-    assert.deepEqual(sumOf(pauses), [1, 0]);
+    assert.deepEqual(countAndSum(pauses), [1, 0]);
     lateMs = 120;
     clock.time.runFor(500);
-    assert.deepEqual(sumOf(pauses), [2, 120]);
+    assert.deepEqual(countAndSum(pauses), [2, 120]);
     end();
     clock.time.runFor(5000);
     assert.equal(pauses.count, 2);
@@ -292,7 +292,7 @@ const unexpected = (): never => assert.fail();
 describe('closing a link', () => {
   it('is timed by the side that closes it', () => {
     const clock = new VirtualClock();
-    const closings: number[] = [];
+    const closeTimes: number[] = [];
     const open = (): [SlowSocket, QuorumLink] => {
       const socket = new SlowSocket();
       const limits = { outboundBytesMax: 1, packetBytesMax: 1 };
@@ -303,22 +303,22 @@ describe('closing a link', () => {
         onDown: () => undefined,
         onActive: unexpected,
         onDirty: unexpected,
-        onClosed: (closingMs) => closings.push(closingMs),
+        onClosed: (closingMs) => closeTimes.push(closingMs),
         afterIteration: unexpected,
         nowMs: () => clock.nowMs(),
       });
       return [socket, link];
     };
-    const [ofClosed, closed] = open();
+    const [closedSocket, closed] = open();
     closed.close();
     clock.time.runFor(3);
-    ofClosed.closed();
-    const [ofFailed, failed] = open();
+    closedSocket.closed();
+    const [failedSocket, failed] = open();
     failed.fail('too much');
     clock.time.runFor(4);
-    ofFailed.closed();
-    const [ofPeer] = open();
-    ofPeer.closed();
-    assert.deepEqual(closings, [3, 4]);
+    failedSocket.closed();
+    const [remoteSocket] = open();
+    remoteSocket.closed();
+    assert.deepEqual(closeTimes, [3, 4]);
   });
 });

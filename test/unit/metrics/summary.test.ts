@@ -4,15 +4,15 @@ import { LIMITS } from '../../../node/core/limits.ts';
 import { Prng } from '../../../node/core/prng.ts';
 import { SizeStats, Summary, SummarySet } from '../../../node/metrics/summary.ts';
 
-function summaryOf(values: readonly number[]): Summary {
+function createSummary(values: readonly number[]): Summary {
   const summary = new Summary();
   for (const value of values) summary.record(value);
   return summary;
 }
 
-function exact(values: readonly number[], part: number): number {
+function exactQuantile(values: readonly number[], fraction: number): number {
   const sorted = [...values].sort((a, b) => a - b);
-  return sorted[Math.max(1, Math.ceil(part * sorted.length)) - 1] ?? 0;
+  return sorted[Math.max(1, Math.ceil(fraction * sorted.length)) - 1] ?? 0;
 }
 
 describe('Summary', () => {
@@ -22,15 +22,15 @@ describe('Summary', () => {
   });
 
   it('computes the exact count, sum, minimum, maximum and average', () => {
-    const { count, sum, min, avg, max } = summaryOf([4, 0.5, 10.5, 1]);
+    const { count, sum, min, avg, max } = createSummary([4, 0.5, 10.5, 1]);
     assert.deepEqual([count, sum, min, avg, max], [4, 16, 0.5, 4, 10.5]);
   });
 
   it('has exact quantiles for small values', () => {
     const values = Array.from({ length: 32 }, (_, i) => i);
-    const summary = summaryOf(values);
+    const summary = createSummary(values);
     for (const q of [0.001, 0.25, 0.5, 0.95, 0.999, 1]) {
-      assert.equal(summary.quantile(q), exact(values, q), `q = ${q}`);
+      assert.equal(summary.quantile(q), exactQuantile(values, q), `q = ${q}`);
     }
   });
 
@@ -39,20 +39,20 @@ describe('Summary', () => {
     for (let round = 0; round < 50; round += 1) {
       const range = 2 ** (1 + prng.below(31));
       const values = Array.from({ length: 1 + prng.below(400) }, () => prng.below(range));
-      const summary = summaryOf(values);
+      const summary = createSummary(values);
       for (const q of [0.5, 0.9, 0.99, 0.999]) {
-        const wanted = exact(values, q);
-        const got = summary.quantile(q);
+        const expected = exactQuantile(values, q);
+        const actual = summary.quantile(q);
         assert.ok(
-          Math.abs(got - wanted) <= wanted / 16,
-          `got ${got}, expected ${wanted}, range ${range}`,
+          Math.abs(actual - expected) <= expected / 16,
+          `got ${actual}, expected ${expected}, range ${range}`,
         );
       }
     }
   });
 
   it('puts out-of-range values in the last bucket', () => {
-    const summary = summaryOf([1, 2 ** 40]);
+    const summary = createSummary([1, 2 ** 40]);
     assert.equal(summary.max, 2 ** 40);
     assert.ok(summary.quantile(1) >= 2 ** 30);
   });
@@ -67,7 +67,7 @@ describe('Summary', () => {
   });
 
   it('clears everything on reset', () => {
-    const summary = summaryOf([5, 6]);
+    const summary = createSummary([5, 6]);
     summary.reset();
     assert.deepEqual(summary, new Summary());
   });

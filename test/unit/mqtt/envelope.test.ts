@@ -11,11 +11,11 @@ import {
   encodePeerState,
   encodeResync,
   encodeState,
-  pathOfEnvelope,
-  stateOfPeer,
+  parseStatePath,
+  parsePeerState,
 } from '../../../node/mqtt/envelope.ts';
 
-const MAX = 1000;
+const DATA_BYTES_MAX = 1000;
 
 function stat(dataLength: number, extra: Partial<Stat> = {}): Stat {
   return {
@@ -41,8 +41,8 @@ interface DataFields {
   readonly dataLength?: number;
 }
 
-function dataOf(bytes: Uint8Array | null): DataFields {
-  const text = encodeState({ path: '/a', data: bytes, stat: stat(bytes?.length ?? 0) }, MAX);
+function encodeData(bytes: Uint8Array | null): DataFields {
+  const text = encodeState({ path: '/a', data: bytes, stat: stat(bytes?.length ?? 0) }, DATA_BYTES_MAX);
   return JSON.parse(text) as DataFields;
 }
 
@@ -52,7 +52,7 @@ test('encodes the state of a znode with text data', () => {
     data: Buffer.from('hello'),
     stat: stat(5, { ephemeralOwner: new SessionId(0x1000001, 0) }),
   };
-  assert.deepEqual(JSON.parse(encodeState(node, MAX)), {
+  assert.deepEqual(JSON.parse(encodeState(node, DATA_BYTES_MAX)), {
     path: '/osgi',
     zxid: '0x300000004',
     czxid: '0x100000002',
@@ -66,18 +66,18 @@ test('encodes the state of a znode with text data', () => {
 });
 
 test('encodes null, empty, text, binary and oversized data', () => {
-  assert.equal(dataOf(null).data, null);
-  assert.equal(dataOf(new Uint8Array(0)).data, '');
-  assert.equal(dataOf(Buffer.from('\ufeff\u6f22\t"\n')).data, '\ufeff\u6f22\t"\n');
-  const binary = dataOf(new Uint8Array([0xff, 0x00]));
+  assert.equal(encodeData(null).data, null);
+  assert.equal(encodeData(new Uint8Array(0)).data, '');
+  assert.equal(encodeData(Buffer.from('\ufeff\u6f22\t"\n')).data, '\ufeff\u6f22\t"\n');
+  const binary = encodeData(new Uint8Array([0xff, 0x00]));
   assert.deepEqual([binary.data, binary.encoding], ['/wA=', 'base64']);
-  const control = dataOf(new Uint8Array([0x61, 0x00]));
+  const control = encodeData(new Uint8Array([0x61, 0x00]));
   assert.deepEqual([control.data, control.encoding], ['YQA=', 'base64']);
-  const long = dataOf(new Uint8Array(MAX + 1));
-  assert.deepEqual([long.data, long.dataOmitted, long.dataLength], [null, true, MAX + 1]);
+  const long = encodeData(new Uint8Array(DATA_BYTES_MAX + 1));
+  assert.deepEqual([long.data, long.dataOmitted, long.dataLength], [null, true, DATA_BYTES_MAX + 1]);
   // The ring drops oversized data, but the Stat still has its length.
-  const forgotten = JSON.parse(encodeState({ path: '/a', data: null, stat: stat(9) }, MAX));
-  assert.equal(forgotten.dataLength, 9);
+  const omitted = JSON.parse(encodeState({ path: '/a', data: null, stat: stat(9) }, DATA_BYTES_MAX));
+  assert.equal(omitted.dataLength, 9);
 });
 
 test('any data round-trips', () => {
@@ -85,16 +85,16 @@ test('any data round-trips', () => {
   for (let i = 0; i < 500; i += 1) {
     const bytes = prng.bytes(prng.below(6));
     if (prng.oneIn(2)) for (let j = 0; j < bytes.length; j += 1) bytes[j] = 32 + prng.below(95);
-    const { data, encoding } = dataOf(bytes);
+    const { data, encoding } = encodeData(bytes);
     assert.equal(typeof data, 'string');
-    const back = Buffer.from(String(data), encoding === 'base64' ? 'base64' : 'utf8');
-    assert.deepEqual(back, Buffer.from(bytes));
+    const decoded = Buffer.from(String(data), encoding === 'base64' ? 'base64' : 'utf8');
+    assert.deepEqual(decoded, Buffer.from(bytes));
   }
 });
 
 test('encodes data that is a view into a larger buffer', () => {
   const frame = Buffer.from('xxhelloxx');
-  assert.equal(dataOf(frame.subarray(2, 7)).data, 'hello');
+  assert.equal(encodeData(frame.subarray(2, 7)).data, 'hello');
 });
 
 test('encodes create, delete and resync events', () => {
@@ -107,7 +107,7 @@ test('encodes create, delete and resync events', () => {
   };
   const created = encodeEvent(
     { ...change, kind: 'created', data: Buffer.from('v'), stat: stat(1) },
-    MAX,
+    DATA_BYTES_MAX,
   );
   assert.deepEqual(JSON.parse(created), {
     event: 'created',
@@ -119,7 +119,7 @@ test('encodes create, delete and resync events', () => {
     version: 7,
     data: 'v',
   });
-  const deleted = encodeEvent({ ...change, kind: 'deleted', data: null, stat: null }, MAX);
+  const deleted = encodeEvent({ ...change, kind: 'deleted', data: null, stat: null }, DATA_BYTES_MAX);
   assert.deepEqual(JSON.parse(deleted), {
     event: 'deleted',
     path: '/a',
@@ -161,11 +161,11 @@ test('a cursor round-trips, and invalid payloads are rejected', () => {
 });
 
 test('paths and peer states are read back from payloads', () => {
-  assert.equal(pathOfEnvelope(Buffer.from('{"path":"/a","czxid":"0x1"}')), '/a');
-  assert.equal(pathOfEnvelope(Buffer.from('{"path":"/cam","fps":25}')), undefined);
-  assert.equal(pathOfEnvelope(Buffer.from('{"path":1}')), undefined);
-  assert.equal(pathOfEnvelope(Buffer.from('a')), undefined);
-  assert.equal(stateOfPeer(Buffer.from(encodePeerState('leading', 1))), 'leading');
+  assert.equal(parseStatePath(Buffer.from('{"path":"/a","czxid":"0x1"}')), '/a');
+  assert.equal(parseStatePath(Buffer.from('{"path":"/cam","fps":25}')), undefined);
+  assert.equal(parseStatePath(Buffer.from('{"path":1}')), undefined);
+  assert.equal(parseStatePath(Buffer.from('a')), undefined);
+  assert.equal(parsePeerState(Buffer.from(encodePeerState('leading', 1))), 'leading');
   assert.deepEqual(JSON.parse(encodePeerState('offline', 2, 'halted')), {
     state: 'offline',
     sid: 2,

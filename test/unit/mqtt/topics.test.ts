@@ -47,12 +47,12 @@ test('only characters that MQTT forbids are percent-encoded', () => {
 
 test('random paths map to unique, reversible and valid topics', () => {
   const prng = new Prng(20260101);
-  const seen = new Map<string, string>();
+  const pathsByTopic = new Map<string, string>();
   for (let i = 0; i < 20_000; i += 1) {
     const path = randomPath(prng);
     const topic = stateTopic(BASE, path);
-    assert.equal(seen.get(topic) ?? path, path, `two paths with the topic ${topic}`);
-    seen.set(topic, path);
+    assert.equal(pathsByTopic.get(topic) ?? path, path, `two paths with the topic ${topic}`);
+    pathsByTopic.set(topic, path);
     assert.ok(!/[+#\0]/.test(topic), topic);
     assert.ok(topic.split('/').length <= TOPIC_LEVELS_MAX, topic);
     if (topic.startsWith(`${BASE}/state/@sha256/`)) {
@@ -66,10 +66,10 @@ test('random paths map to unique, reversible and valid topics', () => {
 });
 
 test('a path that is too long or too deep is hashed, but one at the limit is not', () => {
-  const fits = `/${'\u6f22'.repeat((TOPIC_BYTES_MAX - 'p/state/'.length) / 3)}`;
-  assert.equal(Buffer.byteLength(stateTopic('p', fits)), TOPIC_BYTES_MAX - 1);
-  assert.equal(topicToPath('p', stateTopic('p', fits)), fits);
-  assert.match(stateTopic('p', `${fits}xx`), /^p\/state\/@sha256\/[0-9a-f]{64}$/);
+  const longestPath = `/${'\u6f22'.repeat((TOPIC_BYTES_MAX - 'p/state/'.length) / 3)}`;
+  assert.equal(Buffer.byteLength(stateTopic('p', longestPath)), TOPIC_BYTES_MAX - 1);
+  assert.equal(topicToPath('p', stateTopic('p', longestPath)), longestPath);
+  assert.match(stateTopic('p', `${longestPath}xx`), /^p\/state\/@sha256\/[0-9a-f]{64}$/);
   const deep = '/x'.repeat(TOPIC_LEVELS_MAX - 2);
   assert.equal(stateTopic('p', deep), `p/state${deep}`);
   const hashed = stateTopic('p', `${deep}/y`);

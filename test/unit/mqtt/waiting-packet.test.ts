@@ -14,8 +14,8 @@ test('a message queued to be sent alone loses its data if the ACL is restricted'
   let events: LinkEvents | undefined;
   const bridge = new MqttBridge({
     ...{ url: 'mqtt://127.0.0.1:1883', sid: 1, log: quietLog, source: tree, clock },
-    newLink: (given) => {
-      events = given;
+    newLink: (linkEvents) => {
+      events = linkEvents;
       return {
         isUp: true,
         hasCapacity: true,

@@ -9,8 +9,8 @@ import { SimMachine } from '../../sim/world/sim-machine.ts';
 
 clockContract('real clock', () => ({ clock: systemClock, until: eventually }));
 
-/** Returns an `until` function that runs virtual-time events until the condition holds. */
-function until(time: VirtualTime): ClockUnderTest['until'] {
+/** Returns an `createUntil` function that runs virtual-time events until the condition holds. */
+function createUntil(time: VirtualTime): ClockUnderTest['until'] {
   return async (what, condition) => {
     while (!condition()) {
       if (!time.runNext(Number.POSITIVE_INFINITY)) throw new Error(`timed out waiting for ${what}`);
@@ -20,23 +20,23 @@ function until(time: VirtualTime): ClockUnderTest['until'] {
 
 clockContract('virtual clock', () => {
   const clock = new VirtualClock(Date.UTC(2026, 0, 1));
-  return { clock, until: until(clock.time) };
+  return { clock, until: createUntil(clock.time) };
 });
 
 for (const rate of [1, 0.5, 1.1]) {
   clockContract(`simulated clock that runs ${rate} times as fast`, () => {
     const time = new VirtualTime();
-    const host = new SimMachine(time, '10.0.0.1');
-    host.startProcess();
-    const clock = new SimClock(host, new Crystal(time, rate), 0);
-    return { clock, until: until(time) };
+    const machine = new SimMachine(time, '10.0.0.1');
+    machine.startProcess();
+    const clock = new SimClock(machine, new Crystal(time, rate), 0);
+    return { clock, until: createUntil(time) };
   });
 }
 
 clockContract('simulated clock that changes its rate', () => {
   const time = new VirtualTime();
-  const host = new SimMachine(time, '10.0.0.1');
-  host.startProcess();
+  const machine = new SimMachine(time, '10.0.0.1');
+  machine.startProcess();
   const crystal = new Crystal(time, 1);
   const drift = (atMs: number): void =>
     time.at(atMs, () => {
@@ -44,5 +44,5 @@ clockContract('simulated clock that changes its rate', () => {
       drift(atMs + 3);
     });
   drift(3);
-  return { clock: new SimClock(host, crystal, 0), until: until(time) };
+  return { clock: new SimClock(machine, crystal, 0), until: createUntil(time) };
 });

@@ -59,9 +59,9 @@ class Lan {
   readonly received: Gasp[] = [];
 
   async port(sid: number, key = KEY): Promise<GaspPort> {
-    const host = new SimMachine(this.time, `10.0.0.${sid}`);
-    host.startProcess();
-    this.network.add(host);
+    const machine = new SimMachine(this.time, `10.0.0.${sid}`);
+    machine.startProcess();
+    this.network.add(machine);
     const others = [1, 2, 3].filter((other) => other !== sid);
     const port = new GaspPort({
       sid,
@@ -70,8 +70,8 @@ class Lan {
       listenPort: 3888,
       peers: new Map(others.map((other) => [other, { host: `10.0.0.${other}`, port: 3888 }])),
       key,
-      network: this.network.of(host),
-      timers: new SimClock(host, new Crystal(this.time, 1), 0),
+      network: this.network.of(machine),
+      timers: new SimClock(machine, new Crystal(this.time, 1), 0),
       log: this.log,
       onGasp: (gasp) => this.received.push(gasp),
     });
@@ -85,8 +85,8 @@ describe('the gasp port', () => {
     const lan = new Lan();
     await lan.port(1);
     await lan.port(2);
-    const dying = await lan.port(3);
-    dying.announce('hot');
+    const sender = await lan.port(3);
+    sender.broadcast('hot');
     lan.time.runFor(100);
     assert.ok(lan.received.length >= 2, 'each of the two peers receives a copy');
     for (const gasp of lan.received) {
@@ -97,8 +97,8 @@ describe('the gasp port', () => {
   test('warns once about datagrams signed with another key', async () => {
     const lan = new Lan();
     await lan.port(1);
-    const stranger = await lan.port(3, Buffer.from('another key, of another cluster'));
-    stranger.announce('hot');
+    const foreignPort = await lan.port(3, Buffer.from('another key, of another cluster'));
+    foreignPort.broadcast('hot');
     lan.time.runFor(100);
     assert.deepEqual(lan.received, []);
     assert.deepEqual(lan.log.lines, [
@@ -111,8 +111,8 @@ describe('the gasp port', () => {
     await lan.port(1);
     await lan.port(2);
     const verbatim = Buffer.from(KEY.toString(), 'utf16le');
-    const dying = await lan.port(3, Object.assign(Buffer.from(KEY), { verbatim }));
-    dying.announce('hot');
+    const sender = await lan.port(3, Object.assign(Buffer.from(KEY), { verbatim }));
+    sender.broadcast('hot');
     lan.time.runFor(100);
     assert.ok(lan.received.length >= 2);
     assert.deepEqual(lan.log.lines, []);
@@ -122,8 +122,8 @@ describe('the gasp port', () => {
     const lan = new Lan();
     const closed = await lan.port(1);
     closed.close();
-    const dying = await lan.port(3);
-    dying.announce('hot');
+    const sender = await lan.port(3);
+    sender.broadcast('hot');
     lan.time.runFor(100);
     assert.deepEqual(lan.received, []);
   });

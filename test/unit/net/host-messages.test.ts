@@ -1,11 +1,11 @@
 /** Decoding of oversized, incomplete and malformed messages from the host agent. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { boardFactsOf } from '../../../node/core/boards/board-facts.ts';
-import { decodeFromHost, type HostReading } from '../../../node/net/local/host-messages.ts';
+import { parseBoardFacts } from '../../../node/core/boards/board-facts.ts';
+import { decodeHostAgentMessage, type HostReading } from '../../../node/net/local/host-messages.ts';
 
-function readings(...items: readonly unknown[]): readonly HostReading[] {
-  const message = decodeFromHost(
+function decodeReadings(...items: readonly unknown[]): readonly HostReading[] {
+  const message = decodeHostAgentMessage(
     new Map<string, unknown>(Object.entries({ readings: items, type: 'readings' })),
   );
   assert.equal(message?.type, 'readings');
@@ -15,17 +15,17 @@ function readings(...items: readonly unknown[]): readonly HostReading[] {
 describe('readings from the host agent', () => {
   it('are validated individually', () => {
     const lost = { signal: 'mains', state: 'known', value: 0, text: 'lost' };
-    const silent = { signal: 'battery', state: 'unknown', text: 'x'.repeat(400) };
-    assert.deepEqual(readings(lost, 5, null, { ...lost, state: 'guessed' }, silent), [
+    const unknownReading = { signal: 'battery', state: 'unknown', text: 'x'.repeat(400) };
+    assert.deepEqual(decodeReadings(lost, 5, null, { ...lost, state: 'guessed' }, unknownReading), [
       lost,
-      { ...silent, value: 0, text: 'x'.repeat(300) },
+      { ...unknownReading, value: 0, text: 'x'.repeat(300) },
     ]);
   });
 
   it('never report mains loss because of a missing value', () => {
     const present = { signal: 'mains', state: 'known', text: 'there' };
     const values = [undefined, null, '1', Number.NaN, Number.POSITIVE_INFINITY];
-    assert.deepEqual(readings(...values.map((value) => ({ ...present, value }))), []);
+    assert.deepEqual(decodeReadings(...values.map((value) => ({ ...present, value }))), []);
   });
 });
 
@@ -38,9 +38,9 @@ describe('board facts', () => {
       network: 'eth0',
       colour: 'green',
     };
-    assert.deepEqual(boardFactsOf(reported), { model: 'm'.repeat(120), network: 'eth0' });
-    for (const nothing of [undefined, null, 'model', 5, []]) {
-      assert.deepEqual(boardFactsOf(nothing), {});
+    assert.deepEqual(parseBoardFacts(reported), { model: 'm'.repeat(120), network: 'eth0' });
+    for (const invalid of [undefined, null, 'model', 5, []]) {
+      assert.deepEqual(parseBoardFacts(invalid), {});
     }
   });
 });

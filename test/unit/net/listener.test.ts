@@ -6,7 +6,7 @@ import net from 'node:net';
 import { type TestContext, test } from 'node:test';
 import { findListenAddress } from '../../../node/net/listen-address.ts';
 import { Listener, type ListenerOptions } from '../../../node/net/listener.ts';
-import { dial, type Names, RESOLVE_INTERVAL_MS, systemNames } from '../../../node/net/names.ts';
+import { dial, type NameResolver, RESOLVE_INTERVAL_MS, systemResolver } from '../../../node/net/names.ts';
 import { bindUdp } from '../../../node/net/system-network.ts';
 import {
   eventually,
@@ -18,10 +18,10 @@ import {
 import { claimPorts } from '../../helpers/system/processes.ts';
 
 const HOST = 'pi.localhost';
-const noIpv6 = (await systemNames.isOwn('::1')) ? false : 'needs ::1';
+const ipv6SkipReason = (await systemResolver.isOwn('::1')) ? false : 'needs ::1';
 
 /** Returns a fake resolver. Addresses that end in 9 belong to another machine. */
-function namesOf(table: Record<string, string[]>): Names {
+function createResolver(table: Record<string, string[]>): NameResolver {
   return {
     lookUp: async (host) =>
       net.isIP(host) ? [host] : (table[host] ?? Promise.reject(new Error())),
@@ -29,14 +29,14 @@ function namesOf(table: Record<string, string[]>): Names {
   };
 }
 
-function bench(t: TestContext, more: Partial<ListenerOptions> = {}) {
+function setUp(t: TestContext, overrides: Partial<ListenerOptions> = {}) {
   const table: Record<string, string[]> = {};
   const [timers, log, failures] = [new ManualTimers(), new RecordingLog(), [] as Error[]];
   const server = net.createServer((socket) => socket.pipe(socket));
   const listener = new Listener(server, {
-    ...{ host: HOST, port: 0, purpose: 'test', setting: 'key', log, timers, names: namesOf(table) },
+    ...{ host: HOST, port: 0, purpose: 'test', setting: 'key', log, timers, names: createResolver(table) },
     onFailed: (error) => failures.push(error),
-    ...more,
+    ...overrides,
   });
   t.after(() => void listener.close());
   const nextAttempt = async (): Promise<void> => {
@@ -48,7 +48,7 @@ function bench(t: TestContext, more: Partial<ListenerOptions> = {}) {
 }
 
 test('waits for a name and then for its address, with one warning', async (t) => {
-  const { table, log, listener, nextAttempt, address } = bench(t);
+  const { table, log, listener, nextAttempt, address } = setUp(t);
   await listener.start();
   assert.match(listener.pendingReason ?? '', /is not known/);
   table[HOST] = ['127.0.0.9'];
@@ -60,7 +60,7 @@ test('waits for a name and then for its address, with one warning', async (t) =>
 });
 
 test('a port rebinds when its name resolves elsewhere, keeps its connections, and survives DNS errors', async (t) => {
-  const { table, listener, nextAttempt, address } = bench(t);
+  const { table, listener, nextAttempt, address } = setUp(t);
   table[HOST] = ['127.0.0.1'];
   await listener.start();
   const client = await RawSocket.connect(listener.port);
@@ -78,48 +78,48 @@ test('a port rebinds when its name resolves elsewhere, keeps its connections, an
 });
 
 test('an unresponsive name server does not block startup, and a closed port stays closed', async (t) => {
-  let answer = (_: string[]): void => undefined;
-  const slow = new Promise<string[]>((resolve) => {
-    answer = resolve;
+  let resolveLookup = (_: string[]): void => undefined;
+  const slowLookup = new Promise<string[]>((resolve) => {
+    resolveLookup = resolve;
   });
-  const { timers, listener, server } = bench(t, { names: { ...namesOf({}), lookUp: () => slow } });
-  const started = listener.start();
+  const { timers, listener, server } = setUp(t, { names: { ...createResolver({}), lookUp: () => slowLookup } });
+  const startup = listener.start();
   timers.advance(2000);
-  await started;
+  await startup;
   assert.match(listener.pendingReason ?? '', /name server has not responded/);
   await listener.close();
-  answer(['127.0.0.1']);
+  resolveLookup(['127.0.0.1']);
   await new Promise(setImmediate);
   assert.deepEqual([server.listening, timers.pendingCount], [false, 0]);
 });
 
 test('a port in use is retried only as often as configured', async (t) => {
-  const squatter = await RawServer.listen();
-  t.after(() => squatter.close());
-  const at = { host: '127.0.0.1', port: squatter.port };
-  await assert.rejects(bench(t, at).listener.start(), /is in use: .* change key/);
-  const [twice, endless] = [
-    bench(t, { ...at, attemptsMax: 2 }),
-    bench(t, { ...at, attemptsMax: 0 }),
+  const portOwner = await RawServer.listen();
+  t.after(() => portOwner.close());
+  const at = { host: '127.0.0.1', port: portOwner.port };
+  await assert.rejects(setUp(t, at).listener.start(), /is in use: .* change key/);
+  const [limited, unlimited] = [
+    setUp(t, { ...at, attemptsMax: 2 }),
+    setUp(t, { ...at, attemptsMax: 0 }),
   ];
-  for (const { listener, nextAttempt } of [twice, endless])
+  for (const { listener, nextAttempt } of [limited, unlimited])
     await listener.start().then(nextAttempt);
-  assert.match(String(twice.failures), /giving up after attempt 2: port \d+ is in use/);
-  assert.equal(endless.server.listenerCount('listening'), 0);
-  await squatter.close();
-  endless.timers.advance(1000);
-  await eventually('the port to open', () => endless.listener.isOpen);
+  assert.match(String(limited.failures), /giving up after attempt 2: port \d+ is in use/);
+  assert.equal(unlimited.server.listenerCount('listening'), 0);
+  await portOwner.close();
+  unlimited.timers.advance(1000);
+  await eventually('the port to open', () => unlimited.listener.isOpen);
 });
 
 test("the listen address depends on the name and on the other servers' hosts", async () => {
-  const names = namesOf({
+  const names = createResolver({
     debian: ['127.0.1.1'],
     localhost: ['127.0.0.1'],
     far: ['10.0.0.9'],
     half: ['10.0.0.9', 'fd00::1'],
     many: ['10.0.0.1', '10.0.0.2', 'fd00::1'],
   });
-  for (const [host, others, present, expected] of [
+  for (const [host, others, current, expected] of [
     ['debian', ['localhost', 'far'], null, ''],
     ['debian', ['unknown'], null, ''],
     ['debian', ['debian', 'localhost'], null, '127.0.1.1'],
@@ -130,13 +130,13 @@ test("the listen address depends on the name and on the other servers' hosts", a
     ['many', [], 'fd00::1', '10.0.0.1'],
     ['many', [], '10.0.0.2', '10.0.0.2'],
   ] as const) {
-    const found = await findListenAddress(host, others, names, present);
-    assert.equal(found.isAvailable && found.address, expected, `${host} with the peers ${others}`);
+    const result = await findListenAddress(host, others, names, current);
+    assert.equal(result.isAvailable && result.address, expected, `${host} with the peers ${others}`);
   }
 });
 
 test("datagrams are sent to a name's new address, even in the other address family", {
-  skip: noIpv6,
+  skip: ipv6SkipReason,
 }, async (t) => {
   const [port = 0] = await claimPorts(1);
   const [table, timers, to] = [
@@ -149,7 +149,7 @@ test("datagrams are sent to a name's new address, even in the other address fami
     { host: '127.0.0.1', port: 0 },
     [to],
     () => {},
-    namesOf(table),
+    createResolver(table),
     timers,
   );
   t.after(() => sender.close());
@@ -166,12 +166,12 @@ test("datagrams are sent to a name's new address, even in the other address fami
 });
 
 test('a dial tries IPv4 first, and cached addresses while the name server fails', async (t) => {
-  const both = [
+  const addresses = [
     { address: '::1', family: 6 },
     { address: '127.0.0.1', family: 4 },
   ];
   const answers = [
-    async () => both,
+    async () => addresses,
     () => Promise.reject(new Error()),
     () => new Promise(() => {}),
   ];

@@ -5,11 +5,11 @@ import { VirtualTime } from '../../helpers/sim/virtual-time.ts';
 import { SimMachine } from '../../sim/world/sim-machine.ts';
 import { SimNetwork } from '../../sim/world/sim-network.ts';
 
-const CALM_MS = 10_000;
+const SETTLE_MS = 10_000;
 /** Bounds the wait: a condition with side effects can generate new events forever. */
 const EVENTS_MAX = 100_000;
 
-function make(seed: number): NetworkUnderTest {
+function createNetwork(seed: number): NetworkUnderTest {
   const time = new VirtualTime();
   const delays = { delayMaxMs: 5, lateOneIn: 10, lateMaxMs: 300 };
   const network = new SimNetwork(time, new Prng(seed), delays);
@@ -27,20 +27,20 @@ function make(seed: number): NetworkUnderTest {
     clientHost: '10.0.0.2',
     until: async (what, condition) => {
       for (let event = 0; !condition(); event += 1) {
-        const isOver = !time.runNext(Number.POSITIVE_INFINITY) || event > EVENTS_MAX;
+        const isDone = !time.runNext(Number.POSITIVE_INFINITY) || event > EVENTS_MAX;
         await null;
-        if (isOver && !condition()) throw new Error(`timed out waiting for ${what}`);
+        if (isDone && !condition()) throw new Error(`timed out waiting for ${what}`);
       }
     },
-    settle: async () => time.runFor(CALM_MS),
+    settle: async () => time.runFor(SETTLE_MS),
   };
 }
 
 // Each seed produces different delays, splits and truncations.
 for (let seed = 1; seed <= 8; seed += 1) {
-  networkContract(`simulated network ${seed}`, () => make(seed));
+  networkContract(`simulated network ${seed}`, () => createNetwork(seed));
   datagramContract(`simulated network ${seed}`, async () => ({
-    ...make(seed),
+    ...createNetwork(seed),
     ports: [3888, 3888],
   }));
 }

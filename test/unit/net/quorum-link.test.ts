@@ -14,26 +14,26 @@ function proposal(zxid: number): ZabMessage {
 }
 
 /** Like a real socket, it does not emit `close` synchronously. */
-class LateSocket extends FakeSocket {
+class AsyncCloseSocket extends FakeSocket {
   override destroy(): void {
     this.destroyed = true;
   }
 }
 
 /** Feeds the bytes to a link and returns what it delivers; `onMessage` may close it. */
-function delivered(
+function feedLink(
   bytes: Uint8Array | readonly Uint8Array[],
   onMessage: (link: QuorumLink) => void = () => undefined,
 ): string[] {
   const events: string[] = [];
   const unexpected = (): never => assert.fail('unexpected');
-  const socket = new LateSocket();
+  const socket = new AsyncCloseSocket();
   const stream = { from: 'leader', packetBytesMax: 1000, newImage: unexpected } as const;
   const limits = { outboundBytesMax: 1000, packetBytesMax: 1000 };
   new QuorumLink(1, socket, stream, limits, {
     onMessage: (from, message) => {
-      const run = message.type === 'proposal' ? message.batch : undefined;
-      const zxids = run?.map(({ zxid }) => zxid) ?? ('zxid' in message ? [message.zxid] : []);
+      const batch = message.type === 'proposal' ? message.batch : undefined;
+      const zxids = batch?.map(({ zxid }) => zxid) ?? ('zxid' in message ? [message.zxid] : []);
       events.push(`${message.type} ${zxids.join(' ')}`);
       onMessage(from);
     },
@@ -59,14 +59,14 @@ it('proposals that arrive together are delivered as a batch, in order', () => {
   const commit = { type: 'commit', zxid: 2 } as const;
   const all = packets(proposal(1), proposal(2), commit, proposal(3), commit, proposal(4));
   const parts = ['proposal 1 2', 'commit 2', 'proposal 3', 'commit 2', 'proposal 4'];
-  assert.deepEqual(delivered(all), parts);
-  assert.deepEqual(delivered(all.subarray(0, -1)), parts.slice(0, -1));
+  assert.deepEqual(feedLink(all), parts);
+  assert.deepEqual(feedLink(all.subarray(0, -1)), parts.slice(0, -1));
 });
 
 it('the parts of a packet that arrives slowly show that the peer is alive', () => {
   const packet = packets(proposal(2));
   const parts = [packet.subarray(0, 10), packet.subarray(10, 20), packet.subarray(20)];
-  assert.deepEqual(delivered([...parts, ...parts]), [
+  assert.deepEqual(feedLink([...parts, ...parts]), [
     'proposal 2',
     'active',
     'active',
@@ -76,13 +76,13 @@ it('the parts of a packet that arrives slowly show that the peer is alive', () =
 
 it('messages before a malformed packet are delivered', () => {
   const bytes = Buffer.concat([packets(proposal(1), proposal(2)), Buffer.alloc(40, 0x99)]);
-  assert.deepEqual(delivered(bytes), ['malformed stream', 'proposal 1 2']);
+  assert.deepEqual(feedLink(bytes), ['malformed stream', 'proposal 1 2']);
 });
 
 it('a link that is closed delivers nothing more', () => {
   const bytes = packets({ type: 'commit', zxid: 1 }, proposal(2), proposal(3));
   assert.deepEqual(
-    delivered(bytes, (link) => link.close()),
+    feedLink(bytes, (link) => link.close()),
     ['commit 1'],
   );
 });

@@ -2,12 +2,12 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { OpCode } from '../../../node/core/request/op-code.ts';
 import { ReadScheduler } from '../../../node/net/client/read-scheduler.ts';
-import { ClientBench } from '../../helpers/clients/client-bench.ts';
+import { ClientServiceHarness } from '../../helpers/clients/client-bench.ts';
 
 const FRAME_MS = 20;
 
 /** Simulates connections whose frames take 20 ms each, and records the processing order. */
-class Bench {
+class SchedulerHarness {
   private nowMs = 0;
   private afterIteration: (() => void)[] = [];
   private readonly scheduler = new ReadScheduler({
@@ -15,80 +15,80 @@ class Bench {
     after: () => assert.fail('the scheduler uses no timers'),
     afterIteration: (action) => this.afterIteration.push(action),
   });
-  private done = '';
+  private processed = '';
 
   /** Receives a chunk with this number of frames. */
-  chunk(name: string, frames: number): void {
-    let left = frames;
+  receiveChunk(name: string, frames: number): void {
+    let remaining = frames;
     const deliver = () => {
-      for (; left > 0; left -= 1) {
+      for (; remaining > 0; remaining -= 1) {
         if (this.scheduler.mustDefer) return this.scheduler.defer(deliver);
         this.nowMs += FRAME_MS;
-        this.done += name;
+        this.processed += name;
       }
     };
     deliver();
   }
 
   /** Completes the iteration, and returns the connections whose frames it processed. */
-  end(): string {
-    const { done, afterIteration } = this;
-    this.done = '';
+  endIteration(): string {
+    const { processed, afterIteration } = this;
+    this.processed = '';
     this.afterIteration = [];
     for (const action of afterIteration) action();
-    return done;
+    return processed;
   }
 }
 
 test('slow frames are spread over iterations, and connections alternate', () => {
-  const bench = new Bench();
-  bench.chunk('a', 5);
-  bench.chunk('b', 3);
-  bench.chunk('c', 1);
-  const turns = Array.from({ length: 7 }, () => bench.end());
-  assert.deepEqual(turns, ['aa', 'aa', 'bb', 'ca', 'b', '', '']);
+  const harness = new SchedulerHarness();
+  harness.receiveChunk('a', 5);
+  harness.receiveChunk('b', 3);
+  harness.receiveChunk('c', 1);
+  const iterations = Array.from({ length: 7 }, () => harness.endIteration());
+  assert.deepEqual(iterations, ['aa', 'aa', 'bb', 'ca', 'b', '', '']);
 });
 
 test('each iteration gets the full time budget', () => {
-  const bench = new Bench();
+  const harness = new SchedulerHarness();
   for (const name of ['a', 'b', 'c']) {
-    bench.chunk(name, 2);
-    assert.equal(bench.end(), name + name);
+    harness.receiveChunk(name, 2);
+    assert.equal(harness.endIteration(), name + name);
   }
 });
 
 /** Each clock reading advances the time by one frame. */
-function slowBench(): ClientBench {
-  const bench = new ClientBench();
+function createSlowHarness(): ClientServiceHarness {
+  const harness = new ClientServiceHarness();
   let nowMs = 0;
-  bench.clock.nowMs = () => {
+  harness.clock.nowMs = () => {
     nowMs += FRAME_MS;
     return nowMs;
   };
-  return bench;
+  return harness;
 }
 
 test("a client's slow requests continue in a later iteration", () => {
-  const bench = slowBench();
-  const caller = bench.caller();
+  const harness = createSlowHarness();
+  const testClient = harness.client();
   for (const xid of [1, 2, 3, 4, 5]) {
-    caller.send(xid, { type: OpCode.exists, path: '/a', watch: false });
+    testClient.send(xid, { type: OpCode.exists, path: '/a', watch: false });
   }
-  assert.deepEqual(caller.replies(), ['1@2']);
-  bench.clock.time.runFor(0);
-  assert.deepEqual(caller.replies(), ['2@2', '3@2', '4@2', '5@2']);
-  assert.ok(caller.isOpen);
+  assert.deepEqual(testClient.replies(), ['1@2']);
+  harness.clock.time.runFor(0);
+  assert.deepEqual(testClient.replies(), ['2@2', '3@2', '4@2', '5@2']);
+  assert.ok(testClient.isOpen);
 });
 
 test('deferred requests are still processed after the client disconnects', () => {
-  const bench = slowBench();
-  const caller = bench.caller();
-  for (const xid of [1, 2]) caller.send(xid, { type: OpCode.exists, path: '/a', watch: false });
+  const harness = createSlowHarness();
+  const testClient = harness.client();
+  for (const xid of [1, 2]) testClient.send(xid, { type: OpCode.exists, path: '/a', watch: false });
   // The C client's zookeeper_close does not wait for the reply.
-  caller.send(3, { type: OpCode.closeSession });
-  caller.socket.emit('end');
-  assert.deepEqual(bench.forwarded, [], 'the request is still deferred');
-  bench.clock.time.runFor(0);
-  assert.deepEqual(bench.forwarded, [`3:${OpCode.closeSession}`]);
-  assert.ok(!caller.isOpen);
+  testClient.send(3, { type: OpCode.closeSession });
+  testClient.socket.emit('end');
+  assert.deepEqual(harness.forwarded, [], 'the request is still deferred');
+  harness.clock.time.runFor(0);
+  assert.deepEqual(harness.forwarded, [`3:${OpCode.closeSession}`]);
+  assert.ok(!testClient.isOpen);
 });

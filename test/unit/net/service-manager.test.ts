@@ -3,9 +3,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ServiceManager } from '../../../node/net/local/service-manager.ts';
 import { eventually, ManualTimers, RecordingLog } from '../../helpers/net/ports.ts';
-import { NotifySocket, notifyMissing } from '../../helpers/system/notify-socket.ts';
+import { NotifySocket, notifySkipReason } from '../../helpers/system/notify-socket.ts';
 
-const skip = notifyMissing() ?? false;
+const skip = notifySkipReason() ?? false;
 
 test('an unhealthy process stops sending watchdog heartbeats', { skip }, async () => {
   const socket = await NotifySocket.listen();
@@ -19,7 +19,7 @@ test('an unhealthy process stops sending watchdog heartbeats', { skip }, async (
   await socket.listener.waitFor(/WATCHDOG=1/);
   isHealthy = false;
   timers.advance(1000);
-  manager?.stopping();
+  manager?.notifyStopping();
   await socket.listener.waitFor(/STOPPING=1/);
   assert.equal(socket.listener.output.split('WATCHDOG=1').length - 1, 2);
   assert.equal(timers.pendingCount, 0);
@@ -43,10 +43,10 @@ test('a status is one short line, sent once, and the first exit reason is kept',
   t.after(() => socket.close());
   const log = new RecordingLog();
   const manager = ServiceManager.open(log, { ...process.env, ...socket.environment(0) });
-  for (const text of ['Leading', 'Leading', 'x'.repeat(5000)]) manager?.status(text);
-  manager?.exited(2, 'one mistake\nand another');
-  manager?.status('Looking for a leader');
-  manager?.stopping();
+  for (const text of ['Leading', 'Leading', 'x'.repeat(5000)]) manager?.setStatus(text);
+  manager?.notifyExit(2, 'one mistake\nand another');
+  manager?.setStatus('Looking for a leader');
+  manager?.notifyStopping();
   await manager?.close();
   await socket.listener.waitFor(/STOPPING=1/);
   assert.deepEqual(socket.listener.output.match(/(?<=^STATUS=).*/gm), [

@@ -1,7 +1,7 @@
 /** An in-process connection passes the same contract tests as a network connection. */
 import { connectionContract } from '../../contract/network-contract.ts';
 import { PairNetwork } from '../../helpers/net/pair-network.ts';
-import { eventually, turns } from '../../helpers/net/ports.ts';
+import { eventually, runIterations } from '../../helpers/net/ports.ts';
 
 connectionContract('socket pair', () => {
   const network = new PairNetwork();
@@ -11,6 +11,6 @@ connectionContract('socket pair', () => {
     host: '10.0.0.1',
     clientHost: '10.0.0.1',
     until: eventually,
-    settle: () => turns(),
+    settle: () => runIterations(),
   };
 });

@@ -3,55 +3,55 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ProposalWindow } from '../../../node/proposals/proposal-window.ts';
 
-function windowOf(proposalBytesMax = 100, unproposedBytesMax = 1000): ProposalWindow {
+function createWindow(proposalBytesMax = 100, unproposedBytesMax = 1000): ProposalWindow {
   return new ProposalWindow({ proposalBytesMax, unproposedBytesMax });
 }
 
-const nothing = (): void => undefined;
+const noop = (): void => undefined;
 
 test('the window closes when its limit is in flight, and reopens on commit', () => {
-  const window = windowOf();
-  assert.equal(window.admit(1, 60, nothing), true);
-  window.proposed(1, 60);
-  assert.equal(window.admit(1, 60, nothing), true);
-  window.proposed(2, 60);
+  const window = createWindow();
+  assert.equal(window.admit(1, 60, noop), true);
+  window.recordProposed(1, 60);
+  assert.equal(window.admit(1, 60, noop), true);
+  window.recordProposed(2, 60);
   assert.equal(window.isOpen, false);
-  window.applied(1);
+  window.recordApplied(1);
   assert.equal(window.isOpen, true);
-  window.applied(5);
-  window.proposed(6, 99);
+  window.recordApplied(5);
+  window.recordProposed(6, 99);
   assert.equal(window.isOpen, true);
 });
 
 test('queued requests are released in order as space becomes available', () => {
-  const window = windowOf();
-  window.proposed(1, 100);
+  const window = createWindow();
+  window.recordProposed(1, 100);
   const order: string[] = [];
   for (const name of ['a', 'b', 'c']) {
-    const isNow = window.admit(null, 80, () => {
+    const isAdmitted = window.admit(null, 80, () => {
       order.push(name);
-      window.proposed(order.length + 1, 80);
+      window.recordProposed(order.length + 1, 80);
     });
-    assert.equal(isNow, false);
+    assert.equal(isAdmitted, false);
   }
   assert.equal(window.next(), null);
-  window.applied(1);
+  window.recordApplied(1);
   // A new request does not overtake them.
   assert.equal(
     window.admit(null, 1, () => order.push('d')),
     false,
   );
-  for (let act = window.next(); act !== null; act = window.next()) act();
+  for (let propose = window.next(); propose !== null; propose = window.next()) propose();
   assert.deepEqual(order, ['a', 'b']);
-  assert.equal(window.waitingCount, 2);
-  window.applied(3);
-  for (let act = window.next(); act !== null; act = window.next()) act();
+  assert.equal(window.queuedCount, 2);
+  window.recordApplied(3);
+  for (let propose = window.next(); propose !== null; propose = window.next()) propose();
   assert.deepEqual(order, ['a', 'b', 'c', 'd']);
 });
 
 test('an overfull window finds the learner with the most queued bytes and drops its requests', () => {
-  const window = windowOf();
-  window.proposed(1, 100);
+  const window = createWindow();
+  window.recordProposed(1, 100);
   const kept: number[] = [];
   for (const [origin, bytes] of [
     [null, 500],
@@ -66,8 +66,8 @@ test('an overfull window finds the learner with the most queued bytes and drops 
   assert.equal(window.heaviestLearner(), 2);
   window.drop(2);
   assert.equal(window.isOverfull, false);
-  window.applied(1);
-  for (let act = window.next(); act !== null; act = window.next()) act();
+  window.recordApplied(1);
+  for (let propose = window.next(); propose !== null; propose = window.next()) propose();
   assert.deepEqual(kept, [500, 200, 10]);
   assert.equal(window.heaviestLearner(), undefined);
 });

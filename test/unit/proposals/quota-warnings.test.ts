@@ -2,12 +2,12 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { EventLog } from '../../../node/admin/page/memory/event-log.ts';
 import { systemTimers } from '../../../node/net/system-clock.ts';
-import { quotaWarner } from '../../../node/proposals/quota-warnings.ts';
+import { createQuotaWarner } from '../../../node/proposals/quota-warnings.ts';
 import { RecordingLog } from '../../helpers/net/ports.ts';
 
 test('the public event list in the web UI omits the path of an exceeded quota', () => {
   const events = new EventLog();
-  const warn = quotaWarner(systemTimers, events.wrap(new RecordingLog()));
+  const warn = createQuotaWarner(systemTimers, events.wrap(new RecordingLog()));
   warn({ path: '/closed/secret', unit: 'count', value: 2, limit: 1, isHard: false });
   assert.match(events.newestFirst()[0]?.text ?? '', /^Quota exceeded: a znode \[/);
 });

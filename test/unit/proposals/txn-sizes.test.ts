@@ -15,7 +15,7 @@ import { DataTree } from '../../../node/core/tree/data-tree.ts';
 import type { Txn } from '../../../node/core/tree/txn.ts';
 import { decodeTxn, encodeTxn } from '../../../node/jute/txns.ts';
 import { JuteWriter } from '../../../node/jute/writer.ts';
-import { TxnMaker } from '../../../node/proposals/txn-maker.ts';
+import { TxnBuilder } from '../../../node/proposals/txn-maker.ts';
 import { quietLog } from '../../helpers/mqtt/mqtt.ts';
 import { VirtualClock } from '../../helpers/sim/virtual-time.ts';
 import { CLOSE, create, dump, multi } from '../../helpers/tree/tree-driver.ts';
@@ -24,12 +24,12 @@ const SESSION = new SessionId(0x01000000, 5);
 const AUTH: AclList = [{ perms: 31, id: { scheme: 'auth', id: '' } }];
 
 /** A leader's preparer, and replicas that apply its encoded transactions. */
-class Bench {
+class TxnHarness {
   readonly tree = new DataTree();
   readonly replica = new DataTree();
   readonly preparer: Preparer;
-  private readonly maker: TxnMaker;
-  private readonly waiting: Buffer[] = [];
+  private readonly builder: TxnBuilder;
+  private readonly uncommitted: Buffer[] = [];
   private zxid = 0x100000000;
 
   constructor(closeSessionBytesMax = LIMITS.closeSessionBytesMax) {
@@ -37,21 +37,21 @@ class Bench {
     const sizes = { txnBytesMax, closeSessionBytesMax };
     this.preparer = new Preparer(this.tree, { skipAcl: false, sizes });
     const timers = new VirtualClock(0);
-    this.maker = new TxnMaker({ preparer: this.preparer, txnBytesMax, log: quietLog, timers });
-    this.raw({ type: OpCode.createSession, timeoutMs: 30_000 });
+    this.builder = new TxnBuilder({ preparer: this.preparer, txnBytesMax, log: quietLog, timers });
+    this.applyDirectly({ type: OpCode.createSession, timeoutMs: 30_000 });
   }
 
   propose(request: WriteRequest, ids: Ids = [], session = SESSION): Txn {
     this.zxid += 1;
     const header = { session, cxid: 1, zxid: this.zxid, timeMs: 7 };
-    const bytes = this.maker.make(request, { ...header, ids, sessionError: ErrorCode.ok });
+    const bytes = this.builder.build(request, { ...header, ids, sessionError: ErrorCode.ok });
     assert.ok(bytes.length <= LIMITS.txnBytesMax);
-    this.waiting.push(bytes);
+    this.uncommitted.push(bytes);
     return decodeTxn(bytes).txn;
   }
 
   commit(): void {
-    for (const bytes of this.waiting.splice(0)) this.apply(bytes);
+    for (const bytes of this.uncommitted.splice(0)) this.apply(bytes);
   }
 
   /** Asserts that the trees are equal, and returns their contents. */
@@ -60,7 +60,7 @@ class Bench {
     return dump(this.tree);
   }
 
-  private raw(txn: Txn): void {
+  private applyDirectly(txn: Txn): void {
     const header = { session: SESSION, cxid: 0, zxid: this.zxid, timeMs: 7 };
     this.apply(encodeTxn(new JuteWriter(), header, txn));
   }
@@ -74,32 +74,32 @@ class Bench {
   }
 }
 
-function userOf(id: string): Ids {
+function digestIds(id: string): Ids {
   return [{ scheme: 'digest', id }];
 }
 
 /** Closes a session with twelve ephemerals: applied, in flight, in a multi, and one deleted. */
-function closing(bench: Bench): Txn {
-  for (const name of ['/a', '/a/b']) bench.propose(create(name), [], NO_SESSION);
+function closeSession(harness: TxnHarness): Txn {
+  for (const name of ['/a', '/a/b']) harness.propose(create(name), [], NO_SESSION);
   const ephemeral = (path: string) => create(path, CreateMode.ephemeral);
-  for (let i = 0; i < 4; i += 1) bench.propose(ephemeral(`/a/e${i}`));
-  bench.commit();
-  for (let i = 0; i < 4; i += 1) bench.propose(ephemeral(`/a/b/f${i}`));
-  bench.propose({ type: OpCode.delete, path: '/a/e1', version: -1 });
-  bench.propose(multi(...Array.from({ length: 4 }, (_, i) => ephemeral(`/a/m${i}`))));
-  const txn = bench.propose(CLOSE);
+  for (let i = 0; i < 4; i += 1) harness.propose(ephemeral(`/a/e${i}`));
+  harness.commit();
+  for (let i = 0; i < 4; i += 1) harness.propose(ephemeral(`/a/b/f${i}`));
+  harness.propose({ type: OpCode.delete, path: '/a/e1', version: -1 });
+  harness.propose(multi(...Array.from({ length: 4 }, (_, i) => ephemeral(`/a/m${i}`))));
+  const txn = harness.propose(CLOSE);
   // Later requests see the deletions while the closeSession is still in flight.
-  assert.equal(bench.propose(create('/a/e0'), [], NO_SESSION).type, OpCode.create2);
+  assert.equal(harness.propose(create('/a/e0'), [], NO_SESSION).type, OpCode.create2);
   return txn;
 }
 
 test('a closeSession deletes the same znodes with or without its list', () => {
-  const [listed, unlisted] = [new Bench(), new Bench(0)];
-  const [long, short] = [closing(listed), closing(unlisted)];
+  const [listed, unlisted] = [new TxnHarness(), new TxnHarness(0)];
+  const [long, short] = [closeSession(listed), closeSession(unlisted)];
   assert.ok(long.type === OpCode.closeSession && short.type === OpCode.closeSession);
   assert.equal(long.paths?.length, 11);
   assert.equal(short.paths, null);
-  for (const bench of [listed, unlisted]) bench.commit();
+  for (const harness of [listed, unlisted]) harness.commit();
   assert.deepEqual(unlisted.state, listed.state);
   assert.deepEqual(unlisted.tree.ephemeralsOf(SESSION), []);
   assert.equal(unlisted.preparer.pendingChanges, 0);
@@ -110,19 +110,19 @@ test('the list is omitted exactly when it could exceed its limit', () => {
     [10, true],
     [9, false],
   ] as const) {
-    const bench = new Bench(closeSessionBytesMax);
-    bench.propose(create('/e', CreateMode.ephemeral));
-    const txn = bench.propose(CLOSE);
+    const harness = new TxnHarness(closeSessionBytesMax);
+    harness.propose(create('/e', CreateMode.ephemeral));
+    const txn = harness.propose(CLOSE);
     assert.ok(txn.type === OpCode.closeSession);
     assert.equal(txn.paths !== null, isListed);
   }
 });
 
 test('auth ACLs cannot expand beyond the limit, individually or in a multi', () => {
-  const ids = userOf('u'.repeat(300_000));
-  const bench = new Bench();
+  const ids = digestIds('u'.repeat(300_000));
+  const harness = new TxnHarness();
   const op = (i: number) => create(`/m${i}`, 0, AUTH);
-  const failed = bench.propose(multi(...Array.from({ length: 10 }, (_, i) => op(i))), ids);
+  const failed = harness.propose(multi(...Array.from({ length: 10 }, (_, i) => op(i))), ids);
   assert.ok(failed.type === OpCode.multi);
   const errs = failed.txns.map((txn) => (txn.type === OpCode.error ? txn.err : null));
   assert.deepEqual(errs.slice(4, 8), [0, 0, ErrorCode.marshallingError, -2]);
@@ -130,26 +130,26 @@ test('auth ACLs cannot expand beyond the limit, individually or in a multi', () 
     perms: i,
     id: { scheme: 'auth', id: '' },
   }));
-  const one = bench.propose(create('/one', 0, perms), ids);
+  const one = harness.propose(create('/one', 0, perms), ids);
   assert.deepEqual(one, { type: OpCode.error, err: ErrorCode.marshallingError });
-  assert.equal(bench.preparer.pendingChanges, 0);
-  bench.commit();
-  assert.deepEqual(bench.tree.get('/')?.numChildren, new DataTree().get('/')?.numChildren);
+  assert.equal(harness.preparer.pendingChanges, 0);
+  harness.commit();
+  assert.deepEqual(harness.tree.get('/')?.numChildren, new DataTree().get('/')?.numChildren);
 });
 
 test('a transaction that is too large after encoding is withdrawn without side effects', () => {
   // Three bytes per UTF-16 code unit, which the size estimate does not account for.
-  const ids = userOf('\u20ac'.repeat(70_000));
-  const bench = new Bench();
+  const ids = digestIds('\u20ac'.repeat(70_000));
+  const harness = new TxnHarness();
   const ops = Array.from({ length: 20 }, (_, i) =>
     create(`/q${i}-`, CreateMode.persistentSequential, AUTH),
   );
-  const refused = bench.propose(multi(...ops), ids);
+  const refused = harness.propose(multi(...ops), ids);
   assert.deepEqual(refused, { type: OpCode.error, err: ErrorCode.marshallingError });
-  assert.equal(bench.preparer.pendingChanges, 0);
-  const next = bench.propose(create('/q0-', CreateMode.persistentSequential), ids);
+  assert.equal(harness.preparer.pendingChanges, 0);
+  const next = harness.propose(create('/q0-', CreateMode.persistentSequential), ids);
   assert.ok(next.type === OpCode.create2);
   assert.equal(next.path, '/q0-0000000000');
-  bench.commit();
-  assert.equal(bench.tree.get('/')?.numChildren, 2);
+  harness.commit();
+  assert.equal(harness.tree.get('/')?.numChildren, 2);
 });

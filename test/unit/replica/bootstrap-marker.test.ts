@@ -8,7 +8,7 @@ import {
   withBootstrapVote,
 } from '../../../node/replica/bootstrap-marker.ts';
 import { SimDisk } from '../../helpers/storage/sim-disk.ts';
-import { stateOf } from '../../helpers/zab/zab-driver.ts';
+import { buildHistoryState } from '../../helpers/zab/zab-driver.ts';
 
 const ONE = 'server.1=a:2888:3888\n';
 const THREE = `${ONE}server.2=b:2888:3888\nserver.3=c:2888:3888\n`;
@@ -27,7 +27,7 @@ function bootstrap(servers: string, disk = new SimDisk(), hasVote = false) {
   };
   const history = withBootstrapVote(disk, config, {
     store: { log },
-    history: stateOf({ log: '1.1-3', hasVote }),
+    history: buildHistoryState({ log: '1.1-3', hasVote }),
   });
   return { logged, hasVote: history.hasVote };
 }

@@ -11,7 +11,7 @@ import { SimDisk } from '../../helpers/storage/sim-disk.ts';
 import { create, TreeDriver } from '../../helpers/tree/tree-driver.ts';
 import { zabConfig } from '../../helpers/zab/zab-config.ts';
 
-class Guarded {
+class GuardHarness {
   readonly clock = new VirtualClock();
   readonly driver = new TreeDriver();
   readonly replica = new Replica(this.driver.tree, null);
@@ -30,7 +30,7 @@ class Guarded {
       isSuspect: false,
       timers: this.clock,
       log: quietLog,
-      toLeader: (message) => this.reported(message),
+      sendToLeader: (message) => this.recordReport(message),
       send: (link, message) => this.sent.push([link, message]),
       halt: (reason) => this.halts.push(reason),
     });
@@ -39,12 +39,12 @@ class Guarded {
   write(): void {
     const { tree } = this.driver;
     this.driver.write(create(`/z${tree.lastZxid}`));
-    this.replica.digests.note(tree.lastZxid, tree.digest);
-    this.guard.applied(tree.lastZxid);
+    this.replica.digests.record(tree.lastZxid, tree.digest);
+    this.guard.onApplied(tree.lastZxid);
   }
 
   /** Advances the clock and returns the zxids reported since the last call. */
-  after(ms: number): number[] {
+  advance(ms: number): number[] {
     this.clock.time.runFor(ms);
     return this.reports.splice(0);
   }
@@ -53,7 +53,7 @@ class Guarded {
     return this.disk.listSync('/data/diverged').includes('found');
   }
 
-  private reported(message: ZabMessage): void {
+  private recordReport(message: ZabMessage): void {
     assert.equal(message.type, 'digest');
     if (message.type !== 'digest') return;
     assert.equal(message.digest, this.replica.digests.at(message.zxid));
@@ -63,58 +63,58 @@ class Guarded {
 
 describe('the digest report of a learner', () => {
   it('is sent when the learner starts serving, and once after writes stop', () => {
-    const learner = new Guarded(2, 3);
+    const learner = new GuardHarness(2, 3);
     learner.write();
-    learner.guard.entered('following');
-    assert.deepEqual(learner.after(5000), [1]);
+    learner.guard.onRoleChanged('following');
+    assert.deepEqual(learner.advance(5000), [1]);
     learner.write();
-    assert.deepEqual(learner.after(500), []);
-    assert.deepEqual(learner.after(2000), [2]);
-    assert.deepEqual(learner.after(60_000), []);
+    assert.deepEqual(learner.advance(500), []);
+    assert.deepEqual(learner.advance(2000), [2]);
+    assert.deepEqual(learner.advance(60_000), []);
   });
 
   it('is sent at every 128th zxid while there are writes', () => {
-    const learner = new Guarded(2, 3);
-    learner.guard.entered('following');
-    learner.after(0);
+    const learner = new GuardHarness(2, 3);
+    learner.guard.onRoleChanged('following');
+    learner.advance(0);
     const reports: number[] = [];
     for (let i = 0; i < 300; i += 1) {
       learner.write();
-      reports.push(...learner.after(400));
+      reports.push(...learner.advance(400));
     }
     assert.deepEqual(reports, [128, 256]);
   });
 
   it('is sent only while the learner has a leader', () => {
-    const learner = new Guarded(2, 3);
-    learner.guard.entered('looking');
+    const learner = new GuardHarness(2, 3);
+    learner.guard.onRoleChanged('looking');
     for (let i = 0; i < 130; i += 1) learner.write();
-    assert.deepEqual(learner.after(60_000), []);
+    assert.deepEqual(learner.advance(60_000), []);
   });
 });
 
 describe('the digest check on a leader', () => {
-  function leading(voters = 3): Guarded {
-    const leader = new Guarded(1, voters);
+  function createLeader(voters = 3): GuardHarness {
+    const leader = new GuardHarness(1, voters);
     leader.write();
-    leader.guard.entered('leading');
+    leader.guard.onRoleChanged('leading');
     return leader;
   }
 
   it('notifies a diverged learner and keeps running', () => {
-    const leader = leading();
+    const leader = createLeader();
     const digest = leader.replica.digests.at(1) ?? '';
-    leader.guard.fromLearner(20, 2, { type: 'digest', zxid: 1, digest });
-    leader.guard.fromLearner(30, 3, { type: 'digest', zxid: 1, digest: 'f'.repeat(16) });
+    leader.guard.onLearnerMessage(20, 2, { type: 'digest', zxid: 1, digest });
+    leader.guard.onLearnerMessage(30, 3, { type: 'digest', zxid: 1, digest: 'f'.repeat(16) });
     assert.deepEqual(leader.sent, [[30, { type: 'diverged', zxid: 1, digest }]]);
     assert.deepEqual(leader.halts, []);
   });
 
   it('halts if it differs from a quorum', () => {
-    const leader = leading();
+    const leader = createLeader();
     const digest = 'f'.repeat(16);
     for (const sid of [2, 3])
-      leader.guard.fromLearner(sid, sid, { type: 'digest', zxid: 1, digest });
+      leader.guard.onLearnerMessage(sid, sid, { type: 'digest', zxid: 1, digest });
     assert.match(
       leader.halts.join(),
       /^the tree differs from that of a quorum at 0x1: .*f{16} there$/,
@@ -123,10 +123,10 @@ describe('the digest check on a leader', () => {
   });
 
   it('ignores digests for a zxid that it no longer has or has not reached', () => {
-    const leader = leading(5);
+    const leader = createLeader(5);
     for (const sid of [2, 3, 4, 5]) {
       const digest = (sid === 5 ? 'e' : 'f').repeat(16);
-      leader.guard.fromLearner(sid, sid, { type: 'digest', zxid: 7, digest });
+      leader.guard.onLearnerMessage(sid, sid, { type: 'digest', zxid: 7, digest });
     }
     assert.equal(leader.replica.metrics.counters.digest_mismatches_count, 0);
     assert.deepEqual([leader.halts, leader.sent], [[], []]);
@@ -134,21 +134,21 @@ describe('the digest check on a leader', () => {
 });
 
 describe('a server with corrupted memory', () => {
-  for (const [who, sid, participants, observers, isMarked] of [
+  for (const [role, sid, participants, observers, isMarked] of [
     ['follower', 2, 3, 0, true],
     ['observer of one voter', 2, 1, 1, true],
     ['only voter', 1, 1, 0, false],
   ] as const) {
-    it(`halts and ${isMarked ? 'marks' : 'does not mark'} its data: ${who}`, () => {
-      const peer = new Guarded(sid, participants, observers);
-      peer.write();
-      peer.guard.entered(sid === 1 ? 'leading' : 'following');
-      const node = peer.driver.tree.get('/z0');
+    it(`halts and ${isMarked ? 'marks' : 'does not mark'} its data: ${role}`, () => {
+      const server = new GuardHarness(sid, participants, observers);
+      server.write();
+      server.guard.onRoleChanged(sid === 1 ? 'leading' : 'following');
+      const node = server.driver.tree.get('/z0');
       assert.ok(node !== undefined);
       node.version += 1;
-      peer.after(2000);
-      assert.deepEqual(peer.halts, ['/z0 changed in memory without a transaction']);
-      assert.equal(peer.isMarked, isMarked);
+      server.advance(2000);
+      assert.deepEqual(server.halts, ['/z0 changed in memory without a transaction']);
+      assert.equal(server.isMarked, isMarked);
     });
   }
 });

@@ -21,7 +21,7 @@ function read(disk: Disk, file: string): string {
   return Buffer.from(disk.readFileSync(file)).toString();
 }
 
-function damaged(): SimDisk {
+function createDisk(): SimDisk {
   const disk = new SimDisk();
   write(disk, '/log/journal', '1', 'a journal');
   write(disk, '/data/snapshots', '2', 'a snapshot');
@@ -34,27 +34,27 @@ function assertCopied(disk: Disk): void {
 }
 
 it('open returns false if the data is not marked as diverged', () => {
-  assert.equal(new Quarantine({ disk: damaged(), ...DIRS }).open(), false);
+  assert.equal(new Quarantine({ disk: createDisk(), ...DIRS }).open(), false);
 });
 
 it('a mark persists until the server is resynchronized, and the copy is kept', () => {
-  const disk = damaged();
+  const disk = createDisk();
   new Quarantine({ disk, ...DIRS }).mark('it differs');
-  const next = new Quarantine({ disk, ...DIRS });
-  assert.equal(next.open(), true);
+  const reopened = new Quarantine({ disk, ...DIRS });
+  assert.equal(reopened.open(), true);
   assertCopied(disk);
   assert.equal(read(disk, '/log/journal/1'), 'a journal');
   // Changes to the journal from a failed resynchronization are not copied.
   disk.removeSync('/log/journal/1');
   assert.equal(new Quarantine({ disk, ...DIRS }).open(), true);
   assertCopied(disk);
-  next.markResynchronized();
+  reopened.markResynchronized();
   assert.equal(new Quarantine({ disk, ...DIRS }).open(), false);
   assert.equal(read(disk, '/data/diverged/resynchronised'), 'it differs\n');
 });
 
 it('a second divergence replaces the first', () => {
-  const disk = damaged();
+  const disk = createDisk();
   const first = new Quarantine({ disk, ...DIRS });
   first.mark('once');
   first.open();
@@ -72,7 +72,7 @@ it('a second divergence replaces the first', () => {
 
 it('power loss at any step of the copy loses neither the mark nor the copy', () => {
   for (let step = 1; ; step += 1) {
-    const disk = damaged();
+    const disk = createDisk();
     new Quarantine({ disk, ...DIRS }).mark('it differs');
     disk.failAt(disk.operations + step, { type: 'crash' });
     try {

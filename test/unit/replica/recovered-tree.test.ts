@@ -3,12 +3,12 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Prng } from '../../../node/core/prng.ts';
 import type { WriteRequest } from '../../../node/core/request/requests.ts';
-import { History, type HistoryEntry, WINDOW } from '../../../node/core/zab/history.ts';
+import { History, type HistoryEntry, DEFAULT_WINDOW_LIMITS } from '../../../node/core/zab/history.ts';
 import type { JournalRecord, TxnRecord } from '../../../node/core/zab/journal-record.ts';
 import type { Zxid } from '../../../node/core/zxid.ts';
 import { encodeTxn } from '../../../node/jute/txns.ts';
 import { JuteWriter } from '../../../node/jute/writer.ts';
-import { type JournalReading, readJournal } from '../../../node/log/journal/journal-reader.ts';
+import { type JournalReadResult, readJournal } from '../../../node/log/journal/journal-reader.ts';
 import type { CommittedSink } from '../../../node/log/journal/replay.ts';
 import { MetricsRegistry } from '../../../node/metrics/metrics.ts';
 import { type OpenedStore, Store } from '../../../node/replica/store.ts';
@@ -22,7 +22,7 @@ import { create, dump, header, setData, TreeDriver } from '../../helpers/tree/tr
 const PENDING = 30;
 
 function open(disk: SimDisk): OpenedStore {
-  const failed = (error: Error): void => assert.fail(error);
+  const onFailure = (error: Error): void => assert.fail(error);
   return Store.open({
     disk,
     dataDir: '/data',
@@ -31,9 +31,9 @@ function open(disk: SimDisk): OpenedStore {
     journal: { segmentBytes: 1024 * 1024, isPacked: false, flushIntervalMs: 0 },
     log: quietLog,
     onDurable: () => {},
-    onFailed: failed,
-    onFull: failed,
-    onSnapshotFailed: failed,
+    onFailed: onFailure,
+    onFull: onFailure,
+    onSnapshotFailed: onFailure,
     metrics: new MetricsRegistry(),
     newSeed: undefined,
     defer: (run) => run(),
@@ -50,20 +50,20 @@ test('a long journal yields the whole tree but only the newest transactions', ()
     disk.run();
   };
   const driver = new TreeDriver();
-  const next = (request: WriteRequest): TxnRecord => {
+  const propose = (request: WriteRequest): TxnRecord => {
     const txn = driver.propose(request);
     const zxid = driver.tree.lastZxid + driver.inFlight;
     return { type: 'txn', zxid, txn: Buffer.from(encodeTxn(writer, header(zxid), txn)) };
   };
   const written: HistoryEntry[] = [];
   const write = (request: WriteRequest): TxnRecord => {
-    const record = next(request);
+    const record = propose(request);
     written.push(record);
     driver.commit();
     return record;
   };
   append([write(create('/a'))], 0);
-  for (let batch = 0; batch * 500 < WINDOW.entriesMax + 1000; batch += 1) {
+  for (let batch = 0; batch * 500 < DEFAULT_WINDOW_LIMITS.entriesMax + 1000; batch += 1) {
     const committed = driver.tree.lastZxid;
     append(
       Array.from({ length: 500 }, (_, i) => write(setData('/a', `${batch} ${i}`))),
@@ -71,30 +71,30 @@ test('a long journal yields the whole tree but only the newest transactions', ()
     );
   }
   const committed = driver.tree.lastZxid;
-  const pending = Array.from({ length: PENDING }, (_, i) => next(setData('/a', `pending ${i}`)));
+  const pending = Array.from({ length: PENDING }, (_, i) => propose(setData('/a', `pending ${i}`)));
   append(pending, committed);
   store.close(() => {});
   disk.run();
 
   const { tree, history } = open(disk);
   assert.deepEqual(dump(tree), dump(driver.tree));
-  assert.equal(history.entries.length, WINDOW.entriesMax + PENDING);
-  const found = new History(history);
+  assert.equal(history.entries.length, DEFAULT_WINDOW_LIMITS.entriesMax + PENDING);
+  const actual = new History(history);
   const entries = [...written, ...pending];
   const expected = new History({ ...history, base: 0, entries });
-  assert.equal(found.windowBase, expected.windowBase);
-  const textsOf = (it: History): string[] => it.entriesAfter(found.windowBase).map(textOf);
-  assert.deepEqual(textsOf(found), textsOf(expected));
-  assert.equal(found.outstanding, PENDING);
+  assert.equal(actual.windowBase, expected.windowBase);
+  const textsOf = (it: History): string[] => it.entriesAfter(actual.windowBase).map(textOf);
+  assert.deepEqual(textsOf(actual), textsOf(expected));
+  assert.equal(actual.outstanding, PENDING);
 });
 
 class RecordingSink implements CommittedSink {
-  begun: Zxid | null = null;
+  snapshotZxid: Zxid | null = null;
   readonly txns: string[] = [];
 
   begin(snapshotZxid: Zxid): void {
-    assert.equal(this.begun, null);
-    this.begun = snapshotZxid;
+    assert.equal(this.snapshotZxid, null);
+    this.snapshotZxid = snapshotZxid;
   }
 
   apply(txn: HistoryEntry): void {
@@ -113,18 +113,18 @@ test('the sink receives exactly the committed part of the history, after any cra
     disk.failAt(100 + 10 * seed, { type: 'crash' });
     new Workload(disk, seed).run(200);
     disk.powerCut(new Prng(seed));
-    const read = (sink?: CommittedSink): JournalReading => {
+    const read = (sink?: CommittedSink): JournalReadResult => {
       const reading = readJournal(options(disk), sink);
       assert.ok(reading !== null);
       return reading;
     };
     const { history } = read();
-    const taken = new RecordingSink();
-    const rest = read(taken).history;
+    const recordingSink = new RecordingSink();
+    const remainingHistory = read(recordingSink).history;
     const count = history.txns.filter(({ zxid }) => zxid <= history.committed).length;
-    assert.equal(taken.begun, history.snapshotZxid);
-    assert.deepEqual(taken.txns, history.txns.slice(0, count).map(textOf));
-    assert.deepEqual(rest, { ...history, txns: history.txns.slice(count) });
+    assert.equal(recordingSink.snapshotZxid, history.snapshotZxid);
+    assert.deepEqual(recordingSink.txns, history.txns.slice(0, count).map(textOf));
+    assert.deepEqual(remainingHistory, { ...history, txns: history.txns.slice(count) });
     delivered += count;
   }
   assert.ok(delivered > 100, `${delivered} transactions`);

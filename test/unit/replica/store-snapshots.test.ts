@@ -17,7 +17,7 @@ import { create, header, TreeDriver } from '../../helpers/tree/tree-driver.ts';
 const SNAPSHOTS = '/data/snapshots';
 const ZNODES = 3000;
 
-class Peer {
+class TestServer {
   readonly disk = new SimDisk();
   readonly clock = new VirtualClock();
   readonly tree = new DataTree(HASH_KEY);
@@ -25,7 +25,7 @@ class Peer {
   private counter = 0;
 
   constructor(options: Pick<StoreOptions, 'snapshotLogBytesMin'> = {}) {
-    const failed = (error: Error): void => assert.fail(error);
+    const onFailure = (error: Error): void => assert.fail(error);
     this.store = Store.open({
       ...options,
       disk: this.disk,
@@ -35,9 +35,9 @@ class Peer {
       journal: { segmentBytes: 4 * 1024 * 1024, isPacked: false, flushIntervalMs: 0 },
       log: quietLog,
       onDurable: () => {},
-      onFailed: failed,
-      onFull: failed,
-      onSnapshotFailed: failed,
+      onFailed: onFailure,
+      onFull: onFailure,
+      onSnapshotFailed: onFailure,
       metrics: new MetricsRegistry(),
       newSeed: undefined,
       defer: (run) => run(),
@@ -77,80 +77,80 @@ class Peer {
 }
 
 test('a snapshot is taken once enough has been logged, not at startup', () => {
-  const peer = new Peer();
-  peer.commit();
-  assert.deepEqual(peer.snapshots, []);
-  peer.log();
-  peer.commit();
-  assert.equal(peer.snapshots.length, 1);
-  assert.ok(peer.clock.time.nowMs > 0, 'the snapshot was rate-limited');
+  const server = new TestServer();
+  server.commit();
+  assert.deepEqual(server.snapshots, []);
+  server.log();
+  server.commit();
+  assert.equal(server.snapshots.length, 1);
+  assert.ok(server.clock.time.nowMs > 0, 'the snapshot was rate-limited');
 });
 
 test('no snapshot starts while any hold is active', () => {
-  const peer = new Peer();
-  peer.store.holdSnapshots('the board is at 82 °C');
-  peer.store.holdSnapshots('the voltage is low');
-  peer.log();
-  peer.commit();
-  peer.store.releaseSnapshots('the board is at 82 °C');
-  peer.commit();
-  assert.deepEqual(peer.snapshots, []);
-  peer.store.releaseSnapshots('the voltage is low');
-  peer.commit();
-  assert.equal(peer.snapshots.length, 1);
+  const server = new TestServer();
+  server.store.holdSnapshots('the board is at 82 °C');
+  server.store.holdSnapshots('the voltage is low');
+  server.log();
+  server.commit();
+  server.store.releaseSnapshots('the board is at 82 °C');
+  server.commit();
+  assert.deepEqual(server.snapshots, []);
+  server.store.releaseSnapshots('the voltage is low');
+  server.commit();
+  assert.equal(server.snapshots.length, 1);
 });
 
 test('a hold aborts a running snapshot, which is taken again after the release', () => {
-  const peer = new Peer();
-  peer.log();
-  peer.store.snapshotIfDue(peer.tree, () => peer.tree.lastZxid);
-  peer.disk.run();
-  assert.equal(peer.snapshots.length, 1, 'the temporary file exists');
-  peer.store.holdSnapshots('the voltage is low');
-  peer.run();
-  assert.deepEqual(peer.snapshots, []);
-  peer.store.releaseSnapshots('the voltage is low');
-  peer.commit();
-  assert.match(peer.snapshots.join(), /^[0-9a-f]{16}\.snap$/);
+  const server = new TestServer();
+  server.log();
+  server.store.snapshotIfDue(server.tree, () => server.tree.lastZxid);
+  server.disk.run();
+  assert.equal(server.snapshots.length, 1, 'the temporary file exists');
+  server.store.holdSnapshots('the voltage is low');
+  server.run();
+  assert.deepEqual(server.snapshots, []);
+  server.store.releaseSnapshots('the voltage is low');
+  server.commit();
+  assert.match(server.snapshots.join(), /^[0-9a-f]{16}\.snap$/);
 });
 
 test('the next snapshot is due based on the size of the one just written', () => {
-  const peer = new Peer({ snapshotLogBytesMin: 1 });
-  peer.log(1, 100);
-  peer.commit();
-  peer.log(1, 100);
-  peer.commit();
-  assert.equal(peer.snapshots.length, 1, 'one more block triggers no snapshot');
-  peer.log();
-  peer.commit();
-  assert.equal(peer.snapshots.length, 2);
+  const server = new TestServer({ snapshotLogBytesMin: 1 });
+  server.log(1, 100);
+  server.commit();
+  server.log(1, 100);
+  server.commit();
+  assert.equal(server.snapshots.length, 1, 'one more block triggers no snapshot');
+  server.log();
+  server.commit();
+  assert.equal(server.snapshots.length, 2);
 });
 
 test('closing the store aborts its snapshot immediately and stops all writes', () => {
-  const peer = new Peer();
-  peer.log();
-  peer.store.snapshotIfDue(peer.tree, () => peer.tree.lastZxid);
-  peer.disk.run();
-  assert.equal(peer.snapshots.length, 1, 'the file is waiting for the throttle');
+  const server = new TestServer();
+  server.log();
+  server.store.snapshotIfDue(server.tree, () => server.tree.lastZxid);
+  server.disk.run();
+  assert.equal(server.snapshots.length, 1, 'the file is waiting for the throttle');
   let operationsAtEnd = 0;
-  peer.store.close(() => {
-    operationsAtEnd = peer.disk.operations;
+  server.store.close(() => {
+    operationsAtEnd = server.disk.operations;
   });
   // No time passes.
-  peer.disk.run();
-  assert.equal(peer.disk.operations, operationsAtEnd);
-  assert.deepEqual(peer.snapshots, []);
-  assert.equal(peer.clock.time.nowMs, 0);
+  server.disk.run();
+  assert.equal(server.disk.operations, operationsAtEnd);
+  assert.deepEqual(server.snapshots, []);
+  assert.equal(server.clock.time.nowMs, 0);
 });
 
 test('writeTree does not call back if the store is closed first', () => {
-  const peer = new Peer();
-  peer.store.writeTree(peer.tree, () => assert.fail('unexpected callback'));
+  const server = new TestServer();
+  server.store.writeTree(server.tree, () => assert.fail('unexpected callback'));
   let isClosed = false;
-  peer.store.close(() => {
+  server.store.close(() => {
     isClosed = true;
   });
-  peer.disk.run();
+  server.disk.run();
   assert.ok(isClosed);
-  assert.deepEqual(peer.snapshots, []);
+  assert.deepEqual(server.snapshots, []);
 });

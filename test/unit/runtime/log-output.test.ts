@@ -4,7 +4,7 @@ import { LogOutput } from '../../../node/runtime/log-output.ts';
 import { ManualTimers } from '../../helpers/net/ports.ts';
 
 /** An output that takes `space` bytes and then fails with `code`. */
-function outputWith(space: number, code: string) {
+function createOutput(space: number, code: string) {
   const device = { space, text: '' };
   const timers = new ManualTimers();
   const write = (bytes: Uint8Array): number => {
@@ -19,7 +19,7 @@ function outputWith(space: number, code: string) {
 }
 
 test('a partial line is completed, and dropped lines are reported once', () => {
-  const { device, timers, output } = outputWith(6, 'ENOSPC');
+  const { device, timers, output } = createOutput(6, 'ENOSPC');
   for (const line of ['one\n', 'two\n', 'three\n', 'four\n']) output.write(line);
   timers.advance(5000);
   assert.equal(output.dropped, 2);
@@ -32,7 +32,7 @@ test('a partial line is completed, and dropped lines are reported once', () => {
 });
 
 test('a slow reader gets the backlog in order, and the backlog is bounded', () => {
-  const { device, timers, output } = outputWith(0, 'EAGAIN');
+  const { device, timers, output } = createOutput(0, 'EAGAIN');
   const lines = Array.from({ length: 100 }, (_, i) => `${String(i).padEnd(1023)}\n`);
   for (const line of lines) output.write(line);
   assert.equal(output.dropped, 36);

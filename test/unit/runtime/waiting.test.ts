@@ -5,8 +5,8 @@ import type { ServerSpec } from '../../../node/config/peer-config.ts';
 import { AMNESIAC_ZXID, NO_VOTE, PeerState } from '../../../node/core/zab/election/vote.ts';
 import { MembershipMemory } from '../../../node/core/zab/membership-memory.ts';
 import { MajorityVerifier } from '../../../node/core/zab/quorum-verifier.ts';
-import { quotaWarner } from '../../../node/proposals/quota-warnings.ts';
-import { SlowFlushes } from '../../../node/runtime/waiting/slow-flushes.ts';
+import { createQuotaWarner } from '../../../node/proposals/quota-warnings.ts';
+import { SlowFlushMonitor } from '../../../node/runtime/waiting/slow-flushes.ts';
 import { WaitMonitor } from '../../../node/runtime/waiting/wait-monitor.ts';
 import type { WaitingPeer } from '../../../node/runtime/waiting/wait-reason.ts';
 import { RecordingLog } from '../../helpers/net/ports.ts';
@@ -20,10 +20,10 @@ const servers = [1, 2, 3].map((sid): ServerSpec => {
 const NO_CONFLICT = { ensembleId: null, foreignServers: [], isOutvoted: false, refusal: null };
 
 /** Server 1 of three, which has just started waiting. */
-function waiting(more: Partial<WaitingPeer> = {}, remembered = '1:2:3', obstacle?: string) {
+function startWaiting(overrides: Partial<WaitingPeer> = {}, remembered = '1:2:3', obstacle?: string) {
   const [clock, log, counts] = [new VirtualClock(), new RecordingLog(), { redials: 0 }];
   const members = new MembershipMemory(1, verifier, [remembered], () => 0);
-  const watch = new WaitMonitor({
+  const monitor = new WaitMonitor({
     config: {
       sid: 1,
       file: 'zoo.cfg',
@@ -41,95 +41,95 @@ function waiting(more: Partial<WaitingPeer> = {}, remembered = '1:2:3', obstacle
       assumesFirstStart: false,
       mayVote: true,
       ...NO_CONFLICT,
-      ...more,
+      ...overrides,
     },
     blockedBy: () => obstacle ?? null,
     redial: () => counts.redials++,
     onPolled: () => undefined,
   });
-  watch.begin();
+  monitor.start();
   const receiveVote = (from: number, zxid = 1): string => {
     const vote = { ...NO_VOTE, zxid, state: PeerState.looking, electionEpoch: 1 };
-    watch.onInput({
+    monitor.onInput({
       type: 'notification',
       from,
       notification: { ...vote, version: 2, config: '' },
     });
-    return watch.reason ?? '';
+    return monitor.reason ?? '';
   };
-  return { watch, time: clock.time, log, counts, receiveVote };
+  return { watch: monitor, time: clock.time, log, counts, receiveVote };
 }
 
 test('an isolated server warns after three seconds, then every ten minutes, and redials', () => {
-  const { watch, time, log, counts } = waiting();
+  const { watch: monitor, time, log, counts } = startWaiting();
   time.runFor(2999);
   assert.deepEqual([log.lines.length, counts.redials], [0, 0]);
   time.runFor(600_000);
   const line = 'warn: not serving: 1 of 3 servers reachable; not enough for a quorum';
   assert.deepEqual(log.lines, [`${line}; missing: server 2 (pi2), server 3 (pi3)`]);
   time.runFor(1);
-  watch.end();
+  monitor.end();
   time.runFor(3_600_000);
   assert.deepEqual(log.lines.slice(1), [log.lines[0], 'info: serving after waiting 603 s']);
-  assert.deepEqual([watch.reason, counts.redials], [null, 601]);
+  assert.deepEqual([monitor.reason, counts.redials], [null, 601]);
 });
 
 test('a server without its address logs that it is not serving, even if a port has warned', () => {
-  const { time, log } = waiting({}, '1:2:3', 'waiting for an address');
+  const { time, log } = startWaiting({}, '1:2:3', 'waiting for an address');
   time.runFor(60_000);
   assert.deepEqual(log.lines, ['warn: not serving: waiting for an address']);
 });
 
 test('a link that flaps for an hour produces twelve log lines', () => {
-  const { watch, time, log, receiveVote } = waiting();
+  const { watch: monitor, time, log, receiveVote } = startWaiting();
   for (let count = 0; count < 1800; count += 1) {
     receiveVote(2);
     time.runFor(1000);
-    watch.onInput({ type: 'electionLink', sid: 2, isUp: false });
+    monitor.onInput({ type: 'electionLink', sid: 2, isUp: false });
     time.runFor(1000);
   }
   assert.equal(log.lines.length, 12);
 });
 
 test('an unplugged server is reported missing, although its connection is open', () => {
-  const { watch, time, receiveVote } = waiting();
+  const { watch: monitor, time, receiveVote } = startWaiting();
   receiveVote(2);
-  watch.end();
+  monitor.end();
   time.runFor(5000);
-  watch.begin();
+  monitor.start();
   assert.match(receiveVote(3), /^2 of 3 .*missing: server 2 \(pi2\)$/);
   time.runFor(90_000);
-  assert.match(watch.reason ?? '', /^1 of 3/);
+  assert.match(monitor.reason ?? '', /^1 of 3/);
 });
 
 test('the reason explains why a reachable majority is not enough', () => {
   assert.match(
-    waiting({ assumesFirstStart: true }).receiveVote(2),
+    startWaiting({ assumesFirstStart: true }).receiveVote(2),
     /new ensemble waits for all.*server 3/,
   );
-  assert.match(waiting().receiveVote(2, AMNESIAC_ZXID), /server 2 cannot vote/);
-  assert.match(waiting({ mayVote: false }).receiveVote(2), /server 1 cannot vote/);
+  assert.match(startWaiting().receiveVote(2, AMNESIAC_ZXID), /server 2 cannot vote/);
+  assert.match(startWaiting({ mayVote: false }).receiveVote(2), /server 1 cannot vote/);
   assert.match(
-    waiting({}, '1:2:3:4:5').receiveVote(2),
+    startWaiting({}, '1:2:3:4:5').receiveVote(2),
     /majority of the previous voters 1, 2, 3, 4, 5/,
   );
-  assert.match(waiting({ leaderSid: 2 }).receiveVote(2), /quorum port of leader 2/);
+  assert.match(startWaiting({ leaderSid: 2 }).receiveVote(2), /quorum port of leader 2/);
 });
 
 test('slow flushes are logged once a minute, much slower ones immediately, a hung one once', () => {
   const [clock, log] = [new VirtualClock(), new RecordingLog()];
-  const flushes = new SlowFlushes(1000, clock, log);
-  for (const flushMs of [1000, 1200, 1300, 5000, 5100]) flushes.flushed(flushMs);
-  flushes.watch(() => clock.nowMs());
+  const flushes = new SlowFlushMonitor(1000, clock, log);
+  for (const flushMs of [1000, 1200, 1300, 5000, 5100]) flushes.recordFlush(flushMs);
+  flushes.startMonitoring(() => clock.nowMs());
   clock.time.runFor(60_000);
-  flushes.flushed(1100);
+  flushes.recordFlush(1100);
   const times = log.lines.map((line) => /\w+ \d+ m?s/.exec(line)?.[0]);
   assert.deepEqual(times, ['took 1200 ms', 'took 5000 ms', 'after 10 s', 'took 1100 ms']);
 });
 
 test('a thousand exceeded quotas produce twenty log lines a minute', () => {
   const [clock, log] = [new VirtualClock(), new RecordingLog()];
-  const warn = quotaWarner(clock, log);
+  const warn = createQuotaWarner(clock, log);
   for (let index = 0; index < 1000; index += 1) {
     warn({ path: `/${index}`, unit: 'count', value: 2, limit: 1, isHard: false });
     clock.time.runFor(100);

@@ -11,8 +11,8 @@ import {
 } from '../../../firmware-host/serial/messages.ts';
 import { vectors } from '../../helpers/boards/supervisor-vectors.ts';
 
-/** Decodes a stream that arrives in chunks of `pieceBytes`. */
-function read(hex: string, pieceBytes: number): { messages: number[][]; dropped: number } {
+/** Decodes a stream that arrives in chunks of `chunkBytes`. */
+function read(hex: string, chunkBytes: number): { messages: number[][]; dropped: number } {
   const messages: number[][] = [];
   const reader = new FrameReader((bytes) => {
     const items = decodeItems(bytes);
@@ -20,13 +20,13 @@ function read(hex: string, pieceBytes: number): { messages: number[][]; dropped:
     return items !== null;
   });
   const stream = Buffer.from(hex, 'hex');
-  for (let at = 0; at < stream.length; at += pieceBytes) {
-    reader.push(stream.subarray(at, at + pieceBytes));
+  for (let at = 0; at < stream.length; at += chunkBytes) {
+    reader.push(stream.subarray(at, at + chunkBytes));
   }
   return { messages, dropped: reader.dropped };
 }
 
-function itemsOf(about: string): number[] {
+function findVector(about: string): number[] {
   return vectors.messages.find((it) => it.about === about)?.items ?? assert.fail(about);
 }
 
@@ -45,41 +45,41 @@ describe("the host agent's codec", () => {
   it('finds the messages amid garbage, partial frames and foreign frames', () => {
     assert.ok(vectors.streams.length > 20);
     for (const { about, bytes, messages, dropped } of vectors.streams) {
-      for (const pieceBytes of [1, 7, 5000]) {
-        assert.deepEqual(read(bytes, pieceBytes), { messages, dropped }, about);
+      for (const chunkBytes of [1, 7, 5000]) {
+        assert.deepEqual(read(bytes, chunkBytes), { messages, dropped }, about);
       }
     }
   });
 
   it('encodes hellos and commands', () => {
-    const [, , from = 0, seq = 0] = itemsOf('a host is here');
-    assert.deepEqual(decodeItems(encodeHello(from, seq)), itemsOf('a host is here'));
+    const [, , from = 0, seq = 0] = findVector('a host is here');
+    assert.deepEqual(decodeItems(encodeHello(from, seq)), findVector('a host is here'));
     const command = { from: 1, seq: 256, boot: 481820, until: 61000, board: 2 };
     assert.deepEqual(
       decodeItems(encodeCommand({ ...command, isOff: true, back: 120000 })),
-      itemsOf('switch board 2 off for a minute'),
+      findVector('switch board 2 off for a minute'),
     );
   });
 
   it("decodes the supervisor's messages", () => {
-    const status = readMessage(itemsOf('how all boards are'));
+    const status = readMessage(findVector('how all boards are'));
     assert.ok(status?.kind === 'status');
     assert.deepEqual(
       status.boards.map(({ state }) => state),
       ['powered', 'powered', 'fallen', 'off', 'unseen', 'unknown'],
     );
     assert.deepEqual(status.boards[3], { state: 'off', millivolts: 0, restoreInSeconds: 59 });
-    const fell = { kind: 'fell', boot: 481820, count: 0, board: 3, now: 60000 };
-    assert.deepEqual(readMessage(itemsOf('the 5 V of board 3 has fallen')), fell);
-    const refusal = readMessage(itemsOf('the command is for another run'));
+    const powerLoss = { kind: 'fell', boot: 481820, count: 0, board: 3, now: 60000 };
+    assert.deepEqual(readMessage(findVector('the 5 V of board 3 has fallen')), powerLoss);
+    const refusal = readMessage(findVector('the command is for another run'));
     assert.ok(refusal?.kind === 'refusal' && refusal.reason === 1 && refusal.seq === 256);
   });
 
   it('rejects a message that is incomplete or names an invalid board', () => {
-    const whole = itemsOf('how all boards are');
-    assert.equal(readMessage(whole.slice(0, -1)), null);
-    assert.equal(readMessage(whole.with(7, 5)), null);
-    assert.notEqual(readMessage([...whole, 9, 9]), null);
+    const complete = findVector('how all boards are');
+    assert.equal(readMessage(complete.slice(0, -1)), null);
+    assert.equal(readMessage(complete.with(7, 5)), null);
+    assert.notEqual(readMessage([...complete, 9, 9]), null);
     for (const board of [0, 7]) assert.equal(readMessage([1, 17, 1, 0, board, 5]), null);
     assert.equal(readMessage([1, 17, 1, 0, 3]), null);
     assert.equal(readMessage([1, 18, 1, 2, 3, 4]), null);

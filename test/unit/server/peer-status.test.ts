@@ -1,19 +1,19 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { BoardView } from '../../../node/core/boards/board-report.ts';
-import { peerStatus } from '../../../node/server/peer-status.ts';
+import { formatServerStatus } from '../../../node/server/peer-status.ts';
 import { board, ensemble } from '../../helpers/boards/board-views.ts';
 
 /** The status of server 1, which is the first of `states`. */
 function status(
   leaderSid: number | null,
   states: Partial<BoardView>[],
-  waits: Partial<Parameters<typeof peerStatus>[1]> = {},
+  waits: Partial<Parameters<typeof formatServerStatus>[1]> = {},
 ): string {
   const boards = states.map((state, index) => board(index + 1, { host: 'pi', ...state }));
-  return peerStatus(ensemble({ leaderSid, boards }), {
-    waitsFor: null,
-    portWaitsFor: null,
+  return formatServerStatus(ensemble({ leaderSid, boards }), {
+    waitReason: null,
+    portWaitReason: null,
     ...waits,
   });
 }
@@ -36,7 +36,7 @@ test('no server counts as missing under a leader that does not report on boards'
 
 test('a waiting server shows the reason, and a pending port takes precedence', () => {
   const states = [{ role: 'looking' }, { role: 'looking' }] as const;
-  assert.equal(status(null, [...states], { waitsFor: 'why' }), 'Looking for a leader; why');
-  const waits: Parameters<typeof peerStatus>[1] = { waitsFor: 'why', portWaitsFor: 'no name' };
+  assert.equal(status(null, [...states], { waitReason: 'why' }), 'Looking for a leader; why');
+  const waits: Parameters<typeof formatServerStatus>[1] = { waitReason: 'why', portWaitReason: 'no name' };
   assert.equal(status(null, [...states], waits), 'Waiting to open a port: no name');
 });

@@ -22,13 +22,13 @@ test('a pending write with the same cxid as one of an earlier connection is ambi
     log: quietLog,
     syncs: () => 0,
   });
-  const waitingFor = (...cxids: number[]) => ({
+  const sessionWithWrites = (...cxids: number[]) => ({
     id: SESSION,
     pendingWrites: () => cxids.map((cxid) => ({ cxid, bytes: 10 })).values(),
   });
   admission.orphanStarted(SESSION, 2, 10);
-  assert.equal(admission.isAmbiguous(waitingFor(1, 2)), true);
-  assert.equal(admission.isAmbiguous(waitingFor(1, 3)), false);
+  assert.equal(admission.isAmbiguous(sessionWithWrites(1, 2)), true);
+  assert.equal(admission.isAmbiguous(sessionWithWrites(1, 3)), false);
   assert.equal(admission.applied(SESSION, 2), true);
-  assert.equal(admission.isAmbiguous(waitingFor(1, 2)), false);
+  assert.equal(admission.isAmbiguous(sessionWithWrites(1, 2)), false);
 });

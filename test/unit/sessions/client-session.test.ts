@@ -53,28 +53,28 @@ function open(options: Partial<ZooKeeperClientOptions> = {}): ZooKeeperClient {
   return client;
 }
 
-async function connected(
+async function connectClient(
   options: Partial<ZooKeeperClientOptions> = {},
 ): Promise<{ client: ZooKeeperClient; connection: FakeConnection }> {
   const client = open(options);
   const connecting = client.connect();
   const connection = await server.connection();
-  await connection.greeting();
+  await connection.awaitConnectRequest();
   connection.accept(10_000);
   await connecting;
   return { client, connection };
 }
 
 /** Cuts the connection and resolves when the client has noticed. */
-async function cut(connection: FakeConnection): Promise<void> {
-  const noticed = new Promise<void>((resolve) => {
+async function dropConnection(connection: FakeConnection): Promise<void> {
+  const disconnected = new Promise<void>((resolve) => {
     onState = (state) => state === 'Disconnected' && resolve();
   });
   connection.drop();
-  await noticed;
+  await disconnected;
 }
 
-function rejectsWith(promise: Promise<unknown>, name: string): Promise<void> {
+function assertRejectsWith(promise: Promise<unknown>, name: string): Promise<void> {
   return assert.rejects(promise, (error) => error instanceof ZooKeeperError && error.name === name);
 }
 
@@ -82,9 +82,9 @@ test('a new client requests a session and exposes the negotiated values', async 
   const client = open({ sessionTimeoutMs: 7_000, canBeReadOnly: true });
   const connecting = client.connect();
   const connection = await server.connection();
-  const hello = await connection.greeting();
+  const request = await connection.awaitConnectRequest();
   assert.deepEqual(
-    { ...hello, password: [...(hello.password ?? [])] },
+    { ...request, password: [...(request.password ?? [])] },
     {
       protocolVersion: 0,
       lastZxidSeen: 0,
@@ -106,7 +106,7 @@ test('a new client requests a session and exposes the negotiated values', async 
 });
 
 test('requests are sent without waiting for replies, which are matched in order', async () => {
-  const { client, connection } = await connected();
+  const { client, connection } = await connectClient();
   const results = [client.delete('/a'), client.sync('/b'), client.getChildren('/c')];
   const types: number[] = [];
   for (let xid = 1; xid <= 3; xid += 1) {
@@ -122,7 +122,7 @@ test('requests are sent without waiting for replies, which are matched in order'
 });
 
 test('a lost connection rejects in-flight requests, and the session reconnects', async () => {
-  const { client, connection } = await connected();
+  const { client, connection } = await connectClient();
   const lost = client.delete('/a');
   const { xid } = await connection.next();
   connection.reply(xid, 0, 0x500000003);
@@ -130,24 +130,24 @@ test('a lost connection rejects in-flight requests, and the session reconnects',
   const inFlight = client.delete('/b');
   await connection.next();
   connection.drop();
-  await rejectsWith(inFlight, 'ConnectionLoss');
+  await assertRejectsWith(inFlight, 'ConnectionLoss');
   assert.equal(client.state, 'CONNECTING');
-  const later = client.delete('/c');
+  const queuedRequest = client.delete('/c');
   const second = await server.connection();
-  const hello = await second.greeting();
-  assert.ok(hello.session.equals(SESSION));
-  assert.deepEqual([...(hello.password ?? [])], new Array(16).fill(9));
-  assert.equal(hello.lastZxidSeen, 0x500000003);
+  const request = await second.awaitConnectRequest();
+  assert.ok(request.session.equals(SESSION));
+  assert.deepEqual([...(request.password ?? [])], new Array(16).fill(9));
+  assert.equal(request.lastZxidSeen, 0x500000003);
   second.accept(10_000);
   const received = await second.next();
   assert.equal('path' in received.request && received.request.path, '/c');
   second.reply(received.xid);
-  await later;
+  await queuedRequest;
   assert.deepEqual(states, ['SyncConnected', 'Disconnected', 'SyncConnected']);
 });
 
 test('a reconnect sends the credentials, then the watches, then the requests', async () => {
-  const { client, connection } = await connected({
+  const { client, connection } = await connectClient({
     connectString: `${server.address}/app`,
   });
   const authenticated = client.addAuth('digest', 'u:p');
@@ -161,10 +161,10 @@ test('a reconnect sends the credentials, then the watches, then the requests', a
   const missing = client.exists('/gone', true);
   connection.reply((await connection.next()).xid, -101, 9);
   assert.equal(await missing, null);
-  await cut(connection);
-  const later = client.delete('/x');
+  await dropConnection(connection);
+  const queuedRequest = client.delete('/x');
   const second = await server.connection();
-  await second.greeting();
+  await second.awaitConnectRequest();
   second.accept(10_000);
   const [auth, watches, request] = [await second.next(), await second.next(), await second.next()];
   assert.equal(auth.xid, Xid.auth);
@@ -185,17 +185,17 @@ test('a reconnect sends the credentials, then the watches, then the requests', a
   second.reply(Xid.auth);
   second.reply(Xid.setWatches);
   second.reply(request.xid);
-  await later;
+  await queuedRequest;
 });
 
 test('a watch fires once, before the next reply, with the path relative to the chroot', async () => {
-  const { client, connection } = await connected({ connectString: `${server.address}/app` });
+  const { client, connection } = await connectClient({ connectString: `${server.address}/app` });
   const order: unknown[] = [];
-  const watching = client.getChildren('/', (event) => order.push(event));
+  const listing = client.getChildren('/', (event) => order.push(event));
   const { xid, request } = await connection.next();
   assert.equal('path' in request && request.path, '/app');
   connection.send((writer) => writeGetChildrenReply(writer, xid, 1, childNames()));
-  await watching;
+  await listing;
   const next = client.sync('/').then((path) => order.push(path));
   const sync = await connection.next();
   connection.event(4, '/app');
@@ -207,34 +207,34 @@ test('a watch fires once, before the next reply, with the path relative to the c
 });
 
 test('an expired session rejects all requests and closes the client', async () => {
-  const { client, connection } = await connected();
-  await cut(connection);
+  const { client, connection } = await connectClient();
+  await dropConnection(connection);
   const waiting = client.delete('/a');
   const second = await server.connection();
-  await second.greeting();
+  await second.awaitConnectRequest();
   second.expire();
-  await rejectsWith(waiting, 'SessionExpired');
-  await rejectsWith(client.delete('/b'), 'SessionExpired');
-  await rejectsWith(client.connect(), 'SessionExpired');
+  await assertRejectsWith(waiting, 'SessionExpired');
+  await assertRejectsWith(client.delete('/b'), 'SessionExpired');
+  await assertRejectsWith(client.connect(), 'SessionExpired');
   assert.equal(client.state, 'CLOSED');
   await client.close();
   assert.deepEqual(states, ['SyncConnected', 'Disconnected', 'Expired']);
 });
 
 test('failed authentication closes the session', async () => {
-  const { client, connection } = await connected();
+  const { client, connection } = await connectClient();
   const auth = client.addAuth('digest', 'u:p');
   const inFlight = client.delete('/a');
   await connection.next();
   connection.reply(Xid.auth, -115);
-  await rejectsWith(auth, 'AuthFailed');
-  await rejectsWith(inFlight, 'AuthFailed');
-  await rejectsWith(client.delete('/b'), 'AuthFailed');
+  await assertRejectsWith(auth, 'AuthFailed');
+  await assertRejectsWith(inFlight, 'AuthFailed');
+  await assertRejectsWith(client.delete('/b'), 'AuthFailed');
   assert.equal(client.state, 'AUTH_FAILED');
   assert.deepEqual(states, ['SyncConnected', 'AuthFailed']);
 });
 
-for (const [what, answer] of [
+for (const [what, sendReply] of [
   ['with another xid', (c: FakeConnection, xid: number) => c.reply(xid + 1)],
   ['without a request', (c: FakeConnection) => c.reply(77)],
   [
@@ -245,13 +245,13 @@ for (const [what, answer] of [
   ['of a negative length', (c: FakeConnection) => c.send((writer) => writer.int(-5))],
 ] as const) {
   test(`a reply ${what} closes the connection and rejects in-flight requests`, async () => {
-    const { client, connection } = await connected();
+    const { client, connection } = await connectClient();
     // The reply to a delete is only a header, so only its xid can be wrong.
     const result = what === 'that is cut short' ? client.sync('/') : client.delete('/a');
-    answer(connection, (await connection.next()).xid);
-    await rejectsWith(result, 'ConnectionLoss');
-    await connection.closed();
-    await (await server.connection()).greeting();
+    sendReply(connection, (await connection.next()).xid);
+    await assertRejectsWith(result, 'ConnectionLoss');
+    await connection.awaitClosed();
+    await (await server.connection()).awaitConnectRequest();
   });
 }
 
@@ -259,7 +259,7 @@ test('an idle client pings, and leaves a server that does not respond', async ()
   const client = open();
   const connecting = client.connect();
   const connection = await server.connection();
-  await connection.greeting();
+  await connection.awaitConnectRequest();
   connection.accept(3000);
   await connecting;
   const ping = await connection.next();
@@ -267,21 +267,21 @@ test('an idle client pings, and leaves a server that does not respond', async ()
   connection.reply(Xid.ping);
   // With no further responses, the client reconnects with the same session.
   const second = await server.connection();
-  assert.ok((await second.greeting()).session.equals(SESSION));
+  assert.ok((await second.awaitConnectRequest()).session.equals(SESSION));
 });
 
 test('close closes the session on the server, after earlier requests', async () => {
-  const { client, connection } = await connected();
+  const { client, connection } = await connectClient();
   const before = client.delete('/a');
   const closing = client.close();
-  await rejectsWith(client.delete('/b'), 'SessionExpired');
+  await assertRejectsWith(client.delete('/b'), 'SessionExpired');
   const first = await connection.next();
   const second = await connection.next();
   assert.equal(second.request.type, OpCode.closeSession);
   connection.reply(first.xid);
   connection.reply(second.xid);
   await Promise.all([before, closing, client.close()]);
-  await connection.closed();
+  await connection.awaitClosed();
   assert.equal(client.state, 'CLOSED');
   assert.deepEqual(states, ['SyncConnected', 'Closed']);
 });
@@ -290,11 +290,11 @@ test('close settles if the server does not respond, and rejects in-flight reques
   const client = open();
   const connecting = client.connect();
   const connection = await server.connection();
-  await connection.greeting();
+  await connection.awaitConnectRequest();
   connection.accept(200);
   await connecting;
   const inFlight = client.delete('/a');
-  await Promise.all([rejectsWith(inFlight, 'ConnectionLoss'), client.close()]);
+  await Promise.all([assertRejectsWith(inFlight, 'ConnectionLoss'), client.close()]);
   assert.equal(client.state, 'CLOSED');
 });
 
@@ -304,7 +304,7 @@ test('close settles before and during the first connection', async () => {
   const dialing = open();
   const connecting = dialing.connect();
   await server.connection();
-  await Promise.all([dialing.close(), rejectsWith(connecting, 'SessionExpired')]);
+  await Promise.all([dialing.close(), assertRejectsWith(connecting, 'SessionExpired')]);
 });
 
 test('without any server, requests and connect give up after a session timeout', async () => {
@@ -316,8 +316,8 @@ test('without any server, requests and connect give up after a session timeout',
     onConnectFailure: (at, reason) => failures.push(`${at} ${reason.message}`),
   });
   await Promise.all([
-    rejectsWith(client.connect(), 'ConnectionLoss'),
-    rejectsWith(client.delete('/a'), 'ConnectionLoss'),
+    assertRejectsWith(client.connect(), 'ConnectionLoss'),
+    assertRejectsWith(client.delete('/a'), 'ConnectionLoss'),
   ]);
   assert.equal(client.state, 'CONNECTING');
   assert.match(failures[0] ?? '', new RegExp(`^127.0.0.1:${port} .*ECONNREFUSED`));
@@ -328,7 +328,7 @@ test('the next server in the list is tried immediately', async () => {
   const client = open({ connectString: `127.0.0.1:${port},${server.address}` });
   const connecting = client.connect();
   const connection = await server.connection();
-  await connection.greeting();
+  await connection.awaitConnectRequest();
   connection.accept(10_000);
   await connecting;
 });
@@ -337,14 +337,14 @@ test('the only server is retried if it accepts a connection but does not respond
   const client = open();
   const connecting = client.connect();
   const connection = await server.connection();
-  await connection.greeting();
+  await connection.awaitConnectRequest();
   connection.accept(3_000);
   await connecting;
-  await cut(connection);
+  await dropConnection(connection);
   const request = client.exists('/a');
-  await (await server.connection()).closed();
+  await (await server.connection()).awaitClosed();
   const next = await server.connection();
-  await next.greeting();
+  await next.awaitConnectRequest();
   next.accept(3_000);
   const { xid } = await next.next();
   next.reply(xid, -101);
@@ -352,11 +352,11 @@ test('the only server is retried if it accepts a connection but does not respond
 });
 
 test('paths are validated before they are sent, also with a chroot and in a multi', async () => {
-  const { client, connection } = await connected({ connectString: `${server.address}/app` });
-  await rejectsWith(client.getData('bad'), 'BadArguments');
-  await rejectsWith(client.create('/a/', null), 'BadArguments');
+  const { client, connection } = await connectClient({ connectString: `${server.address}/app` });
+  await assertRejectsWith(client.getData('bad'), 'BadArguments');
+  await assertRejectsWith(client.create('/a/', null), 'BadArguments');
   const ops = [{ type: OpCode.delete, path: 'lication', version: -1 }] as const;
-  await rejectsWith(client.multi(ops), 'BadArguments');
+  await assertRejectsWith(client.multi(ops), 'BadArguments');
   const created = client.create('/q/', 'x', { flags: 2 });
   const { xid, request } = await connection.next();
   assert.equal('path' in request && request.path, '/app/q/');
@@ -365,8 +365,8 @@ test('paths are validated before they are sent, also with a chroot and in a mult
 });
 
 test('requests beyond the limit are rejected immediately', async () => {
-  const { client } = await connected();
+  const { client } = await connectClient();
   const flood = Array.from({ length: 10_000 }, () => client.delete('/a').catch(() => undefined));
-  await rejectsWith(client.delete('/b'), 'ThrottledOp');
+  await assertRejectsWith(client.delete('/b'), 'ThrottledOp');
   await Promise.all([client.close(), server.stop(), ...flood]);
 });

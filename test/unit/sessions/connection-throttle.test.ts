@@ -16,42 +16,42 @@ const RULES: ConnectionThrottleRules = {
   weights: null,
 };
 
-const never = (): number => {
+const unusedRandom = (): number => {
   throw new Error('randomness is used only by BLUE');
 };
 
-function admitted(throttle: ConnectionThrottle, count: number, nowMs: number): number {
+function countAdmitted(throttle: ConnectionThrottle, count: number, nowMs: number): number {
   let sum = 0;
   for (let i = 0; i < count; i += 1) if (throttle.admit('global', nowMs)) sum += 1;
   return sum;
 }
 
 test('without tokens there is no throttle', () => {
-  const throttle = new ConnectionThrottle({ ...RULES, tokens: 0 }, 0, never);
-  assert.equal(admitted(throttle, 1000, 0), 1000);
+  const throttle = new ConnectionThrottle({ ...RULES, tokens: 0 }, 0, unusedRandom);
+  assert.equal(countAdmitted(throttle, 1000, 0), 1000);
   assert.equal(throttle.deficit, 0);
 });
 
 test('the bucket empties, and refills over time up to its size', () => {
-  const throttle = new ConnectionThrottle(RULES, 0, never);
-  assert.equal(admitted(throttle, 5, 0), 3);
+  const throttle = new ConnectionThrottle(RULES, 0, unusedRandom);
+  assert.equal(countAdmitted(throttle, 5, 0), 3);
   assert.equal(throttle.deficit, 3);
   // As in ZooKeeper, a refill needs strictly more than the fill time.
-  assert.equal(admitted(throttle, 5, 100), 0);
-  assert.equal(admitted(throttle, 5, 101), 1);
-  assert.equal(admitted(throttle, 5, 350), 2);
-  assert.equal(admitted(throttle, 9, 100_000), 3);
+  assert.equal(countAdmitted(throttle, 5, 100), 0);
+  assert.equal(countAdmitted(throttle, 5, 101), 1);
+  assert.equal(countAdmitted(throttle, 5, 350), 2);
+  assert.equal(countAdmitted(throttle, 9, 100_000), 3);
 });
 
 test('a refill adds several tokens', () => {
-  const throttle = new ConnectionThrottle({ ...RULES, tokens: 10, fillCount: 4 }, 0, never);
-  assert.equal(admitted(throttle, 20, 0), 10);
-  assert.equal(admitted(throttle, 20, 150), 6);
+  const throttle = new ConnectionThrottle({ ...RULES, tokens: 10, fillCount: 4 }, 0, unusedRandom);
+  assert.equal(countAdmitted(throttle, 20, 0), 10);
+  assert.equal(countAdmitted(throttle, 20, 150), 6);
 });
 
 test('kinds of handshakes have weights', () => {
   const weights = { global: 3, local: 1, renew: 2 };
-  const throttle = new ConnectionThrottle({ ...RULES, tokens: 6, weights }, 0, never);
+  const throttle = new ConnectionThrottle({ ...RULES, tokens: 6, weights }, 0, unusedRandom);
   assert.equal(throttle.admit('global', 0), true);
   assert.equal(throttle.admit('renew', 0), true);
   assert.equal(throttle.admit('renew', 0), false);
@@ -63,7 +63,7 @@ test('BLUE: the drop chance grows while the bucket stays empty', () => {
   let random = 0.5;
   const rules = { ...RULES, tokens: 2, fillTimeMs: 1000, freezeTimeMs: 50, dropIncrease: 0.4 };
   const throttle = new ConnectionThrottle(rules, 0, () => random);
-  assert.equal(admitted(throttle, 2, 0), 2);
+  assert.equal(countAdmitted(throttle, 2, 0), 2);
   assert.equal(throttle.dropChance, 0);
   throttle.admit('global', 51);
   assert.equal(throttle.dropChance, 0.4);
@@ -91,7 +91,7 @@ test('BLUE: the drop chance shrinks while the bucket is mostly full', () => {
     ...{ dropDecrease: 0.3, decreaseRatio: 0.5 },
   };
   const throttle = new ConnectionThrottle(rules, 0, () => random);
-  admitted(throttle, 4, 0);
+  countAdmitted(throttle, 4, 0);
   throttle.admit('global', 11);
   assert.equal(throttle.dropChance, 0.5);
   random = 0.1;

@@ -9,8 +9,8 @@ const B = new SessionId(1, 2);
 
 test('writes count from start to completion', () => {
   const inFlight = new InFlight();
-  inFlight.started(100);
-  inFlight.started(50);
+  inFlight.recordStart(100);
+  inFlight.recordStart(50);
   assert.deepEqual([inFlight.count, inFlight.bytes], [2, 150]);
   inFlight.done(100);
   assert.deepEqual([inFlight.count, inFlight.bytes], [1, 50]);
@@ -18,7 +18,7 @@ test('writes count from start to completion', () => {
 
 test('writes of a disconnected client count until they are applied', () => {
   const inFlight = new InFlight((bytes) => bytes > 80);
-  for (const bytes of [100, 50, 10]) inFlight.started(bytes);
+  for (const bytes of [100, 50, 10]) inFlight.recordStart(bytes);
   inFlight.orphan(A, [
     { cxid: 1, bytes: 100 },
     { cxid: 2, bytes: 50 },

@@ -9,13 +9,13 @@ import {
   type InProcessClient,
   InProcessClients,
 } from '../../../node/sessions/in-process-clients.ts';
-import { ManualTimers, turns } from '../../helpers/net/ports.ts';
+import { ManualTimers, runIterations } from '../../helpers/net/ports.ts';
 
 const IDLE_MS = 5 * 60_000;
 const MAX = 4;
 
 /** A port that accepts every connection and never responds. */
-class SilentPort {
+class UnresponsivePort {
   readonly from: string[] = [];
   refusal: string | null = null;
   open = 0;
@@ -41,21 +41,21 @@ class SilentPort {
   readonly timers = new ManualTimers();
 }
 
-let port: SilentPort;
-let inner: InProcessClients;
+let port: UnresponsivePort;
+let pool: InProcessClients;
 
 beforeEach(() => {
-  port = new SilentPort();
-  inner = new InProcessClients({
+  port = new UnresponsivePort();
+  pool = new InProcessClients({
     port,
     clientsMax: MAX,
     timers: port.timers,
     isRefused: () => false,
   });
 });
-afterEach(() => inner.close());
+afterEach(() => pool.close());
 
-function at(address: string, ...users: string[]): Identity {
+function identityAt(address: string, ...users: string[]): Identity {
   return { address, auth: users.map((auth) => ({ scheme: 'digest', auth })) };
 }
 
@@ -65,81 +65,81 @@ function isThrottled(reason: RegExp): (error: unknown) => boolean {
 }
 
 /** Sends a request that never gets a reply. */
-function work(client: InProcessClient): void {
+function makeBusy(client: InProcessClient): void {
   client.exists('/').catch(() => undefined);
 }
 
 test('one identity has one client, and no two share one', () => {
   const identities = [
-    at('10.0.0.7'),
-    at('10.0.0.8'),
-    at('10.0.0.7', 'a:b'),
-    at('10.0.0.7', 'a:b', 'c:d'),
+    identityAt('10.0.0.7'),
+    identityAt('10.0.0.8'),
+    identityAt('10.0.0.7', 'a:b'),
+    identityAt('10.0.0.7', 'a:b', 'c:d'),
   ];
-  const clients = identities.map((identity) => inner.clientFor(identity));
+  const clients = identities.map((identity) => pool.clientFor(identity));
   assert.equal(new Set(clients).size, identities.length);
   assert.deepEqual(
-    identities.map((identity) => inner.clientFor(identity)),
+    identities.map((identity) => pool.clientFor(identity)),
     clients,
   );
-  assert.equal(inner.clientFor(at('::ffff:10.0.0.8')), clients[1], 'the same address');
+  assert.equal(pool.clientFor(identityAt('::ffff:10.0.0.8')), clients[1], 'the same address');
 });
 
 test('similar-looking credentials get different clients', () => {
   const [one, two] = [
     [{ scheme: 'digest', auth: 'a:b' }],
     [{ scheme: 'digest', auth: '["digest","a:b"]' }],
-  ].map((auth) => inner.clientFor({ address: '10.0.0.7', auth }));
+  ].map((auth) => pool.clientFor({ address: '10.0.0.7', auth }));
   assert.notEqual(one, two);
   assert.notEqual(
-    inner.clientFor(at('10.0.0.7', 'a:b', 'c:d')),
-    inner.clientFor(at('10.0.0.7', 'a:b,c:d')),
+    pool.clientFor(identityAt('10.0.0.7', 'a:b', 'c:d')),
+    pool.clientFor(identityAt('10.0.0.7', 'a:b,c:d')),
   );
 });
 
 test('a client connects from the address that it acts for', async () => {
-  inner.clientFor(at('10.0.0.7'));
-  inner.clientFor(at('::ffff:10.0.0.8'));
-  inner.clientFor(at('fe80::1'));
-  await turns();
+  pool.clientFor(identityAt('10.0.0.7'));
+  pool.clientFor(identityAt('::ffff:10.0.0.8'));
+  pool.clientFor(identityAt('fe80::1'));
+  await runIterations();
   assert.deepEqual(port.from, ['10.0.0.7', '10.0.0.8', 'fe80::1']);
 });
 
 test('without an address there is no client', () => {
   for (const address of ['', 'localhost', '10.0.0', '10.0.0.7:80']) {
     assert.throws(
-      () => inner.clientFor(at(address)),
+      () => pool.clientFor(identityAt(address)),
       (error) => hasCode(error, ErrorCode.badArguments),
     );
   }
-  assert.equal(inner.size, 0);
+  assert.equal(pool.size, 0);
 });
 
 test('an unused client is closed, unless it is busy', async () => {
-  const idle = inner.clientFor(at('10.0.0.7'));
-  const busy = inner.clientFor(at('10.0.0.8'));
-  work(busy);
+  const idle = pool.clientFor(identityAt('10.0.0.7'));
+  const busy = pool.clientFor(identityAt('10.0.0.8'));
+  makeBusy(busy);
   port.timers.advance(IDLE_MS - 1);
-  assert.equal(inner.clientFor(at('10.0.0.9')).state, 'CONNECTING');
-  assert.equal(inner.size, 3);
+  assert.equal(pool.clientFor(identityAt('10.0.0.9')).state, 'CONNECTING');
+  assert.equal(pool.size, 3);
   port.timers.advance(1);
-  assert.equal(inner.size, 2);
-  await turns();
+  assert.equal(pool.size, 2);
+  await runIterations();
   assert.deepEqual([idle.state, busy.state], ['CLOSED', 'CONNECTING']);
   port.timers.advance(IDLE_MS);
-  assert.equal(inner.size, 1, 'only the busy client remains');
-  assert.equal(inner.clientFor(at('10.0.0.8')), busy);
+  assert.equal(pool.size, 1, 'only the busy client remains');
+  assert.equal(pool.clientFor(identityAt('10.0.0.8')), busy);
 });
 
 test('at the limit, a client of the address with the most clients is evicted', async () => {
-  const first = inner.clientFor(at('10.0.0.7'));
-  const guesses = ['a:1', 'a:2', 'a:3'].map((user) => inner.clientFor(at('10.0.0.8', user)));
-  const [busy, ...others] = guesses;
+  const first = pool.clientFor(identityAt('10.0.0.7'));
+  const sameAddressClients = ['a:1', 'a:2', 'a:3'].map((user) => pool.clientFor(identityAt('10.0.0.8', user)));
+  const [busy, ...others] = sameAddressClients;
   assert.ok(busy !== undefined);
-  work(busy);
-  inner.clientFor(at('10.0.0.8', 'a:4'));
-  await turns();
-  assert.equal(inner.size, MAX);
+  makeBusy(busy);
+  pool.clientFor(identityAt('10.0.0.8', 'a:4'));
+  await runIterations();
+  assert.equal(pool.size, MAX);
   assert.equal(first.state, 'CONNECTING');
   assert.deepEqual(
     [busy, ...others].map(({ state }) => state),
@@ -148,32 +148,32 @@ test('at the limit, a client of the address with the most clients is evicted', a
 });
 
 test('if all clients are busy, a new one is refused immediately', () => {
-  for (let n = 1; n <= MAX; n += 1) work(inner.clientFor(at(`10.0.0.${n}`)));
+  for (let n = 1; n <= MAX; n += 1) makeBusy(pool.clientFor(identityAt(`10.0.0.${n}`)));
   assert.throws(
-    () => inner.clientFor(at('10.0.0.9')),
+    () => pool.clientFor(identityAt('10.0.0.9')),
     isThrottled(/4 in-process clients .* again later/),
   );
-  assert.equal(inner.size, MAX);
-  assert.equal(inner.clientFor(at('10.0.0.1')).isBusy, true, 'an existing client is kept');
+  assert.equal(pool.size, MAX);
+  assert.equal(pool.clientFor(identityAt('10.0.0.1')).isBusy, true, 'an existing client is kept');
 });
 
 test('a connection that the port would refuse is refused immediately, with the reason', () => {
   port.refusal = 'this address already has 60 connections';
-  assert.throws(() => inner.clientFor(at('10.0.0.7')), isThrottled(/10\.0\.0\.7: .* has 60 conn/));
-  assert.equal(inner.size, 0);
+  assert.throws(() => pool.clientFor(identityAt('10.0.0.7')), isThrottled(/10\.0\.0\.7: .* has 60 conn/));
+  assert.equal(pool.size, 0);
   port.refusal = null;
-  inner.clientFor(at('10.0.0.7'));
-  assert.equal(inner.size, 1);
+  pool.clientFor(identityAt('10.0.0.7'));
+  assert.equal(pool.size, 1);
 });
 
 test('close leaves no connections or timers, and refuses new clients', async () => {
-  const client = inner.clientFor(at('10.0.0.7'));
-  const asked = client.exists('/');
-  await turns();
+  const client = pool.clientFor(identityAt('10.0.0.7'));
+  const request = client.exists('/');
+  await runIterations();
   assert.equal(port.open, 1);
-  await Promise.all([assert.rejects(asked, { name: 'ConnectionLoss' }), inner.close()]);
-  await turns();
+  await Promise.all([assert.rejects(request, { name: 'ConnectionLoss' }), pool.close()]);
+  await runIterations();
   assert.equal(port.open, 0);
   assert.equal(port.timers.pendingCount, 0);
-  assert.throws(() => inner.clientFor(at('10.0.0.7')), { name: 'ConnectionLoss' });
+  assert.throws(() => pool.clientFor(identityAt('10.0.0.7')), { name: 'ConnectionLoss' });
 });

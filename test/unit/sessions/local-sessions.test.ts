@@ -17,15 +17,15 @@ import { VirtualClock, type VirtualTime } from '../../helpers/sim/virtual-time.t
 const TICK_MS = 1000;
 const A = new SessionId(0x01000000, 1);
 const B = new SessionId(0x01000000, 2);
-const ELSEWHERE = new SessionId(0x02000000, 1);
+const REMOTE_SESSION = new SessionId(0x02000000, 1);
 
-interface Bench {
+interface Fixture {
   readonly time: VirtualTime;
   readonly sessions: LocalSessions;
   readonly expired: string[];
 }
 
-function bench(): Bench {
+function setUp(): Fixture {
   const clock = new VirtualClock(1_000_000);
   const { time } = clock;
   const expired: string[] = [];
@@ -40,7 +40,7 @@ function bench(): Bench {
 const nothingIsGlobal = (): boolean => false;
 
 test('a local session expires in the bucket after its timeout, unless it is renewed', () => {
-  const { time, sessions, expired } = bench();
+  const { time, sessions, expired } = setUp();
   sessions.begin(nothingIsGlobal);
   sessions.open(A, 2500);
   sessions.open(B, 2000);
@@ -58,7 +58,7 @@ test('a local session expires in the bucket after its timeout, unless it is rene
 });
 
 test('nothing expires while the server is not serving, and timeouts restart afterwards', () => {
-  const { time, sessions, expired } = bench();
+  const { time, sessions, expired } = setUp();
   sessions.begin(nothingIsGlobal);
   sessions.open(A, 2500);
   time.runFor(2000);
@@ -78,20 +78,20 @@ test('nothing expires while the server is not serving, and timeouts restart afte
 });
 
 test('an upgraded session is no longer local and does not expire locally', () => {
-  const { time, sessions, expired } = bench();
+  const { time, sessions, expired } = setUp();
   sessions.begin(nothingIsGlobal);
   sessions.open(A, 2500);
   assert.equal(sessions.upgrade(A), 2500);
   assert.equal(sessions.upgrade(A), null);
   assert.equal(sessions.has(A), false);
   assert.equal(sessions.touch(A, 2500), false);
-  sessions.upgraded(A);
+  sessions.completeUpgrade(A);
   time.runFor(60_000);
   assert.deepEqual(expired, []);
 });
 
 test('an upgrade interrupted by an election is resolved from the tree or a later commit', () => {
-  const { sessions } = bench();
+  const { sessions } = setUp();
   sessions.begin(nothingIsGlobal);
   for (const id of [A, B]) {
     sessions.open(id, 2500);
@@ -101,52 +101,52 @@ test('an upgrade interrupted by an election is resolved from the tree or a later
   sessions.begin((id) => id.equals(A));
   assert.equal(sessions.has(A), false, 'the upgrade was committed');
   assert.equal(sessions.has(B), true, 'the upgrade was not committed');
-  sessions.upgraded(B);
+  sessions.completeUpgrade(B);
   assert.equal(sessions.has(B), false, 'its transaction was committed later');
 });
 
 const OPEN = [{ perms: 31, id: { scheme: 'world', id: 'anyone' } }];
 
-function createOf(path: string, flags: number) {
+function buildCreate(path: string, flags: number) {
   return { type: OpCode.create, path, data: null, acl: OPEN, flags, ttlMs: 0 } as const;
 }
 
-function upstreamOf(request: Upstream['request']): Upstream {
+function createUpstream(request: Upstream['request']): Upstream {
   const fail = (): void => assert.fail();
   return { request, sync: fail, revalidate: fail, touch: fail };
 }
 
 /** Returns the requests sent upstream before the write, and any local result. */
 function admit(canUpgrade: boolean, session: SessionId, request: Request) {
-  const { sessions } = bench();
+  const { sessions } = setUp();
   sessions.begin(nothingIsGlobal);
   sessions.open(A, 2500);
   const sent: unknown[] = [];
-  const upstream = upstreamOf((id, cxid, opCode, body) =>
+  const upstream = createUpstream((id, cxid, opCode, body) =>
     sent.push([String(id), cxid, opCode, [...body]]),
   );
   const writer = new JuteWriter();
   encodeRequest(writer, request);
   const body = Buffer.from(writer.take());
-  const answer = admitLocalWrite({ sessions, canUpgrade }, upstream, session, request.type, body);
-  return { sent, answer, isLocal: sessions.has(A) };
+  const result = admitLocalWrite({ sessions, canUpgrade }, upstream, session, request.type, body);
+  return { sent, result, isLocal: sessions.has(A) };
 }
 
-const PLAIN_OPS: MultiOp[] = [createOf('/a', 0), { type: OpCode.delete, path: '/b', version: -1 }];
+const PLAIN_OPS: MultiOp[] = [buildCreate('/a', 0), { type: OpCode.delete, path: '/b', version: -1 }];
 const PLAIN: Request[] = [
-  createOf('/a', CreateMode.persistent),
-  createOf('/a', CreateMode.persistentSequential),
-  createOf('/a', 77),
-  { ...createOf('/a', CreateMode.container), type: OpCode.createContainer },
+  buildCreate('/a', CreateMode.persistent),
+  buildCreate('/a', CreateMode.persistentSequential),
+  buildCreate('/a', 77),
+  { ...buildCreate('/a', CreateMode.container), type: OpCode.createContainer },
   { type: OpCode.setData, path: '/a', data: null, version: -1 },
   { type: OpCode.setAcl, path: '/a', acl: OPEN, version: -1 },
   { type: OpCode.multi, ops: PLAIN_OPS },
 ];
 const EPHEMERAL: Request[] = [
-  createOf('/a', CreateMode.ephemeral),
-  createOf('/a', CreateMode.ephemeralSequential),
-  { ...createOf('/a', CreateMode.ephemeral), type: OpCode.create2 },
-  { type: OpCode.multi, ops: [...PLAIN_OPS, createOf('/c', 1), createOf('/d', 3)] },
+  buildCreate('/a', CreateMode.ephemeral),
+  buildCreate('/a', CreateMode.ephemeralSequential),
+  { ...buildCreate('/a', CreateMode.ephemeral), type: OpCode.create2 },
+  { type: OpCode.multi, ops: [...PLAIN_OPS, buildCreate('/c', 1), buildCreate('/d', 3)] },
 ];
 
 test('only an ephemeral create in a local session triggers an upgrade', () => {
@@ -156,7 +156,7 @@ test('only an ephemeral create in a local session triggers an upgrade', () => {
   }
   const createSession = [String(A), 0, OpCode.createSession, [0, 0, 0x09, 0xc4]];
   for (const request of EPHEMERAL) {
-    const upgraded = { sent: [createSession], answer: null, isLocal: false };
+    const upgraded = { sent: [createSession], result: null, isLocal: false };
     assert.deepEqual(admit(true, A, request), upgraded);
     assert.deepEqual(admit(true, B, request), { sent: [], answer: null, isLocal: true });
   }
@@ -164,22 +164,22 @@ test('only an ephemeral create in a local session triggers an upgrade', () => {
 
 test('without upgrading, an ephemeral create is rejected, in a multi at its position', () => {
   for (const request of EPHEMERAL) {
-    const { sent, answer, isLocal } = admit(false, A, request);
+    const { sent, result, isLocal } = admit(false, A, request);
     assert.deepEqual([sent, isLocal], [[], true]);
-    const errors = answer?.results?.map((result) => result.err) ?? answer?.err;
+    const errors = result?.results?.map((result) => result.err) ?? result?.err;
     const isMulti = request.type === OpCode.multi;
     assert.deepEqual(errors, isMulti ? [0, 0, ErrorCode.ephemeralOnLocalSession, -2] : -120);
-    assert.deepEqual(admit(false, B, request).answer, null);
+    assert.deepEqual(admit(false, B, request).result, null);
   }
 });
 
 test('a malformed write is left to the leader to reject', () => {
-  const { sessions } = bench();
+  const { sessions } = setUp();
   sessions.begin(nothingIsGlobal);
   sessions.open(A, 2500);
   const rules = { sessions, canUpgrade: true };
-  const nobody = upstreamOf(() => assert.fail());
-  assert.equal(admitLocalWrite(rules, nobody, A, OpCode.create, Buffer.from([0, 0])), null);
+  const unusedUpstream = createUpstream(() => assert.fail());
+  assert.equal(admitLocalWrite(rules, unusedUpstream, A, OpCode.create, Buffer.from([0, 0])), null);
 });
 
 const OK = { sessionError: ErrorCode.ok, ephemeralError: ErrorCode.ok };
@@ -197,11 +197,11 @@ test('without local sessions, the leader treats unknown sessions as expired', ()
   assert.deepEqual(gate.check(A, 2), OK);
   assert.deepEqual(gate.check(A, 1), MOVED);
   assert.deepEqual(gate.check(B, 1), EXPIRED);
-  assert.deepEqual(gate.check(ELSEWHERE, 2), EXPIRED);
+  assert.deepEqual(gate.check(REMOTE_SESSION, 2), EXPIRED);
 });
 
 test("with local sessions, other servers' sessions can write but not own ephemerals", () => {
-  const { sessions } = bench();
+  const { sessions } = setUp();
   sessions.begin(nothingIsGlobal);
   const tracker = new SessionTracker(TICK_MS);
   const gate = new SessionGate(tracker, 1, sessions);
@@ -209,26 +209,26 @@ test("with local sessions, other servers' sessions can write but not own ephemer
   assert.deepEqual(gate.check(A, 1), LOCAL, "the leader's own session");
   assert.deepEqual(gate.check(B, 1), EXPIRED, "the leader's own sessions must be known");
   assert.deepEqual(gate.check(A, 2), EXPIRED, "the leader's own session through another server");
-  assert.deepEqual(gate.check(ELSEWHERE, 2), LOCAL);
-  assert.deepEqual(gate.check(ELSEWHERE, 1), EXPIRED, "another server's local session");
-  tracker.track(ELSEWHERE, 2500, 0);
-  assert.deepEqual(gate.check(ELSEWHERE, 2), OK);
-  assert.deepEqual(gate.check(ELSEWHERE, 3), MOVED);
+  assert.deepEqual(gate.check(REMOTE_SESSION, 2), LOCAL);
+  assert.deepEqual(gate.check(REMOTE_SESSION, 1), EXPIRED, "another server's local session");
+  tracker.track(REMOTE_SESSION, 2500, 0);
+  assert.deepEqual(gate.check(REMOTE_SESSION, 2), OK);
+  assert.deepEqual(gate.check(REMOTE_SESSION, 3), MOVED);
 });
 
 test("late writes of a closed global session are not mistaken for a local session's", () => {
-  const { sessions } = bench();
+  const { sessions } = setUp();
   const tracker = new SessionTracker(TICK_MS);
   const gate = new SessionGate(tracker, 1, sessions);
-  tracker.track(ELSEWHERE, 2500, 0);
-  tracker.setClosing(ELSEWHERE);
-  assert.deepEqual(gate.check(ELSEWHERE, 2), EXPIRED);
-  tracker.remove(ELSEWHERE);
-  gate.recordClosed(ELSEWHERE);
-  assert.deepEqual(gate.check(ELSEWHERE, 2), EXPIRED);
+  tracker.track(REMOTE_SESSION, 2500, 0);
+  tracker.setClosing(REMOTE_SESSION);
+  assert.deepEqual(gate.check(REMOTE_SESSION, 2), EXPIRED);
+  tracker.remove(REMOTE_SESSION);
+  gate.recordClosed(REMOTE_SESSION);
+  assert.deepEqual(gate.check(REMOTE_SESSION, 2), EXPIRED);
   for (let lo = 0; lo < 20_000; lo += 1) gate.recordClosed(new SessionId(0x03000000, lo));
   assert.deepEqual(
-    gate.check(ELSEWHERE, 2),
+    gate.check(REMOTE_SESSION, 2),
     LOCAL,
     'only a limited number of closed sessions is kept',
   );

@@ -6,12 +6,12 @@ import { OpCode } from '../../../node/core/request/op-code.ts';
 import { NO_SESSION, SessionId } from '../../../node/core/session-id.ts';
 import { DataTree } from '../../../node/core/tree/data-tree.ts';
 import { type ConnectRequest, PASSWORD_BYTES } from '../../../node/jute/connect.ts';
-import { connectProblem } from '../../../node/sessions/handshake.ts';
+import { findRefusalReason } from '../../../node/sessions/handshake.ts';
 import { ReadOnlyMode } from '../../../node/sessions/reads/read-only-mode.ts';
 import { isRefusedReadOnly } from '../../../node/sessions/reads/read-only-service.ts';
 import { ManualTimers, RecordingLog } from '../../helpers/net/ports.ts';
 
-function modeOf(tickTimeMs: number, isTreeCommitted = true) {
+function createMode(tickTimeMs: number, isTreeCommitted = true) {
   const timers = new ManualTimers();
   const calls: string[] = [];
   const clock = {
@@ -38,44 +38,44 @@ test('read-only mode starts after two seconds or a tick without a leader, and en
     [500, 2000],
     [3000, 3000],
   ] as const) {
-    const { mode, timers, calls } = modeOf(tickTimeMs);
-    mode.stepped(true);
+    const { mode, timers, calls } = createMode(tickTimeMs);
+    mode.onStep(true);
     timers.advance(graceMs - 1);
-    mode.stepped(true);
+    mode.onStep(true);
     assert.deepEqual(calls, []);
     timers.advance(1);
     assert.deepEqual(calls, ['begin']);
-    mode.stepped(true);
-    mode.stepped(false);
-    mode.stepped(false);
+    mode.onStep(true);
+    mode.onStep(false);
+    mode.onStep(false);
     assert.deepEqual(calls, ['begin', 'end']);
     assert.equal(timers.pendingCount, 0);
   }
 });
 
 test('an election that completes in time cancels the grace period', () => {
-  const { mode, timers, calls } = modeOf(2000);
-  mode.stepped(true);
+  const { mode, timers, calls } = createMode(2000);
+  mode.onStep(true);
   timers.advance(1999);
-  mode.stepped(false);
+  mode.onStep(false);
   timers.advance(5000);
-  mode.stepped(true);
+  mode.onStep(true);
   timers.advance(1999);
   assert.deepEqual(calls, []);
   mode.leave();
   assert.equal(timers.pendingCount, 0);
-  mode.stepped(true);
+  mode.onStep(true);
   timers.advance(2000);
   assert.deepEqual(calls, ['begin']);
 });
 
 test('a tree that may hold uncommitted data is not served', () => {
-  const { mode, timers, calls, log } = modeOf(2000, false);
-  mode.stepped(true);
+  const { mode, timers, calls, log } = createMode(2000, false);
+  mode.onStep(true);
   timers.advance(2000);
-  mode.stepped(true);
+  mode.onStep(true);
   timers.advance(10_000);
-  mode.stepped(false);
+  mode.onStep(false);
   assert.deepEqual(calls, []);
   assert.equal(log.count(/may hold uncommitted data/), 1);
 });
@@ -108,12 +108,12 @@ test('read-only clients are accepted, and global sessions are not', () => {
     readOnly: true,
     hasReadOnly: true,
   };
-  const stranger = SessionId.fromBigInt(0x100000000000008n);
-  const problem = (more: Partial<ConnectRequest>, isReadOnly = true): string => {
-    return connectProblem({ ...request, ...more }, { tree, epoch: 2, isReadOnly }) ?? 'none';
+  const unknownSession = SessionId.fromBigInt(0x100000000000008n);
+  const problem = (overrides: Partial<ConnectRequest>, isReadOnly = true): string => {
+    return findRefusalReason({ ...request, ...overrides }, { tree, epoch: 2, isReadOnly }) ?? 'none';
   };
   assert.equal(problem({}), 'none');
-  assert.equal(problem({ session: stranger }), 'none');
+  assert.equal(problem({ session: unknownSession }), 'none');
   assert.match(problem({ session: known }), /cannot validate global sessions/);
   assert.match(problem({ readOnly: false }), /does not allow read-only/);
   assert.equal(problem({ session: known, readOnly: false }, false), 'none');
@@ -138,10 +138,10 @@ test("read-only mode is off unless an ensemble's configuration enables it", () =
     assert.equal(config.readOnlyMode, true, key);
     assert.doesNotMatch(warnings.join('\n'), /readonlymode/);
   }
-  const alone = load(`${STANDALONE}readonlymode.enabled=true\n`);
-  assert.equal(alone.config.readOnlyMode, false);
-  assert.match(alone.warnings.join('\n'), /readonlymode.enabled: has no effect on a standalone/);
-  const unsure = load(`${ENSEMBLE}readonlymode.enabled=perhaps\n`);
-  assert.equal(unsure.config.readOnlyMode, false);
-  assert.match(unsure.warnings.join('\n'), /readonlymode.enabled: is treated as false/);
+  const standalone = load(`${STANDALONE}readonlymode.enabled=true\n`);
+  assert.equal(standalone.config.readOnlyMode, false);
+  assert.match(standalone.warnings.join('\n'), /readonlymode.enabled: has no effect on a standalone/);
+  const invalid = load(`${ENSEMBLE}readonlymode.enabled=perhaps\n`);
+  assert.equal(invalid.config.readOnlyMode, false);
+  assert.match(invalid.warnings.join('\n'), /readonlymode.enabled: is treated as false/);
 });

@@ -24,57 +24,57 @@ function setUp() {
     serveRead(reader, 1, request, writer);
     return new JuteReader(writer.take(), 4);
   };
-  const errOf = (request: ReadRequest): number => decodeReplyHeader(replyTo(request)).err;
-  return { replica, replyTo, errOf };
+  const errorCodeFor = (request: ReadRequest): number => decodeReplyHeader(replyTo(request)).err;
+  return { replica, replyTo, errOf: errorCodeFor };
 }
 
 test('the operations of a multiRead set no watch, regardless of their flags', () => {
-  const { replica, errOf } = setUp();
+  const { replica, errOf: errorCodeFor } = setUp();
   const ops = [OpCode.getData, OpCode.getChildren].map(
     (type) => ({ type, path: '/a', watch: true }) as const,
   );
-  assert.equal(errOf({ type: OpCode.multiRead, ops }), ErrorCode.ok);
+  assert.equal(errorCodeFor({ type: OpCode.multiRead, ops }), ErrorCode.ok);
   assert.equal(replica.watches.count, 0);
 });
 
 test('an unknown watcher type is a marshalling error, not a missing watch', () => {
-  const { errOf } = setUp();
+  const { errOf: errorCodeFor } = setUp();
   for (const type of [OpCode.removeWatches, OpCode.checkWatches] as const) {
     for (const watcherType of [-1, 0, 6]) {
-      assert.equal(errOf({ type, path: '/a', watcherType }), ErrorCode.marshallingError);
+      assert.equal(errorCodeFor({ type, path: '/a', watcherType }), ErrorCode.marshallingError);
     }
     for (const watcherType of [1, 5]) {
-      assert.equal(errOf({ type, path: '/a', watcherType }), ErrorCode.noWatcher);
+      assert.equal(errorCodeFor({ type, path: '/a', watcherType }), ErrorCode.noWatcher);
     }
   }
 });
 
 test('exists with a null character in the path is rejected and sets no watch', () => {
-  const { replica, errOf } = setUp();
+  const { replica, errOf: errorCodeFor } = setUp();
   const request = { type: OpCode.exists, path: '/a\0', watch: true } as const;
-  assert.equal(errOf(request), ErrorCode.badArguments);
+  assert.equal(errorCodeFor(request), ErrorCode.badArguments);
   assert.equal(replica.watches.count, 0);
 });
 
 test('the empty path is an alias of the root', () => {
-  const { replica, replyTo, errOf } = setUp();
+  const { replica, replyTo, errOf: errorCodeFor } = setUp();
   const { exists, getData, getChildren, getChildren2, getAcl } = OpCode;
-  const readsOf = (path: string): readonly ReadRequest[] => [
+  const buildReads = (path: string): readonly ReadRequest[] => [
     ...[exists, getData, getChildren, getChildren2].map(
       (type) => ({ type, path, watch: false }) as const,
     ),
     { type: getAcl, path },
   ];
-  const answers = (path: string): readonly Buffer[] =>
-    readsOf(path).map((request) => replyTo(request).rest());
-  assert.deepEqual(answers(''), answers('/'));
-  for (const request of readsOf('')) assert.equal(errOf(request), ErrorCode.ok);
+  const replies = (path: string): readonly Buffer[] =>
+    buildReads(path).map((request) => replyTo(request).rest());
+  assert.deepEqual(replies(''), replies('/'));
+  for (const request of buildReads('')) assert.equal(errorCodeFor(request), ErrorCode.ok);
   const ops = [{ type: OpCode.getData, path: '', watch: false }] as const;
   const results = replyTo({ type: OpCode.multiRead, ops });
   decodeReplyHeader(results);
   assert.equal(results.int(), OpCode.getData);
   // A watch on it is counted and never fires.
-  assert.equal(errOf({ type: OpCode.getData, path: '', watch: true }), ErrorCode.ok);
+  assert.equal(errorCodeFor({ type: OpCode.getData, path: '', watch: true }), ErrorCode.ok);
   assert.equal(replica.watches.count, 1);
 });
 

@@ -22,23 +22,23 @@ function client(name = 'a'): Client {
   return { name, isDisconnected: false, timeoutMs: 5000 };
 }
 
-function gateOf(rules: ThrottleRules = NO_THROTTLE): RequestGate<Client> {
+function createGate(rules: ThrottleRules = NO_THROTTLE): RequestGate<Client> {
   return new RequestGate<Client>(rules, BYTES_MAX);
 }
 
-function request(of: Client, opCode: number = OpCode.setData, sinceMs = 0, bytes = 10) {
-  return { client: of, opCode, frame: Buffer.alloc(bytes), sinceMs };
+function request(owner: Client, opCode: number = OpCode.setData, sinceMs = 0, bytes = 10) {
+  return { client: owner, opCode, frame: Buffer.alloc(bytes), sinceMs };
 }
 
 test('below the limits, a request starts immediately', () => {
-  const gate = gateOf();
+  const gate = createGate();
   assert.equal(gate.admit(request(client()), { requests: 10_000, bytes: BYTES_MAX - 1 }), true);
   assert.equal(gate.length, 0);
   assert.equal(gate.next(IDLE, 0), null);
 });
 
 test("a write waits while too many bytes are in flight; another client's read does not", () => {
-  const gate = gateOf();
+  const gate = createGate();
   const [a, b] = [client('a'), client('b')];
   assert.equal(gate.admit(request(a, OpCode.multi), FULL), false);
   for (const opCode of [OpCode.getData, OpCode.ping, OpCode.sync, OpCode.addWatch]) {
@@ -54,13 +54,13 @@ test("a write waits while too many bytes are in flight; another client's read do
 });
 
 test("a client's requests keep their order, and the queue is FIFO", () => {
-  const gate = gateOf();
+  const gate = createGate();
   const [a, b] = [client('a'), client('b')];
   gate.admit(request(a), FULL);
   gate.admit(request(b, OpCode.create), FULL);
   assert.equal(gate.admit(request(a, OpCode.getData), IDLE), false);
   assert.equal(gate.length, 3);
-  assert.equal(gate.waitingBytes, 30);
+  assert.equal(gate.queuedBytes, 30);
   const order = [1, 2, 3].map(() => gate.next(IDLE, 0)).map((it) => [it?.client.name, it?.opCode]);
   assert.deepEqual(order, [
     ['a', OpCode.setData],
@@ -68,11 +68,11 @@ test("a client's requests keep their order, and the queue is FIFO", () => {
     ['a', OpCode.getData],
   ]);
   assert.equal(gate.admit(request(a, OpCode.getData), FULL), true);
-  assert.equal(gate.waitingBytes, 0);
+  assert.equal(gate.queuedBytes, 0);
 });
 
 test('request_throttle_max_requests blocks everything, including reads and pings', () => {
-  const gate = gateOf(THROTTLED);
+  const gate = createGate(THROTTLED);
   assert.equal(gate.admit(request(client(), OpCode.ping), { requests: 1, bytes: 0 }), true);
   assert.equal(gate.admit(request(client(), OpCode.ping), BUSY), false);
   assert.equal(gate.next(BUSY, 0), null);
@@ -80,11 +80,11 @@ test('request_throttle_max_requests blocks everything, including reads and pings
 });
 
 test('a request from a closed connection is dropped, regardless of load', () => {
-  const gate = gateOf(THROTTLED);
-  const gone = client();
-  gate.admit(request(gone), BUSY);
-  gate.admit(request(gone, OpCode.closeSession), BUSY);
-  gone.isDisconnected = true;
+  const gate = createGate(THROTTLED);
+  const disconnected = client();
+  gate.admit(request(disconnected), BUSY);
+  gate.admit(request(disconnected, OpCode.closeSession), BUSY);
+  disconnected.isDisconnected = true;
   assert.equal(gate.next(BUSY, 0)?.verdict, 'drop');
   // closeSession must run even after its connection has closed.
   assert.equal(gate.next(BUSY, 0), null);
@@ -93,19 +93,19 @@ test('a request from a closed connection is dropped, regardless of load', () => 
 });
 
 test('the stale connection check and the dropping of stale requests can be disabled', () => {
-  const gone = { ...client(), isDisconnected: true };
-  const unchecked = gateOf({ ...THROTTLED, checksConnection: false });
-  unchecked.admit(request(gone), BUSY);
+  const disconnected = { ...client(), isDisconnected: true };
+  const unchecked = createGate({ ...THROTTLED, checksConnection: false });
+  unchecked.admit(request(disconnected), BUSY);
   assert.deepEqual([unchecked.next(BUSY, 0), unchecked.next(IDLE, 0)?.isStale], [null, false]);
-  const kept = gateOf({ ...THROTTLED, dropsStale: false });
-  kept.admit(request(gone), BUSY);
+  const kept = createGate({ ...THROTTLED, dropsStale: false });
+  kept.admit(request(disconnected), BUSY);
   assert.equal(kept.next(BUSY, 0), null);
   const decision = kept.next(IDLE, 0);
   assert.deepEqual([decision?.verdict, decision?.isStale], ['begin', true]);
 });
 
 test('request_stale_latency_check compares with the timeout of the session', () => {
-  const gate = gateOf({ ...THROTTLED, checksLatency: true });
+  const gate = createGate({ ...THROTTLED, checksLatency: true });
   gate.admit(request(client(), OpCode.create, 100), BUSY);
   assert.equal(gate.next(BUSY, 5100), null);
   const decision = gate.next(BUSY, 5101);
@@ -113,36 +113,36 @@ test('request_stale_latency_check compares with the timeout of the session', () 
 });
 
 test('throttled_op_wait_time rejects late requests, except ping and closeSession', () => {
-  const gate = gateOf({ ...THROTTLED, throttledOpWaitMs: 50 });
-  const one = client();
+  const gate = createGate({ ...THROTTLED, throttledOpWaitMs: 50 });
+  const sender = client();
   for (const opCode of [OpCode.create, OpCode.getData, OpCode.ping, OpCode.closeSession]) {
-    gate.admit(request(one, opCode), BUSY);
+    gate.admit(request(sender, opCode), BUSY);
   }
-  gate.admit(request(one, OpCode.create, 2), BUSY);
+  gate.admit(request(sender, OpCode.create, 2), BUSY);
   const verdicts = Array.from({ length: 5 }, () => gate.next(IDLE, 51)?.verdict);
   // The last has waited for 49 ms only.
   assert.deepEqual(verdicts, ['throttle', 'throttle', 'begin', 'begin', 'begin']);
 });
 
 test('dropping a client removes all its queued requests', () => {
-  const gate = gateOf();
+  const gate = createGate();
   const [a, b] = [client('a'), client('b')];
   for (const it of [a, b, a]) gate.admit(request(it, OpCode.setData, 0, 100), FULL);
   gate.drop(a);
-  assert.deepEqual([gate.length, gate.waitingBytes], [1, 100]);
+  assert.deepEqual([gate.length, gate.queuedBytes], [1, 100]);
   assert.equal(gate.admit(request(a), IDLE), true);
   assert.equal(gate.next(IDLE, 0)?.client, b);
   gate.admit(request(b), FULL);
   gate.clear();
-  assert.deepEqual([gate.length, gate.waitingBytes], [0, 0]);
+  assert.deepEqual([gate.length, gate.queuedBytes], [0, 0]);
   assert.equal(gate.admit(request(b), IDLE), true);
 });
 
-test('bytesWhere sums the matching queued requests', () => {
-  const gate = gateOf();
+test('sumBytes sums the matching queued requests', () => {
+  const gate = createGate();
   for (const bytes of [10, 200, 300]) gate.admit(request(client(), OpCode.create, 0, bytes), FULL);
   assert.equal(
-    gate.bytesWhere((bytes) => bytes > 100),
+    gate.sumBytes((bytes) => bytes > 100),
     500,
   );
 });

@@ -21,11 +21,11 @@ afterEach(() => {
 const NOW_MS = 1_780_000_000_000;
 
 /** A board whose clock advances only when it is polled. */
-class Watched {
+class Fixture {
   readonly timers = new ManualTimers();
   readonly tree: BoardTree;
-  wallAheadMs = NOW_MS;
-  private opened: BoardSensors | undefined;
+  wallOffsetMs = NOW_MS;
+  private sensors: BoardSensors | undefined;
 
   constructor(kind: BoardKind) {
     this.tree = new BoardTree(kind);
@@ -33,20 +33,20 @@ class Watched {
   }
 
   async open(options: Partial<BoardSensorsOptions> = {}): Promise<BoardSensors> {
-    this.opened = await BoardSensors.open({
+    this.sensors = await BoardSensors.open({
       rules: DEFAULT_FAULT_RULES,
       timers: this.timers,
       root: this.tree.root,
       device: this.tree.device,
-      wallMs: () => this.timers.nowMs() + this.wallAheadMs,
+      wallMs: () => this.timers.nowMs() + this.wallOffsetMs,
       ...options,
     });
-    return this.opened;
+    return this.sensors;
   }
 
   async poll(afterMs = SENSOR_POLL_MS): Promise<BoardState> {
     this.timers.advance(afterMs);
-    const board = this.opened ?? (await this.open());
+    const board = this.sensors ?? (await this.open());
     return await board.poll();
   }
 
@@ -64,10 +64,10 @@ async function readingTexts(
   extra = {},
   options = {},
 ): Promise<Record<string, string>> {
-  const watched = new Watched(kind);
-  watched.tree.putAll(extra);
-  await watched.open(options);
-  const { readings } = await watched.poll();
+  const fixture = new Fixture(kind);
+  fixture.tree.putAll(extra);
+  await fixture.open(options);
+  const { readings } = await fixture.poll();
   return Object.fromEntries(
     [...readings].map(([signal, it]) => [signal, it.state === 'known' ? it.text : it.why]),
   );
@@ -76,7 +76,7 @@ async function readingTexts(
 const NO_PROGRAM = 'requires vcgencmd, which the host agent runs';
 const NO_UPS = 'the kernel reports no UPS: a host agent can read one with picket.ups';
 /** A Raspberry Pi with an SD card and no HAT. */
-const BARE = {
+const BASE_READINGS = {
   voltage: 'good',
   inputVoltage: 'only a Raspberry Pi 5 measures its input voltage',
   throttling: NO_PROGRAM,
@@ -94,12 +94,12 @@ const BARE = {
 
 describe('board readings', () => {
   it('are correct on a Raspberry Pi 3 and 4', async () => {
-    assert.deepEqual(await readingTexts('pi3'), { heat: '52 °C', ...BARE });
-    assert.deepEqual(await readingTexts('pi4'), { heat: '48 °C', ...BARE });
+    assert.deepEqual(await readingTexts('pi3'), { heat: '52 °C', ...BASE_READINGS });
+    assert.deepEqual(await readingTexts('pi4'), { heat: '48 °C', ...BASE_READINGS });
   });
 
   it('omit the input voltage of a Raspberry Pi 5, which needs a subprocess', async () => {
-    const expected = { heat: '55 °C', ...BARE, inputVoltage: NO_PROGRAM };
+    const expected = { heat: '55 °C', ...BASE_READINGS, inputVoltage: NO_PROGRAM };
     assert.deepEqual(await readingTexts('pi5'), expected);
   });
 
@@ -107,7 +107,7 @@ describe('board readings', () => {
     const voltage = 'this model has no undervoltage detector';
     assert.deepEqual(await readingTexts('zero2w'), {
       heat: '44 °C',
-      ...BARE,
+      ...BASE_READINGS,
       voltage,
       link: 'wlan0 up',
     });
@@ -115,12 +115,12 @@ describe('board readings', () => {
 
   it('include the eMMC wear on a Compute Module', async () => {
     const wear = 'mmcblk0, up to 30 % used';
-    assert.deepEqual(await readingTexts('cm4'), { heat: '50 °C', ...BARE, wear, link: 'eth0 up' });
+    assert.deepEqual(await readingTexts('cm4'), { heat: '50 °C', ...BASE_READINGS, wear, link: 'eth0 up' });
   });
 
   it("do not treat a PC's mouse battery as a UPS", async () => {
     assert.deepEqual(await readingTexts('pc'), {
-      ...BARE,
+      ...BASE_READINGS,
       heat: 'the kernel does not report a processor temperature',
       voltage: 'the kernel reports no undervoltage detector',
       inputVoltage: 'this is not a Raspberry Pi 5',
@@ -134,7 +134,7 @@ describe('board readings', () => {
 
   it('omit model-specific signals in a container', async () => {
     assert.deepEqual(await readingTexts('container'), {
-      ...BARE,
+      ...BASE_READINGS,
       heat: '48 °C',
       inputVoltage: 'this is not a Raspberry Pi 5',
       throttling: 'this is not a known Raspberry Pi model',
@@ -152,9 +152,9 @@ describe('board readings', () => {
   it('include vcgencmd output in a process that may start subprocesses', async () => {
     let throttled = 'throttled=0x50000\n';
     const run = async (program: string, args: readonly string[]): Promise<string> => {
-      const question = [program, ...args].join(' ');
-      if (question === 'vcgencmd get_throttled') return throttled;
-      assert.equal(question, 'vcgencmd pmic_read_adc EXT5V_V');
+      const command = [program, ...args].join(' ');
+      if (command === 'vcgencmd get_throttled') return throttled;
+      assert.equal(command, 'vcgencmd pmic_read_adc EXT5V_V');
       return '     EXT5V_V volt(24)=4.92450000V\n';
     };
     const { throttling, inputVoltage } = await readingTexts('pi5', {}, { run });
@@ -182,13 +182,13 @@ describe('board readings', () => {
 
 describe('signal sources', () => {
   it('heat and voltage are unknown while their sensors do not respond', async () => {
-    const board = new Watched('pi4');
+    const board = new Fixture('pi4');
     assert.deepEqual(
       [await board.readingText('heat'), await board.readingText('voltage')],
       ['48 °C', 'good'],
     );
-    board.tree.heat(81.6);
-    board.tree.lowVoltage(true);
+    board.tree.setTemperature(81.6);
+    board.tree.setLowVoltage(true);
     assert.deepEqual(
       [await board.readingText('heat'), await board.readingText('voltage')],
       ['82 °C', 'low'],
@@ -201,19 +201,19 @@ describe('signal sources', () => {
         [...['unknown', 'unknown']],
       );
     }
-    board.tree.take('sys/class/thermal/thermal_zone0/temp');
+    board.tree.removeFile('sys/class/thermal/thermal_zone0/temp');
     assert.equal(await board.readingText('heat'), 'unknown');
   });
 
   it('heat uses the critical trip point and no other', async () => {
-    const board = new Watched('pi5');
+    const board = new Fixture('pi5');
     const { policy } = await board.open();
     const limits = policy.rows.filter(({ signal }) => signal === 'heat').map(({ limit }) => limit);
     assert.deepEqual(limits, [80, 85, 105]);
   });
 
   it('mains reads the battery status first, then the chargers', async () => {
-    const board = new Watched('pi4');
+    const board = new Fixture('pi4');
     board.tree.putAll(UPS);
     const battery = 'sys/class/power_supply/battery';
     for (const [status, expectedText] of [
@@ -235,7 +235,7 @@ describe('signal sources', () => {
 
   it('fileSystem counts errors since boot, and a read-only disk', async () => {
     const counters = 'sys/fs/ext4/mmcblk0p2';
-    const board = new Watched('pi4');
+    const board = new Fixture('pi4');
     board.tree.put(`${counters}/errors_count`, '3');
     board.tree.put(`${counters}/last_error_time`, String(NOW_MS / 1000 - 100_000));
     assert.equal(await board.readingText('fileSystem'), 'mmcblk0p2, no new errors');
@@ -264,7 +264,7 @@ describe('signal sources', () => {
   });
 
   it('wear warns when the reserved blocks run out', async () => {
-    const board = new Watched('cm4');
+    const board = new Fixture('cm4');
     board.tree.put('sys/dev/block/179:0/device/pre_eol_info', '0x03');
     const { readings } = await board.poll();
     const text = 'mmcblk0, up to 30 % used, almost no spare blocks left';
@@ -272,16 +272,16 @@ describe('signal sources', () => {
   });
 
   it('clock reports a jump for a minute, but not a gradual correction', async () => {
-    const board = new Watched('pi4');
+    const board = new Fixture('pi4');
     await board.poll();
-    board.wallAheadMs += 400;
+    board.wallOffsetMs += 400;
     assert.equal((await board.poll()).readings.get('clock')?.state, 'known');
     const readingText = async (): Promise<string> => {
       const reading = (await board.poll(20_000)).readings.get('clock');
       return reading?.state === 'known' ? reading.text : '';
     };
     assert.equal(await readingText(), 'steady');
-    board.wallAheadMs -= 40_000;
+    board.wallOffsetMs -= 40_000;
     assert.deepEqual(
       [await readingText(), await readingText()],
       Array(2).fill('set back by 40.0 s'),
@@ -291,7 +291,7 @@ describe('signal sources', () => {
   });
 
   it('link counts the interfaces that have a link', async () => {
-    const board = new Watched('pi4');
+    const board = new Fixture('pi4');
     for (const [eth0, count] of [
       ['up', 1],
       ['unknown', 1],
@@ -304,7 +304,7 @@ describe('signal sources', () => {
   });
 
   it('pauses and flushes come from callbacks', async () => {
-    const board = new Watched('pi4');
+    const board = new Fixture('pi4');
     await board.open({ longestPauseMs: () => 12.4, longestFlushMs: () => 1800 });
     const { readings } = await board.poll();
     assert.deepEqual(readings.get('pauses'), { state: 'known', value: 12.4, text: '12 ms' });
@@ -314,53 +314,53 @@ describe('signal sources', () => {
 
 describe('a signal that only the host agent can read', () => {
   /** A Raspberry Pi 5 whose host agent reports every ten seconds. */
-  async function hosted(): Promise<{
-    board: Watched;
+  async function createHostedBoard(): Promise<{
+    board: Fixture;
     report: (volts: number) => void;
-    pass: (seconds: number) => Promise<BoardState>;
+    advance: (seconds: number) => Promise<BoardState>;
   }> {
-    const board = new Watched('pi5');
+    const board = new Fixture('pi5');
     const host = new HostReadings(board.timers);
     await board.open({ host });
     const report = (volts: number): void => {
-      host.take([{ signal: 'inputVoltage', state: 'known', value: volts, text: `${volts} V` }]);
+      host.update([{ signal: 'inputVoltage', state: 'known', value: volts, text: `${volts} V` }]);
     };
-    const pass = async (seconds: number): Promise<BoardState> => {
+    const advance = async (seconds: number): Promise<BoardState> => {
       for (let second = 1; second < seconds; second += 1) await board.poll();
       return await board.poll();
     };
-    return { board, report, pass };
+    return { board, report, advance };
   }
 
   it('is unsupported without an agent, and unknown after 30 s without a report', async () => {
-    const { report, pass } = await hosted();
-    const now = async (seconds: number) => (await pass(seconds)).readings.get('inputVoltage');
-    assert.deepEqual(await now(40), { state: 'unsupported', why: NO_PROGRAM });
+    const { report, advance } = await createHostedBoard();
+    const readAfter = async (seconds: number) => (await advance(seconds)).readings.get('inputVoltage');
+    assert.deepEqual(await readAfter(40), { state: 'unsupported', why: NO_PROGRAM });
     report(5.1);
-    assert.deepEqual(await now(29), { state: 'known', value: 5.1, text: '5.1 V' });
+    assert.deepEqual(await readAfter(29), { state: 'known', value: 5.1, text: '5.1 V' });
     const why = 'the host agent has stopped reporting it';
-    assert.deepEqual(await now(2), { state: 'unknown', why });
+    assert.deepEqual(await readAfter(2), { state: 'unknown', why });
   });
 
   it('follows the same policy: one bad reading triggers nothing, however old it gets', async () => {
-    const { report, pass } = await hosted();
+    const { report, advance } = await createHostedBoard();
     report(4.5);
-    assert.deepEqual((await pass(29)).findings, []);
+    assert.deepEqual((await advance(29)).findings, []);
     report(4.5);
-    assert.deepEqual((await pass(10)).findings, []);
+    assert.deepEqual((await advance(10)).findings, []);
     report(4.5);
-    const [finding] = (await pass(1)).findings;
+    const [finding] = (await advance(1)).findings;
     const reason = 'the input voltage was 4.5 V, below its limit of 4.7 V';
     assert.deepEqual([finding?.action, finding?.reason], ['degrade', reason]);
   });
 
   it('comes from the kernel if possible, and the agent cannot set other signals', async () => {
-    const board = new Watched('pi4');
+    const board = new Fixture('pi4');
     board.tree.putAll(UPS);
     const host = new HostReadings(board.timers);
     await board.open({ host });
     const lost = { state: 'known', value: 0, text: 'lost' } as const;
-    host.take(['mains', 'heat', 'nonsense'].map((signal) => ({ signal, ...lost })));
+    host.update(['mains', 'heat', 'nonsense'].map((signal) => ({ signal, ...lost })));
     assert.deepEqual(
       [await board.readingText('mains'), await board.readingText('heat')],
       ['present', '48 °C'],
@@ -373,10 +373,10 @@ describe('a signal with two sources', () => {
   const LOST = { signal: 'mains', state: 'known', value: 0, text: 'lost' } as const;
 
   /** A Geekworm X728 with the max17040 overlay: a fuel gauge, and no charger. */
-  async function x728(capacity: string): Promise<{ board: Watched; host: HostReadings }> {
-    const board = new Watched('pi4');
+  async function createX728(capacity: string): Promise<{ board: Fixture; host: HostReadings }> {
+    const board = new Fixture('pi4');
     board.tree.putAll(UPS);
-    board.tree.take('sys/class/power_supply/charger');
+    board.tree.removeFile('sys/class/power_supply/charger');
     board.tree.put(`${BATTERY}/status`, 'Unknown');
     board.tree.put(`${BATTERY}/capacity`, capacity);
     const host = new HostReadings(board.timers);
@@ -386,9 +386,9 @@ describe('a signal with two sources', () => {
 
   for (const phase of [0, 1]) {
     it(`uses the GPIO line if the kernel has no reading, in phase ${phase}`, async () => {
-      const { board, host } = await x728('5');
+      const { board, host } = await createX728('5');
       for (let second = 0; second < 8; second += 1) {
-        if (second % 2 === phase) host.take([LOST]);
+        if (second % 2 === phase) host.update([LOST]);
         await board.poll();
       }
       const [finding] = (await board.poll()).findings;
@@ -397,8 +397,8 @@ describe('a signal with two sources', () => {
   }
 
   it('uses the charge from the UPS service if the fuel gauge fails', async () => {
-    const { board, host } = await x728('');
-    host.take([{ signal: 'battery', state: 'known', value: 7, text: '7 %' }]);
+    const { board, host } = await createX728('');
+    host.update([{ signal: 'battery', state: 'known', value: 7, text: '7 %' }]);
     const { readings } = await board.poll();
     assert.deepEqual(readings.get('battery'), { state: 'known', value: 7, text: '7 %' });
   });
@@ -406,9 +406,9 @@ describe('a signal with two sources', () => {
 
 describe('a poll', () => {
   it('finds a sustained fault, and none on a healthy board', async () => {
-    const board = new Watched('pi4');
+    const board = new Fixture('pi4');
     assert.deepEqual((await board.poll()).findings, []);
-    board.tree.heat(82);
+    board.tree.setTemperature(82);
     // The temperature is read every two seconds, and must stay high for ten.
     for (let second = 1; second < 12; second += 1) {
       assert.deepEqual((await board.poll()).findings, [], `after ${second} s`);
@@ -419,15 +419,15 @@ describe('a poll', () => {
   });
 
   it('does not modify the result of an earlier poll', async () => {
-    const board = new Watched('pi4');
+    const board = new Fixture('pi4');
     const { readings } = await board.poll();
-    board.tree.heat(60);
+    board.tree.setTemperature(60);
     await board.poll();
     assert.deepEqual(readings.get('heat'), { state: 'known', value: 48.312, text: '48 °C' });
   });
 
   it('reads slowly changing signals less often', async () => {
-    const board = new Watched('cm4');
+    const board = new Fixture('cm4');
     await board.poll();
     board.tree.put('sys/dev/block/179:0/device/life_time', '0x05 0x05');
     const { readings } = await board.poll();
@@ -436,17 +436,17 @@ describe('a poll', () => {
   });
 
   it('waits a second for a hung sensor, and skips it until it responds', async () => {
-    const answers: Array<(text: string) => void> = [];
+    const resolvers: Array<(text: string) => void> = [];
     let isHanging = false;
-    const run = (_program: string, [question]: readonly string[]): Promise<string> => {
-      if (!isHanging || question !== 'get_throttled') return Promise.resolve('throttled=0x0');
-      return new Promise((resolve) => answers.push(resolve));
+    const run = (_program: string, [command]: readonly string[]): Promise<string> => {
+      if (!isHanging || command !== 'get_throttled') return Promise.resolve('throttled=0x0');
+      return new Promise((resolve) => resolvers.push(resolve));
     };
-    const board = new Watched('pi4');
+    const board = new Fixture('pi4');
     await board.open({ run });
     isHanging = true;
     const polling = board.poll();
-    await eventually('the sensor to be read', () => answers.length === 1);
+    await eventually('the sensor to be read', () => resolvers.length === 1);
     board.timers.advance(1000);
     const { readings } = await polling;
     assert.deepEqual(readings.get('throttling'), {
@@ -455,27 +455,27 @@ describe('a poll', () => {
     });
     assert.equal(readings.get('fileSystem')?.state, 'known', 'the other sensors are read');
     assert.equal(await board.readingText('throttling'), 'unknown');
-    assert.equal(answers.length, 1);
+    assert.equal(resolvers.length, 1);
     isHanging = false;
-    answers[0]?.('throttled=0x0');
+    resolvers[0]?.('throttled=0x0');
     await new Promise((next) => setImmediate(next));
     assert.equal(await board.readingText('throttling'), 'full speed');
   });
 
   it('leaves threads for the journal when two sensors hang', async () => {
     let isHanging = false;
-    let hung = 0;
+    let hungCount = 0;
     const run = (): Promise<string> => {
       if (!isHanging) return Promise.resolve('');
-      hung += 1;
+      hungCount += 1;
       return new Promise(() => undefined);
     };
-    const board = new Watched('pi5');
+    const board = new Fixture('pi5');
     await board.open({ run, longestFlushMs: () => 5 });
     isHanging = true;
     const polling = board.poll();
     for (const count of [1, 2]) {
-      await eventually('a sensor to hang', () => hung === count);
+      await eventually('a sensor to hang', () => hungCount === count);
       board.timers.advance(1000);
     }
     await polling;

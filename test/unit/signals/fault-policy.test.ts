@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { boardModelOf } from '../../../firmware-host/signals/board-model.ts';
+import { parseBoardModel } from '../../../firmware-host/signals/board-model.ts';
 import { FaultPolicy } from '../../../firmware-host/signals/fault-policy.ts';
 import {
   DEFAULT_FAULT_RULES,
@@ -18,14 +18,14 @@ import {
   type SignalName,
 } from '../../../firmware-host/signals/signal.ts';
 
-const PI_4 = boardModelOf('Raspberry Pi 4 Model B Rev 1.4\0');
+const PI_4 = parseBoardModel('Raspberry Pi 4 Model B Rev 1.4\0');
 const SAMPLE_MS = 1000;
 const UNKNOWN: Reading = { state: 'unknown', why: 'no response' };
 const MAINS_LOST = { mains: 0 };
 
 type Values = Partial<Record<SignalName, number | null>>;
 
-function policyOf(rules: Partial<FaultRules> = {}, model = PI_4): FaultPolicy {
+function createPolicy(rules: Partial<FaultRules> = {}, model = PI_4): FaultPolicy {
   return new FaultPolicy({
     model,
     rules: { ...DEFAULT_FAULT_RULES, ...rules },
@@ -39,7 +39,7 @@ class PolicyDriver {
   findings: readonly Finding[] = [];
   private readonly policy: FaultPolicy;
 
-  constructor(policy = policyOf()) {
+  constructor(policy = createPolicy()) {
     this.policy = policy;
   }
 
@@ -61,9 +61,9 @@ class PolicyDriver {
   }
 
   /** Feeds `values` until the predicate holds. Returns the seconds since the first reading. */
-  secondsUntil(values: Values, isSo: (findings: readonly Finding[]) => boolean): number {
+  secondsUntil(values: Values, predicate: (findings: readonly Finding[]) => boolean): number {
     const fromMs = this.nowMs + SAMPLE_MS;
-    while (!isSo(this.feed(values))) {
+    while (!predicate(this.feed(values))) {
       assert.ok(this.nowMs - fromMs < 3_600_000, 'no result within an hour');
     }
     return (this.nowMs - fromMs) / 1000;
@@ -77,30 +77,30 @@ class PolicyDriver {
 }
 
 /** Returns a bad value for a rule, a good one, and one in the hysteresis band. */
-function valuesOf(row: FaultRow): Record<'bad' | 'good' | 'between', Values> {
+function sampleValues(row: FaultRow): Record<'bad' | 'good' | 'between', Values> {
   const sign = row.bad === 'above' ? 1 : -1;
   const others = row.onlyWith === undefined ? {} : MAINS_LOST;
   const at = (value: number): Values => ({ ...others, [row.signal]: value });
   return {
     bad: at(row.limit),
-    good: at(row.limit - sign * (row.slack + 0.001)),
-    between: at(row.limit - sign * row.slack),
+    good: at(row.limit - sign * (row.hysteresis + 0.001)),
+    between: at(row.limit - sign * row.hysteresis),
   };
 }
 
 describe('each policy rule', () => {
-  const { rows } = policyOf();
-  const isFound = (row: FaultRow) => (findings: readonly Finding[]) =>
+  const { rows } = createPolicy();
+  const hasFinding = (row: FaultRow) => (findings: readonly Finding[]) =>
     findings.some(({ signal, action, asksFirst }) => {
       return signal === row.signal && action === row.action && asksFirst === row.asksFirst;
     });
 
   for (const row of rows) {
     const name = `${row.signal}, ${row.action} from ${row.limit}`;
-    const { bad, good, between } = valuesOf(row);
+    const { bad, good, between } = sampleValues(row);
 
     it(`triggers within its duration plus one sample: ${name}`, () => {
-      const seconds = new PolicyDriver().secondsUntil(bad, isFound(row));
+      const seconds = new PolicyDriver().secondsUntil(bad, hasFinding(row));
       assert.ok(seconds >= row.badMs / 1000 && seconds <= row.badMs / 1000 + 1, `${seconds} s`);
     });
 
@@ -109,66 +109,66 @@ describe('each policy rule', () => {
       driver.feed(good);
       driver.feed(bad);
       driver.nowMs += 3_600_000;
-      assert.ok(!isFound(row)(driver.feed(good, 3)));
+      assert.ok(!hasFinding(row)(driver.feed(good, 3)));
     });
 
     it(`neither triggers nor clears while the signal is unknown: ${name}`, () => {
       const driver = new PolicyDriver();
-      const blind = { ...good, [row.signal]: null };
+      const unknownValues = { ...good, [row.signal]: null };
       driver.feed(bad);
-      assert.ok(!isFound(row)(driver.feed(blind, 600)));
-      driver.secondsUntil(bad, isFound(row));
-      driver.feed(blind, 600);
-      assert.ok(isFound(row)(driver.findings));
-      for (let time = 0; time < 100; time += 1) {
+      assert.ok(!hasFinding(row)(driver.feed(unknownValues, 600)));
+      driver.secondsUntil(bad, hasFinding(row));
+      driver.feed(unknownValues, 600);
+      assert.ok(hasFinding(row)(driver.findings));
+      for (let round = 0; round < 100; round += 1) {
         driver.feed(good);
-        driver.feed(blind, 10);
+        driver.feed(unknownValues, 10);
       }
-      assert.ok(isFound(row)(driver.findings), 'isolated good readings do not clear it');
+      assert.ok(hasFinding(row)(driver.findings), 'isolated good readings do not clear it');
     });
 
     it(`ignores readings older than its window: ${name}`, () => {
       const driver = new PolicyDriver();
-      for (let time = 0; time < 20; time += 1) {
+      for (let round = 0; round < 20; round += 1) {
         driver.feed(bad);
-        driver.feed(good, row.withinMs / 1000);
-        assert.ok(!isFound(row)(driver.findings));
+        driver.feed(good, row.windowMs / 1000);
+        assert.ok(!hasFinding(row)(driver.findings));
       }
     });
 
     it(`does not clear on one good reading or on short good periods: ${name}`, () => {
       const driver = new PolicyDriver();
-      driver.secondsUntil(bad, isFound(row));
+      driver.secondsUntil(bad, hasFinding(row));
       driver.feed(good);
       driver.nowMs += 3_600_000;
-      assert.ok(isFound(row)(driver.feed(good)));
+      assert.ok(hasFinding(row)(driver.feed(good)));
       driver.feed(bad);
-      for (let time = 0; time < 10; time += 1) {
+      for (let round = 0; round < 10; round += 1) {
         driver.feed(good, row.goodMs / 1000);
-        driver.feed(row.slack > 0 ? between : bad);
-        assert.ok(isFound(row)(driver.findings));
+        driver.feed(row.hysteresis > 0 ? between : bad);
+        assert.ok(hasFinding(row)(driver.findings));
       }
     });
 
     it(`clears after the signal has been good for long enough: ${name}`, () => {
       const driver = new PolicyDriver();
-      driver.secondsUntil(bad, isFound(row));
-      if (row.slack > 0) {
+      driver.secondsUntil(bad, hasFinding(row));
+      if (row.hysteresis > 0) {
         driver.feed(between, row.goodMs / 1000 + 5);
-        assert.ok(isFound(row)(driver.findings), 'the hysteresis band does not count as good');
+        assert.ok(hasFinding(row)(driver.findings), 'the hysteresis band does not count as good');
       }
       driver.feed(good, row.goodMs / 1000);
-      assert.ok(isFound(row)(driver.findings));
+      assert.ok(hasFinding(row)(driver.findings));
       driver.feed(bad);
-      const isOver = (findings: readonly Finding[]): boolean => !isFound(row)(findings);
-      const seconds = driver.secondsUntil(good, isOver);
+      const isCleared = (findings: readonly Finding[]): boolean => !hasFinding(row)(findings);
+      const seconds = driver.secondsUntil(good, isCleared);
       assert.ok(seconds >= row.goodMs / 1000 && seconds <= row.goodMs / 1000 + 1, `${seconds} s`);
     });
   }
 
   it('is limited to the most severe action of its signal', () => {
-    const most = Object.fromEntries(SIGNALS.map((signal) => [signal, maxActionOf(signal)]));
-    assert.deepEqual(most, {
+    const maxActions = Object.fromEntries(SIGNALS.map((signal) => [signal, maxActionOf(signal)]));
+    assert.deepEqual(maxActions, {
       heat: 'halt',
       voltage: 'halt',
       inputVoltage: 'halt',
@@ -185,13 +185,13 @@ describe('each policy rule', () => {
       flushes: 'degrade',
     });
     const halts = rows.filter(({ action }) => action === 'halt');
-    const atOnce = halts.filter(({ asksFirst }) => !asksFirst);
+    const immediate = halts.filter(({ asksFirst }) => !asksFirst);
     assert.deepEqual(
-      atOnce.map(({ signal, limit }) => `${signal} ${limit}`),
+      immediate.map(({ signal, limit }) => `${signal} ${limit}`),
       [...['heat 105', 'battery 10']],
     );
-    const holding = new Set(rows.filter((it) => it.holdsSnapshots).map(({ signal }) => signal));
-    assert.deepEqual([...holding], ['heat', 'voltage', 'inputVoltage']);
+    const holdingSignals = new Set(rows.filter((it) => it.holdsSnapshots).map(({ signal }) => signal));
+    assert.deepEqual([...holdingSignals], ['heat', 'voltage', 'inputVoltage']);
   });
 });
 
@@ -224,7 +224,7 @@ describe('a board', () => {
     };
     alarm();
     assert.deepEqual(driver.summaries, [], 'a single alarm may be a bumped plug');
-    for (let time = 0; time < 3; time += 1) {
+    for (let round = 0; round < 3; round += 1) {
       alarm();
       assert.deepEqual(driver.summaries, ['voltage: degrade']);
     }
@@ -250,7 +250,7 @@ describe('a board', () => {
 
   it('is halted even if mains and battery are read in different polls', () => {
     const driver = new PolicyDriver();
-    for (let time = 0; time < 4; time += 1) {
+    for (let round = 0; round < 4; round += 1) {
       driver.feed(MAINS_LOST);
       driver.feed({ battery: 5 });
     }
@@ -276,30 +276,30 @@ describe('a board', () => {
   });
 
   it('gets a finding even if its sensor is read infrequently', () => {
-    const policy = policyOf();
+    const policy = createPolicy();
     const readings = new Map<SignalName, Reading>([
       ['throttling', { state: 'known', value: 1, text: 'throttled' }],
     ]);
-    const nothing = new Map<SignalName, Reading>();
+    const noReadings = new Map<SignalName, Reading>();
     assert.deepEqual(policy.evaluate(0, readings), []);
-    for (let second = 1; second < 10; second += 1) policy.evaluate(second * 1000, nothing);
+    for (let second = 1; second < 10; second += 1) policy.evaluate(second * 1000, noReadings);
     assert.deepEqual(policy.evaluate(10_000, readings), []);
     assert.equal(policy.evaluate(20_000, readings).length, 1);
-    assert.equal(policy.evaluate(21_000, nothing).length, 1);
+    assert.equal(policy.evaluate(21_000, noReadings).length, 1);
   });
 });
 
 describe('the policy', () => {
-  const hot: Values = { heat: 106, voltage: 1, mains: 0, battery: 3, memory: 50 };
+  const faultyValues: Values = { heat: 106, voltage: 1, mains: 0, battery: 3, memory: 50 };
 
   it('only observes on an unknown board, or on one that several servers share', () => {
     for (const policy of [
-      policyOf({ isTrial: true }),
-      policyOf({}, boardModelOf('Orange Pi 5')),
-      policyOf({}, boardModelOf(null)),
+      createPolicy({ isTrial: true }),
+      createPolicy({}, parseBoardModel('Orange Pi 5')),
+      createPolicy({}, parseBoardModel(null)),
     ]) {
       const driver = new PolicyDriver(policy);
-      const findings = driver.feed(hot, 600);
+      const findings = driver.feed(faultyValues, 600);
       assert.deepEqual(new Set(findings.map(({ action }) => action)), new Set(['observe']));
       assert.equal(findings.length, 5);
       assert.equal(findings.filter(({ holdsSnapshots }) => holdsSnapshots).length, 2);
@@ -307,26 +307,26 @@ describe('the policy', () => {
   });
 
   it('applies the configured rules', () => {
-    const most = new Map([
+    const maxActions = new Map([
       ['heat', 'degrade'],
       ['voltage', 'off'],
       ['battery', 'observe'],
     ] as const);
     const limits = new Map([['heat', 60]] as const);
-    const driver = new PolicyDriver(policyOf({ most, limits }));
-    driver.feed({ ...hot, heat: 60 }, 600);
+    const driver = new PolicyDriver(createPolicy({ maxActions, limits }));
+    driver.feed({ ...faultyValues, heat: 60 }, 600);
     assert.deepEqual(driver.summaries, [
       ...['heat: degrade', 'mains: degrade', 'memory: degrade', 'battery: observe'],
     ]);
   });
 
   it('predicts the first action if the readings stay the same', () => {
-    const policy = policyOf();
-    const first = (heat: number): string | undefined => {
+    const policy = createPolicy();
+    const predictAction = (heat: number): string | undefined => {
       const readings = new Map([['heat', { state: 'known', value: heat, text: '' }]] as const);
-      return policy.wouldFind(0, readings)[0]?.action;
+      return policy.predictFindings(0, readings)[0]?.action;
     };
-    assert.deepEqual([79, 80, 86, 105].map(first), [undefined, 'degrade', 'degrade', 'halt']);
+    assert.deepEqual([79, 80, 86, 105].map(predictAction), [undefined, 'degrade', 'degrade', 'halt']);
     assert.deepEqual(policy.evaluate(0, new Map()), [], 'a prediction is not a finding');
   });
 });
@@ -349,7 +349,7 @@ describe('board models', () => {
       'Raspberry Pi Compute Module 5 Lite Rev 1.0': 'Compute Module 5',
     };
     for (const [text, name] of Object.entries(names)) {
-      const model = boardModelOf(`${text}\0`);
+      const model = parseBoardModel(`${text}\0`);
       assert.deepEqual([model.name, model.isKnown], [name, true]);
     }
   });
@@ -361,7 +361,7 @@ describe('board models', () => {
       ['A\u001b[2Jboard\0', 'A[2Jboard'],
       [null, 'unknown board'],
     ] as const) {
-      const model = boardModelOf(text);
+      const model = parseBoardModel(text);
       assert.deepEqual([model.name, model.isKnown], [name, false]);
     }
   });

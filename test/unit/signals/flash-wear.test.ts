@@ -4,9 +4,9 @@ import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, it } from 'node:test';
-import { type FlashDevice, flashDeviceOf } from '../../../firmware-host/signals/flash-device.ts';
+import { type FlashDevice, readFlashDevice } from '../../../firmware-host/signals/flash-device.ts';
 import { FlashMonitor } from '../../../firmware-host/signals/flash-monitor.ts';
-import { bytesText, daysText, estimateWear } from '../../../firmware-host/signals/flash-wear.ts';
+import { formatBytes, formatDays, estimateWear } from '../../../firmware-host/signals/flash-wear.ts';
 import { OsDisk, writtenBytes } from '../../../node/log/os-disk.ts';
 import { ManualTimers, RecordingLog } from '../../helpers/net/ports.ts';
 
@@ -18,7 +18,7 @@ const CARD: FlashDevice = {
   lifetimeBytes: 600e9,
   usedPercent: null,
 };
-const NOTHING_SET = { ratedTerabytes: undefined, dailyBudgetMb: undefined };
+const DEFAULT_CONFIG = { ratedTerabytes: undefined, dailyBudgetMb: undefined };
 const DAY_SECONDS = 86_400;
 const HOUR_MS = 3_600_000;
 
@@ -51,16 +51,16 @@ describe('disk statistics', () => {
       lifetimeBytes: 1_024_000,
       usedPercent: 30,
     };
-    assert.deepEqual(flashDeviceOf('/', root, (179 << 8) + 2), expected);
-    const whole = { ...expected, lifetimeBytes: null };
+    assert.deepEqual(readFlashDevice('/', root, (179 << 8) + 2), expected);
+    const wholeDevice = { ...expected, lifetimeBytes: null };
     assert.deepEqual(
-      flashDeviceOf('/', root, 179 << 8),
-      whole,
+      readFlashDevice('/', root, 179 << 8),
+      wholeDevice,
       'a device without ext4 has no lifetime counter',
     );
     put('sys/devices/mmc0/block/mmcblk0/device/life_time', '0x00 0x00\n');
-    assert.equal(flashDeviceOf('/', root, 179 << 8)?.usedPercent, null);
-    assert.equal(flashDeviceOf('/', root, 40), null, 'the file system has no block device');
+    assert.equal(readFlashDevice('/', root, 179 << 8)?.usedPercent, null);
+    assert.equal(readFlashDevice('/', root, 40), null, 'the file system has no block device');
   });
 
   it('count the writes of this process in whole blocks', () => {
@@ -75,7 +75,7 @@ describe('disk statistics', () => {
 
 describe('the life of a card', () => {
   it('is its rating minus the bytes written, at the current rate', () => {
-    const rated = { ...NOTHING_SET, ratedTerabytes: 1.6 };
+    const rated = { ...DEFAULT_CONFIG, ratedTerabytes: 1.6 };
     const estimate = estimateWear(CARD, rated, 2 * DAY_SECONDS);
     assert.deepEqual([estimate.ratedBytes, estimate.isRatingAssumed], [1.6e12, false]);
     assert.deepEqual([estimate.bytesPerDay, estimate.daysLeft], [1e9, 1000]);
@@ -84,10 +84,10 @@ describe('the life of a card', () => {
   });
 
   it('is assumed for an unrated card, and unknown for other disks', () => {
-    const card = estimateWear(CARD, NOTHING_SET, DAY_SECONDS);
+    const card = estimateWear(CARD, DEFAULT_CONFIG, DAY_SECONDS);
     assert.deepEqual([card.ratedBytes, card.isRatingAssumed], [9.6e12, true]);
     assert.equal(card.dailyBudgetBytes, 9.6e12 / 1825);
-    const other = estimateWear({ ...CARD, isCard: false }, NOTHING_SET, DAY_SECONDS);
+    const other = estimateWear({ ...CARD, isCard: false }, DEFAULT_CONFIG, DAY_SECONDS);
     assert.deepEqual(
       [other.ratedBytes, other.daysLeft, other.dailyBudgetBytes],
       [null, null, null],
@@ -95,15 +95,15 @@ describe('the life of a card', () => {
   });
 
   it('is not estimated during the first hour of uptime', () => {
-    const { bytesPerDay, daysLeft } = estimateWear(CARD, NOTHING_SET, 3599);
+    const { bytesPerDay, daysLeft } = estimateWear(CARD, DEFAULT_CONFIG, 3599);
     assert.deepEqual([bytesPerDay, daysLeft], [null, null]);
   });
 
   it('is formatted for display', () => {
-    assert.deepEqual([0, 999, 1000, 9_960_000, 1.5e12, 3e18].map(bytesText), [
+    assert.deepEqual([0, 999, 1000, 9_960_000, 1.5e12, 3e18].map(formatBytes), [
       ...['0 bytes', '999 bytes', '1.0 kB', '10.0 MB', '1.5 TB', '3000 PB'],
     ]);
-    assert.deepEqual([1.2, 700, 800, 1e6].map(daysText), [
+    assert.deepEqual([1.2, 700, 800, 1e6].map(formatDays), [
       ...['1 day', '700 days', '2 years', 'more than 100 years'],
     ]);
   });
@@ -116,14 +116,14 @@ describe('the monitor', () => {
     const timers = new ManualTimers();
     const log = new RecordingLog();
     const monitor = new FlashMonitor({
-      config: { ...NOTHING_SET, dailyBudgetMb },
+      config: { ...DEFAULT_CONFIG, dailyBudgetMb },
       timers,
       log,
       readDevice: () => (device === null ? null : { ...device, writtenBytes }),
       upSeconds: () => DAY_SECONDS,
-      ownBytes: () => 30_000_000,
+      processBytes: () => 30_000_000,
     });
-    const cancel = monitor.watch();
+    const cancel = monitor.start();
     return { timers, log, monitor, cancel };
   };
   const warnings = (log: RecordingLog): number =>
@@ -168,9 +168,9 @@ describe('the monitor', () => {
       device_life_left_days: 180,
       device_daily_budget_bytes: 9.6e12 / 1825,
     });
-    const none = { txns: 0, txnBytes: 0, flushes: 0, journalBytes: 0 };
-    const without = Object.fromEntries(start(undefined, null).monitor.gauges(none));
-    assert.deepEqual(without, {
+    const zeroTotals = { txns: 0, txnBytes: 0, flushes: 0, journalBytes: 0 };
+    const withoutDevice = Object.fromEntries(start(undefined, null).monitor.gauges(zeroTotals));
+    assert.deepEqual(withoutDevice, {
       avg_journal_bytes_per_txn: 0,
       avg_journal_flushes_per_txn: 0,
       avg_write_amplification: 0,

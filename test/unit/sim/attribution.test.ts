@@ -11,21 +11,21 @@ import { HistoryBuilder, zxidOf } from '../../helpers/sim/history-builder.ts';
 
 const FAILED: Txn = { type: OpCode.error, err: ErrorCode.noNode };
 
-function set(text: string): Request {
+function setDataRequest(text: string): Request {
   return { type: OpCode.setData, path: '/a', data: Buffer.from(text), version: -1 };
 }
 
-function hasSet(text: string): Txn {
+function setDataTxn(text: string): Txn {
   return { type: OpCode.setData, path: '/a', data: Buffer.from(text), version: 1 };
 }
 
-class Bench {
+class Fixture {
   readonly builder = new HistoryBuilder();
   readonly session = this.builder.session('c1', 1);
 
   /** Sends a request with xid 1, as on a new connection. */
-  ask(request: Request): Operation {
-    const operation = { ...this.builder.ask(this.session, request), xid: 1 };
+  addRequest(request: Request): Operation {
+    const operation = { ...this.builder.addRequest(this.session, request), xid: 1 };
     this.builder.history.operations.splice(-1, 1, operation);
     return operation;
   }
@@ -36,11 +36,11 @@ class Bench {
 }
 
 test('attributes by the response, or by the request if there was none', () => {
-  const bench = new Bench();
-  const [lost, answered, late] = [bench.ask(set('1')), bench.ask(set('2')), bench.ask(set('3'))];
-  for (const text of ['3', '2']) bench.builder.commit(bench.session, 1, hasSet(text));
-  bench.builder.answer(answered, zxidOf(2), {});
-  const { zxids, writes } = bench.attribution;
+  const fixture = new Fixture();
+  const [lost, answered, late] = [fixture.addRequest(setDataRequest('1')), fixture.addRequest(setDataRequest('2')), fixture.addRequest(setDataRequest('3'))];
+  for (const text of ['3', '2']) fixture.builder.commit(fixture.session, 1, setDataTxn(text));
+  fixture.builder.addResponse(answered, zxidOf(2), {});
+  const { zxids, writes } = fixture.attribution;
   assert.deepEqual(
     [lost, answered, late].map((write) => zxids.get(write)),
     [undefined, zxidOf(2), zxidOf(1)],
@@ -49,17 +49,17 @@ test('attributes by the response, or by the request if there was none', () => {
 });
 
 test('does not attribute a failure that matches several writes', () => {
-  const bench = new Bench();
-  bench.ask(set('1'));
-  bench.builder.commit(bench.session, 1, FAILED);
-  assert.equal(bench.attribution.unclear.size, 0);
-  bench.ask(set('2'));
-  assert.deepEqual([...bench.attribution.unclear], [zxidOf(1)]);
+  const fixture = new Fixture();
+  fixture.addRequest(setDataRequest('1'));
+  fixture.builder.commit(fixture.session, 1, FAILED);
+  assert.equal(fixture.attribution.ambiguous.size, 0);
+  fixture.addRequest(setDataRequest('2'));
+  assert.deepEqual([...fixture.attribution.ambiguous], [zxidOf(1)]);
 });
 
 test('detects a write that was applied twice', () => {
-  const bench = new Bench();
-  const write = bench.ask(set('1'));
-  for (let i = 0; i < 2; i += 1) bench.builder.commit(bench.session, 1, hasSet('1'));
-  assert.deepEqual(bench.attribution.repeated, [{ zxid: zxidOf(2), write }]);
+  const fixture = new Fixture();
+  const write = fixture.addRequest(setDataRequest('1'));
+  for (let i = 0; i < 2; i += 1) fixture.builder.commit(fixture.session, 1, setDataTxn('1'));
+  assert.deepEqual(fixture.attribution.duplicates, [{ zxid: zxidOf(2), write }]);
 });

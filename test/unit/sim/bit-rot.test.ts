@@ -7,14 +7,14 @@ import { CreateMode } from '../../../node/core/request/requests.ts';
 import { OPEN_ACL_UNSAFE } from '../../../node/core/tree/acl/acl.ts';
 import { JournalDamagedError } from '../../../node/log/errors.ts';
 import { readJournal } from '../../../node/log/journal/journal-reader.ts';
-import { liveEnsemble } from '../../helpers/sim/live-ensemble.ts';
+import { startLiveEnsemble } from '../../helpers/sim/live-ensemble.ts';
 import type { SimDisk } from '../../helpers/storage/sim-disk.ts';
-import { rot } from '../../sim/world/bit-rot.ts';
+import { injectBitRot } from '../../sim/world/bit-rot.ts';
 import type { SimBoard } from '../../sim/world/sim-board.ts';
 
 /** A board whose journal has a sealed segment and an open one, each with some transactions. */
-async function boardWithHistory(): Promise<SimBoard> {
-  const live = await liveEnsemble();
+async function createBoardWithHistory(): Promise<SimBoard> {
+  const live = await startLiveEnsemble();
   const board = live.ensemble.board(1);
   for (let count = 0; count < 12; count += 1) {
     const flags = CreateMode.persistentSequential;
@@ -25,7 +25,7 @@ async function boardWithHistory(): Promise<SimBoard> {
     if (count !== 6) continue;
     board.kill();
     board.start();
-    await live.untilTrees((tree) => tree.lastZxid === live.agreement.committed.at(-1)?.zxid);
+    await live.awaitTrees((tree) => tree.lastZxid === live.agreement.committed.at(-1)?.zxid);
   }
   return board;
 }
@@ -44,25 +44,25 @@ function recover(disk: SimDisk, { config }: SimBoard) {
 }
 
 test('recovery rejects bit rot, or loses nothing to it', async () => {
-  const board = await boardWithHistory();
-  const intact = recover(board.drive.disk.durable(), board);
+  const board = await createBoardWithHistory();
+  const intact = recover(board.drive.disk.durableView(), board);
   assert.ok(intact.bytes.length > 5);
   const refused = { bit: 0, 'zeroed sector': 0 };
   const files = new Set<string>();
   for (let at = 0; at < 2000; at += 1) {
     for (const how of ['bit', 'zeroed sector'] as const) {
-      const disk = board.drive.disk.durable();
-      const what = rot(disk, board.config, { place: at / 2000, how, isCached: false });
-      assert.ok(what !== null);
-      files.add(what.replace(/.*\/(\d+\.seg).*/, '$1'));
+      const disk = board.drive.disk.durableView();
+      const damage = injectBitRot(disk, board.config, { place: at / 2000, how, isCached: false });
+      assert.ok(damage !== null);
+      files.add(damage.replace(/.*\/(\d+\.seg).*/, '$1'));
       try {
-        assert.deepEqual(recover(disk, board), intact, what);
+        assert.deepEqual(recover(disk, board), intact, damage);
       } catch (error) {
         if (!(error instanceof JournalDamagedError)) throw error;
         refused[how] += 1;
       }
-      disk.healRot();
-      if (at % 100 === 0) assert.deepEqual(recover(disk, board), intact, `${what}, healed`);
+      disk.undoCorruption();
+      if (at % 100 === 0) assert.deepEqual(recover(disk, board), intact, `${damage}, healed`);
     }
   }
   assert.ok(files.size >= 2, 'both a sealed and an open segment were corrupted');

@@ -67,14 +67,14 @@ test('checks each key separately, and names the key in a violation', () => {
   const builder = new HistoryBuilder({ workload: 'registers' });
   const [a, b] = [builder.session('c1', 1), builder.session('c2', 2)];
   const del = (path: string) => ({ type: OpCode.delete, path, version: -1 }) as const;
-  builder.answer(builder.ask(a, del('/r1'), 0), 1, ErrorCode.noNode, 1);
-  builder.answer(builder.ask(b, del('/r2'), 2), 1, ErrorCode.noNode, 3);
+  builder.addResponse(builder.addRequest(a, del('/r1'), 0), 1, ErrorCode.noNode, 1);
+  builder.addResponse(builder.addRequest(b, del('/r2'), 2), 1, ErrorCode.noNode, 3);
   const checker = new Linearizable(builder.scene);
-  checker.finished();
+  checker.finish();
   assert.deepEqual(checker.counts, { ok: 2, undecided: 0 });
-  builder.answer(builder.ask(b, del('/r2'), 4), 1, {}, 5);
+  builder.addResponse(builder.addRequest(b, del('/r2'), 4), 1, {}, 5);
   assert.throws(
-    () => new Linearizable(builder.scene).finished(),
+    () => new Linearizable(builder.scene).finish(),
     (error) => {
       return error instanceof Violation && /the 2 writes of \/r2/.test(error.message);
     },

@@ -3,11 +3,11 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { shrink } from '../../sim/campaign/shrink.ts';
 import type { Verdict } from '../../sim/campaign/verdict.ts';
-import { type Plan, planOf } from '../../sim/plan.ts';
+import { type Plan, generatePlan } from '../../sim/plan.ts';
 import { encodePlan, parsePlan } from '../../sim/plan-file.ts';
 
 const PLAN: Plan = {
-  ...planOf(1),
+  ...generatePlan(1),
   participants: 5,
   observers: 1,
   clients: 4,
@@ -35,9 +35,9 @@ function verdict(rule: string | null, simulatedMs = 15_000): Verdict {
 
 /** Fails if the plan has both the fault at 2000 ms and the one at 7000 ms. */
 const needsBoth = (plan: Plan): boolean =>
-  [2000, 7000].every((due) => plan.faults.some(({ atMs }) => atMs === due));
+  [2000, 7000].every((expectedMs) => plan.faults.some(({ atMs }) => atMs === expectedMs));
 
-function judgeBy(fails: (plan: Plan) => string | null) {
+function createEvaluator(fails: (plan: Plan) => string | null) {
   const tries: Plan[] = [];
   const evaluate = async (plan: Plan): Promise<Verdict> => {
     tries.push(plan);
@@ -48,14 +48,14 @@ function judgeBy(fails: (plan: Plan) => string | null) {
 
 describe('shrinking', () => {
   it('keeps only the necessary faults, boards and clients', async () => {
-    const { evaluate } = judgeBy((plan) => (needsBoth(plan) ? 'agreement' : null));
+    const { evaluate } = createEvaluator((plan) => (needsBoth(plan) ? 'agreement' : null));
     const options = { evaluate, budgetMs: 1000, nowMs: () => 0 };
-    const small = await shrink(PLAN, verdict('agreement'), options);
+    const shrunkPlan = await shrink(PLAN, verdict('agreement'), options);
     assert.deepEqual(
-      small.faults.map(({ atMs }) => atMs),
+      shrunkPlan.faults.map(({ atMs }) => atMs),
       [2000, 7000],
     );
-    const { participants, observers, clients, window } = small;
+    const { participants, observers, clients, window } = shrunkPlan;
     assert.deepEqual(
       { participants, observers, clients, window },
       {
@@ -65,19 +65,19 @@ describe('shrinking', () => {
         window: 1,
       },
     );
-    assert.ok(small.durationMs < 15_000);
+    assert.ok(shrunkPlan.durationMs < 15_000);
   });
 
   it('does not accept a different failure', async () => {
-    const { evaluate } = judgeBy((plan) => (plan.faults.length < 20 ? 'progress' : 'agreement'));
+    const { evaluate } = createEvaluator((plan) => (plan.faults.length < 20 ? 'progress' : 'agreement'));
     const options = { evaluate, budgetMs: 1000, nowMs: () => 0 };
-    const small = await shrink(PLAN, verdict('agreement', 60_000), options);
-    assert.equal(small.faults.length, 20);
+    const shrunkPlan = await shrink(PLAN, verdict('agreement', 60_000), options);
+    assert.equal(shrunkPlan.faults.length, 20);
   });
 
   it('stops when its budget is used up', async () => {
     let nowMs = 0;
-    const { tries, evaluate } = judgeBy(() => 'agreement');
+    const { tries, evaluate } = createEvaluator(() => 'agreement');
     const options = { evaluate, budgetMs: 3, nowMs: () => nowMs++ };
     await shrink(PLAN, verdict('agreement'), options);
     assert.ok(tries.length <= 3, `${tries.length} tries`);
@@ -87,7 +87,7 @@ describe('shrinking', () => {
 describe('a plan file', () => {
   it('round-trips', () => {
     for (const seed of [1, 2, 3])
-      assert.deepEqual(parsePlan(encodePlan(planOf(seed))), planOf(seed));
+      assert.deepEqual(parsePlan(encodePlan(generatePlan(seed))), generatePlan(seed));
     assert.deepEqual(parsePlan(encodePlan(PLAN)), PLAN);
   });
 

@@ -4,7 +4,7 @@
  */
 import { batch, signal } from '@preact/signals';
 import type { CurrentUser } from '../api-types.ts';
-import { base64Of, utf8Of } from './data/bytes.ts';
+import { encodeBase64, encodeUtf8 } from './data/bytes.ts';
 
 export type Query = Readonly<Record<string, string | number>>;
 
@@ -24,7 +24,7 @@ const LOGIN_KEY = `picket login ${location.pathname}`;
 const LOGIN_REVOKED = 'Your user and password no longer match any ACL.';
 
 export const authorization = signal(storage()?.getItem(LOGIN_KEY) ?? null);
-export const me = signal<CurrentUser>({ user: null, isWritable: false });
+export const currentUser = signal<CurrentUser>({ user: null, isWritable: false });
 /** Set if the server, rather than the user, ended the login. */
 export const logoutReason = signal<string | null>(null);
 /** Incremented to reload everything on screen. */
@@ -34,21 +34,21 @@ export function refresh(): void {
   revision.value += 1;
 }
 
-export async function get<T>(call: string, query: Query = {}, signal?: AbortSignal): Promise<T> {
-  return await (await request(call, query, { signal: signal ?? null })).json();
+export async function get<T>(endpoint: string, query: Query = {}, signal?: AbortSignal): Promise<T> {
+  return await (await request(endpoint, query, { signal: signal ?? null })).json();
 }
 
-export async function put<T>(call: string, query: Query, body: unknown = {}): Promise<T> {
-  return await (await request(call, query, { method: 'PUT', body: JSON.stringify(body) })).json();
+export async function put<T>(endpoint: string, query: Query, body: unknown = {}): Promise<T> {
+  return await (await request(endpoint, query, { method: 'PUT', body: JSON.stringify(body) })).json();
 }
 
-export async function remove(call: string, query: Query): Promise<void> {
-  await request(call, query, { method: 'DELETE' });
+export async function remove(endpoint: string, query: Query): Promise<void> {
+  await request(endpoint, query, { method: 'DELETE' });
 }
 
 export async function logIn(user: string, password: string): Promise<void> {
-  const login = `Basic ${base64Of(utf8Of(`${user}:${password}`))}`;
-  me.value = await (await request('me', {}, {}, login)).json();
+  const login = `Basic ${encodeBase64(encodeUtf8(`${user}:${password}`))}`;
+  currentUser.value = await (await request('me', {}, {}, login)).json();
   storage()?.setItem(LOGIN_KEY, login);
   authorization.value = login;
   logoutReason.value = null;
@@ -58,22 +58,22 @@ export function logOut(): void {
   storage()?.removeItem(LOGIN_KEY);
   batch(() => {
     authorization.value = null;
-    me.value = { ...me.value, user: null };
+    currentUser.value = { ...currentUser.value, user: null };
   });
 }
 
 /** Throws ApiError with the server's error message. */
 export async function request(
-  call: string,
+  endpoint: string,
   query: Query,
   init: RequestInit,
   login = authorization.peek(),
 ): Promise<Response> {
   const search = new URLSearchParams(Object.entries(query).map(([key, it]) => [key, String(it)]));
   const headers = login === null ? {} : { Authorization: login };
-  const response = await fetch(`api/${call}?${search}`, { ...init, headers }).catch(() => {
-    const caveat = init.method === undefined ? '' : '; the change may or may not have been applied';
-    throw new ApiError(0, `The server is not responding${caveat}`);
+  const response = await fetch(`api/${endpoint}?${search}`, { ...init, headers }).catch(() => {
+    const suffix = init.method === undefined ? '' : '; the change may or may not have been applied';
+    throw new ApiError(0, `The server is not responding${suffix}`);
   });
   if (response.ok) return response;
   const { error } = await response.json().catch(() => ({}));

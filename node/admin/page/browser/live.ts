@@ -2,7 +2,7 @@
 import { batch, signal } from '@preact/signals';
 import { useLayoutEffect } from 'preact/hooks';
 import type { BoardsResponse, CurrentUser, LiveMessage, LiveZnode } from '../api-types.ts';
-import { get, me, revision } from './api.ts';
+import { get, currentUser, revision } from './api.ts';
 import { subscribe } from './stream.ts';
 
 /** The server sends board state every five seconds. */
@@ -45,11 +45,11 @@ export function startLive(): void {
       query: path === null ? {} : { path },
       idleTimeoutMs: IDLE_TIMEOUT_MS,
       onConnect: async (signal) => {
-        me.value = await get<CurrentUser>('me', {}, signal);
+        currentUser.value = await get<CurrentUser>('me', {}, signal);
       },
       onEvent: (_name, json) => applyMessage(JSON.parse(json)),
-      onLost: (why) => {
-        outage.value = why;
+      onLost: (reason) => {
+        outage.value = reason;
       },
     };
   });

@@ -9,7 +9,7 @@ import { logoutReason } from './api.ts';
 import { ensembleHealth } from './boards/health.ts';
 import { boards, outage, startLive } from './live.ts';
 import { Dialogs } from './parts/dialog.tsx';
-import { sentence } from './parts/format.ts';
+import { toSentence } from './parts/format.ts';
 import { Account } from './parts/login.tsx';
 import { linkTo, route } from './route.ts';
 import { VIEWS } from './views.ts';
@@ -40,7 +40,7 @@ function App(): VNode {
       </header>
       {outage.value !== null && (
         <p class="outage" role="alert">
-          {sentence(outage.value)} This view may be out of date. Reconnecting…
+          {toSentence(outage.value)} This view may be out of date. Reconnecting…
         </p>
       )}
       <main ref={main} tabIndex={-1}>

@@ -19,10 +19,10 @@ export function linkTo(view: string, path = '/', search = ''): string {
 
 function currentRoute(): Route {
   const [, view = '', path = '', search = ''] = /^#\/(\w*)([^?]*)\??(.*)/.exec(location.hash) ?? [];
-  return { view, path: decoded(path).replace(/\/$/, '') || '/', search: decoded(search) };
+  return { view, path: decodeLeniently(path).replace(/\/$/, '') || '/', search: decodeLeniently(search) };
 }
 
-function decoded(text: string): string {
+function decodeLeniently(text: string): string {
   try {
     return decodeURIComponent(text);
   } catch {

@@ -22,10 +22,10 @@ document.addEventListener('visibilitychange', () => {
   isVisible.value = !document.hidden;
 });
 
-/** Reconnects after a login, or when a signal read by `streamOf` changes. Returns a disposer. */
-export function subscribe(streamOf: () => Stream): () => void {
+/** Reconnects after a login, or when a signal read by `createStream` changes. Returns a disposer. */
+export function subscribe(createStream: () => Stream): () => void {
   return effect(() => {
-    const [stream] = [streamOf(), authorization.value];
+    const [stream] = [createStream(), authorization.value];
     if (!isVisible.value) return;
     const controller = new AbortController();
     queueMicrotask(() => void stayConnected(stream, controller.signal));
@@ -33,33 +33,33 @@ export function subscribe(streamOf: () => Stream): () => void {
   });
 }
 
-async function stayConnected(stream: Stream, cancelled: AbortSignal): Promise<void> {
-  while (!cancelled.aborted) {
-    const problem = await listen(stream, cancelled).catch((error: unknown) => error);
-    if (cancelled.aborted) return;
-    stream.onLost(problem instanceof ApiError ? problem.message : 'The server is not responding');
+async function stayConnected(stream: Stream, cancelSignal: AbortSignal): Promise<void> {
+  while (!cancelSignal.aborted) {
+    const failure = await listen(stream, cancelSignal).catch((error: unknown) => error);
+    if (cancelSignal.aborted) return;
+    stream.onLost(failure instanceof ApiError ? failure.message : 'The server is not responding');
     await new Promise((resolve) => setTimeout(resolve, RETRY_MS));
   }
 }
 
-async function listen(stream: Stream, cancelled: AbortSignal): Promise<void> {
+async function listen(stream: Stream, cancelSignal: AbortSignal): Promise<void> {
   const { call, query, idleTimeoutMs, onConnect, onEvent } = stream;
   const attempt = new AbortController();
   const { signal } = attempt;
   const abort = (): void => attempt.abort();
-  cancelled.addEventListener('abort', abort, { signal });
+  cancelSignal.addEventListener('abort', abort, { signal });
   let watchdog = setTimeout(abort, idleTimeoutMs);
   try {
     const [{ body }] = await Promise.all([request(call, query, { signal }), onConnect?.(signal)]);
     const reader = body?.pipeThrough(new TextDecoderStream()).getReader();
-    let [rest, name] = ['', ''];
+    let [partialLine, name] = ['', ''];
     for (let part = await reader?.read(); part?.done === false; part = await reader?.read()) {
       if (signal.aborted) return;
       clearTimeout(watchdog);
       watchdog = setTimeout(abort, idleTimeoutMs);
       const lines = part.value.split('\n');
-      lines[0] = rest + lines[0];
-      rest = lines.pop() ?? '';
+      lines[0] = partialLine + lines[0];
+      partialLine = lines.pop() ?? '';
       for (const line of lines) {
         if (line.startsWith('event: ')) name = line.slice('event: '.length);
         if (line.startsWith('data: ')) onEvent(name, line.slice('data: '.length));

@@ -22,17 +22,17 @@ interface Sized {
 }
 
 export async function writeAll(call: ApiCall, ops: readonly MultiOp[]): Promise<void> {
-  let done = 0;
-  for (const batch of batchesOf(call, ops)) {
+  let writtenCount = 0;
+  for (const batch of splitIntoBatches(call, ops)) {
     try {
       await call.client.multi(batch);
     } catch (error) {
       const httpError = error instanceof ZooKeeperError ? toHttpError(error) : error;
-      if (done === 0 || !(httpError instanceof HttpError)) throw httpError;
-      const progress = `Only the first ${done} of ${ops.length} znodes were processed.`;
+      if (writtenCount === 0 || !(httpError instanceof HttpError)) throw httpError;
+      const progress = `Only the first ${writtenCount} of ${ops.length} znodes were processed.`;
       throw new HttpError(httpError.status, `${progress} ${httpError.message}`);
     }
-    done += batch.length;
+    writtenCount += batch.length;
   }
 }
 
@@ -45,7 +45,7 @@ export function checkRequestSize(call: ApiCall, { path, data, acl }: Sized): num
   throw new HttpError(413, `Writing ${path} needs ${bytes} bytes; jute.maxbuffer is ${bytesMax}.`);
 }
 
-function batchesOf(call: ApiCall, ops: readonly MultiOp[]): MultiOp[][] {
+function splitIntoBatches(call: ApiCall, ops: readonly MultiOp[]): MultiOp[][] {
   const batches: MultiOp[][] = [];
   let bytesLeft = 0;
   for (const op of ops) {

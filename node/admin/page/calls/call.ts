@@ -12,7 +12,7 @@ import type { LiveStreams } from '../live.ts';
 import { AccessChecker } from '../queries/access-checker.ts';
 import { treeStateOf } from '../queries/boards.ts';
 import { runScan, type Scan, STEP_UNITS } from '../queries/scan.ts';
-import { checkedPath, fieldsOf, type JsonFields } from './values.ts';
+import { parsePath, parseFields, type JsonFields } from './values.ts';
 
 /** Shared by all requests to this server. */
 export interface WebUiState extends WebUiDependencies {
@@ -41,12 +41,12 @@ export class ApiCall {
   }
 
   get path(): string {
-    return checkedPath(this.text('path'), 'path');
+    return parsePath(this.requireParam('path'), 'path');
   }
 
   /** Rejects ZooKeeper's wildcard -1: every write from the web UI is conditional. */
   get version(): number {
-    const text = this.text('version');
+    const text = this.requireParam('version');
     if (text === String(Number(text) | 0) && text !== '-1') return Number(text);
     throw new HttpError(400, 'The parameter version must be the version that was read.');
   }
@@ -59,40 +59,40 @@ export class ApiCall {
 
   get client(): InProcessClient {
     this.checkServing();
-    return this.ui.inner.clientFor(this.caller);
+    return this.ui.inProcessClients.clientFor(this.caller);
   }
 
-  text(name: string): string {
+  requireParam(name: string): string {
     const text = this.query.get(name) ?? '';
     if (text === '') throw new HttpError(400, `The parameter ${name} is missing.`);
     return text;
   }
 
-  async body(...known: string[]): Promise<JsonFields> {
-    return fieldsOf(await this.exchange.jsonBody(WEB_UI_LIMITS.subtreeBytesMax), 'The body', known);
+  async body(...allowedKeys: string[]): Promise<JsonFields> {
+    return parseFields(await this.exchange.jsonBody(WEB_UI_LIMITS.subtreeBytesMax), 'The body', allowedKeys);
   }
 
   /** The result is valid until the next `await`. Like `exists`, this checks no ACL. */
-  existing(path: string): Znode {
+  requireZnode(path: string): Znode {
     const node = this.tree.get(path);
     if (node === undefined) throw new HttpError(404, `The znode ${path} does not exist.`);
     return node;
   }
 
-  readable(path: string): Znode {
-    const node = this.existing(path);
-    if (this.access.mayRead(node.acl)) return node;
+  requireReadable(path: string): Znode {
+    const node = this.requireZnode(path);
+    if (this.access.canRead(node.acl)) return node;
     throw new HttpError(403, `Permission denied for ${path}; log in as a user with read access.`);
   }
 
   /** Aborts if the caller disconnects. `size` is the estimated number of work units. */
-  scan<T>(size: number, scanOf: (tree: DataTree) => Scan<T>): Promise<T> {
+  scan<T>(size: number, createScan: (tree: DataTree) => Scan<T>): Promise<T> {
     const { tree, exchange, ui } = this;
     const check = (): void => {
       if (!exchange.isClosed && ui.runtime.replica.tree === tree) return;
       throw new HttpError(503, 'This server loaded a new tree from its leader; try again.');
     };
-    const run = (): Promise<T> => runScan(ui.runtime.clients.slices, scanOf(tree), size, check);
+    const run = (): Promise<T> => runScan(ui.runtime.clients.slices, createScan(tree), size, check);
     return size <= STEP_UNITS ? run() : this.runLimited('scans', run);
   }
 

@@ -15,7 +15,7 @@ import type { RecordedChange } from '../memory/change-log.ts';
 import { ChangeHistory, idOf, withoutSelfRegistrations } from '../queries/history.ts';
 import { writeAll } from './batches.ts';
 import type { ApiCall } from './call.ts';
-import { contentOf, entriesOf } from './values.ts';
+import { encodeContent, encodeAcl } from './values.ts';
 import { checkNoLockout } from './write.ts';
 
 /** Deletes by one session at most this far apart count as one recursive delete. */
@@ -31,52 +31,52 @@ interface ChangeContext {
   readonly node: Znode | undefined;
 }
 
-export function getChanges({ tree, ui: page, access: rights, path }: ApiCall): Changes {
+export function getChanges({ tree, ui, access, path }: ApiCall): Changes {
   const changes: Change[] = [];
-  const visible = new ChangeHistory(tree, page.changes).visible(rights, path);
+  const visible = new ChangeHistory(tree, ui.changes).filterVisible(access, path);
   for (const change of withoutSelfRegistrations(visible, path)) {
     if (changes.length === WEB_UI_LIMITS.rowsMax) return { changes, hasMore: true };
-    changes.push(summaryOf(change));
+    changes.push(summarize(change));
   }
   return { changes, hasMore: false };
 }
 
 export function getChange(call: ApiCall): ChangeDetail {
-  const found = find(call);
-  const { change, later, node } = found;
+  const context = findChange(call);
+  const { change, later: laterChanges, node } = context;
   const { kind } = change;
-  const replacing = kind === 'acl' ? 'acl' : 'data';
-  const next = later.find((each) => each.kind === replacing || each.kind === 'deleted');
+  const supersedingKind = kind === 'acl' ? 'acl' : 'data';
+  const next = laterChanges.find((each) => each.kind === supersedingKind || each.kind === 'deleted');
   const acls = [change.oldAcl, next?.oldAcl, node?.acl];
-  const isAdmin = acls.every((acl) => !acl || call.access.may(acl, Perms.admin));
+  const isAdmin = acls.every((acl) => !acl || call.access.allows(acl, Perms.admin));
   /** The values before the given change, or the current values if none is given. */
-  const valuesOf = (before?: RecordedChange): Values => {
+  const valuesBefore = (before?: RecordedChange): Values => {
     if (kind !== 'acl') {
-      return contentOf(before ? call.ui.changes.oldData(before) : (node?.dataView ?? null));
+      return encodeContent(before ? call.ui.changes.oldData(before) : (node?.dataView ?? null));
     }
     const acl = before?.oldAcl ?? node?.acl ?? [];
-    return { acl: entriesOf(isAdmin ? acl : maskDigest(acl)) };
+    return { acl: encodeAcl(isAdmin ? acl : maskDigest(acl)) };
   };
-  const below = kind === 'deleted' ? deletedBelow(call, found) : [];
+  const below = kind === 'deleted' ? findDeletedDescendants(call, context) : [];
   return {
-    ...summaryOf(change),
-    before: kind === 'created' ? null : valuesOf(change),
-    after: kind === 'deleted' ? null : valuesOf(next),
-    now: node === undefined ? null : valuesOf(),
+    ...summarize(change),
+    before: kind === 'created' ? null : valuesBefore(change),
+    after: kind === 'deleted' ? null : valuesBefore(next),
+    now: node === undefined ? null : valuesBefore(),
     isSuperseded: kind !== 'deleted' && next !== undefined,
     version: (kind === 'acl' ? node?.aversion : node?.version) ?? 0,
     below: below.length,
-    isPartial: kind === 'deleted' && isNearEvicted(call, found.history, below.at(-1) ?? change),
-    obstacle: undoBlocker(call, found),
+    isPartial: kind === 'deleted' && isNearEvicted(call, context.history, below.at(-1) ?? change),
+    obstacle: undoBlocker(call, context),
   };
 }
 
 export async function undo(call: ApiCall): Promise<void> {
   const { version } = call;
-  const found = find(call);
-  const obstacle = undoBlocker(call, found);
+  const context = findChange(call);
+  const obstacle = undoBlocker(call, context);
   if (obstacle !== null) throw new HttpError(409, obstacle);
-  const { change } = found;
+  const { change } = context;
   const { path, kind, oldAcl } = change;
   if (kind === 'acl') {
     checkNoLockout(call, oldAcl ?? []);
@@ -86,37 +86,37 @@ export async function undo(call: ApiCall): Promise<void> {
     const data = call.ui.changes.oldData(change);
     await writeAll(call, [{ type: OpCode.setData, path, data, version }]);
   } else {
-    const below = deletedBelow(call, found);
+    const below = findDeletedDescendants(call, context);
     // On a busy tree, changes can be evicted between the preview and the undo.
     if (below.length < Number(call.query.get('below'))) {
-      const left = `now has only ${below.length} of the deleted descendants`;
-      throw new HttpError(409, `Nothing was undone: the history ${left}.`);
+      const detail = `now has only ${below.length} of the deleted descendants`;
+      throw new HttpError(409, `Nothing was undone: the history ${detail}.`);
     }
-    const creates = [change, ...below].map((each) => createOf(call, each));
+    const creates = [change, ...below].map((each) => buildCreateRequest(call, each));
     await writeAll(call, creates);
   }
 }
 
-function summaryOf(change: RecordedChange): Change {
+function summarize(change: RecordedChange): Change {
   const { kind, path, timeMs, zxid, session } = change;
   return { id: idOf(change), kind, path, timeMs, zxid: formatZxid(zxid), session: String(session) };
 }
 
 /** A change that the caller may not see gets the same response as an evicted one. */
-function find(call: ApiCall): ChangeContext {
-  const { tree, access: rights, path } = call;
-  const id = call.text('id');
+function findChange(call: ApiCall): ChangeContext {
+  const { tree, access, path } = call;
+  const id = call.requireParam('id');
   const history = new ChangeHistory(tree, call.ui.changes);
-  const named = history.changes.filter((each) => each.path === path && idOf(each) === id);
-  const [change] = history.visible(rights, path, named);
+  const matches = history.changes.filter((each) => each.path === path && idOf(each) === id);
+  const [change] = history.filterVisible(access, path, matches);
   if (change === undefined) {
     throw new HttpError(404, 'That change is no longer in the history, or you may not see it.');
   }
-  const later = history.changes.filter((each) => each.serial > change.serial && each.path === path);
-  return { change, history, later: later.reverse(), node: tree.get(path) };
+  const laterChanges = history.changes.filter((each) => each.serial > change.serial && each.path === path);
+  return { change, history, later: laterChanges.reverse(), node: tree.get(path) };
 }
 
-function undoBlocker({ tree }: ApiCall, { change, later, node }: ChangeContext): string | null {
+function undoBlocker({ tree }: ApiCall, { change, later: laterChanges, node }: ChangeContext): string | null {
   const { kind, path } = change;
   if (kind === 'deleted') {
     if (isEphemeral(change)) return 'The znode was ephemeral: only its client can recreate it.';
@@ -126,7 +126,7 @@ function undoBlocker({ tree }: ApiCall, { change, later, node }: ChangeContext):
       ? null
       : `Its parent was also deleted: undo the delete of ${parent} first.`;
   }
-  if (node === undefined || later.some((each) => each.kind === 'deleted')) {
+  if (node === undefined || laterChanges.some((each) => each.kind === 'deleted')) {
     return 'The znode has since been deleted.';
   }
   if (kind !== 'created') return null;
@@ -135,14 +135,14 @@ function undoBlocker({ tree }: ApiCall, { change, later, node }: ChangeContext):
 }
 
 /** The descendants that were deleted together with a znode, parents first. */
-function deletedBelow(
-  { access: rights }: ApiCall,
+function findDeletedDescendants(
+  { access }: ApiCall,
   { change, history }: ChangeContext,
 ): RecordedChange[] {
   const below: RecordedChange[] = [];
   const paths = new Set([change.path]);
   let lastMs = change.timeMs;
-  for (const each of history.visible(rights, change.path)) {
+  for (const each of history.filterVisible(access, change.path)) {
     if (each.serial >= change.serial || !each.session.equals(change.session)) continue;
     if (each.kind !== 'deleted' || lastMs - each.timeMs > RECURSIVE_DELETE_GAP_MS) break;
     lastMs = each.timeMs;
@@ -155,22 +155,22 @@ function deletedBelow(
 
 /** Whether changes from shortly before this one may have been evicted. */
 function isNearEvicted(
-  { ui: page }: ApiCall,
+  { ui }: ApiCall,
   history: ChangeHistory,
   { timeMs }: RecordedChange,
 ): boolean {
   const oldestMs = history.changes.at(-1)?.timeMs ?? timeMs;
-  return page.changes.hasEvicted && timeMs - oldestMs <= RECURSIVE_DELETE_GAP_MS;
+  return ui.changes.hasEvicted && timeMs - oldestMs <= RECURSIVE_DELETE_GAP_MS;
 }
 
-function createOf({ ui: page }: ApiCall, change: RecordedChange): CreateRequest {
+function buildCreateRequest({ ui }: ApiCall, change: RecordedChange): CreateRequest {
   const { path, owner, oldAcl } = change;
   const kind = ownerKind(owner);
   const mode =
     kind === 'ttl'
       ? { flags: CreateMode.persistentWithTtl, ttlMs: ttlOf(owner) }
       : { flags: kind === 'container' ? CreateMode.container : CreateMode.persistent };
-  const data = page.changes.oldData(change);
+  const data = ui.changes.oldData(change);
   return createRequest(OpCode.create, path, data, { ...mode, acl: oldAcl ?? [] });
 }
 

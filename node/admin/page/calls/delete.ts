@@ -16,16 +16,16 @@ import { walkSubtree } from './subtree-walk.ts';
 
 export function countSubtree(call: ApiCall): Promise<SubtreeCount> {
   return call.runLimited('subtrees', async () => {
-    const { ops, ...plan } = await planOf(call);
+    const { ops, ...plan } = await planDelete(call);
     return { count: ops.length, ...plan };
   });
 }
 
 export function deleteSubtree(call: ApiCall): Promise<void> {
-  const counted = call.text('zxid');
+  const countedZxid = call.requireParam('zxid');
   return call.runLimited('subtrees', async () => {
-    const { ops, zxid } = await planOf(call);
-    if (zxid === counted) return await writeAll(call, ops);
+    const { ops, zxid } = await planDelete(call);
+    if (zxid === countedZxid) return await writeAll(call, ops);
     throw new HttpError(409, 'Nothing was deleted: the subtree has changed since it was counted.');
   });
 }
@@ -35,7 +35,7 @@ interface Plan extends Omit<SubtreeCount, 'count'> {
   readonly ops: readonly DeleteRequest[];
 }
 
-async function planOf(call: ApiCall): Promise<Plan> {
+async function planDelete(call: ApiCall): Promise<Plan> {
   if (SPECIAL_PATHS.includes(call.path)) {
     throw new HttpError(400, `The znode ${call.path} is internal and cannot be deleted.`);
   }
@@ -44,14 +44,14 @@ async function planOf(call: ApiCall): Promise<Plan> {
   const { changes } = call.ui;
   let zxid = 0;
   let bytes = 0;
-  let mayRebuild = true;
+  let canRecreate = true;
   const login = call.caller.isSuper
     ? undefined
     : call.caller.ids.find((it) => it.scheme === 'digest');
   let loginUses = 0;
   await walkSubtree(call, 'use deleteall in picket cli', (node, isReadable) => {
     const { path, version } = node;
-    if (!isReadable || !call.access.may(node.parent.acl, Perms.delete)) {
+    if (!isReadable || !call.access.allows(node.parent.acl, Perms.delete)) {
       const verb = isReadable ? 'delete' : 'read';
       throw new HttpError(403, `Nothing was deleted: you lack permission to ${verb} ${path}.`);
     }
@@ -59,11 +59,11 @@ async function planOf(call: ApiCall): Promise<Plan> {
     if (node.isEphemeral) ephemerals.push(path);
     zxid = Math.max(zxid, node.mzxid, node.pzxid);
     bytes += changes.sizeOf(path, node.dataLength, node.acl);
-    mayRebuild &&= call.access.may(node.parent.acl, Perms.create);
+    canRecreate &&= call.access.allows(node.parent.acl, Perms.create);
     if (login !== undefined && containsDigest(node.acl, login.id)) loginUses += 1;
     return true;
   });
-  const isUndoable = mayRebuild && changes.canHold(ops.length, bytes);
-  const endsLogin = loginUses > 0 && loginUses >= call.tree.usesOfDigest(login?.id ?? '');
+  const isUndoable = canRecreate && changes.canHold(ops.length, bytes);
+  const endsLogin = loginUses > 0 && loginUses >= call.tree.countDigestUses(login?.id ?? '');
   return { ops: ops.reverse(), ephemerals, isUndoable, endsLogin, zxid: formatZxid(zxid) };
 }

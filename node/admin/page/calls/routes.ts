@@ -1,7 +1,7 @@
 /** The routes under `api/`, by name and method. docs/web-ui-api.md describes each. */
 import { HttpError } from '../../../http/http-error.ts';
 import type { CurrentUser } from '../api-types.ts';
-import { boardsOf } from '../queries/boards.ts';
+import { buildBoardsResponse } from '../queries/boards.ts';
 import type { ApiCall } from './call.ts';
 import { getChange, getChanges, undo } from './changes.ts';
 import { countSubtree, deleteSubtree } from './delete.ts';
@@ -14,8 +14,8 @@ type RouteTable = Readonly<Record<string, Readonly<Record<string, (call: ApiCall
 
 export const API_ROUTES: RouteTable = {
   me: { GET: getMe },
-  boards: { GET: ({ ui: page }) => boardsOf(page.runtime, page.view()) },
-  events: { GET: ({ ui: page }) => ({ events: page.events.newestFirst() }) },
+  boards: { GET: ({ ui }) => buildBoardsResponse(ui.runtime, ui.view()) },
+  events: { GET: ({ ui }) => ({ events: ui.events.newestFirst() }) },
   live: { GET: openStream },
   znode: { GET: getZnode, PUT: createZnode },
   children: { GET: getChildren },
@@ -27,22 +27,22 @@ export const API_ROUTES: RouteTable = {
   changes: { GET: getChanges },
   change: { GET: getChange },
   undo: { PUT: undo },
-  registry: { GET: followRegistry },
+  registry: { GET: streamRegistry },
 };
 
-function getMe({ caller, ui: page }: ApiCall): CurrentUser {
-  return { user: caller.user, isWritable: page.runtime.config.http.admin?.page !== 'read' };
+function getMe({ caller, ui }: ApiCall): CurrentUser {
+  return { user: caller.user, isWritable: ui.runtime.config.http.admin?.page !== 'read' };
 }
 
 /** An invalid path is treated as a missing znode, so the stream still delivers board state. */
-function openStream({ exchange, ui: page, access: rights, query }: ApiCall): void {
-  page.live.add(exchange.events(), rights, query.get('path') || null);
+function openStream({ exchange, ui, access, query }: ApiCall): void {
+  ui.live.add(exchange.events(), access, query.get('path') || null);
 }
 
 /** Replaces the registry's 413 message, whose advice does not apply to the web UI. */
-async function followRegistry({ ui: page, exchange }: ApiCall): Promise<void> {
+async function streamRegistry({ ui, exchange }: ApiCall): Promise<void> {
   try {
-    await page.registry.live(exchange);
+    await ui.registry.streamChanges(exchange);
   } catch (error) {
     if (!(error instanceof HttpError) || error.status !== 413) throw error;
     throw new HttpError(413, 'The registry is too large to show; open /ISoS in the Tree tab.');

@@ -17,24 +17,24 @@ export function walkSubtree(
   visit: (node: Znode, isReadable: boolean) => boolean,
 ): Promise<void> {
   const paths = [call.path];
-  const count = 1 + call.readable(call.path).descendants;
-  const tooLarge = (what: string): HttpError => {
-    return new HttpError(413, `This subtree is too large for the web UI (${what}); ${remedy}.`);
+  const count = 1 + call.requireReadable(call.path).descendants;
+  const tooLargeError = (detail: string): HttpError => {
+    return new HttpError(413, `This subtree is too large for the web UI (${detail}); ${remedy}.`);
   };
-  if (count > subtreeZnodesMax) throw tooLarge(`${count} znodes, limit ${subtreeZnodesMax}`);
+  if (count > subtreeZnodesMax) throw tooLargeError(`${count} znodes, limit ${subtreeZnodesMax}`);
 
   function* walk(tree: DataTree): Scan<void> {
     let chars = 0;
     for (const path of paths) {
       const node = tree.get(path);
       if (node === undefined) continue;
-      const isReadable = call.access.mayRead(node.acl);
+      const isReadable = call.access.canRead(node.acl);
       if (visit(node, isReadable) && isReadable) {
         for (const { name } of node.children()) {
           chars += path.length + name.length;
-          if (chars > subtreeBytesMax) throw tooLarge(`over ${subtreeBytesMax} bytes of paths`);
+          if (chars > subtreeBytesMax) throw tooLargeError(`over ${subtreeBytesMax} bytes of paths`);
           if (paths.push(childPath(path, name)) > subtreeZnodesMax)
-            throw tooLarge('it grew during the scan');
+            throw tooLargeError('it grew during the scan');
         }
       }
       const bytes = path.length + node.dataLength;

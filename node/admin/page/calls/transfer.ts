@@ -19,7 +19,7 @@ import { BYTES_PER_UNIT, type Scan } from '../queries/scan.ts';
 import { checkRequestSize, writeAll } from './batches.ts';
 import type { ApiCall } from './call.ts';
 import { walkSubtree } from './subtree-walk.ts';
-import { checkedPath, contentOf, entriesOf, fieldsOf, parseAcl, parseData } from './values.ts';
+import { parsePath, encodeContent, encodeAcl, parseFields, parseAcl, parseData } from './values.ts';
 
 const { subtreeBytesMax, subtreeZnodesMax } = WEB_UI_LIMITS;
 const REMEDY = 'export it in parts, or back up the whole tree';
@@ -40,12 +40,12 @@ export function exportSubtree(call: ApiCall): Promise<Export> {
         skipped.push(path);
         return false;
       }
-      const isPlain = acl === OPEN_ACL_UNSAFE && (znodes.length === 0 || node.parent.acl === acl);
+      const hasDefaultAcl = acl === OPEN_ACL_UNSAFE && (znodes.length === 0 || node.parent.acl === acl);
       const znode: ExportedZnode = {
         path: path.slice(prefixLength),
-        ...contentOf(node.dataView),
+        ...encodeContent(node.dataView),
         ...(owner === 'container' ? { isContainer: true } : {}),
-        ...(isPlain ? {} : { acl: entriesOf(exportedAcl(call, acl)) }),
+        ...(hasDefaultAcl ? {} : { acl: encodeAcl(exportedAcl(call, acl)) }),
       };
       znodes.push(znode);
       bytes += Buffer.byteLength(JSON.stringify(znode)) + 1;
@@ -57,8 +57,8 @@ export function exportSubtree(call: ApiCall): Promise<Export> {
 }
 
 /** Exporting hashes needs ADMIN. Otherwise digest ids become `auth`, meaning the importing user. */
-function exportedAcl({ access: rights }: ApiCall, acl: AclList): AclList {
-  if (rights.may(acl, Perms.admin)) return acl;
+function exportedAcl({ access }: ApiCall, acl: AclList): AclList {
+  if (access.allows(acl, Perms.admin)) return acl;
   return acl.map((it) =>
     it.id.scheme === 'digest' ? { ...it, id: { scheme: 'auth', id: '' } } : it,
   );
@@ -72,10 +72,10 @@ export async function importSubtree(call: ApiCall): Promise<ImportPlan> {
   }
   return await call.runLimited('subtrees', async () => {
     const size = znodes.length * WorkUnits.znode;
-    const { ops, plan } = await call.scan(size, () => planOf(call, znodes));
-    const agreed = call.query.get('plan');
-    if (agreed === plan) await writeAll(call, ops);
-    else if (agreed !== null) {
+    const { ops, plan } = await call.scan(size, () => planImport(call, znodes));
+    const approvedPlan = call.query.get('plan');
+    if (approvedPlan === plan) await writeAll(call, ops);
+    else if (approvedPlan !== null) {
       throw new HttpError(409, 'Nothing was imported: the tree has changed since the review.');
     }
     const changed = ops.filter(({ type }) => type === OpCode.setData).map(({ path }) => path);
@@ -84,32 +84,32 @@ export async function importSubtree(call: ApiCall): Promise<ImportPlan> {
   });
 }
 
-function* planOf(
+function* planImport(
   call: ApiCall,
   znodes: readonly unknown[],
 ): Scan<{ ops: MultiOp[]; plan: string }> {
   const ops: MultiOp[] = [];
   const hash = createHash('sha256');
   const acls = new Map<string, AclList>();
-  let written = 0;
+  let writtenBytes = 0;
   for (const [index, value] of znodes.entries()) {
-    const { path, data, flags, acl: given } = parseZnode(call, value, `znodes[${index}]`);
+    const { path, data, flags, acl: importedAcl } = parseZnode(call, value, `znodes[${index}]`);
     if (acls.has(path)) throw new HttpError(400, `znodes[${index}] repeats the path ${path}.`);
-    const node = call.tree.get(path) && call.readable(path);
-    const parentAcl = acls.get(parentOf(path)) ?? call.existing(parentOf(path)).acl;
-    const acl = node?.acl ?? given ?? parentAcl;
+    const node = call.tree.get(path) && call.requireReadable(path);
+    const parentAcl = acls.get(parentOf(path)) ?? call.requireZnode(parentOf(path)).acl;
+    const acl = node?.acl ?? importedAcl ?? parentAcl;
     acls.set(path, acl);
     if (node === undefined) {
-      if (!call.access.may(parentAcl, Perms.create)) throw forbidden('create', path);
+      if (!call.access.allows(parentAcl, Perms.create)) throw forbiddenError('create', path);
       ops.push(createRequest(OpCode.create, path, data, { acl, flags }));
     } else if (Buffer.compare(node.dataView ?? EMPTY, data ?? EMPTY) !== 0) {
-      if (!call.access.may(acl, Perms.write)) throw forbidden('change', path);
+      if (!call.access.allows(acl, Perms.write)) throw forbiddenError('change', path);
       ops.push({ type: OpCode.setData, path, data, version: node.version });
     }
     hash.update(`${path}\n${node?.mzxid}\n`);
     const bytes = checkRequestSize(call, { path, data, acl });
-    written += bytes;
-    if (written > WRITTEN_BYTES_MAX) {
+    writtenBytes += bytes;
+    if (writtenBytes > WRITTEN_BYTES_MAX) {
       throw new HttpError(413, `The import exceeds ${WRITTEN_BYTES_MAX} bytes; split it.`);
     }
     yield 4 * WorkUnits.znode + bytes / BYTES_PER_UNIT;
@@ -127,9 +127,9 @@ interface Imported {
 }
 
 function parseZnode(call: ApiCall, value: unknown, field: string): Imported {
-  const fields = fieldsOf(value, field, ['path', 'text', 'base64', 'isContainer', 'acl']);
-  const { path: below, isContainer, acl: entries } = fields;
-  if (typeof below !== 'string' || below.startsWith('/')) {
+  const fields = parseFields(value, field, ['path', 'text', 'base64', 'isContainer', 'acl']);
+  const { path: relativePath, isContainer, acl: entries } = fields;
+  if (typeof relativePath !== 'string' || relativePath.startsWith('/')) {
     throw new HttpError(400, `${field}.path must be relative, like "a/b", or "" for the root.`);
   }
   const acl =
@@ -140,13 +140,13 @@ function parseZnode(call: ApiCall, value: unknown, field: string): Imported {
     throw new HttpError(400, `${field}.acl needs entries for world:anyone, an ip or a digest id.`);
   }
   return {
-    path: below === '' ? call.path : checkedPath(childPath(call.path, below), `${field}.path`),
+    path: relativePath === '' ? call.path : parsePath(childPath(call.path, relativePath), `${field}.path`),
     data: parseData(fields, field),
     flags: isContainer === true ? CreateMode.container : CreateMode.persistent,
     acl,
   };
 }
 
-function forbidden(verb: string, path: string): HttpError {
+function forbiddenError(verb: string, path: string): HttpError {
   return new HttpError(403, `Nothing was imported: you lack permission to ${verb} ${path}.`);
 }

@@ -4,34 +4,34 @@ import { type AclList, Perms } from '../../../core/tree/acl/acl.ts';
 import { PATH_LENGTH_MAX, validatePath } from '../../../core/tree/path.ts';
 import type { Data } from '../../../core/tree/txn.ts';
 import { HttpError } from '../../../http/http-error.ts';
-import { digestOf } from '../../../sessions/authentication.ts';
+import { computeAuthDigest } from '../../../sessions/authentication.ts';
 import type { AclEntry, Content } from '../api-types.ts';
-import { textOf } from '../content.ts';
+import { decodeText } from '../content.ts';
 import { WEB_UI_LIMITS } from '../limits.ts';
 
 export type JsonFields = Readonly<Record<string, unknown>>;
 
 const ACL_KEYS = ['scheme', 'id', 'perms', 'password'];
 
-export function contentOf(data: Data): Content {
+export function encodeContent(data: Data): Content {
   if (data === null) return {};
-  const text = textOf(data);
+  const text = decodeText(data);
   return text === null ? { base64: Buffer.from(data).toString('base64') } : { text };
 }
 
-export function entriesOf(acl: AclList): AclEntry[] {
+export function encodeAcl(acl: AclList): AclEntry[] {
   return acl.map(({ id: { scheme, id }, perms }) => ({ scheme, id, perms }));
 }
 
 /** Rejects unknown fields: otherwise sending `data` instead of `text` would empty the znode. */
-export function fieldsOf(value: unknown, field: string, known: readonly string[]): JsonFields {
+export function parseFields(value: unknown, field: string, allowedKeys: readonly string[]): JsonFields {
   const isObject = typeof value === 'object' && value !== null && !Array.isArray(value);
-  if (isObject && Object.keys(value).every((name) => known.includes(name)))
+  if (isObject && Object.keys(value).every((name) => allowedKeys.includes(name)))
     return value as JsonFields;
-  throw new HttpError(400, `${field} must be an object with only the keys ${known.join(', ')}.`);
+  throw new HttpError(400, `${field} must be an object with only the keys ${allowedKeys.join(', ')}.`);
 }
 
-export function checkedPath(path: string, field: string): string {
+export function parsePath(path: string, field: string): string {
   const isLong = path.length > PATH_LENGTH_MAX;
   const problem = isLong
     ? `path has over ${PATH_LENGTH_MAX} characters`
@@ -58,7 +58,7 @@ export function parseAcl(value: unknown, field: string, algorithm: string | null
   }
   return value.map((entry: unknown, index) => {
     const name = `${field}[${index}]`;
-    const { scheme, id, perms, password } = fieldsOf(entry, name, ACL_KEYS);
+    const { scheme, id, perms, password } = parseFields(entry, name, ACL_KEYS);
     const isPerms = typeof perms === 'number' && (perms & Perms.all) === perms;
     if (typeof scheme !== 'string' || typeof id !== 'string' || !isPerms) {
       throw new HttpError(400, `${name} needs a scheme, an id, and perms from 0 to 31.`);
@@ -75,6 +75,6 @@ export function parseAcl(value: unknown, field: string, algorithm: string | null
         `${name}: a password needs scheme digest and a user without a colon.`,
       );
     }
-    return { perms, id: { scheme, id: digestOf(`${id}:${password}`, algorithm) } };
+    return { perms, id: { scheme, id: computeAuthDigest(`${id}:${password}`, algorithm) } };
   });
 }

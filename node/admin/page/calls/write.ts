@@ -14,7 +14,7 @@ import { parseAcl, parseData } from './values.ts';
 export async function createZnode(call: ApiCall): Promise<void> {
   const { path } = call;
   const data = parseData(await call.body('text', 'base64'), 'The body');
-  const { acl } = call.existing(parentOf(path));
+  const { acl } = call.requireZnode(parentOf(path));
   await writeAll(call, [createRequest(OpCode.create, path, data, { acl })]);
 }
 
@@ -36,8 +36,8 @@ export async function setAcl(call: ApiCall): Promise<void> {
   await call.client.setAcl(path, acl, version);
 }
 
-export function checkNoLockout({ access: rights }: ApiCall, acl: AclList): void {
-  if (rights.may(acl, Perms.read) && rights.may(acl, Perms.admin)) return;
+export function checkNoLockout({ access }: ApiCall, acl: AclList): void {
+  if (access.allows(acl, Perms.read) && access.allows(acl, Perms.admin)) return;
   const remedy = 'it needs an entry that lets you read the znode and change its ACL';
   throw new HttpError(400, `This ACL would lock you out; ${remedy}.`);
 }
@@ -45,6 +45,6 @@ export function checkNoLockout({ access: rights }: ApiCall, acl: AclList): void 
 /** A deleted and recreated znode can have the same version, so compare czxid too. */
 function checkSameZnode(call: ApiCall): void {
   const { path, query } = call;
-  if (!query.has('czxid') || query.get('czxid') === formatZxid(call.readable(path).czxid)) return;
+  if (!query.has('czxid') || query.get('czxid') === formatZxid(call.requireReadable(path).czxid)) return;
   throw new HttpError(409, `The znode ${path} was deleted and recreated; reload it.`);
 }

@@ -26,7 +26,7 @@ class Slot {
   owner: SessionId = NO_SESSION;
   /** The ACL that this change replaced or deleted; null for other kinds. */
   oldAcl: AclList | null = null;
-  dataAt = 0;
+  dataOffset = 0;
   /** -1 if the old data was null or the change did not affect the data. */
   dataLength = -1;
   bytes = 0;
@@ -41,9 +41,9 @@ export class ChangeLog implements ChangeRecorder {
   private readonly slots: Slot[] = [];
   private bytes = 0;
   private ring = new Uint8Array(0);
-  private ringAt = 0;
+  private ringOffset = 0;
   /** Cache: remeasuring a long ACL for each of many deleted znodes would block the event loop. */
-  private measured = { acl: OPEN_ACL_UNSAFE, bytes: aclBytes(OPEN_ACL_UNSAFE) };
+  private aclSizeCache = { acl: OPEN_ACL_UNSAFE, bytes: aclBytes(OPEN_ACL_UNSAFE) };
 
   constructor(
     countMax: number = WEB_UI_LIMITS.changesMax,
@@ -71,10 +71,10 @@ export class ChangeLog implements ChangeRecorder {
     slot.session = header.session;
     slot.owner = node.ephemeralOwner;
     slot.oldAcl = oldAcl;
-    slot.dataAt = this.ringAt;
+    slot.dataOffset = this.ringOffset;
     slot.dataLength = data?.length ?? -1;
     slot.bytes = bytes;
-    if (data !== null && data.length > 0) this.keep(data);
+    if (data !== null && data.length > 0) this.storeData(data);
     this.bytes += bytes;
     this.end += 1;
   }
@@ -103,21 +103,21 @@ export class ChangeLog implements ChangeRecorder {
   }
 
   /** A copy of the data that a change replaced or deleted. */
-  oldData({ dataAt, dataLength }: RecordedChange): Data {
+  oldData({ dataOffset, dataLength }: RecordedChange): Data {
     if (dataLength < 0) return null;
-    const head = this.ring.subarray(dataAt, dataAt + dataLength);
+    const head = this.ring.subarray(dataOffset, dataOffset + dataLength);
     return Buffer.concat([head, this.ring.subarray(0, dataLength - head.length)]);
   }
 
-  private keep(data: Uint8Array): void {
+  private storeData(data: Uint8Array): void {
     if (this.ring.length === 0) this.ring = new Uint8Array(this.bytesMax);
-    const bytesToEnd = this.bytesMax - this.ringAt;
-    if (data.length <= bytesToEnd) this.ring.set(data, this.ringAt);
+    const bytesToEnd = this.bytesMax - this.ringOffset;
+    if (data.length <= bytesToEnd) this.ring.set(data, this.ringOffset);
     else {
-      this.ring.set(data.subarray(0, bytesToEnd), this.ringAt);
+      this.ring.set(data.subarray(0, bytesToEnd), this.ringOffset);
       this.ring.set(data.subarray(bytesToEnd));
     }
-    this.ringAt = (this.ringAt + data.length) % this.bytesMax;
+    this.ringOffset = (this.ringOffset + data.length) % this.bytesMax;
   }
 
   private evictOldest(): void {
@@ -136,7 +136,7 @@ export class ChangeLog implements ChangeRecorder {
 
   private bytesOf(acl: AclList | null): number {
     if (acl === null) return 0;
-    if (acl !== this.measured.acl) this.measured = { acl, bytes: aclBytes(acl) };
-    return this.measured.bytes;
+    if (acl !== this.aclSizeCache.acl) this.aclSizeCache = { acl, bytes: aclBytes(acl) };
+    return this.aclSizeCache.bytes;
   }
 }

@@ -6,14 +6,14 @@
  */
 import type { BoardView, EnsembleView } from '../../../core/boards/board-report.ts';
 import type { Log } from '../../../core/log-sink.ts';
-import type { FaultMemory } from '../../../runtime/board/fault-memory.ts';
+import type { FaultStore } from '../../../runtime/board/fault-memory.ts';
 import type { PeerEvent } from '../api-types.ts';
 import { WEB_UI_LIMITS } from '../limits.ts';
 
 const TEXT_CHARS_MAX = 400;
 const OFFLINE = 'went offline';
 /** A new leader reports a board as offline until it joins, which takes less than this. */
-const JOINING_MS = 3000;
+const JOIN_GRACE_MS = 3000;
 
 export class EventLog {
   /** Incremented on each event. */
@@ -35,7 +35,7 @@ export class EventLog {
 
   /** Wraps `log` so that its warnings and errors are also recorded here. */
   wrap(log: Log): Log {
-    const recording = (level: 'warn' | 'error'): Log['warn'] => {
+    const recordingLogger = (level: 'warn' | 'error'): Log['warn'] => {
       return (message, fields) => {
         log[level](message, fields);
         const { path } = fields ?? {};
@@ -49,13 +49,13 @@ export class EventLog {
     return {
       debug: (message, fields) => log.debug(message, fields),
       info: (message, fields) => log.info(message, fields),
-      warn: recording('warn'),
-      error: recording('error'),
+      warn: recordingLogger('warn'),
+      error: recordingLogger('error'),
     };
   }
 
   /** Records this start, and the fault that halted the previous incarnation, if any. */
-  started(faults: FaultMemory | undefined): void {
+  recordStart(faults: FaultStore | undefined): void {
     const fault = faults?.read() ?? null;
     if (faults !== undefined && fault !== null) {
       const agoMs = Math.round((faults.upSeconds() - fault.atSeconds) * 1000);
@@ -65,23 +65,23 @@ export class EventLog {
   }
 
   /** Compares a new ensemble view with the previous one and records the differences. */
-  boards({ boards, leaderSid }: EnsembleView): void {
-    for (const board of boards) this.board(board);
+  recordBoards({ boards, leaderSid }: EnsembleView): void {
+    for (const board of boards) this.recordBoard(board);
     if (leaderSid === this.leaderSid) return;
-    const lost = `Server ${this.leaderSid} is no longer the leader; election started`;
-    this.record('election', leaderSid === null ? lost : `Server ${leaderSid} was elected leader`);
+    const leaderLostText = `Server ${this.leaderSid} is no longer the leader; election started`;
+    this.record('election', leaderSid === null ? leaderLostText : `Server ${leaderSid} was elected leader`);
     this.leaderSid = leaderSid;
   }
 
-  private board(board: BoardView): void {
+  private recordBoard(board: BoardView): void {
     const { sid, role, health, reason } = board;
-    const before = this.problems.get(sid);
-    const problem = problemOf(board, before);
+    const previous = this.problems.get(sid);
+    const problem = describeProblem(board, previous);
     // A board that was never seen has not failed: it is probably still starting.
-    if (problem === null || (before === undefined && role === 'offline' && health === null)) return;
+    if (problem === null || (previous === undefined && role === 'offline' && health === null)) return;
     this.problems.set(sid, problem);
-    if (problem === (before ?? '')) return;
-    if (before === OFFLINE && this.retractOffline(sid) && problem === '') return;
+    if (problem === (previous ?? '')) return;
+    if (previous === OFFLINE && this.retractOffline(sid) && problem === '') return;
     if (problem === '') this.record('recovery', `Server ${sid} recovered`);
     else this.record('fault', `Server ${sid} ${problem}${reason === '' ? '' : `: ${reason}`}`);
   }
@@ -92,7 +92,7 @@ export class EventLog {
     const index = boardEvents.findLastIndex(({ text }) => text === `Server ${sid} ${OFFLINE}`);
     const election = boardEvents.findLast(({ kind }) => kind === 'election');
     const isRecent = (event?: PeerEvent): boolean =>
-      event !== undefined && this.wallMs() - event.timeMs < JOINING_MS;
+      event !== undefined && this.wallMs() - event.timeMs < JOIN_GRACE_MS;
     if (!isRecent(boardEvents[index]) || !isRecent(election)) return false;
     boardEvents.splice(index, 1);
     this.serial += 1;
@@ -106,8 +106,8 @@ export class EventLog {
 
   private recordWarning(text: string): void {
     const index = this.warnings.findIndex((warning) => warning.text === text);
-    const [same] = index === -1 ? [] : this.warnings.splice(index, 1);
-    const count = (same?.count ?? 0) + 1;
+    const [duplicate] = index === -1 ? [] : this.warnings.splice(index, 1);
+    const count = (duplicate?.count ?? 0) + 1;
     this.add(this.warnings, { timeMs: this.wallMs(), kind: 'warning', text, count });
   }
 
@@ -118,11 +118,11 @@ export class EventLog {
 }
 
 /** Empty for a healthy board; null if the state is unknown, as during an election. */
-function problemOf({ role, health }: BoardView, before = OFFLINE): string | null {
+function describeProblem({ role, health }: BoardView, previous = OFFLINE): string | null {
   if (health === 'failed') return 'stopped';
   if (health === 'degraded') return 'is degraded';
   if (role === 'offline') return OFFLINE;
   // Apache ZooKeeper servers do not report health, so they count as healthy once connected.
-  const hasJoined = before === OFFLINE && (role === 'following' || role === 'observing');
+  const hasJoined = previous === OFFLINE && (role === 'following' || role === 'observing');
   return health !== null || hasJoined ? '' : null;
 }

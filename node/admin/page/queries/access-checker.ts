@@ -14,23 +14,23 @@ export class AccessChecker {
     this.skipAcl = skipAcl;
   }
 
-  may(acl: AclList, perm: number): boolean {
+  allows(acl: AclList, perm: number): boolean {
     return acl === OPEN_ACL_UNSAFE || this.skipAcl || checkAcl(acl, perm, this.ids);
   }
 
-  mayRead(acl: AclList): boolean {
-    return this.may(acl, Perms.read);
+  canRead(acl: AclList): boolean {
+    return this.allows(acl, Perms.read);
   }
 
   permsOf(acl: AclList): number {
     let perms = 0;
-    for (let bit = 1; bit < Perms.all; bit *= 2) if (this.may(acl, bit)) perms |= bit;
+    for (let bit = 1; bit < Perms.all; bit *= 2) if (this.allows(acl, bit)) perms |= bit;
     return perms;
   }
 
   /** The caller must be allowed to list the parent. As with `exists`, the stat needs READ. */
-  rowOf(node: Znode): Row {
+  toRow(node: Znode): Row {
     const { path, dataLength: bytes, numChildren: children, isEphemeral } = node;
-    return { path, stat: this.mayRead(node.acl) ? { bytes, children, isEphemeral } : null };
+    return { path, stat: this.canRead(node.acl) ? { bytes, children, isEphemeral } : null };
   }
 }

@@ -1,12 +1,12 @@
 /** Builds the web UI's board state from this server's local knowledge. */
-import { criticalDomainText, sharedText } from '../../../core/boards/domains.ts';
+import { formatCriticalDomain, formatSharedDomain } from '../../../core/boards/domains.ts';
 import type { PeerRuntime } from '../../../runtime/peer-runtime.ts';
 import type { ServerView } from '../../view/view-types.ts';
 import type { BoardsResponse } from '../api-types.ts';
 
-export function boardsOf(runtime: PeerRuntime, view: ServerView): BoardsResponse {
+export function buildBoardsResponse(runtime: PeerRuntime, view: ServerView): BoardsResponse {
   const { timeMs, askedSid, leaderSid, mayFail, boards, domains, waitsFor = null } = view.boards;
-  const risks = [...domains.lethal.map(criticalDomainText), ...domains.shared.map(sharedText)];
+  const risks = [...domains.lethal.map(formatCriticalDomain), ...domains.shared.map(formatSharedDomain)];
   const tree = treeStateOf(runtime);
   return { timeMs, askedSid, leaderSid, mayFail, waitsFor, boards, risks, tree };
 }

@@ -12,7 +12,7 @@ import { BYTES_PER_UNIT, type Scan } from './scan.ts';
 
 const STEP_NAMES = 64;
 
-export function* childrenPage(
+export function* listChildrenPage(
   tree: DataTree,
   access: AccessChecker,
   path: string,
@@ -20,30 +20,30 @@ export function* childrenPage(
   limit: number,
 ): Scan<Rows> {
   const parent = tree.get(path);
-  if (parent === undefined || !access.mayRead(parent.acl)) return { rows: [], hasMore: false };
-  const first = new FirstNames(after, limit + 1);
+  if (parent === undefined || !access.canRead(parent.acl)) return { rows: [], hasMore: false };
+  const collector = new PageCollector(after, limit + 1);
   const walk = tree.listChildren(parent);
   try {
     while (walk.remaining > 0) {
-      first.units = 0;
-      walk.write(STEP_NAMES, first);
-      yield first.units;
+      collector.units = 0;
+      walk.write(STEP_NAMES, collector);
+      yield collector.units;
     }
   } finally {
     walk.close();
   }
-  const names = first.sorted();
+  const names = collector.sorted();
   const nodes = names.slice(0, limit).flatMap((name) => tree.get(childPath(path, name)) ?? []);
-  return { rows: nodes.map((node) => access.rowOf(node)), hasMore: names.length > limit };
+  return { rows: nodes.map((node) => access.toRow(node)), hasMore: names.length > limit };
 }
 
-class FirstNames implements NameSink {
+class PageCollector implements NameSink {
   units = 0;
   private readonly after: string;
   private readonly count: number;
   private names: string[] = [];
   /** Exclusive upper bound: enough names sort before it. No name contains U+FFFF. */
-  private before = '\uffff';
+  private upperBound = '\uffff';
 
   constructor(after: string, count: number) {
     this.after = after;
@@ -52,17 +52,17 @@ class FirstNames implements NameSink {
 
   latin1(bytes: Uint8Array, start: number, length: number): void {
     this.units += WorkUnits.name + length / BYTES_PER_UNIT;
-    if (compare(bytes, start, length, this.before) >= 0) return;
+    if (compare(bytes, start, length, this.upperBound) >= 0) return;
     if (compare(bytes, start, length, this.after) <= 0) return;
     this.string(Buffer.from(bytes.buffer, bytes.byteOffset + start, length).toString('latin1'));
   }
 
   string(name: string): void {
     this.units += WorkUnits.path + name.length / BYTES_PER_UNIT;
-    if (name <= this.after || name >= this.before) return;
+    if (name <= this.after || name >= this.upperBound) return;
     if (this.names.push(name) < 2 * this.count) return;
     this.names = this.sorted();
-    this.before = this.names.at(-1) ?? this.before;
+    this.upperBound = this.names.at(-1) ?? this.upperBound;
   }
 
   sorted(): string[] {

@@ -12,11 +12,11 @@ import type { ChangeLog, RecordedChange } from '../memory/change-log.ts';
 import type { AccessChecker } from './access-checker.ts';
 
 /** A path that has or had an ACL other than the open one. */
-interface Guard {
+interface AclBoundary {
   readonly pathLength: number;
   /** Maps each ACL to the serial number of the change that ended it; Infinity if current. */
   readonly acls: ReadonlyMap<AclList, number>;
-  readonly above: Guard | null;
+  readonly parent: AclBoundary | null;
 }
 
 /**
@@ -30,7 +30,7 @@ export class ChangeHistory {
   readonly changes: readonly RecordedChange[];
   private readonly tree: DataTree;
   private readonly oldAcls = new Map<string, Map<AclList, number>>();
-  private readonly guards = new Map<string, Guard | null>();
+  private readonly boundaries = new Map<string, AclBoundary | null>();
   private lookupChars = 0;
 
   constructor(tree: DataTree, changeLog: ChangeLog, since = 0) {
@@ -44,40 +44,40 @@ export class ChangeHistory {
   }
 
   /** Yields the changes that the caller may see, in order. */
-  *visible(access: AccessChecker, top: string, changes = this.changes): Generator<RecordedChange> {
-    const lastHidden = new Map<Guard, number>();
-    const lastHiddenBy = (guard: Guard | null): number => {
-      if (guard === null || guard.pathLength < top.length) return -1;
-      let last = lastHidden.get(guard);
+  *filterVisible(access: AccessChecker, root: string, changes = this.changes): Generator<RecordedChange> {
+    const lastHidden = new Map<AclBoundary, number>();
+    const lastHiddenBy = (boundary: AclBoundary | null): number => {
+      if (boundary === null || boundary.pathLength < root.length) return -1;
+      let last = lastHidden.get(boundary);
       if (last !== undefined) return last;
-      last = lastHiddenBy(guard.above);
-      for (const [acl, serial] of guard.acls)
-        if (serial > last && !access.mayRead(acl)) last = serial;
-      lastHidden.set(guard, last);
+      last = lastHiddenBy(boundary.parent);
+      for (const [acl, serial] of boundary.acls)
+        if (serial > last && !access.canRead(acl)) last = serial;
+      lastHidden.set(boundary, last);
       return last;
     };
-    const prefix = top === '/' ? top : `${top}/`;
+    const prefix = root === '/' ? root : `${root}/`;
     for (const change of changes) {
-      if (change.path !== top && !change.path.startsWith(prefix)) continue;
-      const guard = this.guardOf(change.path);
-      if (guard !== undefined && change.serial > lastHiddenBy(guard)) yield change;
+      if (change.path !== root && !change.path.startsWith(prefix)) continue;
+      const boundary = this.findBoundary(change.path);
+      if (boundary !== undefined && change.serial > lastHiddenBy(boundary)) yield change;
     }
   }
 
   /** The nearest guard at or above `path`: null if none, undefined if over the lookup budget. */
-  private guardOf(path: string): Guard | null | undefined {
-    const known = this.guards.get(path);
-    if (known !== undefined) return known;
+  private findBoundary(path: string): AclBoundary | null | undefined {
+    const cached = this.boundaries.get(path);
+    if (cached !== undefined) return cached;
     this.lookupChars += path.length;
     if (this.lookupChars > LOOKUP_CHARS_MAX) return undefined;
-    const above = path === '/' ? null : this.guardOf(parentOf(path));
-    if (above === undefined) return undefined;
-    const present = this.tree.get(path)?.acl ?? OPEN_ACL_UNSAFE;
-    const old = this.oldAcls.get(path);
-    const acls = present === OPEN_ACL_UNSAFE ? old : new Map(old).set(present, Infinity);
-    const guard = acls === undefined ? above : { pathLength: path.length, acls, above };
-    this.guards.set(path, guard);
-    return guard;
+    const parent = path === '/' ? null : this.findBoundary(parentOf(path));
+    if (parent === undefined) return undefined;
+    const currentAcl = this.tree.get(path)?.acl ?? OPEN_ACL_UNSAFE;
+    const oldAcls = this.oldAcls.get(path);
+    const acls = currentAcl === OPEN_ACL_UNSAFE ? oldAcls : new Map(oldAcls).set(currentAcl, Infinity);
+    const boundary = acls === undefined ? parent : { pathLength: path.length, acls, parent };
+    this.boundaries.set(path, boundary);
+    return boundary;
   }
 }
 
@@ -92,9 +92,9 @@ export function idOf({ zxid, serial }: RecordedChange): string {
  */
 export function* withoutSelfRegistrations(
   changes: Iterable<RecordedChange>,
-  top: string,
+  root: string,
 ): Generator<RecordedChange> {
-  for (const change of changes) if (top !== '/' || !isSelfRegistration(change)) yield change;
+  for (const change of changes) if (root !== '/' || !isSelfRegistration(change)) yield change;
 }
 
 function isSelfRegistration({ kind, path }: RecordedChange): boolean {

@@ -20,7 +20,7 @@ export function runScan<T>(
     const run = (units: number): boolean => {
       try {
         for (let done = 0; done < units; ) {
-          const step = done === 0 ? checkedStep(scan, check) : scan.next();
+          const step = done === 0 ? stepWithCheck(scan, check) : scan.next();
           if (step.done === true) {
             resolve(step.value);
             return true;
@@ -37,7 +37,7 @@ export function runScan<T>(
   });
 }
 
-function checkedStep<T>(scan: Scan<T>, check: () => void): IteratorResult<number, T> {
+function stepWithCheck<T>(scan: Scan<T>, check: () => void): IteratorResult<number, T> {
   try {
     check();
   } catch (error) {

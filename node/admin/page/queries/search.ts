@@ -14,45 +14,45 @@ import { TextMatcher } from './text-matcher.ts';
 export function* search(
   tree: DataTree,
   access: AccessChecker,
-  top: string,
+  root: string,
   text: string,
   limit: number,
 ): Scan<Rows> {
   const matcher = new TextMatcher(text);
   const rows = new Map<string, Row>();
-  let reachable = new ReachableSet(tree.get(top), access);
+  let reachable = new ReachableSet(tree.get(root), access);
   let units = 0;
   for (const node of tree.all()) {
     if (
       reachable.has(node) &&
-      (matcher.isInName(node) || (access.mayRead(node.acl) && matcher.isInData(node)))
+      (matcher.matchesName(node) || (access.canRead(node.acl) && matcher.matchesData(node)))
     ) {
-      if (rows.size === limit) return { rows: byPath(rows), hasMore: true };
-      rows.set(node.path, access.rowOf(node));
+      if (rows.size === limit) return { rows: sortByPath(rows), hasMore: true };
+      rows.set(node.path, access.toRow(node));
       units += node.path.length;
     }
     units += WorkUnits.name;
-    const done = units + reachable.units + matcher.scanned / BYTES_PER_UNIT;
-    if (done < STEP_UNITS) continue;
-    yield done;
+    const totalUnits = units + reachable.units + matcher.bytesScanned / BYTES_PER_UNIT;
+    if (totalUnits < STEP_UNITS) continue;
+    yield totalUnits;
     units = 0;
-    matcher.scanned = 0;
-    reachable = new ReachableSet(tree.get(top), access);
+    matcher.bytesScanned = 0;
+    reachable = new ReachableSet(tree.get(root), access);
   }
-  return { rows: byPath(rows), hasMore: false };
+  return { rows: sortByPath(rows), hasMore: false };
 }
 
-/** The znodes that the caller can reach by listing from `top`. Valid until the tree changes. */
+/** The znodes that the caller can reach by listing from `root`. Valid until the tree changes. */
 class ReachableSet {
   private readonly access: AccessChecker;
-  private readonly topRow: number | undefined;
-  /** By row: whether the znode and all its ancestors up to `top` can be listed. */
+  private readonly rootRow: number | undefined;
+  /** By row: whether the znode and all its ancestors up to `root` can be listed. */
   private readonly listable = new Map([[0, false]]);
 
-  constructor(top: Znode | undefined, access: AccessChecker) {
+  constructor(root: Znode | undefined, access: AccessChecker) {
     this.access = access;
-    this.topRow = top?.row;
-    if (top !== undefined) this.listable.set(top.row, access.mayRead(top.acl));
+    this.rootRow = root?.row;
+    if (root !== undefined) this.listable.set(root.row, access.canRead(root.acl));
   }
 
   get units(): number {
@@ -60,23 +60,23 @@ class ReachableSet {
   }
 
   has(node: Znode): boolean {
-    if (node.row === this.topRow) return true;
+    if (node.row === this.rootRow) return true;
     return this.listable.get(node.parentRow) ?? this.resolve(node.parent);
   }
 
   private resolve(node: Znode): boolean {
-    const unknown: Znode[] = [];
-    let known = node;
-    for (; !this.listable.has(known.row); known = known.parent) unknown.push(known);
-    let isListable = this.listable.get(known.row) === true;
-    for (const each of unknown.reverse()) {
-      isListable &&= this.access.mayRead(each.acl);
+    const unresolved: Znode[] = [];
+    let ancestor = node;
+    for (; !this.listable.has(ancestor.row); ancestor = ancestor.parent) unresolved.push(ancestor);
+    let isListable = this.listable.get(ancestor.row) === true;
+    for (const each of unresolved.reverse()) {
+      isListable &&= this.access.canRead(each.acl);
       this.listable.set(each.row, isListable);
     }
     return isListable;
   }
 }
 
-function byPath(rows: ReadonlyMap<string, Row>): Row[] {
+function sortByPath(rows: ReadonlyMap<string, Row>): Row[] {
   return [...rows.values()].sort((a, b) => (a.path < b.path ? -1 : 1));
 }

@@ -8,78 +8,78 @@ import type { NameSink } from '../../../core/tree/table/znode-table.ts';
 
 export class TextMatcher implements NameSink {
   /** Work done so far, in bytes scanned. */
-  scanned = 0;
-  private readonly text: string;
+  bytesScanned = 0;
+  private readonly pattern: string;
   /** Transition table, indexed by `256 * state + byte`; null for a non-ASCII pattern. */
-  private readonly states: Uint8Array | null;
-  private isFound = false;
+  private readonly transitions: Uint8Array | null;
+  private isNameMatch = false;
 
-  /** `text` has 1 to 255 characters. */
+  /** `pattern` has 1 to 255 characters. */
   constructor(text: string) {
-    this.text = text.toLowerCase();
-    this.states = isAscii(Buffer.from(this.text)) ? statesOf(this.text) : null;
+    this.pattern = text.toLowerCase();
+    this.transitions = isAscii(Buffer.from(this.pattern)) ? buildTransitions(this.pattern) : null;
   }
 
-  isInName(node: Znode): boolean {
+  matchesName(node: Znode): boolean {
     node.writeName(this);
-    return this.isFound;
+    return this.isNameMatch;
   }
 
-  isInData(node: Znode): boolean {
-    const data = node.dataLength < this.text.length ? null : node.dataView;
-    return data !== null && this.isIn(data, 0, data.length, 'utf8');
+  matchesData(node: Znode): boolean {
+    const data = node.dataLength < this.pattern.length ? null : node.dataView;
+    return data !== null && this.matchesBytes(data, 0, data.length, 'utf8');
   }
 
   latin1(bytes: Uint8Array, start: number, length: number): void {
-    this.isFound = this.isIn(bytes, start, length, 'latin1');
+    this.isNameMatch = this.matchesBytes(bytes, start, length, 'latin1');
   }
 
   string(name: string): void {
-    this.isFound = this.isInText(name);
+    this.isNameMatch = this.matchesText(name);
   }
 
-  private isIn(
+  private matchesBytes(
     bytes: Uint8Array,
     start: number,
     length: number,
     encoding: BufferEncoding,
   ): boolean {
-    const { states } = this;
+    const { transitions } = this;
     const end = start + length;
-    this.scanned += length;
-    if (states === null) {
-      let at = start;
-      while (at < end && (bytes[at] ?? 0) < 0x80) at += 1;
-      if (at === end) return false;
-      return this.isInText(
+    this.bytesScanned += length;
+    if (transitions === null) {
+      let offset = start;
+      while (offset < end && (bytes[offset] ?? 0) < 0x80) offset += 1;
+      if (offset === end) return false;
+      return this.matchesText(
         Buffer.from(bytes.buffer, bytes.byteOffset + start, length).toString(encoding),
       );
     }
-    const last = this.text.length;
-    for (let at = start, state = 0; at < end; at += 1) {
-      state = states[(state << 8) | (bytes[at] ?? 0)] ?? 0;
-      if (state === last) return true;
+    const finalState = this.pattern.length;
+    for (let offset = start, state = 0; offset < end; offset += 1) {
+      state = transitions[(state << 8) | (bytes[offset] ?? 0)] ?? 0;
+      if (state === finalState) return true;
     }
     return false;
   }
 
-  private isInText(text: string): boolean {
-    this.scanned += DECODING_COST * text.length;
-    return text.toLowerCase().includes(this.text);
+  private matchesText(text: string): boolean {
+    this.bytesScanned += DECODING_COST * text.length;
+    return text.toLowerCase().includes(this.pattern);
   }
 }
 
 /** Cost of decoding and case-folding one character, relative to matching one byte. */
 const DECODING_COST = 4;
 
-function statesOf(text: string): Uint8Array {
-  const states = new Uint8Array(256 * text.length);
-  const upper = text.toUpperCase();
-  for (let state = 0, fallback = 0; state < text.length; state += 1) {
-    states.copyWithin(256 * state, 256 * fallback, 256 * (fallback + 1));
-    fallback = states[256 * fallback + text.charCodeAt(state)] ?? 0;
-    states[256 * state + text.charCodeAt(state)] = state + 1;
-    states[256 * state + upper.charCodeAt(state)] = state + 1;
+function buildTransitions(pattern: string): Uint8Array {
+  const transitions = new Uint8Array(256 * pattern.length);
+  const upper = pattern.toUpperCase();
+  for (let state = 0, fallback = 0; state < pattern.length; state += 1) {
+    transitions.copyWithin(256 * state, 256 * fallback, 256 * (fallback + 1));
+    fallback = transitions[256 * fallback + pattern.charCodeAt(state)] ?? 0;
+    transitions[256 * state + pattern.charCodeAt(state)] = state + 1;
+    transitions[256 * state + upper.charCodeAt(state)] = state + 1;
   }
-  return states;
+  return transitions;
 }

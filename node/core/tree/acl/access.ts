@@ -5,7 +5,7 @@
 import { ErrorCode } from '../../request/error-code.ts';
 import type { Ids } from '../../request/requests.ts';
 import type { Acl, AclList, Id } from './acl.ts';
-import { grantedTo } from './acl-grants.ts';
+import { grantedPermissions } from './acl-grants.ts';
 import { rangeBits } from './ip-match.ts';
 
 /**
@@ -14,7 +14,7 @@ import { rangeBits } from './ip-match.ts';
  */
 export function checkAcl(acl: AclList, perm: number, ids: Ids): boolean {
   if (acl.length === 0 || ids.some((id) => id.scheme === 'super')) return true;
-  return (grantedTo(ids, acl) & perm) !== 0;
+  return (grantedPermissions(ids, acl) & perm) !== 0;
 }
 
 /**
@@ -30,13 +30,13 @@ export function fixupAcl(
 ): AclList | ErrorCode {
   const fixed: Acl[] = [];
   let bytes = 0;
-  for (const entry of withoutDuplicates(acl ?? [])) {
+  for (const entry of removeDuplicates(acl ?? [])) {
     const { scheme } = entry.id;
     if (scheme === 'auth') {
-      const own = ids.filter((id) => !UNAUTHENTICATED_SCHEMES.has(id.scheme));
-      if (own.length === 0) return ErrorCode.invalidAcl;
-      for (const id of own) fixed.push({ perms: entry.perms, id });
-      bytes += aclBytes(fixed.slice(-own.length));
+      const authenticatedIds = ids.filter((id) => !UNAUTHENTICATED_SCHEMES.has(id.scheme));
+      if (authenticatedIds.length === 0) return ErrorCode.invalidAcl;
+      for (const id of authenticatedIds) fixed.push({ perms: entry.perms, id });
+      bytes += aclBytes(fixed.slice(-authenticatedIds.length));
       if (bytes > bytesMax) return ErrorCode.marshallingError;
     } else if (isValidId(entry.id)) fixed.push(entry);
     else return ErrorCode.invalidAcl;
@@ -82,7 +82,7 @@ function isUserAndHash(id: string): boolean {
   return colon !== -1 && colon < end && id.lastIndexOf(':', end - 1) === colon;
 }
 
-function withoutDuplicates(acl: AclList): AclList {
+function removeDuplicates(acl: AclList): AclList {
   const seen = new Set<string>();
   return acl.filter(({ perms, id }) => {
     const key = `${perms},${id.scheme.length},${id.scheme},${id.id}`;

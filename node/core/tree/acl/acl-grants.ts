@@ -8,18 +8,18 @@ import type { AclList, Id } from './acl.ts';
 import { addressBits, rangeBits } from './ip-match.ts';
 
 /** The permission bits that `acl` grants to a caller with these ids. */
-export function grantedTo(ids: Ids, acl: AclList): number {
-  let known = grants.get(acl);
-  if (known === undefined) {
-    known = new Grants(acl);
-    grants.set(acl, known);
+export function grantedPermissions(ids: Ids, acl: AclList): number {
+  let index = indexCache.get(acl);
+  if (index === undefined) {
+    index = new AclIndex(acl);
+    indexCache.set(acl, index);
   }
-  return known.to(ids);
+  return index.permissionsFor(ids);
 }
 
-const grants = new WeakMap<AclList, Grants>();
+const indexCache = new WeakMap<AclList, AclIndex>();
 
-class Grants {
+class AclIndex {
   private anyone = 0;
   /** By scheme, then by id. */
   private readonly exact = new Map<string, Map<string, number>>();
@@ -34,9 +34,9 @@ class Grants {
     for (const { perms, id } of acl) this.add(id, perms);
   }
 
-  to(ids: Ids): number {
+  permissionsFor(ids: Ids): number {
     if (ids !== this.lastIds) {
-      this.lastPerms = ids.reduce((perms, id) => perms | this.toOne(id), this.anyone);
+      this.lastPerms = ids.reduce((perms, id) => perms | this.permissionsForId(id), this.anyone);
       this.lastIds = ids;
     }
     return this.lastPerms;
@@ -51,13 +51,13 @@ class Grants {
       this.ranges.set(bits, (this.ranges.get(bits) ?? 0) | perms);
       this.rangeLengths.add(bits.length);
     } else {
-      const ofScheme = this.exact.get(scheme) ?? new Map<string, number>();
-      this.exact.set(scheme, ofScheme);
-      ofScheme.set(id, (ofScheme.get(id) ?? 0) | perms);
+      const permsById = this.exact.get(scheme) ?? new Map<string, number>();
+      this.exact.set(scheme, permsById);
+      permsById.set(id, (permsById.get(id) ?? 0) | perms);
     }
   }
 
-  private toOne({ scheme, id }: Id): number {
+  private permissionsForId({ scheme, id }: Id): number {
     if (scheme !== 'ip') return this.exact.get(scheme)?.get(id) ?? 0;
     const bits = this.ranges.size === 0 ? null : addressBits(id);
     if (bits === null) return 0;

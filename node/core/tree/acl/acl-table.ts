@@ -10,7 +10,7 @@ import { type AclList, OPEN_ACL_UNSAFE, Perms } from './acl.ts';
 interface Entry {
   readonly key: string;
   readonly acl: AclList;
-  uses: number;
+  refCount: number;
 }
 
 /** The open ACL, which nearly every znode has. It needs no entry. */
@@ -39,26 +39,26 @@ export class AclTable {
   }
 
   /** Counts the znodes whose ACL contains this `digest` id. Scans every ACL. */
-  usesOfDigest(digest: string): number {
-    let uses = 0;
+  countDigestUses(digest: string): number {
+    let refCount = 0;
     for (const entry of this.entries) {
-      if (entry !== null && containsDigest(entry.acl, digest)) uses += entry.uses;
+      if (entry !== null && containsDigest(entry.acl, digest)) refCount += entry.refCount;
     }
-    return uses;
+    return refCount;
   }
 
   /** Returns the number of the shared ACL equal to `acl`, and increments its reference count. */
   acquire(acl: AclList): number {
     if (isOpen(acl)) return OPEN;
     const key = keyOf(acl);
-    const known = this.byKey.get(key);
-    const number = known ?? this.free.pop() ?? this.entries.length;
-    if (known === undefined) {
+    const existing = this.byKey.get(key);
+    const number = existing ?? this.free.pop() ?? this.entries.length;
+    if (existing === undefined) {
       this.byKey.set(key, number);
-      this.entries[number] = { key, acl, uses: 0 };
+      this.entries[number] = { key, acl, refCount: 0 };
       this.countDigests(acl, 1);
     }
-    this.entryOf(number).uses += 1;
+    this.entryOf(number).refCount += 1;
     return number;
   }
 
@@ -71,18 +71,18 @@ export class AclTable {
   release(number: number): void {
     if (number === OPEN) return;
     const entry = this.entryOf(number);
-    entry.uses -= 1;
-    if (entry.uses > 0) return;
+    entry.refCount -= 1;
+    if (entry.refCount > 0) return;
     this.byKey.delete(entry.key);
     this.entries[number] = null;
     this.free.push(number);
     this.countDigests(entry.acl, -1);
   }
 
-  private countDigests(acl: AclList, step: number): void {
+  private countDigests(acl: AclList, delta: number): void {
     for (const { id } of acl) {
       if (id.scheme !== 'digest') continue;
-      const count = (this.digests.get(id.id) ?? 0) + step;
+      const count = (this.digests.get(id.id) ?? 0) + delta;
       if (count > 0) this.digests.set(id.id, count);
       else this.digests.delete(id.id);
     }
@@ -101,9 +101,9 @@ export function containsDigest(acl: AclList, digest: string): boolean {
 
 function isOpen(acl: AclList): boolean {
   if (acl === OPEN_ACL_UNSAFE) return true;
-  const only = acl.length === 1 ? acl[0] : undefined;
-  if (only === undefined || only.perms !== Perms.all) return false;
-  return only.id.scheme === 'world' && only.id.id === 'anyone';
+  const onlyEntry = acl.length === 1 ? acl[0] : undefined;
+  if (onlyEntry === undefined || onlyEntry.perms !== Perms.all) return false;
+  return onlyEntry.id.scheme === 'world' && onlyEntry.id.id === 'anyone';
 }
 
 /** A unique key for each distinct ACL: the strings are length-prefixed. */

@@ -7,16 +7,16 @@
 export function addressBits(address: string): string | null {
   // A link-local address has an interface suffix.
   const bytes = parseAddress(address.split('%', 1)[0] ?? '');
-  return bytes === null ? null : bitsOf(bytes, bytes.length * 8);
+  return bytes === null ? null : formatBits(bytes, bytes.length * 8);
 }
 
 /** The prefix that `addressBits` shares for all addresses in a range; null if it is invalid. */
 export function rangeBits(expression: string): string | null {
   const range = parseRange(expression);
-  return range === null ? null : bitsOf(range.bytes, range.bits);
+  return range === null ? null : formatBits(range.bytes, range.bits);
 }
 
-function bitsOf(bytes: readonly number[], count: number): string {
+function formatBits(bytes: readonly number[], count: number): string {
   let bits = bytes.length === 4 ? 'v4 ' : 'v6 ';
   for (const byte of bytes) bits += BITS_OF_BYTE[byte];
   return bits.slice(0, 3 + count);

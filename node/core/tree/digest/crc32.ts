@@ -49,9 +49,9 @@ function wordAt(bytes: Uint8Array, at: number): number {
 }
 
 /** Eight tables of 256 entries. Table n is for a byte that is followed by n more bytes. */
-const TABLES = tables();
+const TABLES = buildTables();
 
-function tables(): Int32Array {
+function buildTables(): Int32Array {
   const out = new Int32Array(8 * 256);
   for (let index = 0; index < 256; index += 1) {
     let crc = index;
@@ -59,8 +59,8 @@ function tables(): Int32Array {
     out[index] = crc;
   }
   for (let index = 256; index < out.length; index += 1) {
-    const before = out[index - 256] ?? 0;
-    out[index] = (out[before & 0xff] ?? 0) ^ (before >>> 8);
+    const previous = out[index - 256] ?? 0;
+    out[index] = (out[previous & 0xff] ?? 0) ^ (previous >>> 8);
   }
   return out;
 }

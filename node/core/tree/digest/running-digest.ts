@@ -28,7 +28,7 @@ export class RunningDigest {
 
   /** Sixteen hexadecimal digits. */
   get text(): string {
-    return digestText(this.high, this.low);
+    return formatDigest(this.high, this.low);
   }
 
   removed(node: Znode): void {
@@ -64,6 +64,6 @@ export class RunningDigest {
   }
 }
 
-export function digestText(high: number, low: number): string {
+export function formatDigest(high: number, low: number): string {
   return high.toString(16).padStart(8, '0') + low.toString(16).padStart(8, '0');
 }

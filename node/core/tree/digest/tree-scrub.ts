@@ -14,14 +14,14 @@ export interface ScrubLimits {
 }
 
 /** The work done per second. */
-export const SCRUB: ScrubLimits = { nodesMax: 500, bytesMax: 64 * 1024 };
+export const DEFAULT_SCRUB_LIMITS: ScrubLimits = { nodesMax: 500, bytesMax: 64 * 1024 };
 
 export class TreeScrub {
   private tree: DataTree | null = null;
   private nodes: Iterator<Znode> = [].values();
 
   /** Checks the next slice. Returns a corrupt znode, or null. */
-  next(tree: DataTree, { nodesMax, bytesMax }: ScrubLimits = SCRUB): Znode | null {
+  next(tree: DataTree, { nodesMax, bytesMax }: ScrubLimits = DEFAULT_SCRUB_LIMITS): Znode | null {
     if (tree !== this.tree) this.restart(tree);
     let bytes = 0;
     for (let count = 0; count < nodesMax && bytes < bytesMax; count += 1) {

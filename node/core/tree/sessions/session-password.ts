@@ -25,6 +25,6 @@ export function sessionPassword(id: SessionId): Uint8Array {
 }
 
 export function isSessionPassword(id: SessionId, password: Uint8Array | null): boolean {
-  const own = sessionPassword(id);
-  return password?.length === own.length && own.every((byte, i) => byte === password[i]);
+  const expected = sessionPassword(id);
+  return password?.length === expected.length && expected.every((byte, i) => byte === password[i]);
 }

@@ -7,7 +7,7 @@ import { invariant } from '../../invariant.ts';
 import { ErrorCode } from '../../request/error-code.ts';
 import { type SessionId, SessionMap } from '../../session-id.ts';
 
-interface Tracked {
+interface TrackedSession {
   readonly id: SessionId;
   readonly timeoutMs: number;
   /** The key of the session's bucket. */
@@ -26,8 +26,8 @@ export type SessionCheck =
 
 export class SessionTracker {
   private readonly tickTimeMs: number;
-  private readonly tracked = new SessionMap<Tracked>();
-  private readonly buckets = new Map<number, Set<Tracked>>();
+  private readonly tracked = new SessionMap<TrackedSession>();
+  private readonly buckets = new Map<number, Set<TrackedSession>>();
 
   constructor(tickTimeMs: number) {
     invariant(tickTimeMs > 0, 'the tick time is positive', { tickTimeMs });
@@ -48,7 +48,7 @@ export class SessionTracker {
       this.touch(id, timeoutMs, nowMs);
       return;
     }
-    const session: Tracked = {
+    const session: TrackedSession = {
       id,
       timeoutMs,
       deadlineMs: 0,
@@ -71,12 +71,12 @@ export class SessionTracker {
     return true;
   }
 
-  /** Extends every session by `byMs`, after a period in which no heartbeat could be received. */
-  postpone(byMs: number): void {
+  /** Extends every session by `delayMs`, after a period in which no heartbeat could be received. */
+  postpone(delayMs: number): void {
     const sets = Array.from(this.buckets);
     this.buckets.clear();
     for (const [deadlineMs, sessions] of sets) {
-      for (const session of sessions) this.schedule(session, deadlineMs + byMs);
+      for (const session of sessions) this.schedule(session, deadlineMs + delayMs);
     }
   }
 
@@ -104,18 +104,18 @@ export class SessionTracker {
    * Returns each newly expired session once; `touch` cannot revive it afterwards. Sorted by
    * deadline, then by id, for deterministic replay.
    */
-  expired(nowMs: number): readonly SessionId[] {
-    const due = Array.from(this.buckets.keys()).filter((deadlineMs) => deadlineMs <= nowMs);
-    const out: SessionId[] = [];
-    for (const deadlineMs of due.sort((a, b) => a - b)) {
+  takeExpired(nowMs: number): readonly SessionId[] {
+    const dueDeadlines = Array.from(this.buckets.keys()).filter((deadlineMs) => deadlineMs <= nowMs);
+    const expiredIds: SessionId[] = [];
+    for (const deadlineMs of dueDeadlines.sort((a, b) => a - b)) {
       const sessions = Array.from(this.buckets.get(deadlineMs) ?? []);
       for (const session of sessions.sort((a, b) => compareIds(a.id, b.id))) {
         session.isExpired = true;
         this.unschedule(session);
-        out.push(session.id);
+        expiredIds.push(session.id);
       }
     }
-    return out;
+    return expiredIds;
   }
 
   /** The expiry buckets, earliest first. For reports. */
@@ -164,7 +164,7 @@ export class SessionTracker {
     return (Math.floor(expiryMs / this.tickTimeMs) + 1) * this.tickTimeMs;
   }
 
-  private schedule(session: Tracked, deadlineMs: number): void {
+  private schedule(session: TrackedSession, deadlineMs: number): void {
     session.deadlineMs = deadlineMs;
     let bucket = this.buckets.get(deadlineMs);
     if (bucket === undefined) {
@@ -174,7 +174,7 @@ export class SessionTracker {
     bucket.add(session);
   }
 
-  private unschedule(session: Tracked): void {
+  private unschedule(session: TrackedSession): void {
     const bucket = this.buckets.get(session.deadlineMs);
     if (bucket === undefined) return;
     bucket.delete(session);

@@ -166,11 +166,11 @@ export class ByteStore {
    * (one always exists). The cost is amortized over the frees until the next compaction.
    */
   private compact(): void {
-    const closed = this.sharedChunks - 1;
+    const fullChunks = this.sharedChunks - 1;
     const used = this.sharedUsed - (this.chunks[this.current]?.used ?? 0);
-    const gaps = closed * CHUNK_BYTES - used;
+    const gaps = fullChunks * CHUNK_BYTES - used;
     if (gaps <= GAPS_MIN_BYTES + used / 4) return;
-    const usedMax = used / closed;
+    const usedMax = used / fullChunks;
     for (let examined = 0; examined < this.chunks.length; examined += 1) {
       const index = this.cursor;
       this.cursor = (index + 1) % this.chunks.length;

@@ -26,7 +26,7 @@ export class PathIndex {
   private buckets = 1 << PAGE_BITS;
   private half = 1 << PAGE_BITS;
   /** Scratch copy of the bucket that is being split. */
-  private readonly before = new Int32Array(BUCKET_WORDS);
+  private readonly scratch = new Int32Array(BUCKET_WORDS);
   /** The state of the lookup that `next` continues. */
   private readonly lookup = { hash: 0, bucket: 0, slot: 0, chained: 0 };
 
@@ -95,8 +95,8 @@ export class PathIndex {
 
   private bucketOf(hash: number): number {
     const low = hash & (this.half - 1);
-    const withOneBitMore = hash & (2 * this.half - 1);
-    return withOneBitMore < this.buckets ? withOneBitMore : low;
+    const high = hash & (2 * this.half - 1);
+    return high < this.buckets ? high : low;
   }
 
   private pageOf(bucket: number): Int32Array {
@@ -131,12 +131,12 @@ export class PathIndex {
 
   /** Adds a bucket by splitting the one whose index differs only in the highest bit. */
   private split(): void {
-    const added = this.buckets;
-    const from = added - this.half;
-    if ((added & PAGE_MASK) === 0) this.pages.push(newPage());
+    const newBucket = this.buckets;
+    const from = newBucket - this.half;
+    if ((newBucket & PAGE_MASK) === 0) this.pages.push(newPage());
     const page = this.pageOf(from);
     const base = baseOf(from);
-    const { before } = this;
+    const { scratch: before } = this;
     for (let i = 0; i < BUCKET_WORDS; i += 1) {
       before[i] = page[base + i] ?? 0;
       page[base + i] = 0;

@@ -76,7 +76,7 @@ export class ZnodeTable {
       start = end + 1;
     }
     for (let row = this.index.first(hash); row !== 0; row = this.index.next()) {
-      if (this.isAt(row, path)) return row;
+      if (this.matchesPath(row, path)) return row;
     }
     return NO_ROW;
   }
@@ -120,7 +120,7 @@ export class ZnodeTable {
     if (isRoot) return row;
     this.index.add(row);
     this.link(parent, row);
-    this.changedBelow(parent, 1, record.data?.length ?? 0);
+    this.updateAncestorTotals(parent, 1, record.data?.length ?? 0);
     return row;
   }
 
@@ -137,7 +137,7 @@ export class ZnodeTable {
       rows.set(parent, Field.firstChild, next === row ? 0 : next);
     }
     rows.set(parent, Field.numChildren, rows.get(parent, Field.numChildren) - 1);
-    this.changedBelow(parent, -1, -Math.max(0, rows.get(row, Field.dataLength)));
+    this.updateAncestorTotals(parent, -1, -Math.max(0, rows.get(row, Field.dataLength)));
     this.size -= 1;
   }
 
@@ -234,7 +234,7 @@ export class ZnodeTable {
   setData(row: number, data: Data): void {
     const bytesDiff = (data?.length ?? 0) - Math.max(0, this.rows.get(row, Field.dataLength));
     if (row !== 0 && bytesDiff !== 0) {
-      this.changedBelow(this.rows.get(row, Field.parent), 0, bytesDiff);
+      this.updateAncestorTotals(this.rows.get(row, Field.parent), 0, bytesDiff);
     }
     const before = this.rows.get(row, Field.at);
     const length = nameBytes(this.rows.get(row, Field.name));
@@ -254,14 +254,14 @@ export class ZnodeTable {
    * Updates the descendant counts of `row` and its ancestors. Counting on demand would let a small
    * request block the server for a time proportional to the tree size.
    */
-  private changedBelow(row: number, count: number, bytes: number): void {
+  private updateAncestorTotals(row: number, count: number, bytes: number): void {
     const { rows } = this;
     for (let at = row; ; at = rows.get(at, Field.parent)) {
       const { words, doubles } = rows.pageOf(at);
       const base = rows.baseOf(at);
-      const below = (base >> 1) + Wide.descendantBytes;
+      const bytesIndex = (base >> 1) + Wide.descendantBytes;
       words[base + Field.descendants] = (words[base + Field.descendants] ?? 0) + count;
-      doubles[below] = (doubles[below] ?? 0) + bytes;
+      doubles[bytesIndex] = (doubles[bytesIndex] ?? 0) + bytes;
       if (at === 0) return;
     }
   }
@@ -304,13 +304,13 @@ export class ZnodeTable {
   }
 
   /** Whether the row's path equals `path`. Compares name by name, from the last. */
-  private isAt(row: number, path: string): boolean {
+  private matchesPath(row: number, path: string): boolean {
     const { rows } = this;
     let end = path.length;
     for (let at = row; at !== 0; at = rows.get(at, Field.parent)) {
       const start = end - (rows.get(at, Field.name) >> 1);
       if (start < 1 || path.charCodeAt(start - 1) !== SLASH) return false;
-      if (!this.isNamed(at, path, start, end)) return false;
+      if (!this.matchesName(at, path, start, end)) return false;
       end = start - 1;
     }
     return end === 0;
@@ -321,12 +321,12 @@ export class ZnodeTable {
     for (let row = this.index.first(hash); row !== 0; row = this.index.next()) {
       if (rows.get(row, Field.parent) !== parent) continue;
       const isSameLength = rows.get(row, Field.name) >> 1 === path.length - start;
-      if (isSameLength && this.isNamed(row, path, start, path.length)) return true;
+      if (isSameLength && this.matchesName(row, path, start, path.length)) return true;
     }
     return false;
   }
 
-  private isNamed(row: number, path: string, start: number, end: number): boolean {
+  private matchesName(row: number, path: string, start: number, end: number): boolean {
     const at = this.rows.get(row, Field.at);
     const bytes = this.bytes.arrayOf(at);
     const step = 1 + (this.rows.get(row, Field.name) & 1);

@@ -27,7 +27,7 @@ export class Znode implements ZnodeRecord, ChildNames {
   private readonly words: Int32Array;
   private readonly doubles: Float64Array;
   private readonly base: number;
-  private knownPath: string | null;
+  private cachedPath: string | null;
 
   /** Pass `path` if it is known, to avoid rebuilding it from the names. */
   constructor(table: ZnodeTable, row: number, path: string | null) {
@@ -37,12 +37,12 @@ export class Znode implements ZnodeRecord, ChildNames {
     this.words = words;
     this.doubles = doubles;
     this.base = table.rows.baseOf(row);
-    this.knownPath = path;
+    this.cachedPath = path;
   }
 
   get path(): string {
-    this.knownPath ??= this.table.pathOf(this.row);
-    return this.knownPath;
+    this.cachedPath ??= this.table.pathOf(this.row);
+    return this.cachedPath;
   }
 
   get name(): string {

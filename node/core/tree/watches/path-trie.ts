@@ -25,7 +25,7 @@ export class PathTrie {
   add(path: string): void {
     let branch = this.root;
     while (branch.path.length < path.length) {
-      const name = nameAt(path, branch.path.length);
+      const name = segmentAt(path, branch.path.length);
       const next = branch.children.get(name);
       if (next === undefined) {
         branch.children.set(name, newBranch(path, true));
@@ -38,7 +38,7 @@ export class PathTrie {
         continue;
       }
       const fork = newBranch(path.slice(0, end), false);
-      fork.children.set(nameAt(next.path, end), next);
+      fork.children.set(segmentAt(next.path, end), next);
       branch.children.set(name, fork);
       branch = fork;
     }
@@ -48,15 +48,15 @@ export class PathTrie {
   }
 
   delete(path: string): void {
-    const walked = [...this.walk(path)];
-    const branch = walked.pop();
+    const branches = [...this.walk(path)];
+    const branch = branches.pop();
     if (branch?.path !== path || !branch.isMember) return;
     branch.isMember = false;
     this.members -= 1;
-    const parent = walked.pop();
+    const parent = branches.pop();
     if (parent === undefined) return;
     this.simplify(branch, parent);
-    const grandparent = walked.pop();
+    const grandparent = branches.pop();
     if (grandparent !== undefined) this.simplify(parent, grandparent);
   }
 
@@ -67,25 +67,25 @@ export class PathTrie {
   }
 
   /** The members at or above `path`, shortest first. The empty path is never returned. */
-  *above(path: string): IterableIterator<string> {
+  *ancestorsOf(path: string): IterableIterator<string> {
     // `/` is the only path that ends with a slash, so the walk does not visit it.
     if (path !== '/' && this.root.children.get('/')?.isMember === true) yield '/';
     for (const { path: at, isMember } of this.walk(path)) if (isMember && at !== '') yield at;
   }
 
   /** The longest member at or above `path`. */
-  longestAbove(path: string): string | null {
+  longestAncestor(path: string): string | null {
     let longest: string | null = null;
-    for (const member of this.above(path)) longest = member;
+    for (const member of this.ancestorsOf(path)) longest = member;
     return longest;
   }
 
   /** In arbitrary order. */
   *[Symbol.iterator](): IterableIterator<string> {
-    const open = [this.root];
-    for (let branch = open.pop(); branch !== undefined; branch = open.pop()) {
+    const stack = [this.root];
+    for (let branch = stack.pop(); branch !== undefined; branch = stack.pop()) {
       if (branch.isMember) yield branch.path;
-      for (const child of branch.children.values()) open.push(child);
+      for (const child of branch.children.values()) stack.push(child);
     }
   }
 
@@ -96,7 +96,7 @@ export class PathTrie {
       yield branch;
       const start = branch.path.length;
       if (start >= path.length) return;
-      const next = branch.children.get(nameAt(path, start));
+      const next = branch.children.get(segmentAt(path, start));
       if (next === undefined || commonEnd(path, next.path, start) < next.path.length) return;
       branch = next;
     }
@@ -105,7 +105,7 @@ export class PathTrie {
   /** Removes a branch unless it is a member or has several children. */
   private simplify(branch: Branch, parent: Branch): void {
     if (branch.isMember || branch.children.size > 1) return;
-    const name = nameAt(branch.path, parent.path.length);
+    const name = segmentAt(branch.path, parent.path.length);
     const [child] = branch.children.values();
     if (child === undefined) parent.children.delete(name);
     else parent.children.set(name, child);
@@ -117,7 +117,7 @@ function newBranch(path: string, isMember: boolean): Branch {
 }
 
 /** The segment that starts at `start`, including its slash. */
-function nameAt(path: string, start: number): string {
+function segmentAt(path: string, start: number): string {
   const end = path.indexOf('/', start + 1);
   return end === -1 ? path.slice(start) : path.slice(start, end);
 }

@@ -37,22 +37,22 @@ export class WatchBudget<W> {
   charge(watcher: W, path: string, isFirst: boolean): boolean {
     if (path.length > PATH_LENGTH_MAX) return false;
     const pathBytes = bytesOf(path);
-    const own = (this.charged.get(watcher) ?? 0) + WATCH_BYTES + pathBytes;
-    if (own > this.limits.connectionWatchBytesMax) return false;
-    const more = WATCH_BYTES + (isFirst ? pathBytes : 0);
-    if (this.total + more > this.limits.watchBytesMax) return false;
-    this.charged.set(watcher, own);
-    this.total += more;
+    const watcherBytes = (this.charged.get(watcher) ?? 0) + WATCH_BYTES + pathBytes;
+    if (watcherBytes > this.limits.connectionWatchBytesMax) return false;
+    const addedBytes = WATCH_BYTES + (isFirst ? pathBytes : 0);
+    if (this.total + addedBytes > this.limits.watchBytesMax) return false;
+    this.charged.set(watcher, watcherBytes);
+    this.total += addedBytes;
     return true;
   }
 
   /** Releases one watch. `isLast` means that the path has no watchers left. */
   release(watcher: W, path: string, isLast: boolean): void {
     const pathBytes = bytesOf(path);
-    const rest = (this.charged.get(watcher) ?? 0) - WATCH_BYTES - pathBytes;
-    invariant(rest >= 0, 'a watch releases only what it was charged', { path, rest });
-    if (rest === 0) this.charged.delete(watcher);
-    else this.charged.set(watcher, rest);
+    const remainingBytes = (this.charged.get(watcher) ?? 0) - WATCH_BYTES - pathBytes;
+    invariant(remainingBytes >= 0, 'a watch releases only what it was charged', { path, rest: remainingBytes });
+    if (remainingBytes === 0) this.charged.delete(watcher);
+    else this.charged.set(watcher, remainingBytes);
     this.total -= WATCH_BYTES + (isLast ? pathBytes : 0);
   }
 }

@@ -57,20 +57,20 @@ export class WatchIndex<W> {
 
   /** Returns false, and changes nothing, if the watch exceeds the budget. */
   add(path: string, watcher: W, mode: WatchMode): boolean {
-    const before = this.modesOf(path, watcher);
-    if (before === 0) {
+    const previousModes = this.modesOf(path, watcher);
+    if (previousModes === 0) {
       if (!this.budget.charge(watcher, path, !this.byPath.has(path))) return false;
       this.total += 1;
     }
-    if (mode === WatchMode.recursive && !has(before, mode)) this.countRecursive(path, 1);
-    if ((before | mode) === before) return true;
-    const known = this.setModes(path, watcher, before | mode);
+    if (mode === WatchMode.recursive && !has(previousModes, mode)) this.countRecursive(path, 1);
+    if ((previousModes | mode) === previousModes) return true;
+    const sharedPath = this.setModes(path, watcher, previousModes | mode);
     let paths = this.byWatcher.get(watcher);
     if (paths === undefined) {
       paths = new Set();
       this.byWatcher.set(watcher, paths);
     }
-    paths.add(known);
+    paths.add(sharedPath);
     return true;
   }
 
@@ -87,13 +87,13 @@ export class WatchIndex<W> {
 
   /** Returns the watchers to notify of a change at `path`, and removes its standard watches. */
   trigger(path: string): ReadonlySet<W> {
-    const hit = new Set<W>();
-    for (const [watcher, mode] of this.watching(path)) {
-      hit.add(watcher);
+    const triggered = new Set<W>();
+    for (const [watcher, mode] of this.watchersOf(path)) {
+      triggered.add(watcher);
       if (has(mode, WatchMode.standard)) this.drop(path, watcher, mode & ~WatchMode.standard);
     }
-    if (this.recursives.size > 0) this.addRecursives(path, hit);
-    return hit;
+    if (this.recursives.size > 0) this.addRecursives(path, triggered);
+    return triggered;
   }
 
   has(path: string, watcher: W, modes: number): boolean {
@@ -102,9 +102,9 @@ export class WatchIndex<W> {
 
   /** Removes the watches of `watcher` on `path` in `modes` (bits). False if there were none. */
   removeModes(path: string, watcher: W, modes: number): boolean {
-    const before = this.modesOf(path, watcher);
-    if ((before & modes) === 0) return false;
-    this.drop(path, watcher, before & ~modes);
+    const previousModes = this.modesOf(path, watcher);
+    if ((previousModes & modes) === 0) return false;
+    this.drop(path, watcher, previousModes & ~modes);
     return true;
   }
 
@@ -119,10 +119,10 @@ export class WatchIndex<W> {
     return removed;
   }
 
-  private addRecursives(path: string, hit: Set<W>): void {
-    for (const watched of this.recursives.above(path)) {
-      for (const [watcher, mode] of this.watching(watched)) {
-        if (has(mode, WatchMode.recursive)) hit.add(watcher);
+  private addRecursives(path: string, triggered: Set<W>): void {
+    for (const ancestor of this.recursives.ancestorsOf(path)) {
+      for (const [watcher, mode] of this.watchersOf(ancestor)) {
+        if (has(mode, WatchMode.recursive)) triggered.add(watcher);
       }
     }
   }
@@ -138,7 +138,7 @@ export class WatchIndex<W> {
     if (count === diff) this.recursives.add(path);
   }
 
-  private watching(path: string): Iterable<readonly [W, number]> {
+  private watchersOf(path: string): Iterable<readonly [W, number]> {
     const watching = this.byPath.get(path);
     if (watching === undefined) return [];
     return watching instanceof Watchers ? watching.modes : [[watching, WatchMode.standard]];
@@ -169,16 +169,16 @@ export class WatchIndex<W> {
     return path;
   }
 
-  /** Reduces the modes in which `watcher` watches `path` to `rest`. */
-  private drop(path: string, watcher: W, rest: number): void {
+  /** Reduces the modes in which `watcher` watches `path` to `remainingModes`. */
+  private drop(path: string, watcher: W, remainingModes: number): void {
     const paths = this.byWatcher.get(watcher);
     const mode = this.modesOf(path, watcher);
     invariant(paths !== undefined && mode !== 0, 'the two directions of a watch table agree', {
       path,
     });
-    if (has(mode & ~rest, WatchMode.recursive)) this.countRecursive(path, -1);
-    if (rest !== 0) {
-      this.setModes(path, watcher, rest);
+    if (has(mode & ~remainingModes, WatchMode.recursive)) this.countRecursive(path, -1);
+    if (remainingModes !== 0) {
+      this.setModes(path, watcher, remainingModes);
       return;
     }
     const watching = this.byPath.get(path);

@@ -8,7 +8,7 @@ import { type SetWatchesRequest, WatcherType } from '../../request/requests.ts';
 import type { Zxid } from '../../zxid.ts';
 import type { AclList } from '../acl/acl.ts';
 import type { DataTree, TreeListener } from '../data-tree.ts';
-import { pathToRead } from '../path.ts';
+import { normalizeReadPath } from '../path.ts';
 import type { Znode } from '../table/znode.ts';
 import type { TxnHeader } from '../txn.ts';
 import { WatchBudget, type WatchLimits } from './watch-budget.ts';
@@ -161,34 +161,34 @@ export class WatchTable implements TreeListener {
    */
   setWatches(request: Omit<SetWatchesRequest, 'type'>, tree: DataTree, watcher: Watcher): boolean {
     const { relativeZxid } = request;
-    let isSet = true;
+    let areAllSet = true;
     for (const path of request.dataWatches) {
-      const node = tree.get(pathToRead(path));
+      const node = tree.get(normalizeReadPath(path));
       if (node === undefined) watcher.deliver(WatchEventType.deleted, path, NO_ZXID, null);
       else if (node.mzxid > relativeZxid) {
         watcher.deliver(WatchEventType.dataChanged, path, NO_ZXID, null);
-      } else isSet = this.addData(path, watcher) && isSet;
+      } else areAllSet = this.addData(path, watcher) && areAllSet;
     }
     for (const path of request.existWatches) {
-      if (tree.get(pathToRead(path)) !== undefined) {
+      if (tree.get(normalizeReadPath(path)) !== undefined) {
         watcher.deliver(WatchEventType.created, path, NO_ZXID, null);
-      } else isSet = this.addData(path, watcher) && isSet;
+      } else areAllSet = this.addData(path, watcher) && areAllSet;
     }
     for (const path of request.childWatches) {
-      const node = tree.get(pathToRead(path));
+      const node = tree.get(normalizeReadPath(path));
       if (node === undefined) watcher.deliver(WatchEventType.deleted, path, NO_ZXID, null);
       else if (node.pzxid > relativeZxid) {
         watcher.deliver(WatchEventType.childrenChanged, path, NO_ZXID, null);
-      } else isSet = this.addChild(path, watcher) && isSet;
+      } else areAllSet = this.addChild(path, watcher) && areAllSet;
     }
     // As clients expect, persistent watches are restored without events for missed changes.
     for (const path of request.persistentWatches) {
-      isSet = this.addPersistent(path, watcher, false) && isSet;
+      areAllSet = this.addPersistent(path, watcher, false) && areAllSet;
     }
     for (const path of request.recursiveWatches) {
-      isSet = this.addPersistent(path, watcher, true) && isSet;
+      areAllSet = this.addPersistent(path, watcher, true) && areAllSet;
     }
-    return isSet;
+    return areAllSet;
   }
 
   created(path: string, node: Znode, { zxid }: TxnHeader, parent: Znode): void {
@@ -232,11 +232,11 @@ export class WatchTable implements TreeListener {
     notified: ReadonlySet<Watcher> = NO_WATCHERS,
   ): ReadonlySet<Watcher> {
     if (index.count === 0) return NO_WATCHERS;
-    const hit = index.trigger(path);
-    if (hit.size > 0) this.onFired(type, hit.size);
-    for (const watcher of hit) {
+    const triggered = index.trigger(path);
+    if (triggered.size > 0) this.onFired(type, triggered.size);
+    for (const watcher of triggered) {
       if (!notified.has(watcher)) watcher.deliver(type, path, zxid, acl);
     }
-    return hit;
+    return triggered;
   }
 }

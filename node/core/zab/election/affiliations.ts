@@ -123,14 +123,14 @@ export class Affiliations {
   get dueMs(): number {
     const { identity, nowMs } = this.ctx;
     const lastVotes = [...this.lastVotes.values()];
-    const areAllKnown = lastVotes.every(({ notification }) =>
+    const doAllShareId = lastVotes.every(({ notification }) =>
       identity.isSharedBy(notification.ensemble),
     );
-    if (areAllKnown || identity.current?.isSettled !== true) return Number.POSITIVE_INFINITY;
-    const ends = [this.startedAtMs, ...lastVotes.map(({ atMs }) => atMs)].map(
+    if (doAllShareId || identity.current?.isSettled !== true) return Number.POSITIVE_INFINITY;
+    const expiriesMs = [this.startedAtMs, ...lastVotes.map(({ atMs }) => atMs)].map(
       (ms) => ms + PRESENT_MS,
     );
-    return Math.min(...ends.filter((ms) => ms > nowMs));
+    return Math.min(...expiriesMs.filter((ms) => ms > nowMs));
   }
 
   /** The history in the server's last vote. */

@@ -40,13 +40,13 @@ export class Candidacy {
   }
 
   /** No preferred candidate is available, so this peer stops declining to lead. */
-  needed(): void {
+  markNeeded(): void {
     this.declinesUntilMs = 0;
     this.isNeeded = true;
   }
 
   /** Call when a leader has been found. */
-  settled(): void {
+  onLeaderFound(): void {
     this.isNeeded = false;
   }
 
@@ -66,7 +66,7 @@ export class Candidacy {
 
   /** Records this notification and returns whether a quorum declines to lead. */
   isDeclinedByQuorum(from: number, notification: Notification): boolean {
-    return this.declining.areQuorumWith(from, notification);
+    return this.declining.recordAndCheckQuorum(from, notification);
   }
 
   private get mayLead(): boolean {
@@ -92,19 +92,19 @@ const REFUSALS_MIN = 2;
  */
 class DecliningPeers {
   private readonly config: ElectionConfig;
-  private readonly times = new Map<number, number>();
+  private readonly refusalCounts = new Map<number, number>();
 
   constructor(config: ElectionConfig) {
     this.config = config;
   }
 
   /** Records this notification. Returns whether this peer and those that decline are a quorum. */
-  areQuorumWith(from: number, { state, leader }: Notification): boolean {
+  recordAndCheckQuorum(from: number, { state, leader }: Notification): boolean {
     const { sid, verifier } = this.config;
-    const refuses = state === PeerState.looking && !verifier.isParticipant(leader);
-    this.times.set(from, refuses ? (this.times.get(from) ?? 0) + 1 : 0);
+    const isDeclining = state === PeerState.looking && !verifier.isParticipant(leader);
+    this.refusalCounts.set(from, isDeclining ? (this.refusalCounts.get(from) ?? 0) + 1 : 0);
     const refusing = new Set([sid]);
-    for (const [other, times] of this.times) if (times >= REFUSALS_MIN) refusing.add(other);
+    for (const [other, count] of this.refusalCounts) if (count >= REFUSALS_MIN) refusing.add(other);
     return verifier.containsQuorum(refusing);
   }
 }

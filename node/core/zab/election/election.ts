@@ -36,7 +36,7 @@ interface ReceivedVote extends Vote {
 export const NOTIFICATION_VERSION = 2;
 
 /** An observer's maximum resend interval, as a multiple of the initial interval. */
-const OBSERVER_REPEATS = 10;
+const OBSERVER_RESEND_FACTOR = 10;
 
 export class Election {
   private readonly config: ElectionConfig;
@@ -52,8 +52,8 @@ export class Election {
   private readonly outOfElection = new Map<number, ReceivedVote>();
   /** For each non-participant, the earliest time at which it gets another response. */
   private readonly nonParticipantAtMs = new Map<number, number>();
-  private repeatMs: number;
-  private repeatAtMs: number;
+  private resendIntervalMs: number;
+  private resendAtMs: number;
   /** True once `begin` has processed the early votes. Nothing is sent before that. */
   private hasStarted = false;
   /** When the current quorum's vote becomes final; Infinity while there is no quorum. */
@@ -77,8 +77,8 @@ export class Election {
     this.proposal = own;
     this.lost = lost;
     this.notify = notify;
-    this.repeatMs = config.notificationMinMs;
-    this.repeatAtMs = nowMs + this.repeatMs;
+    this.resendIntervalMs = config.notificationMinMs;
+    this.resendAtMs = nowMs + this.resendIntervalMs;
   }
 
   get electionEpoch(): number {
@@ -90,7 +90,7 @@ export class Election {
   }
 
   get deadlineMs(): number {
-    return Math.min(this.repeatAtMs, this.finalAtMs);
+    return Math.min(this.resendAtMs, this.finalAtMs);
   }
 
   /**
@@ -106,11 +106,11 @@ export class Election {
   }
 
   tick(nowMs: number): Elected | null {
-    if (nowMs >= this.finalAtMs) return this.elected();
-    if (nowMs >= this.repeatAtMs) {
+    if (nowMs >= this.finalAtMs) return this.electionResult();
+    if (nowMs >= this.resendAtMs) {
       this.broadcast();
-      this.repeatMs = Math.min(this.repeatMs * 2, this.repeatMsMax);
-      this.repeatAtMs = nowMs + this.repeatMs;
+      this.resendIntervalMs = Math.min(this.resendIntervalMs * 2, this.resendIntervalMsMax);
+      this.resendAtMs = nowMs + this.resendIntervalMs;
     }
     return null;
   }
@@ -119,9 +119,9 @@ export class Election {
    * Call when a peer reconnects. The others may be finishing an election and their responses may
    * not agree yet, so resend the vote soon instead of up to a minute later.
    */
-  repeatSoon(nowMs: number): void {
-    this.repeatMs = this.config.notificationMinMs;
-    this.repeatAtMs = Math.min(this.repeatAtMs, nowMs + this.repeatMs);
+  resendSoon(nowMs: number): void {
+    this.resendIntervalMs = this.config.notificationMinMs;
+    this.resendAtMs = Math.min(this.resendAtMs, nowMs + this.resendIntervalMs);
   }
 
   /**
@@ -137,12 +137,12 @@ export class Election {
 
   receive(from: number, n: Notification, nowMs: number): Elected | null {
     if (!this.config.verifier.isParticipant(from)) {
-      if (n.state === PeerState.looking) this.answerNonParticipant(from, nowMs);
+      if (n.state === PeerState.looking) this.respondToNonParticipant(from, nowMs);
       return null;
     }
     if (!this.config.verifier.isParticipant(n.leader)) {
       // The sender has a different configuration: reply with this peer's vote and configuration.
-      if (n.state === PeerState.looking && n.electionEpoch < this.round) this.answer(from);
+      if (n.state === PeerState.looking && n.electionEpoch < this.round) this.respond(from);
       return null;
     }
     switch (n.state) {
@@ -164,7 +164,7 @@ export class Election {
       // 0 and would not lead.)
       const isCandidate = n.leader === from && n.electionEpoch > 0 && this.mayElect(from);
       if (this.hasNoVote && isCandidate) this.propose(n);
-      else this.answer(from);
+      else this.respond(from);
       return null;
     }
     if (n.electionEpoch > this.round) {
@@ -176,7 +176,7 @@ export class Election {
     } else if (this.isNewVote(from, n)) {
       // The sender entered LOOKING after this peer sent its vote, and should not have to wait up to
       // a minute for the resend.
-      this.answer(from);
+      this.respond(from);
     }
     this.received.set(from, received(n));
     return this.decide(nowMs);
@@ -186,11 +186,11 @@ export class Election {
    * Participants notify each other of changes. An observer or a peer without a vote is not
    * notified, so it must poll more often to learn of a new leader.
    */
-  private get repeatMsMax(): number {
+  private get resendIntervalMsMax(): number {
     const { verifier, sid, notificationMinMs, notificationMaxMs } = this.config;
     const isVoter = verifier.isParticipant(sid) && this.initial.zxid !== AMNESIAC_ZXID;
     if (isVoter) return notificationMaxMs;
-    return Math.min(notificationMaxMs, OBSERVER_REPEATS * notificationMinMs);
+    return Math.min(notificationMaxMs, OBSERVER_RESEND_FACTOR * notificationMinMs);
   }
 
   /** This peer is a participant that declines to lead and has not seen a candidate. */
@@ -202,8 +202,8 @@ export class Election {
   /** The sender's vote differs from this peer's, and is new in this round. */
   private isNewVote(from: number, n: Notification): boolean {
     const vote = received(n);
-    const before = this.received.get(from);
-    if (before !== undefined && isSameVote(before, vote)) return false;
+    const previous = this.received.get(from);
+    if (previous !== undefined && isSameVote(previous, vote)) return false;
     return !isSameVote(vote, this.ownVote());
   }
 
@@ -213,7 +213,7 @@ export class Election {
     if (n.electionEpoch === this.round) {
       this.received.set(from, vote);
       if (this.isSupported(this.received, vote) && this.isConfirmedByLeader(this.received, vote)) {
-        return this.joined(this.received, vote);
+        return this.joinResult(this.received, vote);
       }
     }
     this.outOfElection.set(from, vote);
@@ -222,12 +222,12 @@ export class Election {
       this.isConfirmedByLeader(this.outOfElection, vote)
     ) {
       this.round = n.electionEpoch;
-      return this.joined(this.outOfElection, vote);
+      return this.joinResult(this.outOfElection, vote);
     }
     return null;
   }
 
-  private joined(votes: ReadonlyMap<number, ReceivedVote>, vote: ReceivedVote): Elected {
+  private joinResult(votes: ReadonlyMap<number, ReceivedVote>, vote: ReceivedVote): Elected {
     const { electionEpoch } = vote;
     return { vote, electionEpoch, supporters: supportersOf(votes, vote) };
   }
@@ -247,30 +247,30 @@ export class Election {
 
   private decide(nowMs: number): Elected | null {
     if (this.initial.zxid === AMNESIAC_ZXID) return null;
-    const mine: ReceivedVote = this.ownVote();
-    if (!this.isSupported(this.received, mine)) {
+    const ownVote: ReceivedVote = this.ownVote();
+    if (!this.isSupported(this.received, ownVote)) {
       this.finalAtMs = Number.POSITIVE_INFINITY;
       return null;
     }
     // Once every reachable participant has voted, no better vote can arrive. (A disconnected peer
     // may have a more recent history. Discovery detects that, as it does after the wait.)
-    if (this.haveAllAgreed(mine)) return this.elected();
+    if (this.haveAllAgreed(ownVote)) return this.electionResult();
     if (this.finalAtMs === Number.POSITIVE_INFINITY) {
       this.finalAtMs = nowMs + this.config.finalizeWaitMs;
     }
     return null;
   }
 
-  private haveAllAgreed(mine: ReceivedVote): boolean {
+  private haveAllAgreed(ownVote: ReceivedVote): boolean {
     for (const sid of this.config.verifier.participants) {
       if (this.lost.has(sid)) continue;
       const vote = this.received.get(sid);
-      if (vote === undefined || !isSameVote(mine, vote)) return false;
+      if (vote === undefined || !isSameVote(ownVote, vote)) return false;
     }
     return true;
   }
 
-  private elected(): Elected {
+  private electionResult(): Elected {
     const supporters = supportersOf(this.received, this.ownVote());
     return { vote: this.proposal, electionEpoch: this.round, supporters };
   }
@@ -318,16 +318,16 @@ export class Election {
    * Only participants respond. They respond to everything that an observer sends, so if observers
    * responded too, the exchange would never stop.
    */
-  private answer(to: number): void {
+  private respond(to: number): void {
     if (this.config.verifier.isParticipant(this.config.sid)) this.send(to);
   }
 
   /** Responds to a non-participant, with a rate limit because it may respond in turn. */
-  private answerNonParticipant(to: number, nowMs: number): void {
+  private respondToNonParticipant(to: number, nowMs: number): void {
     const readyAtMs = this.nonParticipantAtMs.get(to) ?? nowMs;
     if (nowMs < readyAtMs) return;
     this.nonParticipantAtMs.set(to, nowMs + this.config.notificationMinMs / 2);
-    this.answer(to);
+    this.respond(to);
   }
 
   private send(to: number): void {
@@ -395,11 +395,11 @@ export class EarlyVotes {
   /** Returns the recent votes. A peer that voted earlier has probably found a leader by now. */
   take(nowMs: number): ReadonlyMap<number, Notification> {
     const sinceMs = nowMs - this.config.finalizeWaitMs;
-    const fresh = new Map<number, Notification>();
+    const recentVotes = new Map<number, Notification>();
     for (const [sid, { notification, receivedAtMs }] of this.bySid) {
-      if (receivedAtMs >= sinceMs) fresh.set(sid, notification);
+      if (receivedAtMs >= sinceMs) recentVotes.set(sid, notification);
     }
     this.bySid.clear();
-    return fresh;
+    return recentVotes;
   }
 }

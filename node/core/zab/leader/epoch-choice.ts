@@ -1,6 +1,6 @@
 /** Chooses a new leader's epoch: one more than the highest that a quorum has accepted. */
 import { EPOCH_MAX } from '../../zxid.ts';
-import { EpochQuorum, recordsOfFirstStart } from '../amnesia.ts';
+import { EpochQuorum, takeFirstStartRecords } from '../amnesia.ts';
 import type { ZabContext } from '../context.ts';
 import type { LearnerHandler } from './learner-handler.ts';
 
@@ -22,8 +22,8 @@ export function chooseEpoch(ctx: ZabContext, handlers: Iterable<LearnerHandler>)
   }
   if (ctx.assumesFirstStart) {
     const missing = reported.missing.join(', ');
-    const unless = 'unless a majority has the file "initialize" in dataDir';
-    const text = `a new ensemble starts once all its servers are online, ${unless}`;
+    const exception = 'unless a majority has the file "initialize" in dataDir';
+    const text = `a new ensemble starts once all its servers are online, ${exception}`;
     ctx.log('info', `${text}; missing: ${missing}`);
   }
   return null;
@@ -34,5 +34,5 @@ export function startEpoch(ctx: ZabContext, epoch: number, onDurable: () => void
   const { history } = ctx;
   const base = history.last;
   history.joinEpoch(epoch, base);
-  ctx.append([...recordsOfFirstStart(ctx), { type: 'epoch', epoch, base }], onDurable);
+  ctx.append([...takeFirstStartRecords(ctx), { type: 'epoch', epoch, base }], onDurable);
 }

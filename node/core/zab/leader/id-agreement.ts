@@ -100,8 +100,8 @@ export class IdAgreement {
   }
 
   private isQuorum(sids: Iterable<number>): boolean {
-    const { sid: own, verifier } = this.ctx.config;
-    const counted = [...sids].filter((sid) => sid === own || this.promised.get(sid)?.hasVote);
+    const { sid: ownSid, verifier } = this.ctx.config;
+    const counted = [...sids].filter((sid) => sid === ownSid || this.promised.get(sid)?.hasVote);
     return verifier.containsQuorum(new Set(counted));
   }
 }

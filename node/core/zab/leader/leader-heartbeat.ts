@@ -6,7 +6,7 @@
  */
 import type { ZabContext } from '../context.ts';
 import type { Notification } from '../election/vote.ts';
-import { silenceLimitMs } from '../heartbeats.ts';
+import { heartbeatTimeoutMs } from '../heartbeats.ts';
 import type { LearnerHandler } from './learner-handler.ts';
 
 export class LeaderHeartbeat {
@@ -24,7 +24,7 @@ export class LeaderHeartbeat {
   constructor(ctx: ZabContext) {
     this.ctx = ctx;
     this.electedMs = ctx.nowMs;
-    this.nextMs = ctx.nowMs + this.slowestMs;
+    this.nextMs = ctx.nowMs + this.maxIntervalMs;
   }
 
   get deadlineMs(): number {
@@ -47,7 +47,7 @@ export class LeaderHeartbeat {
   }
 
   /** Records a peer that is LOOKING while this leader is not serving yet. */
-  noteLooking(sid: number, { electionEpoch }: Notification): void {
+  recordLooking(sid: number, { electionEpoch }: Notification): void {
     const { config } = this.ctx;
     // A leader probe uses round 0, and its sender would not take part in an election.
     if (config.heartbeatMs === 0 || electionEpoch === 0) return;
@@ -66,7 +66,7 @@ export class LeaderHeartbeat {
     const { config, heartbeats, nowMs } = this.ctx;
     if (this.looking.size === 0) return false;
     this.checkSoon();
-    if (nowMs - this.electedMs <= silenceLimitMs(config, config.heartbeatMs)) return false;
+    if (nowMs - this.electedMs <= heartbeatTimeoutMs(config, config.heartbeatMs)) return false;
     const expected = new Set([config.sid]);
     for (const sid of config.verifier.participants) {
       if (heartbeats.intervalOf(sid) === 0 && !this.looking.has(sid)) expected.add(sid);
@@ -84,7 +84,7 @@ export class LeaderHeartbeat {
     // failure. The cause, such as a large transaction, will also stall the learners for as long a
     // little later.
     if (nowMs - this.nextMs > config.heartbeatLimitMs / 2) this.lastStallMs = nowMs;
-    this.nextMs = nowMs + this.slowestMs;
+    this.nextMs = nowMs + this.maxIntervalMs;
     for (const handler of handlers) {
       if (!handler.isForwarding && !handler.hasEarlyHeartbeats) continue;
       if (nowMs >= handler.nextPingMs) {
@@ -96,7 +96,7 @@ export class LeaderHeartbeat {
   }
 
   /** The reason to close the link to a learner, or null. */
-  faultOf(handler: LearnerHandler): string | null {
+  findFault(handler: LearnerHandler): string | null {
     const { nowMs, syncLimitMs, initLimitMs } = this.ctx;
     const silenceMs = nowMs - handler.lastProgressMs;
     const isSynced = handler.phase === 'synced';
@@ -129,18 +129,18 @@ export class LeaderHeartbeat {
     this.nextMs = Math.min(this.nextMs, this.ctx.nowMs + this.ctx.config.heartbeatMs);
   }
 
-  private get slowestMs(): number {
+  private get maxIntervalMs(): number {
     return this.ctx.config.tickTimeMs / 2;
   }
 
   private intervalMs({ heartbeatMs }: LearnerHandler): number {
-    const own = this.ctx.config.heartbeatMs;
-    return own === 0 || heartbeatMs === 0 ? this.slowestMs : Math.min(own, this.slowestMs);
+    const configuredMs = this.ctx.config.heartbeatMs;
+    return configuredMs === 0 || heartbeatMs === 0 ? this.maxIntervalMs : Math.min(configuredMs, this.maxIntervalMs);
   }
 
   private limitMs({ heartbeatMs }: LearnerHandler): number {
     const { syncLimitMs, config } = this.ctx;
     if (config.heartbeatMs === 0 || heartbeatMs === 0) return syncLimitMs;
-    return silenceLimitMs(config, config.heartbeatMs);
+    return heartbeatTimeoutMs(config, config.heartbeatMs);
   }
 }

@@ -7,13 +7,13 @@
  * only voters, each on its current connection.
  */
 
-import { broken, invariant } from '../../invariant.ts';
+import { failInvariant, invariant } from '../../invariant.ts';
 import { COUNTER_MAX, counterOf, epochOf, formatZxid, makeZxid, type Zxid } from '../../zxid.ts';
-import { EpochQuorum, noteAcknowledged } from '../amnesia.ts';
-import { isOnlyVoter, leaderInfoOf, type ZabContext } from '../context.ts';
+import { EpochQuorum, recordAcknowledged } from '../amnesia.ts';
+import { isOnlyVoter, buildLeaderInfo, type ZabContext } from '../context.ts';
 import { isMoreRecent } from '../election/vote.ts';
-import { txnOf } from '../journal-record.ts';
-import { lastBeforeLoss, lostWritesText } from '../lost-writes.ts';
+import { toTxnRecord } from '../journal-record.ts';
+import { lastBeforeLoss, formatLostWrites } from '../lost-writes.ts';
 import type {
   AckEpochMessage,
   LearnerInfoMessage,
@@ -53,7 +53,7 @@ export class Leader {
   /** A quorum with this peer's ensemble id elected it, so other histories are irrelevant. */
   private readonly isElectedByMembers: boolean;
   /** The reason why this peer must give up its role, or null. */
-  abandoned: string | null = null;
+  abandonReason: string | null = null;
 
   constructor(ctx: ZabContext) {
     this.ctx = ctx;
@@ -173,10 +173,10 @@ export class Leader {
   /** Logs and proposes transactions. Their zxids must continue from `nextZxid()`. */
   propose(proposal: Proposal): void {
     if (this.transfer?.hasStoppedProposing === true) return;
-    const records = proposal.batch ?? [txnOf(proposal)];
+    const records = proposal.batch ?? [toTxnRecord(proposal)];
     for (const record of records) {
       if (record.zxid !== this.nextZxid()) {
-        broken('proposals have consecutive zxids', { zxid: formatZxid(record.zxid) });
+        failInvariant('proposals have consecutive zxids', { zxid: formatZxid(record.zxid) });
       }
       this.lastProposed = record.zxid;
       this.ctx.history.append(record);
@@ -197,18 +197,18 @@ export class Leader {
   tick(): void {
     const { nowMs } = this.ctx;
     if (this.phase !== 'broadcast' && nowMs >= this.phaseDeadlineMs) {
-      this.abandoned = `no quorum of learners within initLimit during ${this.phase}`;
+      this.abandonReason = `no quorum of learners within initLimit during ${this.phase}`;
       return;
     }
     if (this.phase === 'broadcast' && nowMs >= this.ctx.stalledAtMs) {
-      this.abandoned = `the journal has been stalled for ${this.ctx.config.stallLimitMs} ms`;
+      this.abandonReason = `the journal has been stalled for ${this.ctx.config.stallLimitMs} ms`;
       return;
     }
     this.advanceTransfer();
-    if (this.abandoned !== null || !this.heartbeat.isDue) return;
+    if (this.abandonReason !== null || !this.heartbeat.isDue) return;
     this.agreeOnId();
     for (const handler of this.handlers.values()) {
-      const fault = this.heartbeat.faultOf(handler);
+      const fault = this.heartbeat.findFault(handler);
       if (fault !== null) this.drop(handler, fault);
     }
     const zxid = this.phase === 'broadcast' ? this.lastProposed : this.ctx.history.last;
@@ -234,16 +234,16 @@ export class Leader {
 
   private advanceTransfer(): void {
     const { transfer } = this;
-    if (this.abandoned !== null || transfer?.advance(this.lastProposed) !== true) return;
-    this.abandoned = `leadership transfer: ${transfer.reason}`;
+    if (this.abandonReason !== null || transfer?.advance(this.lastProposed) !== true) return;
+    this.abandonReason = `leadership transfer: ${transfer.reason}`;
   }
 
   private checkQuorum(): void {
     if (this.phase !== 'broadcast' && this.heartbeat.blocksElection(this.handlers.values())) {
-      this.abandoned ??= `followers timed out during ${this.phase} while others look for a leader`;
+      this.abandonReason ??= `followers timed out during ${this.phase} while others look for a leader`;
     }
     if (this.phase !== 'broadcast' || this.heartbeat.hasQuorum(this.handlers.values())) return;
-    this.abandoned ??= 'lost contact with a quorum of learners';
+    this.abandonReason ??= 'lost contact with a quorum of learners';
   }
 
   close(reason: string): void {
@@ -273,7 +273,7 @@ export class Leader {
     else if (!handler.isObserver && info.acceptedEpoch > this.epoch && !handler.isAhead) {
       // The learner promised a later epoch to a leader that failed, and cannot follow an earlier
       // one. It can only rejoin the ensemble in a new epoch.
-      this.abandoned = `server ${info.sid} has promised epoch ${info.acceptedEpoch}`;
+      this.abandonReason = `server ${info.sid} has promised epoch ${info.acceptedEpoch}`;
     } else this.inform(handler);
   }
 
@@ -311,7 +311,7 @@ export class Leader {
     if (!this.isPromiseDurable || handler.phase !== 'known') return;
     handler.phase = 'informed';
     const acknowledged = this.ctx.acknowledged.get(handler.sid);
-    const info = leaderInfoOf(this.ctx.config, this.epoch, acknowledged);
+    const info = buildLeaderInfo(this.ctx.config, this.epoch, acknowledged);
     if (!handler.isAhead || !this.isServing) return this.ctx.send(handler.link, info);
     // Any learner leaves a leader whose epoch is older than the one that it promised.
     const aheadOf = this.ctx.history.baseOfEpoch(this.epoch) ?? 0;
@@ -334,7 +334,7 @@ export class Leader {
     if (isMoreRecent(ack, this.initial)) {
       // This learner could not replace this peer as leader.
       if (handler.isObserver || this.outranks(handler.ensemble)) return;
-      this.abandoned = `server ${handler.sid} has a more recent history`;
+      this.abandonReason = `server ${handler.sid} has a more recent history`;
       return;
     }
     this.epochAcks.add(handler.sid, handler.hasVote, handler.remembers);
@@ -373,7 +373,7 @@ export class Leader {
     const zxid = lastBeforeLoss(this.ctx.history, committedZxid);
     if (zxid === null) return false;
     this.ctx.send(link, { type: 'trunc', zxid });
-    this.ctx.put({ type: 'learnerRefused', sid, reason: lostWritesText(zxid, committedZxid) });
+    this.ctx.put({ type: 'learnerRefused', sid, reason: formatLostWrites(zxid, committedZxid) });
     return true;
   }
 
@@ -485,7 +485,7 @@ export class Leader {
    */
   private remove(handler: LearnerHandler): void {
     this.handlers.delete(handler.link);
-    if (handler.isCounted) noteAcknowledged(this.ctx, handler, this.epoch);
+    if (handler.isCounted) recordAcknowledged(this.ctx, handler, this.epoch);
   }
 }
 

@@ -84,7 +84,7 @@ export class LeadershipTransfer {
     }
     if (nowMs >= this.dueMs) return true;
     if (history.outstanding > 0) return false;
-    if (!this.isPrepared) return this.isHeldByOther(lastProposed);
+    if (!this.isPrepared) return this.isReplicatedToCandidate(lastProposed);
     for (const handler of this.followers()) {
       this.ctx.send(handler.link, { type: 'succeed', zxid: history.committed });
       handler.isReleased = true;
@@ -126,9 +126,9 @@ export class LeadershipTransfer {
       // The successor skips the check of remembered voter lists, so it must have this peer's list.
       const hasSameList = handler.voters === null || handler.voters === members.own;
       if (verifier.weightOf(handler.sid) === 0 || !hasSameList) continue;
-      const isPreferred = (than: LearnerHandler): boolean => {
-        const further = (ranks.get(than.sid) ?? 0) - (ranks.get(handler.sid) ?? 0);
-        return further > 0 || (further === 0 && handler.ackedZxid > than.ackedZxid);
+      const isPreferred = (other: LearnerHandler): boolean => {
+        const rankDifference = (ranks.get(other.sid) ?? 0) - (ranks.get(handler.sid) ?? 0);
+        return rankDifference > 0 || (rankDifference === 0 && handler.ackedZxid > other.ackedZxid);
       };
       if (best === null || isPreferred(best)) best = handler;
     }
@@ -143,7 +143,7 @@ export class LeadershipTransfer {
     );
   }
 
-  private isHeldByOther(lastProposed: Zxid): boolean {
+  private isReplicatedToCandidate(lastProposed: Zxid): boolean {
     const { verifier } = this.ctx.config;
     for (const handler of this.handlers.values()) {
       const mayLead = handler.isCounted && verifier.weightOf(handler.sid) > 0;

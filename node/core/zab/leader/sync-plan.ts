@@ -21,7 +21,7 @@ export type SyncPlan =
  * @param syncPoint the zxid up to which the learner receives committed transactions
  */
 export function planSync(history: History, lastZxid: Zxid, syncPoint: Zxid): SyncPlan {
-  const common = commonPrefix(history, lastZxid);
+  const common = findCommonPrefix(history, lastZxid);
   if (common === null) return { type: 'snap' };
   // Uncommitted proposals are truncated and sent again, as a ZooKeeper leader does.
   const from = Math.min(common.zxid, syncPoint);
@@ -33,13 +33,13 @@ export function planSync(history: History, lastZxid: Zxid, syncPoint: Zxid): Syn
   return { type: 'diff', zxid: syncPoint, from };
 }
 
-interface Common {
+interface CommonPrefix {
   readonly zxid: Zxid;
   /** The learner has transactions above `zxid` that it must truncate. */
   readonly mustTruncate: boolean;
 }
 
-function commonPrefix(history: History, lastZxid: Zxid): Common | null {
+function findCommonPrefix(history: History, lastZxid: Zxid): CommonPrefix | null {
   if (history.contains(lastZxid)) return { zxid: lastZxid, mustTruncate: false };
   if (counterOf(lastZxid) === 0) {
     // The learner joined this epoch but logged nothing in it, so it holds the epoch's initial

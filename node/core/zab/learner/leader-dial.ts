@@ -15,7 +15,7 @@ export class LeaderDial {
   private dials = 0;
   private retryAtMs = Number.POSITIVE_INFINITY;
   private giveUpAtMs: number;
-  private answerDueMs = Number.POSITIVE_INFINITY;
+  private responseDeadlineMs = Number.POSITIVE_INFINITY;
 
   constructor(ctx: ZabContext, leader: number) {
     this.ctx = ctx;
@@ -35,7 +35,7 @@ export class LeaderDial {
   }
 
   get deadlineMs(): number {
-    return Math.min(this.retryAtMs, this.giveUpAtMs, this.answerDueMs);
+    return Math.min(this.retryAtMs, this.giveUpAtMs, this.responseDeadlineMs);
   }
 
   private get limitMs(): number {
@@ -54,13 +54,13 @@ export class LeaderDial {
     this.retryAtMs = Number.POSITIVE_INFINITY;
     const { heartbeats, nowMs } = this.ctx;
     const intervalMs = heartbeats.intervalOf(this.leader);
-    if (intervalMs > 0) this.answerDueMs = nowMs + heartbeats.joinLimitMs(this.leader, intervalMs);
+    if (intervalMs > 0) this.responseDeadlineMs = nowMs + heartbeats.joinTimeoutMs(this.leader, intervalMs);
     this.ctx.put({ type: 'dial', sid: this.leader, attempt: this.attempt });
   }
 
   /** Schedules a retry. Returns the reason for giving up, or null. */
   retry(reason: string): string | null {
-    this.answerDueMs = Number.POSITIVE_INFINITY;
+    this.responseDeadlineMs = Number.POSITIVE_INFINITY;
     if (this.dials >= DIALS_MAX) return `leader ${this.leader} could not be reached: ${reason}`;
     this.retryAtMs = this.ctx.nowMs + RETRY_MS;
     return null;
@@ -75,8 +75,8 @@ export class LeaderDial {
   tick(): string | null {
     const { nowMs } = this.ctx;
     if (nowMs >= this.giveUpAtMs) return 'the leader could not be reached in time';
-    if (nowMs >= this.answerDueMs) {
-      this.ctx.heartbeats.timedOut(this.leader);
+    if (nowMs >= this.responseDeadlineMs) {
+      this.ctx.heartbeats.recordTimeout(this.leader);
       return `leader ${this.leader} does not respond on its quorum port`;
     }
     if (nowMs >= this.retryAtMs) this.dial();
@@ -108,7 +108,7 @@ export class DialBackoff {
     this.failures = hasFailed ? this.failures + 1 : 0;
   }
 
-  beforeMs(leader: number): number {
+  backoffMs(leader: number): number {
     if (leader !== this.leader || this.failures === 0) return 0;
     return Math.min(BACKOFF_MIN_MS * 2 ** (this.failures - 1), this.maxMs);
   }

@@ -9,7 +9,7 @@
  */
 import type { Zxid } from '../../zxid.ts';
 import { DIGESTS_VERSION, type ZabContext } from '../context.ts';
-import { silenceLimitMs } from '../heartbeats.ts';
+import { heartbeatTimeoutMs } from '../heartbeats.ts';
 import type { Trailer, ZabMessage } from '../messages.ts';
 
 export class LeaderMonitor {
@@ -21,7 +21,7 @@ export class LeaderMonitor {
   /** 0 unless the leader has announced heartbeats. */
   private heartbeatMs = 0;
   /** The leader's heartbeat interval before this peer serves, or 0 for none. */
-  private earlyMs: number;
+  private earlyHeartbeatMs: number;
   private comparesDigests = false;
   private supportsBoards = false;
   /** The leader supports cumulative ACKs and COMMITs, which also cover all earlier transactions. */
@@ -33,7 +33,7 @@ export class LeaderMonitor {
   constructor(ctx: ZabContext, leader: number) {
     this.ctx = ctx;
     this.leader = leader;
-    this.earlyMs = ctx.heartbeats.intervalOf(leader);
+    this.earlyHeartbeatMs = ctx.heartbeats.intervalOf(leader);
     this.sinceMs = ctx.nowMs;
     this.lastReceivedMs = ctx.nowMs;
   }
@@ -49,7 +49,7 @@ export class LeaderMonitor {
     this.isDue = false;
     this.isCumulative = isCumulative ?? false;
     this.heartbeatMs = heartbeatMs ?? 0;
-    this.earlyMs = earlyHeartbeats === true ? this.heartbeatMs : 0;
+    this.earlyHeartbeatMs = earlyHeartbeats === true ? this.heartbeatMs : 0;
     this.comparesDigests = digests === DIGESTS_VERSION;
     this.supportsBoards = hearsOfBoards ?? false;
   }
@@ -66,8 +66,8 @@ export class LeaderMonitor {
   }
 
   /** Answers a ping that arrives before this peer has acknowledged NEWLEADER. */
-  answerEarly(link: number, zxid: Zxid): void {
-    if (this.earlyMs > 0) this.ctx.send(link, { type: 'ping', zxid, sessions: [] });
+  respondToEarlyPing(link: number, zxid: Zxid): void {
+    if (this.earlyHeartbeatMs > 0) this.ctx.send(link, { type: 'ping', zxid, sessions: [] });
   }
 
   deadlineMs(isServing: boolean): number {
@@ -87,15 +87,15 @@ export class LeaderMonitor {
       return null;
     }
     this.hasTimedOut = true;
-    if (!isServing) this.ctx.heartbeats.timedOut(this.leader);
+    if (!isServing) this.ctx.heartbeats.recordTimeout(this.leader);
     return `did not respond for ${Math.round(silenceMs)} ms`;
   }
 
   private limitMs(isServing: boolean): number {
     const { heartbeatMs, isDue } = this;
-    if (!isServing && !isDue) return this.ctx.heartbeats.joinLimitMs(this.leader, this.earlyMs);
+    if (!isServing && !isDue) return this.ctx.heartbeats.joinTimeoutMs(this.leader, this.earlyHeartbeatMs);
     const { config } = this.ctx;
     if (config.heartbeatMs === 0 || (heartbeatMs === 0 && !isDue)) return this.ctx.syncLimitMs;
-    return silenceLimitMs(config, heartbeatMs);
+    return heartbeatTimeoutMs(config, heartbeatMs);
   }
 }

@@ -13,11 +13,11 @@ import { handleDataLoss, hasLostData } from '../amnesia.ts';
 import type { ZabContext } from '../context.ts';
 import { isNext } from '../history.ts';
 import type { EnsembleId } from '../identity.ts';
-import { type TxnRecord, txnOf } from '../journal-record.ts';
-import { haltsOnTruncation } from '../lost-writes.ts';
+import { type TxnRecord, toTxnRecord } from '../journal-record.ts';
+import { haltIfTruncatingConfirmed } from '../lost-writes.ts';
 import type { LeaderInfoMessage, Successor, ZabMessage } from '../messages.ts';
 import type { SuccessorLink } from '../successor-link.ts';
-import { type VoterList, voterListIn } from '../voter-list.ts';
+import { type VoterList, voterListFromConfig } from '../voter-list.ts';
 import { LeaderDial } from './leader-dial.ts';
 import { LeaderMonitor } from './leader-monitor.ts';
 import { LearnerAcks } from './learner-acks.ts';
@@ -26,7 +26,7 @@ import {
   type DifferenceMessage,
   join,
   type Synchronization,
-  synchronizationFrom,
+  startSynchronization,
 } from './synchronization.ts';
 
 type Phase =
@@ -56,7 +56,7 @@ export class Learner {
   private commitZxid: Zxid = 0;
   private isFromTransfer = false;
   private isUpToDate = false;
-  private leadersList: VoterList;
+  private leaderVoterList: VoterList;
   /** The leader's ensemble id, held until this peer knows that it can accept its history. */
   private offeredId: EnsembleId | null = null;
   /** The voters that elected the leader are not a quorum without this peer. */
@@ -65,7 +65,7 @@ export class Learner {
   wantsSnapshot: boolean;
   /** A snapshot was requested on the current link. */
   private hasRequestedSnapshot = false;
-  abandoned: string | null = null;
+  abandonReason: string | null = null;
   readonly succession: Succession;
   /** The next leader, once the current one has transferred leadership to it. */
   successor: Successor | null = null;
@@ -75,7 +75,7 @@ export class Learner {
     this.ctx = ctx;
     this.leader = leader;
     this.dial = new LeaderDial(ctx, leader);
-    this.leadersList = ctx.members.own;
+    this.leaderVoterList = ctx.members.own;
     this.wantsSnapshot = wantsSnapshot;
     this.monitor = new LeaderMonitor(ctx, leader);
     this.acks = new LearnerAcks(ctx);
@@ -123,7 +123,7 @@ export class Learner {
 
   dialFailed(attempt: number, reason: string): void {
     if (this.phase !== 'connecting' || !this.dial.isAwaited(attempt)) return;
-    this.abandoned = this.dial.retry(reason);
+    this.abandonReason = this.dial.retry(reason);
   }
 
   linkDown(link: number, reason: string): void {
@@ -132,10 +132,10 @@ export class Learner {
     // A leader that is not ready yet closes accepted connections: treat this as a failed dial.
     if (this.phase === 'discovery' && this.epoch === 0) {
       this.phase = 'connecting';
-      this.abandoned = this.dial.retry(reason);
+      this.abandonReason = this.dial.retry(reason);
       return;
     }
-    this.abandoned = `the link to leader ${this.leader} is down: ${reason}`;
+    this.abandonReason = `the link to leader ${this.leader} is down: ${reason}`;
   }
 
   linkActive(link: number): void {
@@ -144,11 +144,11 @@ export class Learner {
 
   tick(): void {
     if (this.phase === 'connecting') {
-      this.abandoned = this.dial.tick();
+      this.abandonReason = this.dial.tick();
       return;
     }
     const fault = this.monitor.check(this.isServing);
-    if (fault !== null) this.abandoned = `leader ${this.leader} ${fault}`;
+    if (fault !== null) this.abandonReason = `leader ${this.leader} ${fault}`;
   }
 
   toLeader(message: ZabMessage): void {
@@ -170,28 +170,28 @@ export class Learner {
         this.monitor.setInfo(message);
         return this.leaderInfo(message);
       case 'ensemble':
-        return this.offered(message.ensemble);
+        return this.handleEnsembleId(message.ensemble);
       case 'diff':
       case 'trunc':
       case 'snap':
         return this.beginSync(message);
       case 'proposal':
-        return this.proposed(message.batch ?? [txnOf(message)]);
+        return this.proposed(message.batch ?? [toTxnRecord(message)]);
       case 'commit':
         return this.commit(message.zxid);
       case 'inform':
-        this.proposed([txnOf(message)]);
-        if (this.abandoned === null && link === this.link) this.commit(message.zxid);
+        this.proposed([toTxnRecord(message)]);
+        if (this.abandonReason === null && link === this.link) this.commit(message.zxid);
         return;
       case 'newLeader':
-        this.leadersList = voterListIn(message.config) ?? this.ctx.members.own;
+        this.leaderVoterList = voterListFromConfig(message.config) ?? this.ctx.members.own;
         return this.newLeader(message.epoch);
       case 'upToDate':
         return this.upToDate();
       case 'ping':
         if (this.phase === 'broadcast' || this.phase === 'joining') {
           this.ctx.put({ type: 'answerPing', link, zxid: message.zxid });
-        } else this.monitor.answerEarly(link, message.zxid);
+        } else this.monitor.respondToEarlyPing(link, message.zxid);
         return;
       case 'revalidated':
       case 'sync':
@@ -204,13 +204,13 @@ export class Learner {
         return;
       case 'succeed':
         if (this.phase === 'broadcast') this.successor = this.succession.begin(message.zxid);
-        this.abandoned = `leader ${this.leader} transferred leadership`;
+        this.abandonReason = `leader ${this.leader} transferred leadership`;
         return;
       case 'activate':
-        this.abandoned = 'the leader is reconfiguring the ensemble, which is not supported';
+        this.abandonReason = 'the leader is reconfiguring the ensemble, which is not supported';
         return;
       default:
-        this.abandoned = `unexpected ${message.type} from the leader`;
+        this.abandonReason = `unexpected ${message.type} from the leader`;
     }
   }
 
@@ -223,17 +223,17 @@ export class Learner {
   private leaderInfo({ epoch, acknowledged, aheadOf }: LeaderInfoMessage): void {
     const { acceptedEpoch } = this.ctx.history;
     if (this.phase !== 'discovery' || this.epoch !== 0) {
-      this.abandoned = 'unexpected LEADERINFO';
+      this.abandonReason = 'unexpected LEADERINFO';
       return;
     }
     if (epoch < acceptedEpoch) {
-      this.abandoned = `the leader's epoch ${epoch} is below promised epoch ${acceptedEpoch}`;
+      this.abandonReason = `the leader's epoch ${epoch} is below promised epoch ${acceptedEpoch}`;
       if (aheadOf === undefined) return;
       this.ctx.refusal = `its history is ahead of leader ${this.leader}, which has a quorum`;
-      return this.ctx.aheadOfLeader.refused(epoch, aheadOf);
+      return this.ctx.aheadOfLeader.recordRejection(epoch, aheadOf);
     }
     if (acknowledged !== undefined && hasLostData(this.ctx, acknowledged)) {
-      this.abandoned = handleDataLoss(this.ctx, this.leader, acknowledged, this.isNeeded);
+      this.abandonReason = handleDataLoss(this.ctx, this.leader, acknowledged, this.isNeeded);
       return;
     }
     this.epoch = epoch;
@@ -255,11 +255,11 @@ export class Learner {
 
   // Synchronization
 
-  private offered(ensemble: EnsembleId): void {
+  private handleEnsembleId(ensemble: EnsembleId): void {
     const { current } = this.ctx.identity;
-    if (this.phase === 'discovery') this.abandoned = 'unexpected ensemble id';
+    if (this.phase === 'discovery') this.abandonReason = 'unexpected ensemble id';
     else if (current?.isSettled === true && current.id !== ensemble.id) {
-      this.abandoned = `leader ${this.leader} belongs to another ensemble, ${ensemble.id}`;
+      this.abandonReason = `leader ${this.leader} belongs to another ensemble, ${ensemble.id}`;
     } else if (this.phase === 'synchronization') this.offeredId = ensemble;
     else this.storeId(ensemble);
   }
@@ -276,17 +276,17 @@ export class Learner {
 
   private beginSync(message: DifferenceMessage): void {
     if (this.phase !== 'synchronization' || this.sync !== null) {
-      this.abandoned = `unexpected ${message.type.toUpperCase()}`;
+      this.abandonReason = `unexpected ${message.type.toUpperCase()}`;
       return;
     }
     if (message.type === 'diff' && this.hasRequestedSnapshot) {
-      this.abandoned = 'received DIFF after requesting a snapshot';
+      this.abandonReason = 'received DIFF after requesting a snapshot';
       return;
     }
-    if (message.type === 'trunc' && haltsOnTruncation(this.ctx, message.zxid)) return;
+    if (message.type === 'trunc' && haltIfTruncatingConfirmed(this.ctx, message.zxid)) return;
     if (message.type !== 'snap' && this.ctx.mustResync)
       return this.requestSnapshot("this server's tree may be corrupt");
-    this.sync = synchronizationFrom(this.ctx.history, message);
+    this.sync = startSynchronization(this.ctx.history, message);
     if (this.sync !== null) return;
     this.requestSnapshot(`TRUNC to ${formatZxid(message.zxid)}, which is not in this log`);
   }
@@ -300,7 +300,7 @@ export class Learner {
   private requestSnapshot(reason: string): void {
     this.wantsSnapshot = true;
     if (this.phase !== 'synchronization' && this.phase !== 'preparing') {
-      this.abandoned = reason;
+      this.abandonReason = reason;
       return;
     }
     this.close(reason);
@@ -311,7 +311,7 @@ export class Learner {
     this.installToken = -1;
     this.commitZxid = 0;
     this.isFromTransfer = false;
-    this.abandoned = this.dial.restart(reason);
+    this.abandonReason = this.dial.restart(reason);
   }
 
   private proposed(entries: readonly TxnRecord[]): void {
@@ -319,21 +319,21 @@ export class Learner {
     if (phase === 'broadcast' || phase === 'joining' || phase === 'logging') {
       let last = this.ctx.history.last;
       for (const { zxid } of entries) {
-        if (!isNext(last, zxid)) return this.hole(last, zxid);
+        if (!isNext(last, zxid)) return this.handleGap(last, zxid);
         last = zxid;
       }
       if (phase === 'broadcast') this.acks.proposed(entries[0]?.zxid ?? last);
       return this.acks.append(entries);
     }
     if (sync === null) {
-      this.abandoned = 'unexpected PROPOSAL';
+      this.abandonReason = 'unexpected PROPOSAL';
       return;
     }
     const rejected = entries.find((entry) => !sync.take(entry));
-    if (rejected !== undefined) this.hole(sync.last, rejected.zxid);
+    if (rejected !== undefined) this.handleGap(sync.last, rejected.zxid);
   }
 
-  private hole(last: Zxid, next: Zxid): void {
+  private handleGap(last: Zxid, next: Zxid): void {
     this.requestSnapshot(`PROPOSAL ${formatZxid(next)} does not follow ${formatZxid(last)}`);
   }
 
@@ -351,11 +351,11 @@ export class Learner {
       return;
     }
     if (this.sync === null && this.phase !== 'logging' && this.phase !== 'joining') {
-      this.abandoned = 'unexpected COMMIT';
+      this.abandonReason = 'unexpected COMMIT';
       return;
     }
     if (zxid > (this.sync?.last ?? history.last)) {
-      this.abandoned = `COMMIT of ${formatZxid(zxid)}, which was not proposed`;
+      this.abandonReason = `COMMIT of ${formatZxid(zxid)}, which was not proposed`;
       return;
     }
     // After NEWLEADER, the contents of the snapshot are fixed.
@@ -365,10 +365,10 @@ export class Learner {
 
   private newLeader(epoch: number): void {
     if (this.phase !== 'synchronization' || epoch !== this.epoch) {
-      this.abandoned = `unexpected NEWLEADER of epoch ${epoch}`;
+      this.abandonReason = `unexpected NEWLEADER of epoch ${epoch}`;
       return;
     }
-    if (this.sync === null) this.abandoned = 'NEWLEADER before DIFF, TRUNC or SNAP';
+    if (this.sync === null) this.abandonReason = 'NEWLEADER before DIFF, TRUNC or SNAP';
     else if (this.sync.isComplete(this.ctx.history)) this.prepare(this.sync);
     else {
       const [last, end] = [formatZxid(this.sync.last), formatZxid(this.sync.zxid)];
@@ -379,7 +379,7 @@ export class Learner {
   /** The leader's voter list and ensemble id must be durable before its history is. */
   private prepare(sync: Synchronization): void {
     const { members, identity } = this.ctx;
-    if (sync.mode === 'snap' && haltsOnTruncation(this.ctx, sync.committed)) return;
+    if (sync.mode === 'snap' && haltIfTruncatingConfirmed(this.ctx, sync.committed)) return;
     this.phase = 'preparing';
     if (this.offeredId !== null) this.storeId(this.offeredId);
     const proceed = (): void => {
@@ -387,7 +387,7 @@ export class Learner {
       if (sync.mode === 'snap') this.installSnapshot(sync);
       else this.join(sync);
     };
-    members.joins(this.leadersList, () => identity.whenStored(proceed));
+    members.joins(this.leaderVoterList, () => identity.whenStored(proceed));
   }
 
   private installSnapshot(sync: Synchronization): void {
@@ -434,7 +434,7 @@ export class Learner {
     this.isUpToDate = this.isFromTransfer;
     if (this.isUpToDate && (this.phase === 'logging' || this.phase === 'preparing')) return;
     if (this.phase !== 'joining') {
-      this.abandoned = 'UPTODATE before the ACK of NEWLEADER';
+      this.abandonReason = 'UPTODATE before the ACK of NEWLEADER';
       return;
     }
     const { config, history } = this.ctx;
@@ -444,7 +444,7 @@ export class Learner {
     this.ctx.mustResync = false;
     history.confirm();
     // A successor leads immediately, before a quorum remembers its list.
-    if (!this.isFromTransfer) this.ctx.members.serves(this.leadersList);
+    if (!this.isFromTransfer) this.ctx.members.serves(this.leaderVoterList);
     this.ctx.commitTo(this.commitZxid);
     invariant(this.link !== -1, 'UPTODATE arrives on an open link');
     const role = config.isObserver ? 'observing' : 'following';

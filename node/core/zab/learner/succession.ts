@@ -15,7 +15,7 @@ import { SuccessorLink } from '../successor-link.ts';
  * it its epoch, so no further confirmation is needed. (The old leader's SUCCEED may have been
  * lost.)
  */
-export function foundSuccessor(
+export function detectSuccessor(
   { successor }: ZabContext,
   from: number,
   { state, leader, zxid, peerEpoch, electionEpoch }: Notification,
@@ -32,7 +32,7 @@ export class Succession {
     this.ctx = ctx;
   }
 
-  get isOwn(): boolean {
+  get isSuccessor(): boolean {
     return this.named?.sid === this.ctx.config.sid;
   }
 
@@ -56,9 +56,9 @@ export class Succession {
     this.ctx.successor = successor;
     this.ctx.promise(epoch, () => {
       if (this.named !== successor) return;
-      const ready = (): void => this.ctx.send(link, { type: 'ack', zxid: makeZxid(epoch, 0) });
-      if (this.isOwn) ready();
-      else this.ctx.successorLink = new SuccessorLink(this.ctx, sid, ready);
+      const sendAck = (): void => this.ctx.send(link, { type: 'ack', zxid: makeZxid(epoch, 0) });
+      if (this.isSuccessor) sendAck();
+      else this.ctx.successorLink = new SuccessorLink(this.ctx, sid, sendAck);
     });
   }
 

@@ -3,7 +3,7 @@
  * writes it in one append: the history, then currentEpoch.
  */
 import { counterOf, epochOf, type Zxid } from '../../zxid.ts';
-import { recordsOfFirstStart } from '../amnesia.ts';
+import { takeFirstStartRecords } from '../amnesia.ts';
 import type { ZabContext } from '../context.ts';
 import { type History, isNext } from '../history.ts';
 import type { JournalRecord, TxnRecord } from '../journal-record.ts';
@@ -78,15 +78,15 @@ export class Synchronization {
 }
 
 /** Starts a synchronization from its first message. Returns null for an impossible TRUNC. */
-export function synchronizationFrom(
+export function startSynchronization(
   history: History,
   message: DifferenceMessage,
 ): Synchronization | null {
   if (message.type === 'snap') return new Synchronization(message, message.zxid, message.zxid);
   if (message.type === 'diff') return new Synchronization(message, history.last, history.committed);
-  const cut = truncationPoint(history, message.zxid);
-  if (cut === null || cut < history.committed) return null;
-  return new Synchronization(message, cut, cut);
+  const truncateZxid = truncationPoint(history, message.zxid);
+  if (truncateZxid === null || truncateZxid < history.committed) return null;
+  return new Synchronization(message, truncateZxid, truncateZxid);
 }
 
 /**
@@ -125,7 +125,7 @@ export function join(
       records.push(entry);
     }
   }
-  records.push(...recordsOfFirstStart(ctx));
+  records.push(...takeFirstStartRecords(ctx));
   if (epoch > history.currentEpoch) {
     const base = history.last;
     history.joinEpoch(epoch, base);

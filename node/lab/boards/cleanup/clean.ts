@@ -7,29 +7,29 @@ import fs from 'node:fs';
 import path from 'node:path';
 import process from 'node:process';
 import { restoreBoards } from '../real/off-markers.ts';
-import { killProcesses, markedProcesses } from './marked-processes.ts';
-import { isOver, isRunName } from './run-name.ts';
-import { holdsMount, runsDirectory, untrustedReason } from './trust.ts';
+import { killProcesses, listRunProcesses } from './marked-processes.ts';
+import { isRunFinished, isRunName } from './run-name.ts';
+import { containsMount, runsDirectory, untrustedReason } from './trust.ts';
 
-export interface Cleaned {
+export interface CleanupReport {
   readonly done: string[];
   /** Each line describes an item that was skipped or needs manual action, with the reason. */
   readonly left: string[];
 }
 
 /** Cleans up the current user's finished runs. */
-export async function cleanUp(): Promise<Cleaned> {
+export async function cleanUp(): Promise<CleanupReport> {
   const directory = runsDirectory();
-  const names = new Set([...fs.readdirSync(directory), ...markedProcesses().map(({ run }) => run)]);
-  const cleaned: Cleaned = { done: [], left: [] };
-  for (const name of [...names].filter(isRunName).filter(isOver)) {
+  const names = new Set([...fs.readdirSync(directory), ...listRunProcesses().map(({ run }) => run)]);
+  const report: CleanupReport = { done: [], left: [] };
+  for (const name of [...names].filter(isRunName).filter(isRunFinished)) {
     const dir = path.join(directory, name);
     const { done, left } = await clearRun(dir);
-    cleaned.done.push(...done);
-    if (left.length === 0) cleaned.done.push(`Removed: ${dir} and the processes of that run`);
-    cleaned.left.push(...left);
+    report.done.push(...done);
+    if (left.length === 0) report.done.push(`Removed: ${dir} and the processes of that run`);
+    report.left.push(...left);
   }
-  return cleaned;
+  return report;
 }
 
 /** Prints to stderr which relays were switched on and what the user still has to do. */
@@ -38,16 +38,16 @@ export async function clearOwnRun(dir: string): Promise<void> {
   for (const line of [...done, ...left]) process.stderr.write(`picket lab: ${line}\n`);
 }
 
-async function clearRun(dir: string): Promise<Cleaned> {
+async function clearRun(dir: string): Promise<CleanupReport> {
   // On real boards, these are pending power commands, which must not switch off a restored board.
-  const stuck = await killProcesses(path.basename(dir));
-  const left = stuck.map((pid) => `process ${pid} did not exit; run picket lab clean again later`);
-  const untrusted = untrustedReason(dir);
-  if (untrusted !== undefined) left.push(`skipped ${dir}: ${untrusted}`);
-  if (untrusted !== undefined || !fs.existsSync(dir)) return { done: [], left };
+  const survivingPids = await killProcesses(path.basename(dir));
+  const left = survivingPids.map((pid) => `process ${pid} did not exit; run picket lab clean again later`);
+  const distrustReason = untrustedReason(dir);
+  if (distrustReason !== undefined) left.push(`skipped ${dir}: ${distrustReason}`);
+  if (distrustReason !== undefined || !fs.existsSync(dir)) return { done: [], left };
   const { switchedOn, requests, failures } = await restoreBoards(dir);
   left.push(...failures);
-  if (holdsMount(dir)) left.push(`${dir} contains a mount: unmount it, then run picket lab clean`);
+  if (containsMount(dir)) left.push(`${dir} contains a mount: unmount it, then run picket lab clean`);
   if (left.length === 0) await fs.promises.rm(dir, { recursive: true, force: true, maxRetries: 5 });
   return { done: switchedOn, left: [...requests, ...left] };
 }

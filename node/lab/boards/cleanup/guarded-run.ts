@@ -9,23 +9,23 @@ import path from 'node:path';
 import process from 'node:process';
 import { BoardsError } from '../boards.ts';
 import { type Command, programFile } from '../commands.ts';
-import { finished } from '../finished.ts';
+import { waitForExit } from '../finished.ts';
 import { clearOwnRun } from './clean.ts';
-import { MARK } from './marked-processes.ts';
+import { RUN_MARKER_ENV } from './marked-processes.ts';
 import { newRunName } from './run-name.ts';
 import { runsDirectory } from './trust.ts';
 
 export class GuardedRun {
   readonly dir: string;
   private readonly guardian: ChildProcess;
-  private readonly guardianEnded: Promise<unknown>;
+  private readonly guardianExit: Promise<unknown>;
   private closed: Promise<void> | undefined;
 
   static async open(): Promise<GuardedRun> {
     const run = new GuardedRun(path.join(runsDirectory(), newRunName()));
     try {
       const isReady = once(run.guardian, 'message').then(() => true);
-      if ((await Promise.race([isReady, run.guardianEnded])) !== true) {
+      if ((await Promise.race([isReady, run.guardianExit])) !== true) {
         throw new BoardsError("the lab's cleanup process failed to start: reinstall Picket");
       }
       fs.mkdirSync(run.dir, { mode: 0o700 });
@@ -43,7 +43,7 @@ export class GuardedRun {
       detached: true,
       windowsHide: true,
     });
-    this.guardianEnded = once(this.guardian, 'exit');
+    this.guardianExit = once(this.guardian, 'exit');
   }
 
   /** The child gets a separate process group, so that Ctrl-C reaches only the lab. */
@@ -55,15 +55,15 @@ export class GuardedRun {
     if (this.closed !== undefined) throw new BoardsError('the run is over');
     return spawn(program, args, {
       stdio,
-      env: { ...process.env, ...env, [MARK]: path.basename(this.dir) },
+      env: { ...process.env, ...env, [RUN_MARKER_ENV]: path.basename(this.dir) },
       detached: process.platform !== 'win32',
     });
   }
 
   /** On failure, rejects with "cannot WHAT" followed by the program's stderr. */
-  async execute(what: string, command: Command): Promise<void> {
-    const { isOk, stderr } = await finished(this.spawn(command, ['ignore', 'pipe', 'pipe']));
-    if (!isOk) throw new BoardsError(`cannot ${what}: ${stderr.trim()}`);
+  async execute(description: string, command: Command): Promise<void> {
+    const { isOk, stderr } = await waitForExit(this.spawn(command, ['ignore', 'pipe', 'pipe']));
+    if (!isOk) throw new BoardsError(`cannot ${description}: ${stderr.trim()}`);
   }
 
   /** Like the guardian, prints any remaining manual steps to stderr. */
@@ -77,7 +77,7 @@ export class GuardedRun {
       await clearOwnRun(this.dir);
     } finally {
       this.guardian.kill('SIGKILL');
-      await this.guardianEnded;
+      await this.guardianExit;
     }
   }
 }

@@ -8,30 +8,30 @@ import process from 'node:process';
 import { setTimeout as delay } from 'node:timers/promises';
 
 /** The environment variable that holds the name of the run. */
-export const MARK = 'PICKET_LAB_RUN';
+export const RUN_MARKER_ENV = 'PICKET_LAB_RUN';
 
 const POLL_MS = 20;
 const EXIT_MS_MAX = 10_000;
 
-export interface Marked {
+export interface RunProcess {
   readonly pid: number;
   readonly run: string;
 }
 
 /** Lists the current user's lab processes. On Windows, children exit with their parent. */
-export function markedProcesses(): Marked[] {
+export function listRunProcesses(): RunProcess[] {
   if (process.platform === 'win32') return [];
-  return process.platform === 'linux' ? fs.readdirSync('/proc').flatMap(fromProc) : fromPs();
+  return process.platform === 'linux' ? fs.readdirSync('/proc').flatMap(readProcEntry) : listWithPs();
 }
 
 /** Kills the processes of a run, and resolves to the pids that did not exit in time. */
 export async function killProcesses(run: string): Promise<number[]> {
-  const untilMs = performance.now() + EXIT_MS_MAX;
+  const deadlineMs = performance.now() + EXIT_MS_MAX;
   // A process's environment is unreadable during exec, so wait for two empty scans in a row.
   for (let emptyScans = 0; ; await delay(POLL_MS)) {
-    const pids = markedProcesses().flatMap((each) => (each.run === run ? each.pid : []));
+    const pids = listRunProcesses().flatMap((entry) => (entry.run === run ? entry.pid : []));
     emptyScans = pids.length === 0 ? emptyScans + 1 : 0;
-    if (emptyScans === 2 || performance.now() > untilMs) return pids;
+    if (emptyScans === 2 || performance.now() > deadlineMs) return pids;
     for (const pid of pids) {
       try {
         process.kill(pid, 'SIGKILL');
@@ -42,26 +42,26 @@ export async function killProcesses(run: string): Promise<number[]> {
   }
 }
 
-function fromProc(name: string): Marked[] {
+function readProcEntry(name: string): RunProcess[] {
   try {
     if (!/^\d+$/.test(name) || fs.statSync(`/proc/${name}`).uid !== process.getuid?.()) return [];
-    return markIn(name, fs.readFileSync(`/proc/${name}/environ`, 'latin1').split('\0'));
+    return parseMarker(name, fs.readFileSync(`/proc/${name}/environ`, 'latin1').split('\0'));
   } catch {
     return [];
   }
 }
 
-function fromPs(): Marked[] {
-  const withEnvironment = process.platform === 'darwin' ? '-E' : '-e';
-  const args = [withEnvironment, '-xww', '-o', 'pid=', '-o', 'command='];
+function listWithPs(): RunProcess[] {
+  const environmentFlag = process.platform === 'darwin' ? '-E' : '-e';
+  const args = [environmentFlag, '-xww', '-o', 'pid=', '-o', 'command='];
   const { stdout } = spawnSync('ps', args, { encoding: 'latin1', maxBuffer: 2 ** 26 });
   return (stdout ?? '').split('\n').flatMap((line) => {
     const [pid = '', ...words] = line.trim().split(' ');
-    return /^[1-9]\d*$/.test(pid) ? markIn(pid, words) : [];
+    return /^[1-9]\d*$/.test(pid) ? parseMarker(pid, words) : [];
   });
 }
 
-function markIn(pid: string, variables: readonly string[]): Marked[] {
-  const mark = variables.find((variable) => variable.startsWith(`${MARK}=`));
-  return mark === undefined ? [] : [{ pid: Number(pid), run: mark.slice(MARK.length + 1) }];
+function parseMarker(pid: string, variables: readonly string[]): RunProcess[] {
+  const marker = variables.find((variable) => variable.startsWith(`${RUN_MARKER_ENV}=`));
+  return marker === undefined ? [] : [{ pid: Number(pid), run: marker.slice(RUN_MARKER_ENV.length + 1) }];
 }

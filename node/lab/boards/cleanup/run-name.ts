@@ -5,25 +5,25 @@
  */
 import { randomBytes } from 'node:crypto';
 import fs from 'node:fs';
-import { findProcess, isInRootPidNamespace, thisProcess } from '../../../log/lock/lock-owner.ts';
+import { findProcess, isInRootPidNamespace, currentProcessOwner } from '../../../log/lock/lock-owner.ts';
 
-const NAME = /^picket-lab-([1-9]\d*)-(\d*)-(\d+)-[0-9a-f]{12}$/;
+const RUN_NAME_PATTERN = /^picket-lab-([1-9]\d*)-(\d*)-(\d+)-[0-9a-f]{12}$/;
 
 export function newRunName(): string {
-  const { pid, startTime } = thisProcess();
+  const { pid, startTime } = currentProcessOwner();
   return `picket-lab-${pid}-${startTime}-${pidNamespace()}-${randomBytes(6).toString('hex')}`;
 }
 
 export function isRunName(name: string): boolean {
-  return NAME.test(name);
+  return RUN_NAME_PATTERN.test(name);
 }
 
 /** Returns false when in doubt: a container cannot see a lab that runs outside it. */
-export function isOver(name: string): boolean {
-  const [, pid, startTime = '', namespace] = NAME.exec(name) ?? [];
+export function isRunFinished(name: string): boolean {
+  const [, pid, startTime = '', namespace] = RUN_NAME_PATTERN.exec(name) ?? [];
   if (pid === undefined) return false;
   if (Number(namespace) !== pidNamespace() && !isInRootPidNamespace()) return false;
-  return findProcess({ ...thisProcess(), pid: Number(pid), startTime }) === 'gone';
+  return findProcess({ ...currentProcessOwner(), pid: Number(pid), startTime }) === 'gone';
 }
 
 function pidNamespace(): number {

@@ -15,12 +15,12 @@ export function runsDirectory(): string {
   }
   const directory = fs.realpathSync(os.tmpdir());
   if (process.getuid?.() !== 0) return directory;
-  for (let at = directory; ; at = path.dirname(at)) {
-    const { uid, mode } = fs.statSync(at);
+  for (let ancestor = directory; ; ancestor = path.dirname(ancestor)) {
+    const { uid, mode } = fs.statSync(ancestor);
     if (uid !== 0 || ((mode & OTHERS_WRITE) !== 0 && (mode & STICKY) === 0)) {
-      throw new BoardsError(`another user could replace root's files in ${at}: set TMPDIR=/tmp`);
+      throw new BoardsError(`another user could replace root's files in ${ancestor}: set TMPDIR=/tmp`);
     }
-    if (at === path.dirname(at)) return directory;
+    if (ancestor === path.dirname(ancestor)) return directory;
   }
 }
 
@@ -36,7 +36,7 @@ export function untrustedReason(dir: string): string | undefined {
 }
 
 /** The lab mounts only in private namespaces, so a mount that is visible here is not ours. */
-export function holdsMount(dir: string): boolean {
+export function containsMount(dir: string): boolean {
   const table = '/proc/self/mounts';
   return fs.existsSync(table) && fs.readFileSync(table, 'utf8').includes(path.basename(dir));
 }

@@ -19,7 +19,7 @@ export const SMALL_JVM = [
 ];
 
 /** The reason why Apache ZooKeeper cannot run here, or undefined if it can. */
-export function apacheMissing(): string | undefined {
+export function apacheUnavailableReason(): string | undefined {
   const jar = JARS.find((file) => !fs.existsSync(file));
   if (jar !== undefined) {
     return `Apache ZooKeeper is not installed (no ${jar}): apt-get install zookeeper`;

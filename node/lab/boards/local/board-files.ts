@@ -12,7 +12,7 @@ export interface BoardFiles {
   readonly card: string;
   readonly dataDir: string;
   /** The data that a forgetful card has really persisted. */
-  readonly keptData: string;
+  readonly persistedDataDir: string;
   /** Marker file that exists while the card is slow. */
   readonly slowMark: string;
   /** The board's `/run`, cleared by a power cut. */
@@ -31,7 +31,7 @@ export function boardFiles(runDir: string, sid: number): BoardFiles {
     image: path.join(dir, 'card.img'),
     card: path.join(dir, 'card'),
     dataDir: path.join(dir, 'card', 'data'),
-    keptData: path.join(dir, 'kept'),
+    persistedDataDir: path.join(dir, 'kept'),
     slowMark: path.join(dir, 'slow'),
     memory: path.join(dir, 'run'),
     sensors: path.join(dir, 'sensors'),

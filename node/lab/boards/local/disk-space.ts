@@ -4,11 +4,11 @@ import { BoardsError, DISK_REMEDY } from '../boards.ts';
 import { runsDirectory } from '../cleanup/trust.ts';
 
 /** Free megabytes required per board, to start a run (`start`) and to continue it. */
-const NEEDED = { start: 40, running: 4 };
+const REQUIRED_MEGABYTES = { start: 40, running: 4 };
 
-export function checkDiskSpace(boards: number, purpose: keyof typeof NEEDED): void {
+export function checkDiskSpace(boards: number, purpose: keyof typeof REQUIRED_MEGABYTES): void {
   const directory = runsDirectory();
-  const megabytes = boards * NEEDED[purpose];
+  const megabytes = boards * REQUIRED_MEGABYTES[purpose];
   if (new OsDisk().freeBytesSync(directory) >= megabytes * 1e6) return;
   throw new BoardsError(`the boards need ${megabytes} MB free in ${directory}: ${DISK_REMEDY}`);
 }

@@ -10,9 +10,9 @@ export interface Hardware {
   /** Indexed by `zoo.cfg` key, including `clientPort`. */
   clientPorts(sid: number): ReadonlyMap<string, ClientPort>;
   /** Wraps `command` so that it runs on a board. */
-  onBoard(sid: number, command: Command): Command;
+  wrapCommand(sid: number, command: Command): Command;
   /** Translates a path on the boards to a path that this process can open. */
-  reach(file: string): string;
+  localPath(file: string): string;
   connect(wiring: Wiring): Promise<void>;
   /** The board is disconnected and its server is suspended. This method must call `killServer`. */
   cutPower(sid: number, killServer: () => Promise<void>): Promise<void>;
@@ -23,7 +23,7 @@ export interface Hardware {
 
 export interface Cards {
   flush(sid: number): Promise<void>;
-  turnReadOnly(sid: number): Promise<void>;
+  makeReadOnly(sid: number): Promise<void>;
   /** The server must have exited. */
   repair(sid: number): Promise<void>;
 }
@@ -38,5 +38,5 @@ export interface ClientPort {
   /** The address on which the server listens. */
   readonly inner: NetAddress;
   /** The address to which clients connect. */
-  readonly outer: NetAddress;
+  readonly connectAddress: NetAddress;
 }

@@ -8,13 +8,13 @@ import type { NetAddress } from '../../../net/sockets.ts';
 import type { Board, BoardPlan, BoardsOptions, Domains } from '../boards.ts';
 import type { GuardedRun } from '../cleanup/guarded-run.ts';
 import { type Command, PICKET_MAIN, programFile } from '../commands.ts';
-import type { Change, Program } from '../faults.ts';
+import type { ServerChange, Program } from '../faults.ts';
 import {
-  type Condition,
+  type BoardCondition,
   type ElectionPorts,
   machineMs,
-  SETUP,
-  type Setup,
+  SETUP_ENV,
+  type PreloadSetup,
   type VoteMessage,
 } from '../preload/messages.ts';
 import { apacheCommand } from './apache-server.ts';
@@ -22,9 +22,9 @@ import { type BoardFiles, boardFiles } from './board-files.ts';
 import type { Hardware } from './hardware.ts';
 import { makeSensors } from './sensors.ts';
 import { ServerService } from './server-service.ts';
-import { zooCfg } from './zoo-cfg.ts';
+import { renderZooCfg } from './zoo-cfg.ts';
 
-const MACHINE_AHEAD_MS = -performance.now() + machineMs();
+const MACHINE_CLOCK_OFFSET_MS = -performance.now() + machineMs();
 
 export interface LocalEnvironment {
   readonly options: BoardsOptions;
@@ -46,13 +46,13 @@ export class LocalBoard implements Board {
   readonly server: ServerService;
   /** True after a heat fault is repaired, until the next heat or read-only card fault. */
   hasCooled = false;
-  private readonly shared: LocalEnvironment;
+  private readonly localEnv: LocalEnvironment;
   private plan: BoardPlan;
-  private condition: Condition = { clockAheadMs: 0, flushDelayMs: 0, isReadOnly: false };
+  private condition: BoardCondition = { clockAheadMs: 0, flushDelayMs: 0, isReadOnly: false };
 
-  constructor(sid: number, plan: BoardPlan, shared: LocalEnvironment) {
-    const { run, hardware, options } = shared;
-    const ports = new Map([...hardware.clientPorts(sid)].map(([key, { outer }]) => [key, outer]));
+  constructor(sid: number, plan: BoardPlan, localEnv: LocalEnvironment) {
+    const { run, hardware, options } = localEnv;
+    const ports = new Map([...hardware.clientPorts(sid)].map(([key, { connectAddress }]) => [key, connectAddress]));
     const client = ports.get('clientPort');
     if (client === undefined) throw new Error(`board ${sid} has no client port`);
     ports.delete('clientPort');
@@ -63,12 +63,12 @@ export class LocalBoard implements Board {
     this.ports = ports;
     this.domains = plan.domains ?? {};
     this.files = boardFiles(run.dir, sid);
-    this.dataDir = hardware.reach(this.files.dataDir);
-    this.shared = shared;
+    this.dataDir = hardware.localPath(this.files.dataDir);
+    this.localEnv = localEnv;
     this.plan = plan;
     this.server = new ServerService({
       launch: () => this.launch(),
-      onEnded: (how, isRequested) => {
+      onExit: (how, isRequested) => {
         options.onEvent?.({ type: 'ended', atMs: performance.now(), sid, how, isRequested });
       },
     });
@@ -83,15 +83,15 @@ export class LocalBoard implements Board {
     fs.writeFileSync(this.files.log, '');
     fs.mkdirSync(this.dataDir, { recursive: true });
     fs.writeFileSync(path.join(this.dataDir, 'myid'), `${this.sid}\n`);
-    await this.shared.hardware.cards?.flush(this.sid);
+    await this.localEnv.hardware.cards?.flush(this.sid);
   }
 
   /** Takes effect at the next start. */
-  change(change: Change): void {
+  change(change: ServerChange): void {
     this.plan = { ...this.plan, ...change };
   }
 
-  setCondition(condition: Condition): void {
+  setCondition(condition: BoardCondition): void {
     if (condition.flushDelayMs === 0) fs.rmSync(this.files.slowMark, { force: true });
     else if (this.condition.flushDelayMs === 0) fs.writeFileSync(this.files.slowMark, '');
     this.condition = condition;
@@ -100,29 +100,29 @@ export class LocalBoard implements Board {
 
   /** Clears `/run` as a reboot would, which removes the server's record of earlier halts. */
   clearRunDir(): void {
-    const memory = this.shared.hardware.reach(this.files.memory);
-    if (!fs.existsSync(memory)) return;
-    for (const name of fs.readdirSync(memory)) fs.rmSync(path.join(memory, name), { force: true });
+    const runtimeDir = this.localEnv.hardware.localPath(this.files.memory);
+    if (!fs.existsSync(runtimeDir)) return;
+    for (const name of fs.readdirSync(runtimeDir)) fs.rmSync(path.join(runtimeDir, name), { force: true });
   }
 
   private get servers(): readonly number[] {
-    return this.plan.servers ?? this.shared.options.layout.boards.map((_, index) => index + 1);
+    return this.plan.servers ?? this.localEnv.options.layout.boards.map((_, index) => index + 1);
   }
 
   private launch(): ChildProcess {
     const { sid, files, program, servers } = this;
-    const { run, hardware, options } = this.shared;
+    const { run, hardware, options } = this.localEnv;
     const { layout, onVote, onEvent } = options;
     // A halt that was in progress when the heat fault was repaired has been recorded since.
     if (this.hasCooled) this.clearRunDir();
-    fs.writeFileSync(files.config, zooCfg({ sid, servers, layout, files, hardware }));
+    fs.writeFileSync(files.config, renderZooCfg({ sid, servers, layout, files, hardware }));
     const log = fs.openSync(files.log, 'a');
     const channel = program === 'apache' ? 'ignore' : 'ipc';
-    const command = hardware.onBoard(sid, this.command());
+    const command = hardware.wrapCommand(sid, this.command());
     const child = run.spawn(command, ['ignore', log, log, channel], this.environment());
     fs.closeSync(log);
-    child.on('message', ({ machineMs: readMs, from, notification }: VoteMessage) => {
-      onVote?.({ atMs: readMs - MACHINE_AHEAD_MS, from, to: sid, notification });
+    child.on('message', ({ machineMs: receivedMs, from, notification }: VoteMessage) => {
+      onVote?.({ atMs: receivedMs - MACHINE_CLOCK_OFFSET_MS, from, to: sid, notification });
     });
     onEvent?.({ type: 'started', atMs: performance.now(), sid, program });
     return child;
@@ -130,28 +130,28 @@ export class LocalBoard implements Board {
 
   private command(): Command {
     if (this.program === 'apache') return apacheCommand(this.files.config);
-    const main = this.program === 'other' ? this.shared.otherMain : PICKET_MAIN;
+    const main = this.program === 'other' ? this.localEnv.otherMain : PICKET_MAIN;
     if (main === undefined) throw new Error(`board ${this.sid} has no other version to run`);
     const preload = pathToFileURL(programFile('preload')).href;
     return [process.execPath, '--import', preload, main, 'server', this.files.config];
   }
 
   private environment(): NodeJS.ProcessEnv {
-    const { dataDir, sensors, slowMark, memory } = this.files;
-    const election = this.shared.options.onVote === undefined ? null : this.electionPorts();
-    const setup: Setup = { dataDir, sensors, slowMark, condition: this.condition, election };
+    const { dataDir, sensors, slowMark, memory: runtimeDir } = this.files;
+    const election = this.localEnv.options.onVote === undefined ? null : this.electionPorts();
+    const setup: PreloadSetup = { dataDir, sensors, slowMark, condition: this.condition, election };
     return {
       PICKET_LOG: 'json',
       PICKET_LOG_LEVEL: 'info',
       // If the lab runs as a systemd service, its servers must not send notifications for it.
       NOTIFY_SOCKET: undefined,
-      RUNTIME_DIRECTORY: memory,
-      [SETUP]: JSON.stringify(setup),
+      RUNTIME_DIRECTORY: runtimeDir,
+      [SETUP_ENV]: JSON.stringify(setup),
     };
   }
 
   private electionPorts(): ElectionPorts {
-    const { hardware } = this.shared;
+    const { hardware } = this.localEnv;
     const sids = this.servers.map((other) => {
       const { host, electionPort } = hardware.peerAddress(this.sid, other);
       return [`${host}:${electionPort}`, other];

@@ -11,37 +11,37 @@ import {
   type BoardKind,
   type Boards,
   BoardsError,
-  type Effect,
+  type FaultTiming,
   type FaultSupport,
-  type Injected,
+  type InjectionHandle,
   type Journal,
   type ValueOrReason,
 } from '../boards.ts';
 import { type Fault, type FaultKind, sidsOf } from '../faults.ts';
 import { OperationQueue } from '../operation-queue.ts';
 import { checkDiskSpace } from './disk-space.ts';
-import { faultSupportOf } from './fault-support.ts';
+import { checkFaultSupport } from './fault-support.ts';
 import { LocalBoard, type LocalEnvironment } from './local-board.ts';
 import { COOL_CELSIUS, setTemperature } from './sensors.ts';
-import { wiringOf } from './wiring.ts';
+import { computeWiring } from './wiring.ts';
 
-const KEEP_SERVER_DOWN: readonly FaultKind[] = ['power', 'kill', 'stop'];
+const SERVER_DOWN_FAULTS: readonly FaultKind[] = ['power', 'kill', 'stop'];
 /** A server that halts for one of these faults remembers it at its next start. */
-const REMEMBERED: readonly FaultKind[] = ['heat', 'readOnlyCard'];
+const RECORDED_HALT_FAULTS: readonly FaultKind[] = ['heat', 'readOnlyCard'];
 
 export class LocalBoards implements Boards {
   readonly kind: BoardKind;
   readonly all: readonly LocalBoard[];
-  private readonly shared: LocalEnvironment;
+  private readonly localEnv: LocalEnvironment;
   private readonly faults: Fault[] = [];
   private readonly queue = new OperationQueue();
   private isStarted = false;
 
-  constructor(shared: LocalEnvironment) {
-    const { kind, layout } = shared.options;
+  constructor(localEnv: LocalEnvironment) {
+    const { kind, layout } = localEnv.options;
     this.kind = kind;
-    this.shared = shared;
-    this.all = layout.boards.map((plan, index) => new LocalBoard(index + 1, plan, shared));
+    this.localEnv = localEnv;
+    this.all = layout.boards.map((plan, index) => new LocalBoard(index + 1, plan, localEnv));
   }
 
   start(): Promise<void> {
@@ -53,22 +53,22 @@ export class LocalBoards implements Boards {
 
   support(fault: Fault): FaultSupport {
     const programs = this.boardsOf(fault).map(({ program }) => program);
-    return faultSupportOf(fault, programs, this.shared.options);
+    return checkFaultSupport(fault, programs, this.localEnv.options);
   }
 
-  async inject(fault: Fault): Promise<Injected> {
+  async inject(fault: Fault): Promise<InjectionHandle> {
     const support = this.support(fault);
     if (support.can === 'not') throw new BoardsError(support.why);
     const requestedMs = performance.now();
-    const atMs = await this.queue.run(() => this.begin(fault));
+    const atMs = await this.queue.run(() => this.startFault(fault));
     // A graceful stop takes time, and other faults may be injected in the meantime.
-    if (fault.kind === 'stop') await this.each(fault, ({ server }) => server.stop('SIGTERM'));
-    let undone: Promise<Effect> | undefined;
-    return { requestedMs, atMs, undo: () => (undone ??= this.undo(fault)) };
+    if (fault.kind === 'stop') await this.forEachBoard(fault, ({ server }) => server.stop('SIGTERM'));
+    let undoResult: Promise<FaultTiming> | undefined;
+    return { requestedMs, atMs, undo: () => (undoResult ??= this.undo(fault)) };
   }
 
   log(sid: number, lines: number): ValueOrReason<readonly string[]> {
-    return logOf(this.board(sid), lines);
+    return readBoardLog(this.board(sid), lines);
   }
 
   dataDir(sid: number): ValueOrReason<string> {
@@ -79,15 +79,15 @@ export class LocalBoards implements Boards {
     return this.queue.run(async () => {
       await this.killServers();
       checkDiskSpace(this.all.length, 'running');
-      return new Map(this.all.map((board) => [board.sid, journalOf(board)]));
+      return new Map(this.all.map((board) => [board.sid, readBoardJournal(board)]));
     });
   }
 
   async close(): Promise<void> {
     await this.queue.close();
     await this.killServers();
-    this.shared.hardware.close();
-    await this.shared.run.close();
+    this.localEnv.hardware.close();
+    await this.localEnv.run.close();
   }
 
   board(sid: number): LocalBoard {
@@ -97,92 +97,92 @@ export class LocalBoards implements Boards {
   }
 
   /** Resolves to the time at which the fault took effect. */
-  private async begin(fault: Fault): Promise<number> {
-    const fresh = this.boardsOf(fault).filter((board) => !this.has(board, fault.kind));
+  private async startFault(fault: Fault): Promise<number> {
+    const newlyAffected = this.boardsOf(fault).filter((board) => !this.hasFault(board, fault.kind));
     this.faults.push(fault);
-    const beganMs = performance.now();
-    await this.settle(fault);
-    await Promise.all(fresh.map((board) => this.applyFault(fault.kind, board)));
+    const startMs = performance.now();
+    await this.applyActiveFaults(fault);
+    await Promise.all(newlyAffected.map((board) => this.applyFault(fault.kind, board)));
     // These faults take effect with the signal; the remaining work is not visible from outside.
-    return KEEP_SERVER_DOWN.includes(fault.kind) ? beganMs : performance.now();
+    return SERVER_DOWN_FAULTS.includes(fault.kind) ? startMs : performance.now();
   }
 
   private async applyFault(kind: FaultKind, board: LocalBoard): Promise<void> {
-    if (REMEMBERED.includes(kind)) board.hasCooled = false;
+    if (RECORDED_HALT_FAULTS.includes(kind)) board.hasCooled = false;
     if (kind === 'power') await this.cutPower(board);
     if (kind === 'kill') await board.server.stop('SIGKILL');
-    if (kind === 'readOnlyCard') await this.shared.hardware.cards?.turnReadOnly(board.sid);
+    if (kind === 'readOnlyCard') await this.localEnv.hardware.cards?.makeReadOnly(board.sid);
     if (kind === 'forgetfulCard') {
       // Suspend the server so that the copy is consistent.
       board.server.freeze(true);
-      await replaceFolder(board.files.keptData, board.dataDir);
-      this.settleBoard(board);
+      await replaceDirectory(board.files.persistedDataDir, board.dataDir);
+      this.updateBoard(board);
     }
   }
 
   private async cutPower(board: LocalBoard): Promise<void> {
-    const { hardware } = this.shared;
+    const { hardware } = this.localEnv;
     await hardware.cutPower(board.sid, () => board.server.stop('SIGKILL'));
     board.clearRunDir();
-    if (this.has(board, 'forgetfulCard')) {
-      await replaceFolder(board.dataDir, board.files.keptData);
+    if (this.hasFault(board, 'forgetfulCard')) {
+      await replaceDirectory(board.dataDir, board.files.persistedDataDir);
       await hardware.cards?.flush(board.sid);
     }
-    if (this.has(board, 'readOnlyCard')) await hardware.cards?.turnReadOnly(board.sid);
+    if (this.hasFault(board, 'readOnlyCard')) await hardware.cards?.makeReadOnly(board.sid);
   }
 
-  private async undo(fault: Fault): Promise<Effect> {
+  private async undo(fault: Fault): Promise<FaultTiming> {
     const requestedMs = performance.now();
     if (this.queue.isClosed) return { requestedMs, atMs: requestedMs };
     await this.queue.run(async () => {
       this.faults.splice(this.faults.indexOf(fault), 1);
-      await this.settle(fault);
-      await this.each(fault, (board) => this.repairBoard(fault, board));
+      await this.applyActiveFaults(fault);
+      await this.forEachBoard(fault, (board) => this.repairBoard(fault, board));
     });
     return { requestedMs, atMs: performance.now() };
   }
 
   private async repairBoard(fault: Fault, board: LocalBoard): Promise<void> {
     if (fault.kind === 'stop') board.change(fault.change ?? {});
-    if (KEEP_SERVER_DOWN.includes(fault.kind)) this.startServer(board);
-    if (fault.kind === 'heat' && !REMEMBERED.some((kind) => this.has(board, kind))) {
+    if (SERVER_DOWN_FAULTS.includes(fault.kind)) this.startServer(board);
+    if (fault.kind === 'heat' && !RECORDED_HALT_FAULTS.some((kind) => this.hasFault(board, kind))) {
       // Otherwise the rejoin backoff after a halt for heat would exceed the lab's timeout.
       board.hasCooled = true;
       board.clearRunDir();
     }
-    if (fault.kind === 'readOnlyCard' && !this.has(board, fault.kind)) {
+    if (fault.kind === 'readOnlyCard' && !this.hasFault(board, fault.kind)) {
       await board.server.stop('SIGKILL');
-      await this.shared.hardware.cards?.repair(board.sid);
+      await this.localEnv.hardware.cards?.repair(board.sid);
       board.clearRunDir();
       this.startServer(board);
     }
   }
 
   /** Updates the boards and the network to match the active faults. */
-  private async settle(changed: Fault): Promise<void> {
+  private async applyActiveFaults(changedFault: Fault): Promise<void> {
     checkDiskSpace(this.all.length, 'running');
-    for (const board of this.boardsOf(changed)) {
-      this.settleBoard(board);
-      if (changed.kind !== 'heat') continue;
+    for (const board of this.boardsOf(changedFault)) {
+      this.updateBoard(board);
+      if (changedFault.kind !== 'heat') continue;
       const heat = this.faultsOf(board).findLast((fault) => fault.kind === 'heat');
       setTemperature(board.files.sensors, heat?.celsius ?? COOL_CELSIUS);
     }
-    await this.shared.hardware.connect(wiringOf(this.faults));
+    await this.localEnv.hardware.connect(computeWiring(this.faults));
   }
 
-  private settleBoard(board: LocalBoard): void {
-    board.server.freeze(this.has(board, 'hang') || this.has(board, 'power'));
+  private updateBoard(board: LocalBoard): void {
+    board.server.freeze(this.hasFault(board, 'hang') || this.hasFault(board, 'power'));
     let [clockAheadMs, flushDelayMs] = [0, 0];
     for (const fault of this.faultsOf(board)) {
       if (fault.kind === 'clock') clockAheadMs += fault.byMs;
       if (fault.kind === 'slowCard') flushDelayMs += fault.delayMs;
     }
-    const isReadOnly = this.shared.hardware.cards === undefined && this.has(board, 'readOnlyCard');
+    const isReadOnly = this.localEnv.hardware.cards === undefined && this.hasFault(board, 'readOnlyCard');
     board.setCondition({ clockAheadMs, flushDelayMs, isReadOnly });
   }
 
   private startServer(board: LocalBoard): void {
-    if (this.isStarted && !KEEP_SERVER_DOWN.some((kind) => this.has(board, kind)))
+    if (this.isStarted && !SERVER_DOWN_FAULTS.some((kind) => this.hasFault(board, kind)))
       board.server.start();
   }
 
@@ -191,10 +191,10 @@ export class LocalBoards implements Boards {
     // Suspend all servers first, or the last ones to be killed would start an election.
     for (const { server } of this.all) server.freeze(true);
     await Promise.all(this.all.map(({ server }) => server.stop('SIGKILL')));
-    for (const board of this.all) this.settleBoard(board);
+    for (const board of this.all) this.updateBoard(board);
   }
 
-  private has(board: LocalBoard, kind: FaultKind): boolean {
+  private hasFault(board: LocalBoard, kind: FaultKind): boolean {
     return this.faultsOf(board).some((fault) => fault.kind === kind);
   }
 
@@ -206,12 +206,12 @@ export class LocalBoards implements Boards {
     return [...new Set(sidsOf(fault))].map((sid) => this.board(sid));
   }
 
-  private async each(fault: Fault, action: (board: LocalBoard) => Promise<void>): Promise<void> {
+  private async forEachBoard(fault: Fault, action: (board: LocalBoard) => Promise<void>): Promise<void> {
     await Promise.all(this.boardsOf(fault).map(action));
   }
 }
 
-async function replaceFolder(target: string, source: string, triesLeft = 3): Promise<void> {
+async function replaceDirectory(target: string, source: string, triesLeft = 3): Promise<void> {
   await fs.promises.rm(target, { recursive: true, force: true });
   try {
     const filter = (file: string): boolean => !fs.lstatSync(file).isSocket();
@@ -219,18 +219,18 @@ async function replaceFolder(target: string, source: string, triesLeft = 3): Pro
   } catch (error) {
     // A rename that the server started before it was suspended has completed during the copy.
     if (errorCode(error) !== 'ENOENT' || triesLeft === 0) throw error;
-    await replaceFolder(target, source, triesLeft - 1);
+    await replaceDirectory(target, source, triesLeft - 1);
   }
 }
 
-function logOf({ files, name }: LocalBoard, lines: number): ValueOrReason<readonly string[]> {
+function readBoardLog({ files, name }: LocalBoard, lines: number): ValueOrReason<readonly string[]> {
   if (!fs.existsSync(files.log)) return { reason: `the log of ${name} was removed with its run` };
   const all = fs.readFileSync(files.log, 'utf8').split('\n').filter(Boolean);
   return { value: all.slice(Math.max(0, all.length - lines)) };
 }
 
 /** The server must have exited. */
-function journalOf({ sid, name, dataDir, program }: LocalBoard): ValueOrReason<Journal> {
+function readBoardJournal({ sid, name, dataDir, program }: LocalBoard): ValueOrReason<Journal> {
   if (program === 'apache') return { reason: `${name} stores its data in ZooKeeper's format` };
   try {
     const reading = readJournal({

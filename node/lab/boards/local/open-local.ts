@@ -4,27 +4,27 @@ import fs from 'node:fs';
 import { BoardsError, type BoardsOptions, LayoutError } from '../boards.ts';
 import { GuardedRun } from '../cleanup/guarded-run.ts';
 import { RelayedHardware } from '../processes/relayed-hardware.ts';
-import { virtualMissing } from '../virtual/requirements.ts';
+import { virtualUnavailableReason } from '../virtual/requirements.ts';
 import { VirtualHardware } from '../virtual/virtual-hardware.ts';
 import { boardFiles } from './board-files.ts';
 import { checkDiskSpace } from './disk-space.ts';
-import { programMissing } from './fault-support.ts';
+import { programUnavailableReason } from './fault-support.ts';
 import type { Hardware } from './hardware.ts';
 import { LocalBoards } from './local-boards.ts';
-import { otherMain, usesOther } from './other-version.ts';
+import { prepareOtherVersion, usesOtherVersion } from './other-version.ts';
 import { checkLayout } from './zoo-cfg.ts';
 
-export async function openLocal(given: BoardsOptions): Promise<LocalBoards> {
+export async function openLocal(requestedOptions: BoardsOptions): Promise<LocalBoards> {
   // Unpacking takes seconds, and most scenarios do not need the other version.
-  const options = usesOther(given.layout) ? given : { ...given, other: undefined };
-  check(options);
+  const options = usesOtherVersion(requestedOptions.layout) ? requestedOptions : { ...requestedOptions, other: undefined };
+  checkPreconditions(options);
   const { kind, layout, other } = options;
   const sids = layout.boards.map((_, index) => index + 1);
   const portKeys = ['clientPort', ...(layout.portKeys ?? [])];
   const run = await GuardedRun.open();
   let hardware: Hardware | undefined;
   try {
-    const main = other === undefined ? undefined : await otherMain(other, run);
+    const main = other === undefined ? undefined : await prepareOtherVersion(other, run);
     const key = `${randomBytes(24).toString('hex')}\n`;
     fs.writeFileSync(boardFiles(run.dir, 1).key, key, { mode: 0o600 });
     hardware = kind === 'virtual' ? new VirtualHardware(run) : new RelayedHardware();
@@ -39,14 +39,14 @@ export async function openLocal(given: BoardsOptions): Promise<LocalBoards> {
   }
 }
 
-function check(options: BoardsOptions): void {
+function checkPreconditions(options: BoardsOptions): void {
   const { kind, layout } = options;
   checkLayout(layout);
-  const lack = kind === 'virtual' ? virtualMissing() : undefined;
-  if (lack !== undefined) throw new BoardsError(lack);
+  const unavailableReason = kind === 'virtual' ? virtualUnavailableReason() : undefined;
+  if (unavailableReason !== undefined) throw new BoardsError(unavailableReason);
   for (const { program } of layout.boards) {
-    const missing = programMissing(program, options);
-    if (missing !== undefined) throw new LayoutError(missing);
+    const programProblem = programUnavailableReason(program, options);
+    if (programProblem !== undefined) throw new LayoutError(programProblem);
   }
   checkDiskSpace(layout.boards.length, 'start');
 }

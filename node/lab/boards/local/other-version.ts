@@ -10,34 +10,34 @@ const MAIN = 'dist/node/cli/main.js';
 
 type Progress = (line: string) => void;
 
-export function usesOther({ boards }: Layout): boolean {
+export function usesOtherVersion({ boards }: Layout): boolean {
   return boards.some(({ program }) => program === 'other');
 }
 
 /** Throws BoardsError if that version does not start. */
-export async function checkOther(other: string, progress: Progress): Promise<void> {
+export async function checkOtherVersion(other: string, progress: Progress): Promise<void> {
   const run = await GuardedRun.open();
-  await otherMain(other, run, progress).finally(() => run.close());
+  await prepareOtherVersion(other, run, progress).finally(() => run.close());
 }
 
 /** Checks that the version starts, and resolves to the path of its main module. */
-export async function otherMain(
+export async function prepareOtherVersion(
   other: string,
   run: GuardedRun,
   progress?: Progress,
 ): Promise<string> {
-  const given = path.resolve(other);
-  const stat = fs.statSync(given, { throwIfNoEntry: false });
+  const resolvedPath = path.resolve(other);
+  const stat = fs.statSync(resolvedPath, { throwIfNoEntry: false });
   if (stat === undefined) {
     throw new BoardsError(`--other ${other} does not exist: specify a Picket directory or tarball`);
   }
-  const folder = stat.isDirectory() ? given : await unpack(given, run);
+  const folder = stat.isDirectory() ? resolvedPath : await unpack(resolvedPath, run);
   const main = path.join(folder, MAIN);
   if (!fs.existsSync(main)) {
     const remedy = 'specify a built Picket (npm ci && npm run build) or a tarball from npm pack';
     throw new BoardsError(`--other ${other} has no ${MAIN}: ${remedy}`);
   }
-  if (folder !== given && lacksDependencies(folder)) {
+  if (folder !== resolvedPath && lacksDependencies(folder)) {
     progress?.(`Installing the dependencies of ${other} with npm.`);
     const flags = ['--omit=dev', '--ignore-scripts', '--no-audit', '--prefer-offline'];
     // Without a network, npm would retry for minutes.

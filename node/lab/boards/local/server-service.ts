@@ -4,11 +4,11 @@ import type { ChildProcess } from 'node:child_process';
 import process from 'node:process';
 import { errorMessage } from '../../../core/system-error.ts';
 import { ExitCode } from '../../../runtime/exit-codes.ts';
-import type { Condition } from '../preload/messages.ts';
+import type { BoardCondition } from '../preload/messages.ts';
 
 const RESTART_MS = 2000;
 const STOP_MS_MAX = 30_000;
-const NO_RESTART: readonly (number | string)[] = [
+const NO_RESTART_EXITS: readonly (number | string)[] = [
   ExitCode.ok,
   ExitCode.invalidInvocation,
   ExitCode.journalDamaged,
@@ -20,40 +20,40 @@ export const CAN_FREEZE = process.platform !== 'win32';
 
 export interface ServerHandlers {
   readonly launch: () => ChildProcess;
-  readonly onEnded: (how: number | string, isRequested: boolean) => void;
+  readonly onExit: (how: number | string, isRequested: boolean) => void;
 }
 
 export class ServerService {
   private readonly handlers: ServerHandlers;
   private child: ChildProcess | null = null;
-  private ended: Promise<void> = Promise.resolve();
-  private isWanted = false;
+  private exitPromise: Promise<void> = Promise.resolve();
+  private shouldRun = false;
   private isFrozen = false;
-  private restart: NodeJS.Timeout | undefined;
+  private restartTimer: NodeJS.Timeout | undefined;
 
   constructor(handlers: ServerHandlers) {
     this.handlers = handlers;
   }
 
   start(): void {
-    clearTimeout(this.restart);
-    this.isWanted = true;
+    clearTimeout(this.restartTimer);
+    this.shouldRun = true;
     if (this.child !== null) return;
     const child = this.handlers.launch();
     this.child = child;
     if (this.isFrozen) this.freeze(true);
-    this.ended = new Promise<number | string>((resolve) => {
+    this.exitPromise = new Promise<number | string>((resolve) => {
       child.once('exit', (code, signal) => resolve(signal ?? code ?? ExitCode.unexpected));
       child.on('error', ({ message }) => resolve(message));
-    }).then((how) => this.afterExit(how));
+    }).then((how) => this.handleExit(how));
   }
 
   async stop(signal: 'SIGTERM' | 'SIGKILL'): Promise<void> {
-    clearTimeout(this.restart);
-    this.isWanted = false;
+    clearTimeout(this.restartTimer);
+    this.shouldRun = false;
     this.signal(signal);
     const timer = setTimeout(() => this.signal('SIGKILL'), STOP_MS_MAX);
-    await this.ended;
+    await this.exitPromise;
     clearTimeout(timer);
   }
 
@@ -66,23 +66,23 @@ export class ServerService {
     this.child?.kill(signal);
   }
 
-  sendCondition(condition: Condition): void {
+  sendCondition(condition: BoardCondition): void {
     if (this.child?.connected) this.child.send(condition, () => undefined);
   }
 
-  private afterExit(how: number | string): void {
+  private handleExit(how: number | string): void {
     this.child = null;
-    if (this.isWanted && !NO_RESTART.includes(how)) {
-      this.restart = setTimeout(() => this.startAgain(), RESTART_MS);
+    if (this.shouldRun && !NO_RESTART_EXITS.includes(how)) {
+      this.restartTimer = setTimeout(() => this.restartProcess(), RESTART_MS);
     }
-    this.handlers.onEnded(how, !this.isWanted);
+    this.handlers.onExit(how, !this.shouldRun);
   }
 
-  private startAgain(): void {
+  private restartProcess(): void {
     try {
       this.start();
     } catch (error) {
-      this.afterExit(errorMessage(error));
+      this.handleExit(errorMessage(error));
     }
   }
 }

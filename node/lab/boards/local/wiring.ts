@@ -12,25 +12,25 @@ export interface Wiring {
   readonly cuts: readonly Cut[];
 }
 
-export function wiringOf(faults: readonly Fault[]): Wiring {
+export function computeWiring(faults: readonly Fault[]): Wiring {
   const unplugged = faults.flatMap((fault) => {
     return fault.kind === 'power' || fault.kind === 'cable' ? fault.sids : [];
   });
   return { unplugged: new Set(unplugged), cuts: faults.flatMap(cutsOf) };
 }
 
-export function passes({ unplugged, cuts }: Wiring, from: number, to: number): boolean {
+export function isLinkUp({ unplugged, cuts }: Wiring, from: number, to: number): boolean {
   if (unplugged.has(from) || unplugged.has(to)) return false;
   return !cuts.some((cut) => cut[0] === from && cut[1] === to);
 }
 
 function cutsOf(fault: Fault): Cut[] {
-  if (fault.kind === 'oneWay') return between(fault.from, fault.to);
+  if (fault.kind === 'oneWay') return crossProduct(fault.from, fault.to);
   if (fault.kind !== 'partition') return [];
   const { groups } = fault;
-  return groups.flatMap((group, index) => between(group, groups.toSpliced(index, 1).flat()));
+  return groups.flatMap((group, index) => crossProduct(group, groups.toSpliced(index, 1).flat()));
 }
 
-function between(senders: readonly number[], receivers: readonly number[]): Cut[] {
+function crossProduct(senders: readonly number[], receivers: readonly number[]): Cut[] {
   return senders.flatMap((from) => receivers.map((to): Cut => [from, to]));
 }

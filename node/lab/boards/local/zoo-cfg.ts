@@ -44,9 +44,9 @@ export function checkLayout({ boards, config, portKeys = [] }: Layout): void {
 }
 
 /** The scenario settings that a server would reject, with the error for each key. */
-export function refusedSettings(settings: Readonly<Record<string, string>>): Map<string, string> {
-  const frame = { dataDir: '/d', clientPort: '1', 'server.1': 'a:2:3', 'server.2': 'b:2:3' };
-  const text = textOf({ ...DEFAULTS, ...settings, ...frame });
+export function findInvalidSettings(settings: Readonly<Record<string, string>>): Map<string, string> {
+  const requiredKeys = { dataDir: '/d', clientPort: '1', 'server.1': 'a:2:3', 'server.2': 'b:2:3' };
+  const text = formatProperties({ ...DEFAULTS, ...settings, ...requiredKeys });
   const { problems } = readConfig(text, { file: '', readText: () => '1', hostNames: [] }).findings;
   return new Map(problems.map(({ key, message }) => [key, message]));
 }
@@ -59,7 +59,7 @@ export interface ConfigParts {
   readonly hardware: Hardware;
 }
 
-export function zooCfg({ sid, servers, layout, files, hardware }: ConfigParts): string {
+export function renderZooCfg({ sid, servers, layout, files, hardware }: ConfigParts): string {
   const ports = hardware.clientPorts(sid);
   const keys: Record<string, string> = {
     ...DEFAULTS,
@@ -69,29 +69,29 @@ export function zooCfg({ sid, servers, layout, files, hardware }: ConfigParts): 
     dataDir: files.dataDir,
     'picket.cluster.keyFile': files.key,
   };
-  for (const [key, { inner }] of ports) {
-    keys[key] = `${inner.port}`;
-    keys[ADDRESS_KEYS.get(key) ?? 'clientPortAddress'] = inner.host;
+  for (const [key, { inner: listenAddress }] of ports) {
+    keys[key] = `${listenAddress.port}`;
+    keys[ADDRESS_KEYS.get(key) ?? 'clientPortAddress'] = listenAddress.host;
   }
   for (const other of servers) {
     const { host, quorumPort, electionPort } = hardware.peerAddress(sid, other);
     const { isObserver, domains = {} } = layout.boards[other - 1] ?? {};
     const role = isObserver ? 'observer' : 'participant';
     keys[`server.${other}`] = `${host}:${quorumPort}:${electionPort}:${role}`;
-    const place = Object.entries(domains).map(([name, value]) => `${name}=${value}`);
-    if (place.length > 0) keys[`picket.domain.${other}`] = place.join();
+    const domainPairs = Object.entries(domains).map(([name, value]) => `${name}=${value}`);
+    if (domainPairs.length > 0) keys[`picket.domain.${other}`] = domainPairs.join();
   }
-  return textOf(keys);
+  return formatProperties(keys);
 }
 
-function textOf(keys: Readonly<Record<string, string>>): string {
+function formatProperties(keys: Readonly<Record<string, string>>): string {
   return Object.entries(keys)
-    .map(([key, value]) => `${key}=${escaped(value)}\n`)
+    .map(([key, value]) => `${key}=${escapeValue(value)}\n`)
     .join('');
 }
 
 /** Escapes as in Java properties files, so that a value cannot inject another line. */
-function escaped(value: string): string {
+function escapeValue(value: string): string {
   return value.replaceAll('\\', '\\\\').replace(/[^ -~]/g, (char) => {
     return `\\u${char.charCodeAt(0).toString(16).padStart(4, '0')}`;
   });

@@ -3,7 +3,7 @@
  * code runs unmodified, so this works with any version.
  */
 import fs from 'node:fs';
-import type { Condition, Setup } from './messages.ts';
+import type { BoardCondition, PreloadSetup } from './messages.ts';
 
 type Call = (...args: unknown[]) => unknown;
 
@@ -12,16 +12,16 @@ const SENSOR_FILES = /^\/(sys\/(class|firmware)|proc\/(device-tree|pressure))\//
 
 /** Redirects reads of the local machine's sensor files to the files under `root`. */
 export function redirectSensors(root: string): void {
-  const redirected = (real: Call, [file, ...rest]: unknown[]): unknown => {
-    return real(typeof file === 'string' && SENSOR_FILES.test(file) ? root + file : file, ...rest);
+  const redirect = (original: Call, [file, ...rest]: unknown[]): unknown => {
+    return original(typeof file === 'string' && SENSOR_FILES.test(file) ? root + file : file, ...rest);
   };
-  wrap(fs, 'openSync', redirected);
-  wrap(fs.promises, 'readdir', redirected);
+  wrap(fs, 'openSync', redirect);
+  wrap(fs.promises, 'readdir', redirect);
 }
 
 /** Delays or fails writes and flushes under `dataDir`, according to the current `condition`. */
-export function impairCard({ dataDir, slowMark }: Setup, condition: () => Condition): void {
-  const files = watchOpenFiles(dataDir);
+export function impairCard({ dataDir, slowMark }: PreloadSetup, condition: () => BoardCondition): void {
+  const files = trackOpenFiles(dataDir);
   for (const name of ['write', 'writev', 'fsync', 'fdatasync']) {
     const impairmentOf = (fd: unknown): Error | number => {
       const file = files.get(fd);
@@ -32,26 +32,26 @@ export function impairCard({ dataDir, slowMark }: Setup, condition: () => Condit
       return Object.assign(new Error(`EROFS: read-only file system, ${name}`), { code: 'EROFS' });
     };
     // Delay before writing: data that is still pending at a power cut must not reach the disk.
-    wrap(fs, name, (real, args) => {
+    wrap(fs, name, (original, args) => {
       const impairment = impairmentOf(args[0]);
       const done = args.at(-1);
-      if (impairment === 0 || typeof done !== 'function') real(...args);
+      if (impairment === 0 || typeof done !== 'function') original(...args);
       else if (impairment instanceof Error) setImmediate(() => done(impairment));
-      else setTimeout(real, impairment, ...args);
+      else setTimeout(original, impairment, ...args);
     });
-    wrap(fs, `${name}Sync`, (real, args) => {
+    wrap(fs, `${name}Sync`, (original, args) => {
       const impairment = impairmentOf(args[0]);
       if (impairment instanceof Error) throw impairment;
       if (impairment > 0) block(impairment, slowMark);
-      return real(...args);
+      return original(...args);
     });
   }
 }
 
 /** A blocked server cannot receive IPC messages, so it polls a marker file for the repair. */
 function block(ms: number, slowMark: string): void {
-  for (let leftMs = ms; leftMs > 0 && fs.existsSync(slowMark); leftMs -= POLL_MS)
-    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, Math.min(leftMs, POLL_MS));
+  for (let remainingMs = ms; remainingMs > 0 && fs.existsSync(slowMark); remainingMs -= POLL_MS)
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, Math.min(remainingMs, POLL_MS));
 }
 
 interface OpenFile {
@@ -59,25 +59,25 @@ interface OpenFile {
 }
 
 /** Tracks the open files under `dataDir` by descriptor. */
-function watchOpenFiles(dataDir: string): ReadonlyMap<unknown, OpenFile> {
+function trackOpenFiles(dataDir: string): ReadonlyMap<unknown, OpenFile> {
   const files = new Map<unknown, OpenFile>();
-  const opened = (fd: unknown, [file, flags]: unknown[]): unknown => {
+  const trackOpen = (fd: unknown, [file, flags]: unknown[]): unknown => {
     const flushesEachWrite = typeof flags === 'number' && (flags & fs.constants.O_DSYNC) !== 0;
     if (String(file).startsWith(dataDir)) files.set(fd, { flushesEachWrite });
     else files.delete(fd);
     return fd;
   };
-  wrap(fs, 'openSync', (real, args) => opened(real(...args), args));
-  wrap(fs, 'open', (real, args) => {
+  wrap(fs, 'openSync', (original, args) => trackOpen(original(...args), args));
+  wrap(fs, 'open', (original, args) => {
     const done = args.at(-1);
-    if (typeof done !== 'function') return real(...args);
-    const noted = (error: unknown, fd: unknown): unknown => done(error, opened(fd, args));
-    return real(...args.slice(0, -1), noted);
+    if (typeof done !== 'function') return original(...args);
+    const onOpen = (error: unknown, fd: unknown): unknown => done(error, trackOpen(fd, args));
+    return original(...args.slice(0, -1), onOpen);
   });
   return files;
 }
 
-function wrap(owner: object, name: string, around: (real: Call, args: unknown[]) => unknown): void {
-  const real: Call = Reflect.get(owner, name);
-  Reflect.set(owner, name, new Proxy(real, { apply: (_real, _this, args) => around(real, args) }));
+function wrap(owner: object, name: string, around: (original: Call, args: unknown[]) => unknown): void {
+  const original: Call = Reflect.get(owner, name);
+  Reflect.set(owner, name, new Proxy(original, { apply: (_real, _this, args) => around(original, args) }));
 }

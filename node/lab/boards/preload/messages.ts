@@ -1,20 +1,20 @@
 /** IPC messages between the lab and the module that it preloads into each server. */
 import type { Notification } from '../../../core/zab/election/vote.ts';
 
-/** The environment variable that holds a `Setup` as JSON. */
-export const SETUP = 'PICKET_LAB_BOARD';
+/** The environment variable that holds a `PreloadSetup` as JSON. */
+export const SETUP_ENV = 'PICKET_LAB_BOARD';
 
-export interface Setup {
+export interface PreloadSetup {
   readonly dataDir: string;
   readonly sensors: string;
   readonly slowMark: string;
-  readonly condition: Condition;
+  readonly condition: BoardCondition;
   /** Null if votes are not captured. */
   readonly election: ElectionPorts | null;
 }
 
 /** The lab resends the condition whenever it changes. */
-export interface Condition {
+export interface BoardCondition {
   readonly clockAheadMs: number;
   readonly flushDelayMs: number;
   readonly isReadOnly: boolean;

@@ -9,7 +9,7 @@ import { BoardsError } from '../boards.ts';
 export const LOOPBACK = '127.0.0.1';
 
 /** These ports are below the ephemeral port range. */
-const RESERVED = { first: 10_000, end: 12_000 };
+const RESERVED_PORTS = { first: 10_000, end: 12_000 };
 const TRIES_MAX = 100;
 
 export interface Listener {
@@ -26,7 +26,7 @@ export async function listen(port = 0): Promise<Listener> {
 
 /** Listens on the same TCP and UDP port, as an election port does. */
 export function listenWithDatagrams(): Promise<Listener & { readonly udp: dgram.Socket }> {
-  return untilFree(async () => {
+  return retryUntilPortFree(async () => {
     const listener = await listen();
     const udp = dgram.createSocket('udp4').bind(listener.port, LOOPBACK);
     try {
@@ -45,8 +45,8 @@ export function listenWithDatagrams(): Promise<Listener & { readonly udp: dgram.
  * even port below it as a lock against other lab runs.
  */
 export function reservePort(): Promise<Listener> {
-  return untilFree(async () => {
-    const { server, port } = await listen(2 * randomInt(RESERVED.first / 2, RESERVED.end / 2));
+  return retryUntilPortFree(async () => {
+    const { server, port } = await listen(2 * randomInt(RESERVED_PORTS.first / 2, RESERVED_PORTS.end / 2));
     server.on('connection', (socket) => socket.destroy());
     try {
       (await listen(port + 1)).server.close();
@@ -58,7 +58,7 @@ export function reservePort(): Promise<Listener> {
   });
 }
 
-async function untilFree<T>(open: () => Promise<T>): Promise<T> {
+async function retryUntilPortFree<T>(open: () => Promise<T>): Promise<T> {
   for (let tries = 0; tries < TRIES_MAX; tries += 1) {
     try {
       return await open();

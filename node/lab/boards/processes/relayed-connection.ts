@@ -6,14 +6,14 @@ import net from 'node:net';
 import type { NetAddress } from '../../../net/sockets.ts';
 
 /** Above this limit, the relay stops reading and applies backpressure to the sender. */
-const HELD_BYTES_MAX = 256 * 1024;
+const BUFFERED_BYTES_MAX = 256 * 1024;
 /** Grace period after a half-close: `nc` still expects a response, other callers have left. */
-const ENDED_CALLER_MS = 1000;
+const HALF_CLOSE_GRACE_MS = 1000;
 
 export interface Route {
   readonly target: NetAddress;
-  readonly passesForward: () => boolean;
-  readonly passesBack: () => boolean;
+  readonly isForwardOpen: () => boolean;
+  readonly isReverseOpen: () => boolean;
   /** Rewrites the first bytes from the caller. Returns null if it needs more bytes. */
   readonly rewrite?: ((head: Buffer) => Buffer | null) | undefined;
 }
@@ -24,7 +24,7 @@ export class RelayedConnection {
   private readonly route: Route;
   private readonly onClosed: () => void;
   private readonly forward: Direction;
-  private readonly back: Direction;
+  private readonly reverse: Direction;
   private state: 'waiting' | 'dialling' | 'open' | 'severed' | 'closed' = 'waiting';
 
   constructor(caller: net.Socket, route: Route, onClosed: () => void = () => undefined) {
@@ -32,30 +32,30 @@ export class RelayedConnection {
     this.route = route;
     this.onClosed = onClosed;
     this.forward = new Direction(caller, this.callee, () => this.flow(), route.rewrite);
-    this.back = new Direction(this.callee, caller, () => this.flow());
+    this.reverse = new Direction(this.callee, caller, () => this.flow());
     caller.allowHalfOpen = true;
     caller.once('end', () => {
       if (this.state !== 'dialling') return;
-      setTimeout(() => this.state === 'dialling' && this.close(), ENDED_CALLER_MS).unref();
+      setTimeout(() => this.state === 'dialling' && this.close(), HALF_CLOSE_GRACE_MS).unref();
     });
     this.flow();
   }
 
   /** Forwards whatever the route currently allows. Call it after the route changes. */
   flow(): void {
-    const { route, forward, back } = this;
-    const isConnected = route.passesForward() && route.passesBack();
+    const { route, forward, reverse } = this;
+    const isConnected = route.isForwardOpen() && route.isReverseOpen();
     switch (this.state) {
       case 'waiting':
         if (forward.hasEnded) this.close();
         else if (isConnected) this.dial();
         break;
       case 'dialling':
-        if (this.caller.destroyed || (back.hasEnded && isConnected)) this.close();
+        if (this.caller.destroyed || (reverse.hasEnded && isConnected)) this.close();
         break;
       case 'open':
-        if (route.passesForward()) forward.deliver();
-        if (route.passesBack()) back.deliver();
+        if (route.isForwardOpen()) forward.deliver();
+        if (route.isReverseOpen()) reverse.deliver();
         if (this.caller.destroyed && this.callee.destroyed) this.close();
         break;
       case 'severed':
@@ -89,8 +89,8 @@ class Direction {
   private readonly from: net.Socket;
   private readonly to: net.Socket;
   private rewrite: Route['rewrite'];
-  private held: Buffer[] = [];
-  private heldBytes = 0;
+  private buffered: Buffer[] = [];
+  private bufferedBytes = 0;
   private isClosing = false;
 
   constructor(from: net.Socket, to: net.Socket, onChange: () => void, rewrite?: Route['rewrite']) {
@@ -99,9 +99,9 @@ class Direction {
     this.rewrite = rewrite;
     from.setNoDelay(true);
     from.on('data', (chunk: Buffer) => {
-      this.held.push(chunk);
-      this.heldBytes += chunk.length;
-      if (this.heldBytes > HELD_BYTES_MAX) from.pause();
+      this.buffered.push(chunk);
+      this.bufferedBytes += chunk.length;
+      if (this.bufferedBytes > BUFFERED_BYTES_MAX) from.pause();
       onChange();
     });
     for (const event of ['end', 'error', 'close', 'drain']) from.on(event, onChange);
@@ -115,13 +115,13 @@ class Direction {
     const { from, to } = this;
     if (to.writableNeedDrain) return;
     if (this.rewrite !== undefined) {
-      const head = this.rewrite(Buffer.concat(this.held));
+      const head = this.rewrite(Buffer.concat(this.buffered));
       if (head === null && !this.hasEnded) return;
-      if (head !== null) this.held = [head];
+      if (head !== null) this.buffered = [head];
       this.rewrite = undefined;
     }
-    for (const chunk of this.held.splice(0)) if (to.writable) to.write(chunk);
-    this.heldBytes = 0;
+    for (const chunk of this.buffered.splice(0)) if (to.writable) to.write(chunk);
+    this.bufferedBytes = 0;
     from.resume();
     if (this.hasEnded && to.writable) to.end();
     if (from.destroyed && !to.destroyed && !this.isClosing) {

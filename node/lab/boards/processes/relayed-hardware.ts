@@ -6,32 +6,32 @@ import { JuteError } from '../../../jute/errors.ts';
 import { encodeInitialMessage, readInitialMessage } from '../../../jute/initial-message.ts';
 import type { Command } from '../commands.ts';
 import type { ClientPort, Hardware, PeerAddress } from '../local/hardware.ts';
-import { CLIENTS, passes, type Wiring, wiringOf } from '../local/wiring.ts';
+import { CLIENTS, isLinkUp, type Wiring, computeWiring } from '../local/wiring.ts';
 import { type Listener, LOOPBACK, listen, listenWithDatagrams, reservePort } from './loopback.ts';
 import { RelayedConnection, type Route } from './relayed-connection.ts';
 
-type Ends = readonly [from: number, to: number];
+type LinkEnds = readonly [from: number, to: number];
 
 export class RelayedHardware implements Hardware {
   private readonly peerAddresses = new Map<string, PeerAddress>();
   private readonly portsBySid = new Map<number, ReadonlyMap<string, ClientPort>>();
-  private readonly connections = new Map<RelayedConnection, Ends>();
+  private readonly connections = new Map<RelayedConnection, LinkEnds>();
   private readonly listeners: { close(): unknown }[] = [];
-  private wiring = wiringOf([]);
+  private wiring = computeWiring([]);
 
   async build(sids: readonly number[], portKeys: readonly string[]): Promise<void> {
     for (const to of sids) {
       const [quorumPort, electionPort] = [await this.reserve(), await this.reserve()];
-      const own = { host: LOOPBACK, quorumPort, electionPort };
+      const listenAddresses = { host: LOOPBACK, quorumPort, electionPort };
       for (const from of sids) {
-        const address = from === to ? own : await this.relayPeer([from, to], own);
+        const address = from === to ? listenAddresses : await this.relayPeer([from, to], listenAddresses);
         this.peerAddresses.set(`${from} ${to}`, address);
       }
       const ports = new Map<string, ClientPort>();
       for (const key of portKeys) {
-        const inner = { host: LOOPBACK, port: await this.reserve() };
-        const port = this.relay(await listen(), [CLIENTS, to], inner.port);
-        ports.set(key, { inner, outer: { host: LOOPBACK, port } });
+        const listenAddress = { host: LOOPBACK, port: await this.reserve() };
+        const port = this.relay(await listen(), [CLIENTS, to], listenAddress.port);
+        ports.set(key, { inner: listenAddress, connectAddress: { host: LOOPBACK, port } });
       }
       this.portsBySid.set(to, ports);
     }
@@ -47,11 +47,11 @@ export class RelayedHardware implements Hardware {
     return this.portsBySid.get(sid) ?? new Map();
   }
 
-  onBoard(_sid: number, command: Command): Command {
+  wrapCommand(_sid: number, command: Command): Command {
     return command;
   }
 
-  reach(file: string): string {
+  localPath(file: string): string {
     return file;
   }
 
@@ -76,26 +76,26 @@ export class RelayedHardware implements Hardware {
     return port;
   }
 
-  private async relayPeer(ends: Ends, target: PeerAddress): Promise<PeerAddress> {
+  private async relayPeer(ends: LinkEnds, target: PeerAddress): Promise<PeerAddress> {
     const quorumPort = this.relay(await listen(), ends, target.quorumPort);
     const { udp, ...listener } = await listenWithDatagrams();
     this.listeners.push(udp);
     udp.on('error', () => undefined);
     udp.on('message', (bytes) => {
-      if (passes(this.wiring, ...ends)) udp.send(bytes, target.electionPort, LOOPBACK);
+      if (isLinkUp(this.wiring, ...ends)) udp.send(bytes, target.electionPort, LOOPBACK);
     });
-    const rewrite = (head: Buffer): Buffer | null => this.withCallbackAddress(head, ends);
+    const rewrite = (head: Buffer): Buffer | null => this.rewriteCallbackAddress(head, ends);
     const electionPort = this.relay(listener, ends, target.electionPort, rewrite);
     return { host: LOOPBACK, quorumPort, electionPort };
   }
 
   /** Returns the port of the relay. */
-  private relay(listener: Listener, ends: Ends, port: number, rewrite?: Route['rewrite']): number {
+  private relay(listener: Listener, ends: LinkEnds, port: number, rewrite?: Route['rewrite']): number {
     const [from, to] = ends;
     const route: Route = {
       target: { host: LOOPBACK, port },
-      passesForward: () => passes(this.wiring, from, to),
-      passesBack: () => passes(this.wiring, to, from),
+      isForwardOpen: () => isLinkUp(this.wiring, from, to),
+      isReverseOpen: () => isLinkUp(this.wiring, to, from),
       rewrite,
     };
     this.listeners.push(listener.server);
@@ -109,7 +109,7 @@ export class RelayedHardware implements Hardware {
   }
 
   /** ZooKeeper connects back to the address in the initial message, so it must be a relay. */
-  private withCallbackAddress(head: Buffer, [from, to]: Ends): Buffer | null {
+  private rewriteCallbackAddress(head: Buffer, [from, to]: LinkEnds): Buffer | null {
     try {
       const initial = readInitialMessage(head);
       if (initial === null) return null;

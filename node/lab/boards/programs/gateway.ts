@@ -10,13 +10,13 @@ import { RelayedConnection } from '../processes/relayed-connection.ts';
 
 process.on('message', (target: NetAddress, server) => {
   if (!(server instanceof net.Server)) return;
-  const route = { target, passesForward: () => true, passesBack: () => true };
+  const route = { target, isForwardOpen: () => true, isReverseOpen: () => true };
   server.on('connection', (socket) => new RelayedConnection(socket, route));
-  answer();
+  sendReady();
 });
 process.once('disconnect', () => process.exit());
-answer();
+sendReady();
 
-function answer(): void {
+function sendReady(): void {
   process.send?.('ready', () => undefined);
 }

@@ -7,13 +7,13 @@ import process from 'node:process';
 import { isMainThread } from 'node:worker_threads';
 import { impairCard, redirectSensors } from '../preload/board-fs.ts';
 import { captureVotes } from '../preload/capture-votes.ts';
-import { type Condition, SETUP, type Setup } from '../preload/messages.ts';
+import { type BoardCondition, SETUP_ENV, type PreloadSetup } from '../preload/messages.ts';
 
-if (isMainThread) install(JSON.parse(process.env[SETUP] ?? ''));
+if (isMainThread) install(JSON.parse(process.env[SETUP_ENV] ?? ''));
 
-function install(setup: Setup): void {
+function install(setup: PreloadSetup): void {
   let { condition } = setup;
-  process.on('message', (changed: Condition) => {
+  process.on('message', (changed: BoardCondition) => {
     condition = changed;
   });
   // Exit with the lab, even if the guardian was killed too.

@@ -10,16 +10,16 @@ import { ZooKeeperClient } from '../../../client/zookeeper-client.ts';
 import { childPath } from '../../../core/tree/path.ts';
 import { isWithin, REGISTRY_SERVICE } from '../../../isos/paths.ts';
 import { BoardsError } from '../boards.ts';
-import { at, listAt, parsed, textAt } from './json.ts';
+import { getJsonValue, getJsonList, tryParseJson, getJsonText } from './json.ts';
 import type { ListedBoard } from './listed-boards.ts';
 
-const ANSWER_MS = 5000;
+const RESPONSE_TIMEOUT_MS = 5000;
 /** Allows time for an election that is in progress. */
-const SERVING_MS_MAX = 10_000;
+const SERVING_TIMEOUT_MS = 10_000;
 const POLL_MS = 200;
 const NAMES_SHOWN = 5;
 /** The entry that each server creates for itself in the service registry. */
-const OWN_ENTRY = new RegExp(`^${REGISTRY_SERVICE}/server\\d+$`);
+const SERVER_ENTRY_PATTERN = new RegExp(`^${REGISTRY_SERVICE}/server\\d+$`);
 
 export interface InspectedBoard extends ListedBoard {
   readonly sid: number;
@@ -29,10 +29,10 @@ export interface InspectedBoard extends ListedBoard {
 }
 
 export async function inspect(
-  listed: readonly ListedBoard[],
+  listedBoards: readonly ListedBoard[],
   labZnode: string,
 ): Promise<InspectedBoard[]> {
-  const boards = await Promise.all(listed.map(identify));
+  const boards = await Promise.all(listedBoards.map(identify));
   for (const board of boards) checkMembers(board, boards);
   // Check every board: boards that do not report their members may be in different ensembles.
   for (const board of boards) await checkTree(board, labZnode);
@@ -41,56 +41,56 @@ export async function inspect(
 
 async function identify(board: ListedBoard, index: number): Promise<InspectedBoard> {
   const { name, client } = board;
-  const ask = (word: string): Promise<string> =>
-    sendFourLetterWord(word, { ...client, timeoutMs: ANSWER_MS });
-  const untilMs = performance.now() + SERVING_MS_MAX;
-  let status = await ask('srvr');
-  for (; parseMode(status) === undefined; status = await ask('srvr')) {
+  const query = (word: string): Promise<string> =>
+    sendFourLetterWord(word, { ...client, timeoutMs: RESPONSE_TIMEOUT_MS });
+  const deadlineMs = performance.now() + SERVING_TIMEOUT_MS;
+  let status = await query('srvr');
+  for (; parseMode(status) === undefined; status = await query('srvr')) {
     await delay(POLL_MS);
-    if (performance.now() < untilMs) continue;
-    const what = `no server is serving at ${formatHostPort(client)}`;
-    throw new BoardsError(`${what}: all boards must be online before a run, see picket status`);
+    if (performance.now() < deadlineMs) continue;
+    const problem = `no server is serving at ${formatHostPort(client)}`;
+    throw new BoardsError(`${problem}: all boards must be online before a run, see picket status`);
   }
-  const view = parsed(await ask('brds'));
-  const sid = Number(textAt(view, 'askedSid') ?? board.sid ?? index + 1);
+  const view = tryParseJson(await query('brds'));
+  const sid = Number(getJsonText(view, 'askedSid') ?? board.sid ?? index + 1);
   if (board.sid !== undefined && board.sid !== sid) {
     throw new BoardsError(`${name} is server ${sid}, not ${board.sid}: correct its picket_id`);
   }
-  const members = listAt(view, 'boards').map((member): [number, string] => {
-    return [Number(at(member, 'sid')), textAt(member, 'host') ?? ''];
+  const members = getJsonList(view, 'boards').map((member): [number, string] => {
+    return [Number(getJsonValue(member, 'sid')), getJsonText(member, 'host') ?? ''];
   });
   return { ...board, sid, isObserver: parseMode(status) === 'observer', members: new Map(members) };
 }
 
 function checkMembers(board: InspectedBoard, boards: readonly InspectedBoard[]): void {
   const { name, sid, members } = board;
-  const twin = boards.find((other) => other !== board && other.sid === sid);
-  if (twin !== undefined) {
-    throw new BoardsError(`${name} and ${twin.name} are both server ${sid}: list each board once`);
+  const duplicate = boards.find((other) => other !== board && other.sid === sid);
+  if (duplicate !== undefined) {
+    throw new BoardsError(`${name} and ${duplicate.name} are both server ${sid}: list each board once`);
   }
-  const sorted = (sids: Iterable<number>): string => [...sids].sort((a, b) => a - b).join(', ');
-  const [known, named] = [sorted(members.keys()), sorted(boards.map((each) => each.sid))];
-  if (members.size === 0 || known === named) return;
-  const what = `the ensemble of ${name} has servers ${known}, but you listed ${named}`;
-  throw new BoardsError(`${what}: list all boards of one ensemble`);
+  const formatSids = (sids: Iterable<number>): string => [...sids].sort((a, b) => a - b).join(', ');
+  const [memberSids, listedSids] = [formatSids(members.keys()), formatSids(boards.map((each) => each.sid))];
+  if (members.size === 0 || memberSids === listedSids) return;
+  const problem = `the ensemble of ${name} has servers ${memberSids}, but you listed ${listedSids}`;
+  throw new BoardsError(`${problem}: list all boards of one ensemble`);
 }
 
 async function checkTree(board: ListedBoard, labZnode: string): Promise<void> {
   const remedy = 'the lab runs only on an ensemble without application data';
-  const paths = await usedPaths(board).catch((error: Error) => {
+  const paths = await listUsedPaths(board).catch((error: Error) => {
     throw new BoardsError(`the tree of ${board.name} cannot be read (${error.message}): ${remedy}`);
   });
-  const foreign = paths.filter((path) => !['/zookeeper', labZnode].includes(path)).sort();
-  if (foreign.length === 0) return;
-  const shown = textAt(foreign.slice(0, NAMES_SHOWN).join(', '));
-  const more = foreign.length > NAMES_SHOWN ? ` and ${foreign.length - NAMES_SHOWN} more` : '';
-  throw new BoardsError(`${board.name} contains application data (${shown}${more}): ${remedy}`);
+  const foreignPaths = paths.filter((path) => !['/zookeeper', labZnode].includes(path)).sort();
+  if (foreignPaths.length === 0) return;
+  const examples = getJsonText(foreignPaths.slice(0, NAMES_SHOWN).join(', '));
+  const suffix = foreignPaths.length > NAMES_SHOWN ? ` and ${foreignPaths.length - NAMES_SHOWN} more` : '';
+  throw new BoardsError(`${board.name} contains application data (${examples}${suffix}): ${remedy}`);
 }
 
 /** The topmost znodes other than the servers' registry entries, plus the root if it has data. */
-async function usedPaths(board: ListedBoard): Promise<string[]> {
+async function listUsedPaths(board: ListedBoard): Promise<string[]> {
   const connectString = formatHostPort(board.client);
-  const client = new ZooKeeperClient({ connectString, sessionTimeoutMs: 2 * ANSWER_MS });
+  const client = new ZooKeeperClient({ connectString, sessionTimeoutMs: 2 * RESPONSE_TIMEOUT_MS });
   try {
     await client.connect();
     await client.sync('/');
@@ -100,7 +100,7 @@ async function usedPaths(board: ListedBoard): Promise<string[]> {
       for (const name of await client.getChildren(parent)) {
         const path = childPath(parent, name);
         if (isWithin(REGISTRY_SERVICE, path)) parents.push(path);
-        else if (!OWN_ENTRY.test(path)) used.push(path);
+        else if (!SERVER_ENTRY_PATTERN.test(path)) used.push(path);
       }
     }
     return used;

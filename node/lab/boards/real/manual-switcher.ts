@@ -10,23 +10,23 @@ import {
   type SwitchTimes,
 } from '../boards.ts';
 import { removeMarker, writeMarker } from './off-markers.ts';
-import { isReachable, type Reachability, watchReachability } from './reachability.ts';
+import { isReachable, type Reachability, pollReachability } from './reachability.ts';
 import type { Outage, Switcher } from './switcher.ts';
 
 const TRIES_MAX = 5;
 const BOOT_MS_MAX = 120_000;
 
-type Request = (boards: string) => string;
+type PromptTemplate = (boards: string) => string;
 
-const REQUESTS: Readonly<Record<Outage, { readonly away: Request; readonly back: Request }>> = {
-  power: { away: (it) => `Unplug ${it}`, back: (it) => `Plug ${it} back in` },
+const PROMPTS: Readonly<Record<Outage, { readonly away: PromptTemplate; readonly back: PromptTemplate }>> = {
+  power: { away: (boardNames) => `Unplug ${boardNames}`, back: (boardNames) => `Plug ${boardNames} back in` },
   cable: {
-    away: (it) => `Pull the network cable of ${it}`,
-    back: (it) => `Reconnect the network cable of ${it}`,
+    away: (boardNames) => `Pull the network cable of ${boardNames}`,
+    back: (boardNames) => `Reconnect the network cable of ${boardNames}`,
   },
   stop: {
-    away: (it) => `Run "sudo systemctl stop picket" on ${it}`,
-    back: (it) => `Run "sudo systemctl start picket" on ${it}`,
+    away: (boardNames) => `Run "sudo systemctl stop picket" on ${boardNames}`,
+    back: (boardNames) => `Run "sudo systemctl start picket" on ${boardNames}`,
   },
 };
 
@@ -52,54 +52,54 @@ export class ManualSwitcher implements Switcher {
   async takeDown(
     kind: Outage,
     boards: readonly Board[],
-    away: ReadonlySet<number>,
+    down: ReadonlySet<number>,
   ): Promise<SwitchTimes> {
     const { all } = this.options;
-    const request = REQUESTS[kind];
+    const prompt = PROMPTS[kind];
     this.writeReminders(kind, boards);
-    const watched = all.filter(({ sid }) => !away.has(sid));
+    const probedBoards = all.filter(({ sid }) => !down.has(sid));
     let hint = '';
     for (let tries = 0; tries < TRIES_MAX; tries += 1) {
-      const { enterMs, probes } = await this.ask(hint + request.away(namesOf(boards)), watched);
-      const meant = probes.filter(({ board }) => boards.includes(board));
-      const reachable = meant.filter(({ isUp }) => isUp).map(({ board }) => board);
-      const wrong = unreachableOf(probes).filter((board) => !boards.includes(board));
-      this.writeReminders(kind, wrong);
-      if (reachable.length === 0 && wrong.length === 0) return timesOf(boards, meant, enterMs);
+      const { enterMs, probes } = await this.ask(hint + prompt.away(formatBoardNames(boards)), probedBoards);
+      const targetProbes = probes.filter(({ board }) => boards.includes(board));
+      const reachable = targetProbes.filter(({ isUp }) => isUp).map(({ board }) => board);
+      const wrongBoards = unreachableBoards(probes).filter((board) => !boards.includes(board));
+      this.writeReminders(kind, wrongBoards);
+      if (reachable.length === 0 && wrongBoards.length === 0) return computeSwitchTimes(boards, targetProbes, enterMs);
       if (reachable.length === 0) {
         // The scenario's guarantees do not cover this fault, and clients have already seen it.
         const remedy = 'restore it if it was the wrong board, and run the scenario again';
-        throw new BoardsError(`no response from ${namesOf(wrong)} either: ${remedy}`);
+        throw new BoardsError(`no response from ${formatBoardNames(wrongBoards)} either: ${remedy}`);
       }
-      hint = `The lab can still reach ${namesOf(reachable)}. `;
-      if (wrong.length === 0) continue;
+      hint = `The lab can still reach ${formatBoardNames(reachable)}. `;
+      if (wrongBoards.length === 0) continue;
       // Wait for the wrong board to boot first, or two boards would be down.
-      await this.promptRestore(kind, wrong, away, `${hint}That was the wrong board. `);
+      await this.promptRestore(kind, wrongBoards, down, `${hint}That was the wrong board. `);
       hint = '';
     }
-    throw new BoardsError(`the lab can still reach ${namesOf(boards)}: check which board is which`);
+    throw new BoardsError(`the lab can still reach ${formatBoardNames(boards)}: check which board is which`);
   }
 
   async restore(
     kind: Outage,
     boards: readonly Board[],
-    away: ReadonlySet<number>,
+    down: ReadonlySet<number>,
   ): Promise<SwitchTimes> {
-    const due = boards.filter(({ sid }) => !away.has(sid));
-    const online = await Promise.all(due.map(isReachable));
-    const early = due.filter((_, index) => online[index]);
+    const restorable = boards.filter(({ sid }) => !down.has(sid));
+    const online = await Promise.all(restorable.map(isReachable));
+    const earlyBoards = restorable.filter((_, index) => online[index]);
     // The end time of this fault is unknown, so the run cannot be evaluated.
-    if (early.length > 0) {
+    if (earlyBoards.length > 0) {
       const remedy = 'run the scenario again and wait for the prompt';
-      throw new BoardsError(`${namesOf(early)} came back online too early: ${remedy}`);
+      throw new BoardsError(`${formatBoardNames(earlyBoards)} came back online too early: ${remedy}`);
     }
-    return await this.promptRestore(kind, boards, away);
+    return await this.promptRestore(kind, boards, down);
   }
 
   /** The guardian prints these reminders if the run stops before the boards are restored. */
   private writeReminders(kind: Outage, boards: readonly Board[]): void {
     for (const board of boards) {
-      const text = `${REQUESTS[kind].back(namesOf([board]))}, if you have not done so yet.`;
+      const text = `${PROMPTS[kind].back(formatBoardNames([board]))}, if you have not done so yet.`;
       writeMarker(this.options.dir, kind, board.sid, text);
     }
   }
@@ -107,28 +107,28 @@ export class ManualSwitcher implements Switcher {
   private async promptRestore(
     kind: Outage,
     boards: readonly Board[],
-    away: ReadonlySet<number>,
+    down: ReadonlySet<number>,
     firstHint = '',
   ): Promise<SwitchTimes> {
-    const watched = boards.filter(({ sid }) => !away.has(sid));
+    const probedBoards = boards.filter(({ sid }) => !down.has(sid));
     let hint = firstHint;
     for (let tries = 0; tries < TRIES_MAX; tries += 1) {
-      const request = hint + REQUESTS[kind].back(namesOf(boards));
-      const { enterMs, probes } = await this.ask(request, watched, BOOT_MS_MAX);
-      const unreachable = unreachableOf(probes);
+      const prompt = hint + PROMPTS[kind].back(formatBoardNames(boards));
+      const { enterMs, probes } = await this.ask(prompt, probedBoards, BOOT_MS_MAX);
+      const unreachable = unreachableBoards(probes);
       if (unreachable.length === 0) {
         for (const { sid } of boards) removeMarker(this.options.dir, kind, sid);
-        return timesOf(boards, probes, enterMs);
+        return computeSwitchTimes(boards, probes, enterMs);
       }
-      hint = `No response from ${namesOf(unreachable)}. `;
+      hint = `No response from ${formatBoardNames(unreachable)}. `;
     }
-    throw new BoardsError(`no response from ${namesOf(boards)}: see picket status`);
+    throw new BoardsError(`no response from ${formatBoardNames(boards)}: see picket status`);
   }
 
   /** Probes the boards until Enter, and unreachable boards for up to `waitTimeoutMs` longer. */
   private async ask(
-    request: string,
-    watched: readonly Board[],
+    prompt: string,
+    probedBoards: readonly Board[],
     waitTimeoutMs = 0,
   ): Promise<{ enterMs: number; probes: Reachability[] }> {
     const { ask, signal } = this.options;
@@ -136,20 +136,20 @@ export class ManualSwitcher implements Switcher {
     const isOver = (last: Reachability | undefined): boolean => {
       return signal.aborted || performance.now() >= enterMs + (last?.isUp ? 0 : waitTimeoutMs);
     };
-    const watching = Promise.all(watched.map((board) => watchReachability(board, isOver)));
+    const probeResults = Promise.all(probedBoards.map((board) => pollReachability(board, isOver)));
     try {
-      await ask(`${request} now, and press Enter.`, signal);
+      await ask(`${prompt} now, and press Enter.`, signal);
     } finally {
       enterMs = performance.now();
     }
-    const probes = await watching;
+    const probes = await probeResults;
     signal.throwIfAborted();
     return { enterMs, probes };
   }
 }
 
 /** Times are capped at Enter, because a booting board responds long after it was plugged in. */
-function timesOf(
+function computeSwitchTimes(
   boards: readonly Board[],
   probes: readonly Reachability[],
   enterMs: number,
@@ -159,10 +159,10 @@ function timesOf(
   return timesMs;
 }
 
-function unreachableOf(probes: readonly Reachability[]): Board[] {
+function unreachableBoards(probes: readonly Reachability[]): Board[] {
   return probes.filter(({ isUp }) => !isUp).map(({ board }) => board);
 }
 
-function namesOf(boards: readonly Board[]): string {
+function formatBoardNames(boards: readonly Board[]): string {
   return boards.map(({ name, client }) => `${name} (${client.host})`).join(' and ');
 }

@@ -5,7 +5,7 @@
 import { spawn } from 'node:child_process';
 import fs from 'node:fs';
 import path from 'node:path';
-import { type Launch, picketPower } from './picket-power.ts';
+import { type Launch, runPicketPower } from './picket-power.ts';
 
 /** A `relay` file contains the path of the `zoo.cfg`; the others contain an operator prompt. */
 export type MarkerKind = 'relay' | 'power' | 'cable' | 'stop';
@@ -13,16 +13,16 @@ export type MarkerKind = 'relay' | 'power' | 'cable' | 'stop';
 const MARKER_FILE = /^off-(relay|power|cable|stop)-(\d+)$/;
 
 export function writeMarker(dir: string, kind: MarkerKind, sid: number, text: string): void {
-  const draft = path.join(dir, 'draft');
-  fs.writeFileSync(draft, text, { flush: true, mode: 0o600 });
-  fs.renameSync(draft, fileOf(dir, kind, sid));
+  const tempFile = path.join(dir, 'draft');
+  fs.writeFileSync(tempFile, text, { flush: true, mode: 0o600 });
+  fs.renameSync(tempFile, markerPath(dir, kind, sid));
 }
 
 export function removeMarker(dir: string, kind: MarkerKind, sid: number): void {
-  fs.rmSync(fileOf(dir, kind, sid), { force: true });
+  fs.rmSync(markerPath(dir, kind, sid), { force: true });
 }
 
-export interface Restored {
+export interface RestoreReport {
   readonly switchedOn: string[];
   /** Manual steps for the operator. */
   readonly requests: string[];
@@ -30,26 +30,26 @@ export interface Restored {
   readonly failures: string[];
 }
 
-export async function restoreBoards(dir: string): Promise<Restored> {
-  const restored: Restored = { switchedOn: [], requests: [], failures: [] };
+export async function restoreBoards(dir: string): Promise<RestoreReport> {
+  const report: RestoreReport = { switchedOn: [], requests: [], failures: [] };
   const launch: Launch = ([program, ...args]) => spawn(program, args, { detached: true });
   for (const name of fs.readdirSync(dir)) {
     const [, kind, sid] = MARKER_FILE.exec(name) ?? [];
     if (sid === undefined) continue;
     const text = fs.readFileSync(path.join(dir, name), 'utf8');
     if (kind !== 'relay') {
-      restored.requests.push(text);
+      report.requests.push(text);
       continue;
     }
-    const { problem } = await picketPower(launch, text, 'on', sid);
+    const { problem } = await runPicketPower(launch, text, 'on', sid);
     if (problem === undefined) {
       removeMarker(dir, kind, Number(sid));
-      restored.switchedOn.push(`Switched on: the relay of board ${sid}`);
-    } else restored.failures.push(`board ${sid} may be off (${problem}); run picket lab clean`);
+      report.switchedOn.push(`Switched on: the relay of board ${sid}`);
+    } else report.failures.push(`board ${sid} may be off (${problem}); run picket lab clean`);
   }
-  return restored;
+  return report;
 }
 
-function fileOf(dir: string, kind: MarkerKind, sid: number): string {
+function markerPath(dir: string, kind: MarkerKind, sid: number): string {
   return path.join(dir, `off-${kind}-${sid}`);
 }

@@ -10,8 +10,8 @@ import {
 } from '../boards.ts';
 import { GuardedRun } from '../cleanup/guarded-run.ts';
 import { type InspectedBoard, inspect } from './inspection.ts';
-import { textAt } from './json.ts';
-import { listedBoards } from './listed-boards.ts';
+import { getJsonText } from './json.ts';
+import { loadBoardList } from './listed-boards.ts';
 import { ManualSwitcher } from './manual-switcher.ts';
 import { RealBoards } from './real-boards.ts';
 import { RelaySwitcher } from './relay-switcher.ts';
@@ -25,9 +25,9 @@ export async function openReal({ real, layout }: BoardsOptions): Promise<Boards>
     throw new LayoutError('the lab cannot change the software or the server list of a real board');
   }
   const { from, switching, labZnode } = real;
-  const inspected = await inspect(listedBoards(from), labZnode);
+  const inspected = await inspect(loadBoardList(from), labZnode);
   checkDomains(inspected, layout);
-  const all = inspected.map((board, index) => boardOf(board, index, layout));
+  const all = inspected.map((board, index) => createBoard(board, index, layout));
   const run = await GuardedRun.open();
   const abortController = new AbortController();
   const { signal } = abortController;
@@ -54,22 +54,22 @@ function checkDomains(boards: readonly InspectedBoard[], layout: Layout): void {
   );
 }
 
-function boardOf(board: InspectedBoard, index: number, layout: Layout): Board {
+function createBoard(board: InspectedBoard, index: number, layout: Layout): Board {
   const { sid, isObserver, client, settings } = board;
   const isFromInventory = board.domains !== undefined;
   const name = isFromInventory ? board.name : `board ${sid}`;
   const plan = layout.boards[index];
-  const lacks = (what: string): LayoutError => {
-    return new LayoutError(`${name} needs ${what}: set it in the inventory's picket_settings`);
+  const missingSettingError = (setting: string): LayoutError => {
+    return new LayoutError(`${name} needs ${setting}: set it in the inventory's picket_settings`);
   };
   for (const [key, value] of Object.entries({ ...layout.config, ...plan?.config })) {
-    if (!TIMING_KEYS.includes(key) && textAt(settings, key) !== value)
-      throw lacks(`${key}=${value}`);
+    if (!TIMING_KEYS.includes(key) && getJsonText(settings, key) !== value)
+      throw missingSettingError(`${key}=${value}`);
   }
   const ports = new Map<string, NetAddress>();
   for (const key of layout.portKeys ?? []) {
-    const port = Number(textAt(settings, key));
-    if (!Number.isInteger(port)) throw lacks(key);
+    const port = Number(getJsonText(settings, key));
+    if (!Number.isInteger(port)) throw missingSettingError(key);
     ports.set(key, { host: client.host, port });
   }
   return { sid, name, isObserver, client, ports, domains: { ...plan?.domains, ...board.domains } };

@@ -4,20 +4,20 @@ import process from 'node:process';
 import { setTimeout as delay } from 'node:timers/promises';
 import { POWER_TIMEOUTS } from '../../../../firmware-host/host/power/switch-context.ts';
 import { type Command, PICKET_MAIN } from '../commands.ts';
-import { finished } from '../finished.ts';
-import { at, parsed, textAt } from './json.ts';
+import { waitForExit } from '../finished.ts';
+import { getJsonValue, tryParseJson, getJsonText } from './json.ts';
 
 const RETRY_MS = 1000;
 /** A relay can fail transiently, for example on a noisy line. Its board must not stay off. */
 const ON_RETRIES = 5;
 /** A host agent switches one board at a time and stays busy until that board has started. */
-const BUSY_MS_MAX = POWER_TIMEOUTS.startMsMax + POWER_TIMEOUTS.seenMsMax;
+const BUSY_MS_MAX = POWER_TIMEOUTS.startMsMax + POWER_TIMEOUTS.detectionMsMax;
 /** Released host agents do not set `isBusy`, so their refusal is recognized by its text. */
 const BUSY_TEXT = /Try again (after that|when that is done)/;
 
 export type Launch = (command: Command) => ChildProcess;
 
-export interface PowerAnswer {
+export interface PowerResult {
   /** Undefined if the command succeeded. */
   readonly problem: string | undefined;
   /** When the host agent reported its last step, which is switching the relay. */
@@ -26,25 +26,25 @@ export interface PowerAnswer {
 }
 
 /** Retries while the host agent is busy with another command. */
-export async function picketPower(
+export async function runPicketPower(
   launch: Launch,
   configFile: string,
-  ...words: readonly string[]
-): Promise<PowerAnswer> {
-  const args = ['power', ...words, '--json', `--config=${configFile}`];
-  let retriesLeft = words[0] === 'on' ? ON_RETRIES : 0;
-  for (const untilMs = performance.now() + BUSY_MS_MAX; ; await delay(RETRY_MS)) {
+  ...powerArgs: readonly string[]
+): Promise<PowerResult> {
+  const args = ['power', ...powerArgs, '--json', `--config=${configFile}`];
+  let retriesLeft = powerArgs[0] === 'on' ? ON_RETRIES : 0;
+  for (const deadlineMs = performance.now() + BUSY_MS_MAX; ; await delay(RETRY_MS)) {
     const child = launch([process.execPath, PICKET_MAIN, ...args]);
     let switchedMs = performance.now();
     child.stderr?.on('data', () => {
       switchedMs = performance.now();
     });
-    const { isOk, stdout, stderr } = await finished(child);
-    const json = parsed(stdout);
-    const problem = isOk ? undefined : (textAt(json, 'text') ?? stderr.trim());
-    const isBusy = at(json, 'isBusy') === true || BUSY_TEXT.test(problem ?? '');
+    const { isOk, stdout, stderr } = await waitForExit(child);
+    const json = tryParseJson(stdout);
+    const problem = isOk ? undefined : (getJsonText(json, 'text') ?? stderr.trim());
+    const isBusy = getJsonValue(json, 'isBusy') === true || BUSY_TEXT.test(problem ?? '');
     if (!isBusy) retriesLeft -= 1;
-    const isFinal = isOk || json === undefined || retriesLeft < 0 || performance.now() > untilMs;
+    const isFinal = isOk || json === undefined || retriesLeft < 0 || performance.now() > deadlineMs;
     if (isFinal) return { problem, switchedMs, json };
   }
 }

@@ -3,7 +3,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { sendFourLetterWord } from '../../../client/four-letter-word.ts';
 import type { Board } from '../boards.ts';
 
-const EVERY_MS = 50;
+const PROBE_INTERVAL_MS = 50;
 const PROBE_TIMEOUT_MS = 1500;
 
 export interface Reachability {
@@ -13,23 +13,23 @@ export interface Reachability {
   readonly sinceMs: number;
 }
 
-/** Sends at least one more probe after `isOver` returns true. */
-export async function watchReachability(
+/** Sends at least one more probe after `shouldStop` returns true. */
+export async function pollReachability(
   board: Board,
-  isOver: (last: Reachability | undefined) => boolean,
+  shouldStop: (last: Reachability | undefined) => boolean,
 ): Promise<Reachability> {
-  for (let current: Reachability | undefined; ; await delay(EVERY_MS)) {
-    const isLast = isOver(current);
+  for (let current: Reachability | undefined; ; await delay(PROBE_INTERVAL_MS)) {
+    const isLast = shouldStop(current);
     const requestedMs = performance.now();
     const isUp = await isReachable(board);
     // One failed probe is inconclusive: a server drops connections when its leader wait times out.
-    const isSure = isUp || current?.isUp === false;
+    const isConclusive = isUp || current?.isUp === false;
     if (current?.isUp !== isUp) {
       // It failed between two probes. Use the earlier time, so the fault precedes its effects.
-      const silentMs = current === undefined ? requestedMs : requestedMs - EVERY_MS;
-      current = { board, isUp, sinceMs: isUp ? performance.now() : silentMs };
+      const offlineSinceMs = current === undefined ? requestedMs : requestedMs - PROBE_INTERVAL_MS;
+      current = { board, isUp, sinceMs: isUp ? performance.now() : offlineSinceMs };
     }
-    if (isLast && isSure) return current;
+    if (isLast && isConclusive) return current;
   }
 }
 

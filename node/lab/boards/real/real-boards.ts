@@ -3,9 +3,9 @@ import {
   type Board,
   type Boards,
   BoardsError,
-  type Effect,
+  type FaultTiming,
   type FaultSupport,
-  type Injected,
+  type InjectionHandle,
   type Journal,
   type ValueOrReason,
 } from '../boards.ts';
@@ -45,23 +45,23 @@ export class RealBoards implements Boards {
   async start(): Promise<void> {}
 
   support(fault: Fault): FaultSupport {
-    const unknown = sidsOf(fault).find((sid) => !this.all.some((board) => board.sid === sid));
-    if (unknown !== undefined) return { can: 'not', why: `there is no board ${unknown}` };
+    const unknownSid = sidsOf(fault).find((sid) => !this.all.some((board) => board.sid === sid));
+    if (unknownSid !== undefined) return { can: 'not', why: `there is no board ${unknownSid}` };
     if (!isOutage(fault)) return { can: 'not', why: UNSUPPORTED_FAULT };
     return this.switcher.support(fault.kind, fault.sids, this.down);
   }
 
-  async inject(fault: Fault): Promise<Injected> {
+  async inject(fault: Fault): Promise<InjectionHandle> {
     if (!isOutage(fault)) throw new BoardsError(UNSUPPORTED_FAULT);
     const effect = await this.queue.run(async () => {
       const support = this.support(fault);
       if (support.can === 'not') throw new BoardsError(support.why);
-      const taken = await this.switch('takeDown', fault);
+      const timing = await this.switch('takeDown', fault);
       this.faults.push(fault);
-      return taken;
+      return timing;
     });
-    let undone: Promise<Effect> | undefined;
-    return { ...effect, undo: () => (undone ??= this.undo(fault)) };
+    let undoResult: Promise<FaultTiming> | undefined;
+    return { ...effect, undo: () => (undoResult ??= this.undo(fault)) };
   }
 
   log(): ValueOrReason<readonly string[]> {
@@ -85,7 +85,7 @@ export class RealBoards implements Boards {
     return new Set(this.faults.flatMap(({ sids }) => sids));
   }
 
-  private async undo(fault: OutageFault): Promise<Effect> {
+  private async undo(fault: OutageFault): Promise<FaultTiming> {
     if (this.queue.isClosed) return { requestedMs: performance.now(), atMs: performance.now() };
     return await this.queue.run(() => {
       this.faults.splice(this.faults.indexOf(fault), 1);
@@ -94,14 +94,14 @@ export class RealBoards implements Boards {
   }
 
   /** Skips boards that have another active fault of the same kind. */
-  private async switch(how: 'takeDown' | 'restore', { kind, sids }: OutageFault): Promise<Effect> {
+  private async switch(action: 'takeDown' | 'restore', { kind, sids }: OutageFault): Promise<FaultTiming> {
     this.abortController.signal.throwIfAborted();
     const requestedMs = performance.now();
-    const held = this.faults.flatMap((other) => (other.kind === kind ? other.sids : []));
-    const boards = this.all.filter(({ sid }) => sids.includes(sid) && !held.includes(sid));
+    const stillFaulted = this.faults.flatMap((other) => (other.kind === kind ? other.sids : []));
+    const boards = this.all.filter(({ sid }) => sids.includes(sid) && !stillFaulted.includes(sid));
     if (boards.length === 0) return { requestedMs, atMs: requestedMs };
-    const eachAtMs = await this.switcher[how](kind, boards, this.down);
-    const atMs = (how === 'takeDown' ? Math.min : Math.max)(...eachAtMs.values());
+    const eachAtMs = await this.switcher[action](kind, boards, this.down);
+    const atMs = (action === 'takeDown' ? Math.min : Math.max)(...eachAtMs.values());
     return { requestedMs, atMs, eachAtMs };
   }
 }

@@ -4,33 +4,33 @@
  */
 import path from 'node:path';
 import { ConfigError } from '../../../config/config-error.ts';
-import { quorumVerifierOf } from '../../../config/config-text.ts';
+import { buildQuorumVerifier } from '../../../config/config-text.ts';
 import { loadConfigFile } from '../../../config/load-config.ts';
 import type { PeerConfig } from '../../../config/peer-config.ts';
 import { type Board, BoardsError, type FaultSupport, type SwitchTimes } from '../boards.ts';
 import type { GuardedRun } from '../cleanup/guarded-run.ts';
 import type { InspectedBoard } from './inspection.ts';
-import { at, listAt } from './json.ts';
+import { getJsonValue, getJsonList } from './json.ts';
 import { removeMarker, writeMarker } from './off-markers.ts';
-import { type Launch, type PowerAnswer, picketPower } from './picket-power.ts';
+import { type Launch, type PowerResult, runPicketPower } from './picket-power.ts';
 import type { Outage, Switcher } from './switcher.ts';
 
-const BY_HAND = 'omit --power to run it by hand';
+const MANUAL_REMEDY = 'omit --power to run it by hand';
 
 export class RelaySwitcher implements Switcher {
   private readonly run: GuardedRun;
   private readonly config: PeerConfig;
   /** The sids whose relay is reachable from a host agent. */
-  private readonly wired = new Set<unknown>();
+  private readonly wiredSids = new Set<unknown>();
 
   static async open(
     file: string,
     boards: readonly InspectedBoard[],
     run: GuardedRun,
   ): Promise<RelaySwitcher> {
-    const relays = new RelaySwitcher(run, configOf(file, boards));
-    for (const state of listAt((await relays.powerCommand('status')).json, 'boards')) {
-      if (at(state, 'problem') === '') relays.wired.add(at(state, 'sid'));
+    const relays = new RelaySwitcher(run, loadRelayConfig(file, boards));
+    for (const state of getJsonList((await relays.powerCommand('status')).json, 'boards')) {
+      if (getJsonValue(state, 'problem') === '') relays.wiredSids.add(getJsonValue(state, 'sid'));
     }
     return relays;
   }
@@ -41,9 +41,9 @@ export class RelaySwitcher implements Switcher {
   }
 
   support(kind: Outage, sids: readonly number[], down: ReadonlySet<number>): FaultSupport {
-    if (kind !== 'power') return { can: 'not', why: `a relay can only cut the power: ${BY_HAND}` };
-    const why = this.unsupportedReason(sids, down);
-    if (why !== undefined) return { can: 'not', why };
+    if (kind !== 'power') return { can: 'not', why: `a relay can only cut the power: ${MANUAL_REMEDY}` };
+    const reason = this.unsupportedReason(sids, down);
+    if (reason !== undefined) return { can: 'not', why: reason };
     if (sids.length <= 1) return { can: 'fully' };
     return { can: 'partly', why: 'picket power switches the boards one at a time' };
   }
@@ -70,27 +70,27 @@ export class RelaySwitcher implements Switcher {
     sids: readonly number[],
     down: ReadonlySet<number>,
   ): string | undefined {
-    const { sid: own, servers } = this.config;
-    const rest = servers.map(({ sid }) => sid).filter((it) => !sids.includes(it) && !down.has(it));
-    if (!quorumVerifierOf(this.config).containsQuorum(new Set(rest))) {
-      return `picket power refuses to break the quorum: ${BY_HAND}`;
+    const { sid: localBoard, servers } = this.config;
+    const remainingSids = servers.map(({ sid }) => sid).filter((it) => !sids.includes(it) && !down.has(it));
+    if (!buildQuorumVerifier(this.config).containsQuorum(new Set(remainingSids))) {
+      return `picket power refuses to break the quorum: ${MANUAL_REMEDY}`;
     }
-    if (sids.includes(own)) return `the lab itself runs on board ${own}: start it on another board`;
-    const unwired = sids.find((sid) => !this.wired.has(sid));
-    if (unwired === undefined) return undefined;
-    return `no host agent can reach a relay for board ${unwired}: see picket power status`;
+    if (sids.includes(localBoard)) return `the lab itself runs on board ${localBoard}: start it on another board`;
+    const unwiredSid = sids.find((sid) => !this.wiredSids.has(sid));
+    if (unwiredSid === undefined) return undefined;
+    return `no host agent can reach a relay for board ${unwiredSid}: see picket power status`;
   }
 
-  private async powerCommand(...args: readonly string[]): Promise<PowerAnswer> {
+  private async powerCommand(...args: readonly string[]): Promise<PowerResult> {
     const launch: Launch = (command) => this.run.spawn(command, ['ignore', 'pipe', 'pipe']);
-    const answer = await picketPower(launch, this.config.file, ...args);
-    if (answer.problem === undefined) return answer;
-    throw new BoardsError(`picket power ${args.join(' ')} failed: ${answer.problem}`);
+    const result = await runPicketPower(launch, this.config.file, ...args);
+    if (result.problem === undefined) return result;
+    throw new BoardsError(`picket power ${args.join(' ')} failed: ${result.problem}`);
   }
 }
 
 /** Checks that the relay configuration belongs to the ensemble that was inspected. */
-function configOf(file: string, boards: readonly InspectedBoard[]): PeerConfig {
+function loadRelayConfig(file: string, boards: readonly InspectedBoard[]): PeerConfig {
   let config: PeerConfig;
   try {
     config = loadConfigFile(path.resolve(file)).config;
@@ -98,11 +98,11 @@ function configOf(file: string, boards: readonly InspectedBoard[]): PeerConfig {
     throw error instanceof ConfigError ? new BoardsError(error.message) : error;
   }
   const { servers } = config;
-  const own = boards.find(({ sid }) => sid === config.sid);
+  const localBoard = boards.find(({ sid }) => sid === config.sid);
   const isSame =
-    own?.members.size === servers.length &&
-    own.client.port === config.clientPort &&
-    servers.every(({ sid, host }) => own.members.get(sid) === host);
+    localBoard?.members.size === servers.length &&
+    localBoard.client.port === config.clientPort &&
+    servers.every(({ sid, host }) => localBoard.members.get(sid) === host);
   if (isSame) return config;
   const remedy = 'run the lab on one of the specified boards, with its zoo.cfg';
   throw new BoardsError(`${file} belongs to a different ensemble: ${remedy}`);

@@ -3,7 +3,7 @@
  * a failing card, it becomes read-only through a file system error in the kernel. At a power cut,
  * unflushed data never reaches the image.
  */
-import { type Command, script } from '../commands.ts';
+import { type Command, shellCommand } from '../commands.ts';
 import type { BoardFiles } from '../local/board-files.ts';
 
 type Card = Pick<BoardFiles, 'image' | 'card'>;
@@ -22,7 +22,7 @@ const SHUTDOWN =
 
 export function makeCard({ image, card }: Card): Command {
   const lines = ['mkdir -p "$2"', `truncate -s ${SIZE} "$1"`, 'mkfs.ext4 -q -m 0 "$1"', MOUNT];
-  return script(lines, image, card);
+  return shellCommand(lines, image, card);
 }
 
 export function flushCard({ card }: Card): Command {
@@ -35,18 +35,18 @@ export function cutCardPower(mountPoint: string): Command {
 }
 
 export function remountCard({ image, card }: Card): Command {
-  return script([UNMOUNT, MOUNT], image, card);
+  return shellCommand([UNMOUNT, MOUNT], image, card);
 }
 
-export function turnCardReadOnly({ card }: Card): Command {
+export function makeCardReadOnly({ card }: Card): Command {
   const lines = [
     'device=$(findmnt -n -o SOURCE --mountpoint "$1")',
     'echo 1 >"/sys/fs/ext4/$(basename "$device")/trigger_fs_error"',
   ];
-  return script(lines, card);
+  return shellCommand(lines, card);
 }
 
 export function repairCard({ image, card }: Card): Command {
   // Exit code 1 means that errors were corrected.
-  return script([UNMOUNT, 'e2fsck -y "$1" >&2 || [ $? = 1 ]', MOUNT], image, card);
+  return shellCommand([UNMOUNT, 'e2fsck -y "$1" >&2 || [ $? = 1 ]', MOUNT], image, card);
 }

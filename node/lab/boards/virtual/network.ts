@@ -4,7 +4,7 @@
  * namespaces that disappear with their last process.
  */
 import process from 'node:process';
-import { type Command, script } from '../commands.ts';
+import { type Command, shellCommand } from '../commands.ts';
 import type { Cut } from '../local/wiring.ts';
 
 const CLIENTS_ADDRESS = '10.77.0.2';
@@ -19,32 +19,32 @@ export function namespaceFile(sid: number): string {
 }
 
 /** Creates a network and runs `command` on its bridge. The other commands work only inside it. */
-export function inNewNetwork(boards: number, command: Command): Command {
+export function wrapInNewNetwork(boards: number, command: Command): Command {
   const lines = [
     // `ip netns` stores the names of the boards' namespaces in /run.
     'mount -n -t tmpfs tmpfs /run',
     'ip link set lo up',
     'ip link add name boards address 02:00:00:00:00:02 up type bridge forward_delay 0 stp_state 0',
     `ip address add ${CLIENTS_ADDRESS}/24 dev boards`,
-    ...Array.from({ length: boards }, (_, index) => joinLines(index + 1)).flat(),
+    ...Array.from({ length: boards }, (_, index) => boardSetupLines(index + 1)).flat(),
     'exec "$@"',
   ];
   const user = process.getuid?.() === 0 ? [] : ['--user', '--map-root-user'];
-  return ['unshare', ...user, '--mount', '--net', ...script(lines, ...command)];
+  return ['unshare', ...user, '--mount', '--net', ...shellCommand(lines, ...command)];
 }
 
 /** Runs `command` in the network of the process `pid`, from outside. */
-export function inNetworkOf(pid: number, command: Command): Command {
+export function wrapInNetwork(pid: number, command: Command): Command {
   return ['nsenter', `--target=${pid}`, '--mount', '--net', ...command];
 }
 
-export function onBoard(sid: number, command: Command): Command {
+export function wrapInBoardNamespace(sid: number, command: Command): Command {
   return ['nsenter', `--net=${namespaceFile(sid)}`, ...command];
 }
 
 /** With the link down, the other servers receive nothing, not even a connection reset. */
-export function setCable(sid: number, isIn: boolean): Command {
-  return ['ip', 'link', 'set', `v${sid}`, isIn ? 'up' : 'down'];
+export function setCable(sid: number, isConnected: boolean): Command {
+  return ['ip', 'link', 'set', `v${sid}`, isConnected ? 'up' : 'down'];
 }
 
 /** Atomically replaces all cuts. */
@@ -60,13 +60,13 @@ export function setCuts(cuts: readonly Cut[]): Command {
   return ['nft', rules.join('; ')];
 }
 
-function joinLines(sid: number): string[] {
-  const inside = `nsenter --net=${namespaceFile(sid)} ip`;
+function boardSetupLines(sid: number): string[] {
+  const ipCommand = `nsenter --net=${namespaceFile(sid)} ip`;
   return [
     `ip netns add b${sid}`,
     `ip link add v${sid} master boards up type veth peer name eth0 netns b${sid}`,
-    `${inside} link set lo up`,
-    `${inside} address add ${addressOf(sid)}/24 dev eth0`,
-    `${inside} link set eth0 up`,
+    `${ipCommand} link set lo up`,
+    `${ipCommand} address add ${addressOf(sid)}/24 dev eth0`,
+    `${ipCommand} link set eth0 up`,
   ];
 }

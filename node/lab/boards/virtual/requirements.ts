@@ -2,8 +2,8 @@
 import { spawnSync } from 'node:child_process';
 import process from 'node:process';
 import { runsDirectory } from '../cleanup/trust.ts';
-import { isInstalled, script } from '../commands.ts';
-import { inNewNetwork, setCuts } from './network.ts';
+import { isInstalled, shellCommand } from '../commands.ts';
+import { wrapInNewNetwork, setCuts } from './network.ts';
 
 /** The Debian package for each required program. */
 const PACKAGES = {
@@ -21,7 +21,7 @@ const PACKAGES = {
 const FALLBACK_REMEDY = 'use --boards processes';
 
 /** The reason why virtual boards are unavailable, with a remedy; undefined if they work. */
-export function virtualMissing(): string | undefined {
+export function virtualUnavailableReason(): string | undefined {
   if (process.platform !== 'linux') return `virtual boards need Linux: ${FALLBACK_REMEDY}`;
   if (process.getuid?.() !== 0) return `virtual boards need root: try sudo, or ${FALLBACK_REMEDY}`;
   if (`${runsDirectory()}/`.startsWith('/run/')) {
@@ -33,7 +33,7 @@ export function virtualMissing(): string | undefined {
     const packages = [...new Set(missing.map(([, name]) => name))].join(' ');
     return `virtual boards need ${programs}: apt-get install ${packages}`;
   }
-  const [program, ...args] = inNewNetwork(0, script(['losetup --find', '"$@"'], ...setCuts([])));
+  const [program, ...args] = wrapInNewNetwork(0, shellCommand(['losetup --find', '"$@"'], ...setCuts([])));
   const { status, stderr } = spawnSync(program, args, { encoding: 'utf8' });
   if (status === 0) return undefined;
   return `this machine does not support virtual boards (${stderr.trim()}): ${FALLBACK_REMEDY}`;

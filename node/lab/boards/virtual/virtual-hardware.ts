@@ -9,10 +9,10 @@ import { isDeepStrictEqual } from 'node:util';
 import type { NetAddress } from '../../../net/sockets.ts';
 import { BoardsError } from '../boards.ts';
 import type { GuardedRun } from '../cleanup/guarded-run.ts';
-import { type Command, programFile, script } from '../commands.ts';
+import { type Command, programFile, shellCommand } from '../commands.ts';
 import { type BoardFiles, boardFiles } from '../local/board-files.ts';
 import type { Cards, ClientPort, Hardware, PeerAddress } from '../local/hardware.ts';
-import { type Wiring, wiringOf } from '../local/wiring.ts';
+import { type Wiring, computeWiring } from '../local/wiring.ts';
 import { LOOPBACK, listen } from '../processes/loopback.ts';
 import {
   cutCardPower,
@@ -20,22 +20,22 @@ import {
   makeCard,
   remountCard,
   repairCard,
-  turnCardReadOnly,
+  makeCardReadOnly,
 } from './card.ts';
-import { addressOf, inNetworkOf, inNewNetwork, onBoard, setCable, setCuts } from './network.ts';
+import { addressOf, wrapInNetwork, wrapInNewNetwork, wrapInBoardNamespace, setCable, setCuts } from './network.ts';
 
 const FIRST_CLIENT_PORT = 2181;
 
 export class VirtualHardware implements Hardware {
   readonly cards: Cards = {
-    flush: (sid) => this.onCard('flush', sid, flushCard),
-    turnReadOnly: (sid) => this.onCard('break', sid, turnCardReadOnly),
-    repair: (sid) => this.onCard('repair', sid, repairCard),
+    flush: (sid) => this.runCardCommand('flush', sid, flushCard),
+    makeReadOnly: (sid) => this.runCardCommand('break', sid, makeCardReadOnly),
+    repair: (sid) => this.runCardCommand('repair', sid, repairCard),
   };
   private readonly run: GuardedRun;
   private readonly portsBySid = new Map<number, ReadonlyMap<string, ClientPort>>();
   private gateway: ChildProcess | undefined;
-  private wiring = wiringOf([]);
+  private wiring = computeWiring([]);
 
   constructor(run: GuardedRun) {
     this.run = run;
@@ -46,8 +46,8 @@ export class VirtualHardware implements Hardware {
     for (const sid of sids) {
       const ports = new Map<string, ClientPort>();
       for (const [index, key] of portKeys.entries()) {
-        const inner = { host: addressOf(sid), port: FIRST_CLIENT_PORT + index };
-        ports.set(key, { inner, outer: await expose(inner) });
+        const listenAddress = { host: addressOf(sid), port: FIRST_CLIENT_PORT + index };
+        ports.set(key, { inner: listenAddress, connectAddress: await expose(listenAddress) });
       }
       this.portsBySid.set(sid, ports);
     }
@@ -62,11 +62,11 @@ export class VirtualHardware implements Hardware {
     return this.portsBySid.get(sid) ?? new Map();
   }
 
-  onBoard(sid: number, command: Command): Command {
-    return inNetworkOf(this.gatewayPid, onBoard(sid, command));
+  wrapCommand(sid: number, command: Command): Command {
+    return wrapInNetwork(this.gatewayPid, wrapInBoardNamespace(sid, command));
   }
 
-  reach(file: string): string {
+  localPath(file: string): string {
     return `/proc/${this.gatewayPid}/root${file}`;
   }
 
@@ -81,9 +81,9 @@ export class VirtualHardware implements Hardware {
   }
 
   async cutPower(sid: number, killServer: () => Promise<void>): Promise<void> {
-    await this.onCard('stop', sid, ({ card }) => cutCardPower(card));
+    await this.runCardCommand('stop', sid, ({ card }) => cutCardPower(card));
     await killServer();
-    await this.onCard('mount', sid, remountCard);
+    await this.runCardCommand('mount', sid, remountCard);
   }
 
   close(): void {
@@ -98,39 +98,39 @@ export class VirtualHardware implements Hardware {
   }
 
   /** Resolves to a function that exposes a board's port on the local loopback address. */
-  private async startGateway(boards: number): Promise<(inner: NetAddress) => Promise<NetAddress>> {
-    const command = inNewNetwork(boards, [process.execPath, programFile('gateway')]);
+  private async startGateway(boards: number): Promise<(listenAddress: NetAddress) => Promise<NetAddress>> {
+    const command = wrapInNewNetwork(boards, [process.execPath, programFile('gateway')]);
     const gateway = this.run.spawn(command, ['ignore', 'ignore', 'pipe', 'ipc']);
     this.gateway = gateway;
     let stderr = '';
     gateway.stderr?.on('data', (chunk) => {
       stderr += chunk;
     });
-    const ended = once(gateway, 'close').then(() => {
+    const exitFailure = once(gateway, 'close').then(() => {
       throw new BoardsError(`cannot create the network of the boards: ${stderr.trim()}`);
     });
-    const answer = (): Promise<unknown> => Promise.race([once(gateway, 'message'), ended]);
-    await answer();
-    return async (inner) => {
+    const waitForReady = (): Promise<unknown> => Promise.race([once(gateway, 'message'), exitFailure]);
+    await waitForReady();
+    return async (listenAddress) => {
       const { server, port } = await listen();
-      gateway.send(inner, server);
-      await answer().finally(() => server.close());
+      gateway.send(listenAddress, server);
+      await waitForReady().finally(() => server.close());
       return { host: LOOPBACK, port };
     };
   }
 
   private async provision(sid: number): Promise<void> {
-    await this.onCard('create', sid, makeCard);
+    await this.runCardCommand('create', sid, makeCard);
     const { memory } = boardFiles(this.run.dir, sid);
-    const mount = script(['mkdir "$1"', 'mount -t tmpfs -o mode=700 tmpfs "$1"'], memory);
+    const mount = shellCommand(['mkdir "$1"', 'mount -t tmpfs -o mode=700 tmpfs "$1"'], memory);
     await this.execute(`mount /run for board ${sid}`, mount);
   }
 
-  private onCard(verb: string, sid: number, how: (files: BoardFiles) => Command): Promise<void> {
-    return this.execute(`${verb} the card of board ${sid}`, how(boardFiles(this.run.dir, sid)));
+  private runCardCommand(verb: string, sid: number, buildCommand: (files: BoardFiles) => Command): Promise<void> {
+    return this.execute(`${verb} the card of board ${sid}`, buildCommand(boardFiles(this.run.dir, sid)));
   }
 
-  private async execute(what: string, command: Command): Promise<void> {
-    await this.run.execute(what, inNetworkOf(this.gatewayPid, command));
+  private async execute(description: string, command: Command): Promise<void> {
+    await this.run.execute(description, wrapInNetwork(this.gatewayPid, command));
   }
 }

@@ -4,26 +4,26 @@ import { EventLog } from '../../../../node/admin/page/memory/event-log.ts';
 import type { BoardView } from '../../../../node/core/boards/board-report.ts';
 import { createLogger } from '../../../../node/runtime/logger.ts';
 import { board, ensemble } from '../../../helpers/boards/board-views.ts';
-import { FakeFaultMemory } from '../../../helpers/boards/fake-board.ts';
+import { FakeFaultStore } from '../../../helpers/boards/fake-board.ts';
 
 const OFFLINE = { role: 'offline', health: null } as const;
 
 test('faults and elections are recorded once, and joining late is not a fault', () => {
   let nowMs = 0;
   const events = new EventLog(() => nowMs);
-  const see = (afterMs: number, leaderSid: number | null, third: Partial<BoardView> = {}): void => {
+  const observe = (afterMs: number, leaderSid: number | null, third: Partial<BoardView> = {}): void => {
     nowMs += afterMs;
-    events.boards(ensemble({ leaderSid, boards: [board(1), board(2), board(3, third)] }));
+    events.recordBoards(ensemble({ leaderSid, boards: [board(1), board(2), board(3, third)] }));
   };
-  see(0, 2, OFFLINE);
-  see(9000, 2);
-  see(9000, 2, { health: 'degraded', reason: '84 °C' });
-  see(1000, 2, { health: 'degraded', reason: '85 °C' });
-  see(9000, 2, OFFLINE);
-  see(1000, 2, { health: null });
-  see(9000, null, { role: null, health: null });
-  see(50, 1, OFFLINE);
-  see(1000, 1);
+  observe(0, 2, OFFLINE);
+  observe(9000, 2);
+  observe(9000, 2, { health: 'degraded', reason: '84 °C' });
+  observe(1000, 2, { health: 'degraded', reason: '85 °C' });
+  observe(9000, 2, OFFLINE);
+  observe(1000, 2, { health: null });
+  observe(9000, null, { role: null, health: null });
+  observe(50, 1, OFFLINE);
+  observe(1000, 1);
   assert.deepEqual(
     events.newestFirst().map(({ text }) => text),
     [
@@ -39,9 +39,9 @@ test('faults and elections are recorded once, and joining late is not a fault', 
 
 test('a flood of warnings is bounded and does not evict the previous halt', () => {
   const events = new EventLog(() => 100_000);
-  const faults = new FakeFaultMemory(() => 70);
+  const faults = new FakeFaultStore(() => 70);
   faults.write({ cause: 'heat', reason: 'hot', atSeconds: 10, times: 1, returnedAtSeconds: null });
-  events.started(faults);
+  events.recordStart(faults);
   const log = events.wrap(createLogger({ level: 'silent' }));
   for (let i = 0; i < 1000; i += 1) log.warn(`warning ${i >> 1}`);
   const all = events.newestFirst();

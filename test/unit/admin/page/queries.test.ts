@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import type { Rows } from '../../../../node/admin/page/api-types.ts';
 import { ChangeLog } from '../../../../node/admin/page/memory/change-log.ts';
 import { AccessChecker } from '../../../../node/admin/page/queries/access-checker.ts';
-import { childrenPage } from '../../../../node/admin/page/queries/children-page.ts';
+import { listChildrenPage } from '../../../../node/admin/page/queries/children-page.ts';
 import { ChangeHistory } from '../../../../node/admin/page/queries/history.ts';
 import { runScan, type Scan } from '../../../../node/admin/page/queries/scan.ts';
 import { search } from '../../../../node/admin/page/queries/search.ts';
@@ -18,25 +18,25 @@ import { SlicedWork } from '../../../../node/sessions/sliced-work.ts';
 import { ONLY_ANA } from '../../../helpers/admin/web-ui.ts';
 import { create, remove, setAcl, setData, TreeDriver } from '../../../helpers/tree/tree-driver.ts';
 
-const STRANGER = new AccessChecker([{ scheme: 'ip', id: '127.0.0.2' }], false);
+const ANONYMOUS = new AccessChecker([{ scheme: 'ip', id: '127.0.0.2' }], false);
 
-function recorded(memory = new ChangeLog()) {
+function setUp(changeLog = new ChangeLog()) {
   const replica = new Replica(new DataTree(), null);
-  replica.recorders.push(memory);
+  replica.recorders.push(changeLog);
   const driver = new TreeDriver(replica.tree, true);
   const write = (...requests: WriteRequest[]): boolean =>
     requests.every((it) => driver.write(it).err === 0);
-  return { replica, tree: replica.tree, memory, write };
+  return { replica, tree: replica.tree, memory: changeLog, write };
 }
 
-function pathsOf(scan: Scan<Rows>): string[] {
+function collectPaths(scan: Scan<Rows>): string[] {
   for (;;) {
     const step = scan.next();
     if (step.done === true) return step.value.rows.map(({ path }) => path);
   }
 }
 
-function word(random: Prng, letters: string, lengthMax: number): string {
+function randomWord(random: Prng, letters: string, lengthMax: number): string {
   return Array.from(
     { length: 1 + random.below(lengthMax) },
     () => letters[random.below(letters.length)],
@@ -44,33 +44,33 @@ function word(random: Prng, letters: string, lengthMax: number): string {
 }
 
 test('paging through children returns each name once, in order', () => {
-  const { tree, write } = recorded();
+  const { tree, write } = setUp();
   const random = new Prng(1);
-  const paths = [...new Set(Array.from({ length: 900 }, () => `/p/${word(random, 'abAü台', 6)}`))];
+  const paths = [...new Set(Array.from({ length: 900 }, () => `/p/${randomWord(random, 'abAü台', 6)}`))];
   write(create('/p'), ...paths.map((path) => create(path)));
   const listed: string[] = [];
   for (let page = 0; page <= paths.length / 7; page += 1) {
-    listed.push(...pathsOf(childrenPage(tree, STRANGER, '/p', nameOf(listed.at(-1) ?? ''), 7)));
+    listed.push(...collectPaths(listChildrenPage(tree, ANONYMOUS, '/p', nameOf(listed.at(-1) ?? ''), 7)));
   }
   assert.deepEqual(listed, paths.sort());
 });
 
 test('a search matches like a case-insensitive includes() on names and data', () => {
-  const { tree, write } = recorded();
+  const { tree, write } = setUp();
   const random = new Prng(2);
   const letters = 'aaaabbABüÜ台';
   const data = new Map(
-    Array.from({ length: 200 }, () => [`/${word(random, letters, 8)}`, word(random, letters, 20)]),
+    Array.from({ length: 200 }, () => [`/${randomWord(random, letters, 8)}`, randomWord(random, letters, 20)]),
   );
   for (const [path, text] of data) write(create(path), setData(path, text));
   write(setAcl('/zookeeper', ONLY_ANA));
   for (let round = 0; round < 200; round += 1) {
-    const text = word(random, letters, 6);
+    const text = randomWord(random, letters, 6);
     const expected = [...data].filter((it) =>
       it.join(' ').toLowerCase().includes(text.toLowerCase()),
     );
     assert.deepEqual(
-      pathsOf(search(tree, STRANGER, '/', text, 999)),
+      collectPaths(search(tree, ANONYMOUS, '/', text, 999)),
       expected.map(([path]) => path).sort(),
       text,
     );
@@ -78,42 +78,42 @@ test('a search matches like a case-insensitive includes() on names and data', ()
 });
 
 test('a search finds only what the caller could list and read from its root', () => {
-  const { tree, write } = recorded();
+  const { tree, write } = setUp();
   write(create('/shut', 0, ONLY_ANA), setData('/shut', 'key'), create('/key', 0, ONLY_ANA));
   write(create('/shut/open'), create('/shut/open/key'));
-  assert.deepEqual(search(tree, STRANGER, '/', 'key', 9).next().value, {
+  assert.deepEqual(search(tree, ANONYMOUS, '/', 'key', 9).next().value, {
     rows: [{ path: '/key', stat: null }],
     hasMore: false,
   });
-  assert.deepEqual(pathsOf(search(tree, STRANGER, '/shut/open', 'key', 9)), ['/shut/open/key']);
+  assert.deepEqual(collectPaths(search(tree, ANONYMOUS, '/shut/open', 'key', 9)), ['/shut/open/key']);
 });
 
 test('a running search respects a new ACL, and aborts if its caller disconnects', async () => {
-  const { tree, write } = recorded();
+  const { tree, write } = setUp();
   write(create('/p'), ...Array.from({ length: 5000 }, (_, i) => create(`/p/${i}`)));
-  const scan = search(tree, STRANGER, '/', 'key', 9);
+  const scan = search(tree, ANONYMOUS, '/', 'key', 9);
   assert.equal(scan.next().done, false);
   write(setAcl('/p', ONLY_ANA), create('/p/key'));
-  assert.deepEqual(pathsOf(scan), []);
+  assert.deepEqual(collectPaths(scan), []);
 
   const slices = new SlicedWork(systemTimers, 100);
-  let turns = 0;
-  const check = (): void => assert.ok(turns++ === 0, 'gone');
-  await assert.rejects(runScan(slices, search(tree, STRANGER, '/', 'key', 9), 5000, check), /gone/);
+  let slicesRun = 0;
+  const check = (): void => assert.ok(slicesRun++ === 0, 'gone');
+  await assert.rejects(runScan(slices, search(tree, ANONYMOUS, '/', 'key', 9), 5000, check), /gone/);
   assert.equal(slices.length, 0);
 });
 
 test('history shows a change iff its path has been readable since just before it', () => {
   const paths = ['/a', '/a/b', '/a/b/c', '/a/d', '/ab'];
-  const { tree, memory, write } = recorded(new ChangeLog(30));
+  const { tree, memory: changeLog, write } = setUp(new ChangeLog(30));
   const random = new Prng(3);
-  const isBelow = (path: string, top: string): boolean =>
-    top === '/' || `${path}/`.startsWith(`${top}/`);
+  const isBelow = (path: string, root: string): boolean =>
+    root === '/' || `${path}/`.startsWith(`${root}/`);
   const restrictedNow = (): string[] =>
     paths.filter((path) => tree.get(path)?.acl[0]?.id.scheme === 'digest');
   /** Each change, with the znodes that were restricted at any time since. */
   const model: { path: string; serial: number; restricted: Set<string> }[] = [];
-  let shown = 0;
+  let visibleCount = 0;
   while (model.length < 1000) {
     const path = random.pick(paths);
     const acl = random.below(5) === 0 ? ONLY_ANA : OPEN_ACL_UNSAFE;
@@ -125,41 +125,41 @@ test('history shows a change iff its path has been readable since just before it
     )
       continue;
     model.unshift({ path, serial: model.length, restricted });
-    const kept = model.slice(0, 30);
-    for (const each of restrictedNow()) for (const change of kept) change.restricted.add(each);
-    const history = new ChangeHistory(tree, memory);
-    for (const top of ['/', '/a', '/a/b']) {
-      const expected = kept.filter(
+    const retained = model.slice(0, 30);
+    for (const each of restrictedNow()) for (const change of retained) change.restricted.add(each);
+    const history = new ChangeHistory(tree, changeLog);
+    for (const root of ['/', '/a', '/a/b']) {
+      const expected = retained.filter(
         (it) =>
-          isBelow(it.path, top) &&
-          ![...it.restricted].some((each) => isBelow(it.path, each) && isBelow(each, top)),
+          isBelow(it.path, root) &&
+          ![...it.restricted].some((each) => isBelow(it.path, each) && isBelow(each, root)),
       );
       assert.deepEqual(
-        Array.from(history.visible(STRANGER, top), (it) => it.serial),
+        Array.from(history.filterVisible(ANONYMOUS, root), (it) => it.serial),
         expected.map((it) => it.serial),
       );
-      shown += expected.length;
+      visibleCount += expected.length;
     }
   }
-  assert.ok(shown > 1000);
+  assert.ok(visibleCount > 1000);
 });
 
 test('old data is returned intact while the history stays within its byte limit', () => {
-  const { replica, memory, write } = recorded(new ChangeLog(100, 500));
+  const { replica, memory: changeLog, write } = setUp(new ChangeLog(100, 500));
   const random = new Prng(4);
   const texts = ['first'];
   write(create('/a'), setData('/a', 'first'));
-  memory.clear();
+  changeLog.clear();
   for (let round = 0; round < 300; round += 1) {
-    const text = word(random, 'abcdef', 150);
+    const text = randomWord(random, 'abcdef', 150);
     write(setData('/a', text));
-    const kept = Array.from(memory.newestFirst(), (change) => String(memory.oldData(change)));
-    assert.deepEqual(kept, texts.slice(0, Math.max(3, kept.length)));
+    const retained = Array.from(changeLog.newestFirst(), (change) => String(changeLog.oldData(change)));
+    assert.deepEqual(retained, texts.slice(0, Math.max(3, retained.length)));
     texts.unshift(text);
   }
   write(setData('/a', 'x'.repeat(600)), setData('/a', ''));
-  assert.deepEqual([...memory.newestFirst()], [], 'a change that is too large leaves no gap');
+  assert.deepEqual([...changeLog.newestFirst()], [], 'a change that is too large leaves no gap');
   write(setData('/a', 'y'));
   replica.replace(new DataTree());
-  assert.deepEqual([...memory.newestFirst()], [], 'a snapshot from the leader leaves no gap');
+  assert.deepEqual([...changeLog.newestFirst()], [], 'a snapshot from the leader leaves no gap');
 });

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { boardNamed } from '../../../../node/core/boards/board-name.ts';
+import { resolveBoardName } from '../../../../node/core/boards/board-name.ts';
 
 const BOARDS = [
   { sid: 1, host: 'pi1.local' },
@@ -19,7 +19,7 @@ for (const [name, sid] of [
   ['pi4.porto', 5],
 ] as const) {
   test(`'${name}' resolves to server ${sid}`, () => {
-    const board = boardNamed(name, BOARDS);
+    const board = resolveBoardName(name, BOARDS);
     assert.equal(typeof board === 'string' ? board : board.sid, sid);
   });
 }
@@ -29,5 +29,5 @@ for (const [name, problem] of [
   ['', /^unknown board/],
   ['pi4', /^pi4 is the host of servers 4 and 5; specify the server id/],
 ] as const) {
-  test(`'${name}' is rejected`, () => assert.match(String(boardNamed(name, BOARDS)), problem));
+  test(`'${name}' is rejected`, () => assert.match(String(resolveBoardName(name, BOARDS)), problem));
 }

@@ -6,12 +6,12 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import {
   analyzeDomains,
-  criticalDomainText,
+  formatCriticalDomain,
   type DomainFindings,
   type Domains,
 } from '../../../../node/core/boards/domains.ts';
 import { findMoves } from '../../../../node/core/boards/placement.ts';
-import { mayFail } from '../../../../node/core/boards/spare.ts';
+import { toleratedFailures } from '../../../../node/core/boards/spare.ts';
 import { Prng } from '../../../../node/core/prng.ts';
 import {
   createQuorumVerifier,
@@ -22,12 +22,12 @@ import { randomQuorum } from '../../../helpers/zab/random-quorum.ts';
 const SEED = 77;
 const ROUNDS = 600;
 
-function majority(voters: number): QuorumVerifier {
-  return grouped([Array.from({ length: voters }, (_, index) => index + 1)], {});
+function majorityQuorum(voters: number): QuorumVerifier {
+  return groupedQuorum([Array.from({ length: voters }, (_, index) => index + 1)], {});
 }
 
 /** One group is a plain majority. */
-function grouped(groups: number[][], weights: Record<number, number>): QuorumVerifier {
+function groupedQuorum(groups: number[][], weights: Record<number, number>): QuorumVerifier {
   return createQuorumVerifier({
     version: 0,
     participants: groups.flat(),
@@ -38,51 +38,51 @@ function grouped(groups: number[][], weights: Record<number, number>): QuorumVer
 }
 
 /** `a a b` puts server 3 into domain b; `-` gives a server no domain. */
-function domainsOf(kind: string, layout: string): Domains {
+function parseLayout(kind: string, layout: string): Domains {
   const names = layout.split(' ');
   return new Map(names.map((name, i) => [i + 1, new Map(name === '-' ? [] : [[kind, name]])]));
 }
 
 function analyze(verifier: QuorumVerifier, layout: string): DomainFindings {
-  return analyzeDomains(verifier, domainsOf('power', layout));
+  return analyzeDomains(verifier, parseLayout('power', layout));
 }
 
 describe('failure domains', () => {
-  for (const [what, verifier, layout, domains, remedy] of [
-    ['two supplies for three', majority(3), 'a a b', ['a'], 'add another power=… for server 2'],
+  for (const [label, verifier, layout, domains, remedy] of [
+    ['two supplies for three', majorityQuorum(3), 'a a b', ['a'], 'add another power=… for server 2'],
     [
       'three supplies, one of them crowded',
-      majority(5),
+      majorityQuorum(5),
       'a a a b c',
       ['a'],
       'move server 3 to power=b',
     ],
-    ['seven, badly spread', majority(7), 'a a a a a b c', ['a'], 'move servers 4 and 5 to power=b'],
+    ['seven, badly spread', majorityQuorum(7), 'a a a a a b c', ['a'], 'move servers 4 and 5 to power=b'],
     [
       'an even number',
-      majority(4),
+      majorityQuorum(4),
       'a a b b',
       ['a', 'b'],
       'add another power=… for server 2, and add another power=… for server 4',
     ],
-    ['a server without a domain', majority(3), 'a a -', ['a'], 'add another power=… for server 2'],
+    ['a server without a domain', majorityQuorum(3), 'a a -', ['a'], 'add another power=… for server 2'],
     [
       'two servers',
-      majority(2),
+      majorityQuorum(2),
       'a b',
       ['a', 'b'],
       'there is no quorum without servers 1 and 2, so add more voters',
     ],
     [
       'a server with most of the weight',
-      grouped([[1, 2, 3]], { 1: 3 }),
+      groupedQuorum([[1, 2, 3]], { 1: 3 }),
       'a b c',
       ['a'],
       'there is no quorum without server 1, so add more voters',
     ],
     [
       'a supply that crosses groups',
-      grouped(
+      groupedQuorum(
         [
           [1, 2, 3],
           [4, 5, 6],
@@ -95,7 +95,7 @@ describe('failure domains', () => {
       'move server 2 to power=b',
     ],
   ] as const) {
-    it(`are found, with a remedy: ${what}`, () => {
+    it(`are found, with a remedy: ${label}`, () => {
       const { lethal, shared } = analyze(verifier, layout);
       assert.deepEqual(
         lethal.map(({ domain }) => domain),
@@ -108,9 +108,9 @@ describe('failure domains', () => {
 
   it('are not reported if any one of them can fail', () => {
     const none = { lethal: [], shared: [] };
-    assert.deepEqual(analyze(majority(5), 'a a b b c'), none);
-    assert.deepEqual(analyze(grouped([[1, 2], [3, 4], [5]], {}), 'a a b b c'), none);
-    assert.deepEqual(analyze(majority(3), '- - -'), none);
+    assert.deepEqual(analyze(majorityQuorum(5), 'a a b b c'), none);
+    assert.deepEqual(analyze(groupedQuorum([[1, 2], [3, 4], [5]], {}), 'a a b b c'), none);
+    assert.deepEqual(analyze(majorityQuorum(3), '- - -'), none);
   });
 
   it('that contain every voter are reported once, separately from the others', () => {
@@ -118,9 +118,9 @@ describe('failure domains', () => {
     domains.get(1)?.set('power', 'a');
     domains.get(2)?.set('power', 'a');
     domains.set(90, new Map([['site', 'porto']]));
-    const { lethal, shared } = analyzeDomains(majority(3), domains);
+    const { lethal, shared } = analyzeDomains(majorityQuorum(3), domains);
     assert.deepEqual(shared, ['site=lisbon']);
-    assert.deepEqual(lethal.map(criticalDomainText), [
+    assert.deepEqual(lethal.map(formatCriticalDomain), [
       'if power=a fails, the quorum is lost (servers 1 and 2): ' +
         'add another power=… for server 2',
     ]);
@@ -128,38 +128,38 @@ describe('failure domains', () => {
 
   it('match the oracle, and the advised moves fix all of them', () => {
     const random = new Prng(SEED);
-    const seen = { lethal: 0, moved: 0, givenUp: 0 };
+    const counts = { lethal: 0, moved: 0, abandoned: 0 };
     for (let round = 0; round < ROUNDS; round++) {
       const verifier = randomQuorum(random, 9);
       const voters = [...verifier.participants];
       const letters = voters.map(() => random.pick(['a', 'b', 'c', 'd', '-']));
-      const what = `seed ${SEED}, round ${round}: ${letters.join(' ')} of ${voters.length}`;
+      const label = `seed ${SEED}, round ${round}: ${letters.join(' ')} of ${voters.length}`;
       const expected = ['a', 'b', 'c', 'd'].filter((name) => {
         const rest = voters.filter((_, index) => letters[index] !== name);
         return rest.length > 0 && !verifier.containsQuorum(new Set(rest));
       });
       const { lethal } = analyze(verifier, letters.join(' '));
       const found = lethal.map(({ domain }) => domain.replace('power=', ''));
-      assert.deepEqual(found.sort(), expected, what);
-      seen.lethal += found.length;
-      if (found.length === 0 || mayFail(verifier, verifier.participants) === 0) continue;
+      assert.deepEqual(found.sort(), expected, label);
+      counts.lethal += found.length;
+      if (found.length === 0 || toleratedFailures(verifier, verifier.participants) === 0) continue;
       const domainOf = new Map(
         voters.flatMap((sid, i) => (letters[i] === '-' ? [] : [[sid, letters[i] ?? '']])),
       );
       const moves = findMoves(verifier, domainOf);
-      if (moves === null) seen.givenUp += 1;
+      if (moves === null) counts.abandoned += 1;
       for (const { sid, to } of moves ?? []) letters[voters.indexOf(sid)] = String(to);
       if (moves === null) continue;
-      assert.deepEqual(analyze(verifier, letters.join(' ')).lethal, [], `after moves, ${what}`);
-      seen.moved += 1;
+      assert.deepEqual(analyze(verifier, letters.join(' ')).lethal, [], `after moves, ${label}`);
+      counts.moved += 1;
     }
     // Only unrealistic ensembles, with many groups and weights, may exhaust the search budget.
-    assert.ok(seen.lethal > 100 && seen.moved > 50 && seen.givenUp < 5, JSON.stringify(seen));
+    assert.ok(counts.lethal > 100 && counts.moved > 50 && counts.abandoned < 5, JSON.stringify(counts));
   });
 
   it('are evaluated quickly for 20 voters in groups', () => {
     const groups = [0, 4, 8, 12, 16].map((from) => [1, 2, 3, 4].map((sid) => from + sid));
-    const verifier = grouped(groups, { 1: 3, 6: 2, 11: 5 });
+    const verifier = groupedQuorum(groups, { 1: 3, 6: 2, 11: 5 });
     const layout = Array.from({ length: 20 }, (_, index) => (index < 16 ? 'a' : 'b')).join(' ');
     const [only] = analyze(verifier, layout).lethal;
     assert.equal(only?.domain, 'power=a');

@@ -4,24 +4,24 @@
  */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { canHaltSafely, mayFail } from '../../../../node/core/boards/spare.ts';
+import { canHaltSafely, toleratedFailures } from '../../../../node/core/boards/spare.ts';
 import { Prng } from '../../../../node/core/prng.ts';
 import {
   createQuorumVerifier,
   type QuorumVerifier,
 } from '../../../../node/core/zab/quorum-verifier.ts';
-import { randomQuorum, subsetsOf } from '../../../helpers/zab/random-quorum.ts';
+import { randomQuorum, allSubsets } from '../../../helpers/zab/random-quorum.ts';
 
 const SEED = 13;
 const ROUNDS = 1500;
 
 /** Follows the definition literally: the fewest failures that leave no quorum, minus one. */
-function mayFailSlowly(verifier: QuorumVerifier, present: ReadonlySet<number>): number {
+function bruteForceTolerance(verifier: QuorumVerifier, present: ReadonlySet<number>): number {
   const voters = [...present].filter((sid) => verifier.isParticipant(sid));
-  const deadly = subsetsOf(voters).filter((lost) => {
+  const fatalSets = allSubsets(voters).filter((lost) => {
     return !verifier.containsQuorum(new Set(voters.filter((sid) => !lost.includes(sid))));
   });
-  return Math.min(...deadly.map((lost) => lost.length)) - 1;
+  return Math.min(...fatalSets.map((lost) => lost.length)) - 1;
 }
 
 function describeCase(round: number, verifier: QuorumVerifier, present: Set<number>): string {
@@ -39,28 +39,28 @@ function majority(voters: number): QuorumVerifier {
 describe('the number of tolerated failures', () => {
   it('matches a brute-force search, with groups, weights and observers', () => {
     const random = new Prng(SEED);
-    const seen = new Set<number>();
+    const results = new Set<number>();
     for (let round = 0; round < ROUNDS; round++) {
       const verifier = randomQuorum(random, 8);
       const all = [...verifier.participants, 90, 99];
       const present = new Set(all.filter(() => !random.oneIn(4)));
-      const expected = mayFailSlowly(verifier, present);
-      seen.add(expected);
-      assert.equal(mayFail(verifier, present), expected, describeCase(round, verifier, present));
+      const expected = bruteForceTolerance(verifier, present);
+      results.add(expected);
+      assert.equal(toleratedFailures(verifier, present), expected, describeCase(round, verifier, present));
       for (const sid of verifier.participants) {
         const others = new Set([...present].filter((other) => other !== sid));
-        const isSpare = mayFailSlowly(verifier, others) >= 1;
-        const what = `without ${sid}, ${describeCase(round, verifier, present)}`;
-        assert.equal(canHaltSafely(verifier, present, sid), isSpare, what);
+        const isSpare = bruteForceTolerance(verifier, others) >= 1;
+        const label = `without ${sid}, ${describeCase(round, verifier, present)}`;
+        assert.equal(canHaltSafely(verifier, present, sid), isSpare, label);
       }
     }
-    assert.deepEqual([...seen].sort(), [-1, 0, 1, 2, 3], 'the random cases cover every result');
+    assert.deepEqual([...results].sort(), [-1, 0, 1, 2, 3], 'the random cases cover every result');
   });
 
   it('is 0 for 1 or 2 voters, 1 for 3 or 4, and 2 for 5', () => {
     const counts = [1, 2, 3, 4, 5].map((voters) => {
       const verifier = majority(voters);
-      return mayFail(verifier, verifier.participants);
+      return toleratedFailures(verifier, verifier.participants);
     });
     assert.deepEqual(counts, [0, 0, 1, 1, 2]);
   });
@@ -84,8 +84,8 @@ describe('the number of tolerated failures', () => {
     const grouped = createQuorumVerifier({ ...layout, groups });
     // A brute-force search would take minutes.
     for (let round = 0; round < 1000; round++) {
-      assert.equal(mayFail(grouped, grouped.participants), 5);
-      assert.equal(mayFail(majority(20), majority(20).participants), 9);
+      assert.equal(toleratedFailures(grouped, grouped.participants), 5);
+      assert.equal(toleratedFailures(majority(20), majority(20).participants), 9);
     }
   });
 });

@@ -23,7 +23,7 @@ import {
   TreeDriver,
 } from '../../../helpers/tree/tree-driver.ts';
 
-function anyone(perms: number): AclList {
+function worldAcl(perms: number): AclList {
   return [{ perms, id: ANYONE }];
 }
 
@@ -85,8 +85,8 @@ const CASES: readonly (readonly [string, WriteRequest, ErrorCode])[] = [
   ],
   ['setAcl with a wrong version', setAcl('/open', OPEN_ACL_UNSAFE, 5), ErrorCode.badVersion],
 ];
-for (const [what, request, expected] of CASES) {
-  test(`${what} fails with ${expected}`, () => {
+for (const [title, request, expected] of CASES) {
+  test(`${title} fails with ${expected}`, () => {
     assert.equal(errOf(setUp().propose(request)), expected);
   });
 }
@@ -103,8 +103,8 @@ const CHECK_CASES: readonly (readonly [string, string, number, ErrorCode])[] = [
   ['no permission before version', '/locked', 5, ErrorCode.noAuth],
   ['a wrong version', '/open', 5, ErrorCode.badVersion],
 ];
-for (const [what, path, version, expected] of CHECK_CASES) {
-  test(`check with ${what} fails with ${expected}`, () => {
+for (const [title, path, version, expected] of CHECK_CASES) {
+  test(`check with ${title} fails with ${expected}`, () => {
     const txn = setUp().propose(multi(check(path, version)));
     assert.deepEqual(txn, { type: OpCode.multi, txns: [{ type: OpCode.error, err: expected }] });
   });
@@ -134,11 +134,11 @@ test('each permission allows only its own operation', () => {
     const driver = new TreeDriver();
     driver.write(create('/p'));
     driver.write(create('/p/child'));
-    driver.write(setAcl('/p', anyone(perms)));
-    for (const [needed, request] of operations) {
+    driver.write(setAcl('/p', worldAcl(perms)));
+    for (const [requiredPerm, request] of operations) {
       const { preparer } = driver;
       const err = errOf(driver.propose(request));
-      assert.equal(err, needed === perms ? ErrorCode.ok : ErrorCode.noAuth);
+      assert.equal(err, requiredPerm === perms ? ErrorCode.ok : ErrorCode.noAuth);
       preparer.reset();
     }
   }
@@ -191,8 +191,8 @@ test('a session that cannot own ephemerals can still create other znodes', () =>
   const ephemeralError = ErrorCode.sessionExpired;
   for (const flags of [1, 3]) {
     assert.equal(errOf(setUp().propose(create('/x', flags), { ephemeralError })), ephemeralError);
-    const inNowhere = create('/no/parent', flags);
-    assert.equal(errOf(setUp().propose(inNowhere, { ephemeralError })), ephemeralError);
+    const withoutParent = create('/no/parent', flags);
+    assert.equal(errOf(setUp().propose(withoutParent, { ephemeralError })), ephemeralError);
   }
   for (const flags of [0, 2]) {
     const txn = setUp().propose(create('/x', flags), { ephemeralError });

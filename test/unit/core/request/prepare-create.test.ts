@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ErrorCode } from '../../../../node/core/request/error-code.ts';
 import { OpCode } from '../../../../node/core/request/op-code.ts';
-import { sequence } from '../../../../node/core/request/prepare-create.ts';
+import { formatSequence } from '../../../../node/core/request/prepare-create.ts';
 import { CreateMode } from '../../../../node/core/request/requests.ts';
 import { ownerKind } from '../../../../node/core/tree/owner.ts';
 import { PATH_LENGTH_MAX } from '../../../../node/core/tree/path.ts';
@@ -10,12 +10,12 @@ import { recordOf } from '../../../../node/core/tree/table/znode.ts';
 import { TreeImage } from '../../../../node/core/tree/tree-image.ts';
 import { create, errOf, remove, SESSION, TreeDriver } from '../../../helpers/tree/tree-driver.ts';
 
-function pathOf(driver: TreeDriver, path: string, flags: number): string | null {
+function createAndGetPath(driver: TreeDriver, path: string, flags: number): string | null {
   return driver.write(create(path, flags)).path;
 }
 
 test('the suffix is formatted as Java formats %010d', () => {
-  assert.deepEqual([0, 7, 2147483647, -1, -2147483648].map(sequence), [
+  assert.deepEqual([0, 7, 2147483647, -1, -2147483648].map(formatSequence), [
     '0000000000',
     '0000000007',
     '2147483647',
@@ -28,16 +28,16 @@ test('sequential znodes are numbered by the creates under their parent', () => {
   const driver = new TreeDriver();
   driver.write(create('/q'));
   const flags = CreateMode.persistentSequential;
-  assert.equal(pathOf(driver, '/q/n-', flags), '/q/n-0000000000');
+  assert.equal(createAndGetPath(driver, '/q/n-', flags), '/q/n-0000000000');
   driver.write(create('/q/other'));
   driver.write(remove('/q/other'));
-  assert.equal(pathOf(driver, '/q/n-', flags), '/q/n-0000000002');
+  assert.equal(createAndGetPath(driver, '/q/n-', flags), '/q/n-0000000002');
 });
 
 test('a sequential znode may be named by its number alone', () => {
   const driver = new TreeDriver();
   driver.write(create('/q'));
-  assert.equal(pathOf(driver, '/q/', CreateMode.persistentSequential), '/q/0000000000');
+  assert.equal(createAndGetPath(driver, '/q/', CreateMode.persistentSequential), '/q/0000000000');
 });
 
 test('pending sequential creates do not collide', () => {
@@ -116,12 +116,12 @@ test('the create counter wraps the same way in the overlay and in the tree', () 
       image.addNode(record.path === '/' ? { ...record, cversion: 2147483646 } : record);
     }
     const driver = new TreeDriver(image.finish(1));
-    const seen = [1, 2, 3].map(() => {
+    const results = [1, 2, 3].map(() => {
       const txn = driver.propose(create('/n', CreateMode.persistentSequential));
       if (!isPipelined) driver.commit();
       return txn.type === OpCode.create2 ? [txn.path, txn.parentCversion] : errOf(txn);
     });
-    assert.deepEqual(seen, [
+    assert.deepEqual(results, [
       ['/n2147483646', 2147483647],
       ['/n2147483647', -2147483648],
       ErrorCode.nodeExists,
@@ -132,7 +132,7 @@ test('the create counter wraps the same way in the overlay and in the tree', () 
 test("a path longer than V8's hash limit is rejected", () => {
   const driver = new TreeDriver();
   const longest = `/${'x'.repeat(PATH_LENGTH_MAX - 1)}`;
-  assert.equal(pathOf(driver, longest, CreateMode.persistent), longest);
+  assert.equal(createAndGetPath(driver, longest, CreateMode.persistent), longest);
   assert.equal(errOf(driver.propose(create(`${longest}x`))), ErrorCode.badArguments);
   // The sequence suffix makes the path too long.
   const sequential = create(longest.slice(0, -5), CreateMode.persistentSequential);

@@ -11,7 +11,7 @@ function createAs(type: CreateRequest['type'], flags: number, ttlMs = 0): Create
   return { ...create('/a', flags), type, ttlMs };
 }
 
-function kindOf(op: CreateRequest): readonly [txn: number, owner: string] {
+function createAndGetKind(op: CreateRequest): readonly [txn: number, owner: string] {
   const driver = new TreeDriver();
   const result = driver.write(multi(op));
   const node = [...driver.tree.all()].at(-1);
@@ -21,27 +21,27 @@ function kindOf(op: CreateRequest): readonly [txn: number, owner: string] {
 }
 
 test('create2 becomes create, because ZooKeeper servers could not apply it', () => {
-  assert.deepEqual(kindOf(createAs(OpCode.create2, CreateMode.persistent)), [
+  assert.deepEqual(createAndGetKind(createAs(OpCode.create2, CreateMode.persistent)), [
     OpCode.create,
     'none',
   ]);
   const sequential = createAs(OpCode.create2, CreateMode.ephemeralSequential);
-  assert.deepEqual(kindOf(sequential), [OpCode.create, 'session']);
+  assert.deepEqual(createAndGetKind(sequential), [OpCode.create, 'session']);
 });
 
 test('only the container mode creates a container', () => {
   const container = [OpCode.createContainer, 'container'];
   for (const type of [OpCode.create, OpCode.create2, OpCode.createContainer, OpCode.createTtl]) {
-    assert.deepEqual(kindOf(createAs(type, CreateMode.container, 5)), container);
+    assert.deepEqual(createAndGetKind(createAs(type, CreateMode.container, 5)), container);
   }
   const ephemeral = createAs(OpCode.createContainer, CreateMode.ephemeral);
-  assert.deepEqual(kindOf(ephemeral), [OpCode.create, 'session']);
+  assert.deepEqual(createAndGetKind(ephemeral), [OpCode.create, 'session']);
 });
 
 test('a TTL applies only with a TTL mode', () => {
   const withTtl = createAs(OpCode.createTtl, CreateMode.persistentWithTtl, 5);
-  assert.deepEqual(kindOf(withTtl), [OpCode.createTtl, 'ttl']);
-  assert.deepEqual(kindOf(createAs(OpCode.createTtl, CreateMode.persistent, 5)), [
+  assert.deepEqual(createAndGetKind(withTtl), [OpCode.createTtl, 'ttl']);
+  assert.deepEqual(createAndGetKind(createAs(OpCode.createTtl, CreateMode.persistent, 5)), [
     OpCode.create,
     'none',
   ]);
@@ -49,11 +49,11 @@ test('a TTL applies only with a TTL mode', () => {
 
 test('a TTL mode without a TTL fails the whole request and has no effect', () => {
   const driver = new TreeDriver();
-  const bad = createAs(OpCode.create, CreateMode.persistentSequentialWithTtl);
-  const txn = driver.propose(multi(create('/b'), bad));
+  const invalidOp = createAs(OpCode.create, CreateMode.persistentSequentialWithTtl);
+  const txn = driver.propose(multi(create('/b'), invalidOp));
   assert.deepEqual(txn, { type: OpCode.error, err: ErrorCode.marshallingError });
   assert.equal(errOf(driver.propose(create('/b'))), ErrorCode.ok);
   // If an earlier operation fails first, its error is reported instead.
-  const first = driver.propose(multi(create('/b'), bad));
+  const first = driver.propose(multi(create('/b'), invalidOp));
   assert.equal(first.type, OpCode.multi);
 });

@@ -154,22 +154,22 @@ test('a failed multi holds an error for each operation', () => {
   const driver = new TreeDriver();
   const txn = driver.propose(multi(create('/a'), create('/b'), create('/a'), create('/c')));
   const { ok, nodeExists, runtimeInconsistency } = ErrorCode;
-  assert.deepEqual(txn, multiOf([ok, ok, nodeExists, runtimeInconsistency]));
+  assert.deepEqual(txn, failedMulti([ok, ok, nodeExists, runtimeInconsistency]));
 });
 
-function multiOf(errs: readonly number[]): Txn {
+function failedMulti(errs: readonly number[]): Txn {
   return { type: OpCode.multi, txns: errs.map((err) => ({ type: OpCode.error, err })) };
 }
 
 test('an empty multi succeeds, even for an expired session', () => {
   const sessionError = ErrorCode.sessionExpired;
-  assert.deepEqual(new TreeDriver().propose(multi(), { sessionError }), multiOf([]));
+  assert.deepEqual(new TreeDriver().propose(multi(), { sessionError }), failedMulti([]));
 });
 
 test('the session is checked in every operation of a multi', () => {
   const sessionError = ErrorCode.sessionMoved;
   const txn = new TreeDriver().propose(multi(create('/a'), create('/b')), { sessionError });
-  assert.deepEqual(txn, multiOf([ErrorCode.sessionMoved, ErrorCode.runtimeInconsistency]));
+  assert.deepEqual(txn, failedMulti([ErrorCode.sessionMoved, ErrorCode.runtimeInconsistency]));
 });
 
 test('a failed multi leaves earlier pending changes intact', () => {

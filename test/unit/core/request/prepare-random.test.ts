@@ -17,13 +17,13 @@ const STEPS = 300;
 
 function errsOf(request: WriteRequest, result: TxnResult): readonly number[] {
   if (request.type !== OpCode.multi) return [result.err];
-  return result.results?.map((one) => one.err) ?? [];
+  return result.results?.map((opResult) => opResult.err) ?? [];
 }
 
 function modelView(tree: DataTree): unknown {
-  const ours = Array.from(tree.all()).filter((node) => !node.path.startsWith('/zookeeper'));
+  const userNodes = Array.from(tree.all()).filter((node) => !node.path.startsWith('/zookeeper'));
   return new Map(
-    ours.map((node) => {
+    userNodes.map((node) => {
       const { data, acl, version, aversion, cversion, mzxid, pzxid } = node;
       const owner = node.ephemeralOwner.equals(NO_SESSION) ? '' : `${node.ephemeralOwner}`;
       return [node.path, { data, acl, version, aversion, creates: cversion, owner, mzxid, pzxid }];
@@ -39,29 +39,29 @@ for (let seed = 1; seed <= 40; seed += 1) {
     for (let step = 1; step <= STEPS; step += 1) {
       const { request, session } = randomRequest(prng);
       const result = driver.write(request, { session });
-      const where = `step ${step}: ${JSON.stringify(request)}`;
-      assert.deepEqual(errsOf(request, result), model.write(request, session, step), where);
+      const context = `step ${step}: ${JSON.stringify(request)}`;
+      assert.deepEqual(errsOf(request, result), model.write(request, session, step), context);
     }
     assert.deepEqual(modelView(driver.tree), model.nodes);
   });
 
   test(`pipelined requests become the same transactions, seed ${seed}`, () => {
     const prng = new Prng(seed);
-    const [slow, fast] = [
+    const [sequential, pipelined] = [
       new TreeDriver(treeNearWrap(prng)),
       new TreeDriver(treeNearWrap(new Prng(seed))),
     ];
     let failures = 0;
     for (let step = 1; step <= STEPS; step += 1) {
       const { request, session } = randomRequest(prng);
-      const expected = slow.propose(request, { session });
-      if (slow.commit().err !== 0) failures += 1;
-      assert.deepEqual(fast.propose(request, { session }), expected, `step ${step}`);
-      while (fast.inFlight > 0 && (fast.inFlight > 20 || prng.oneIn(3))) fast.commit();
+      const expected = sequential.propose(request, { session });
+      if (sequential.commit().err !== 0) failures += 1;
+      assert.deepEqual(pipelined.propose(request, { session }), expected, `step ${step}`);
+      while (pipelined.inFlight > 0 && (pipelined.inFlight > 20 || prng.oneIn(3))) pipelined.commit();
     }
-    while (fast.inFlight > 0) fast.commit();
-    assert.deepEqual(dump(fast.tree), dump(slow.tree));
-    assert.equal(fast.preparer.pendingChanges, 0);
+    while (pipelined.inFlight > 0) pipelined.commit();
+    assert.deepEqual(dump(pipelined.tree), dump(sequential.tree));
+    assert.equal(pipelined.preparer.pendingChanges, 0);
     assert.ok(failures > STEPS / 10 && failures < STEPS, `${failures} failures`);
   });
 }

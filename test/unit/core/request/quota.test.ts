@@ -8,8 +8,8 @@ import { NO_SESSION } from '../../../../node/core/session-id.ts';
 import { OPEN_ACL_UNSAFE } from '../../../../node/core/tree/acl/acl.ts';
 import { DataTree } from '../../../../node/core/tree/data-tree.ts';
 import { parseQuota } from '../../../../node/core/tree/quota.ts';
-import { processorMs } from '../../../helpers/system/processor-time.ts';
-import { copyOf } from '../../../helpers/tree/tree-driver.ts';
+import { cpuTimeMs } from '../../../helpers/system/processor-time.ts';
+import { cloneTree } from '../../../helpers/tree/tree-driver.ts';
 
 class Server {
   readonly tree = new DataTree();
@@ -67,9 +67,9 @@ test("limits are parsed in zkCli's format, including its stray equals sign", () 
     byteHardLimit: 9,
     countHardLimit: 4,
   });
-  const none = { count: -1, bytes: -1, byteHardLimit: -1, countHardLimit: -1 };
-  assert.deepEqual(parseQuota(null), none);
-  assert.deepEqual(parseQuota(Buffer.from('count=x,,;=,\xff')), none);
+  const unlimited = { count: -1, bytes: -1, byteHardLimit: -1, countHardLimit: -1 };
+  assert.deepEqual(parseQuota(null), unlimited);
+  assert.deepEqual(parseQuota(Buffer.from('count=x,,;=,\xff')), unlimited);
 });
 
 test('stats cover the znode and its descendants, and track every change', () => {
@@ -104,10 +104,10 @@ test('a hard limit rejects writes and a soft limit does not', () => {
 });
 
 test('without the limits znode, or with enforceQuota=false, nothing is refused', () => {
-  const lax = new Server(false);
-  lax.create('/a');
-  lax.quota('/a', 'count=-1,bytes=-1=;byteHardLimit=-1;countHardLimit=1');
-  assert.equal(lax.create('/a/b'), ErrorCode.ok);
+  const unenforced = new Server(false);
+  unenforced.create('/a');
+  unenforced.quota('/a', 'count=-1,bytes=-1=;byteHardLimit=-1;countHardLimit=1');
+  assert.equal(unenforced.create('/a/b'), ErrorCode.ok);
   const server = new Server();
   server.create('/a');
   server.quota('/a', 'count=-1,bytes=-1=;byteHardLimit=-1;countHardLimit=1');
@@ -129,7 +129,7 @@ test('a loaded tree finds its quotas and recounts their usage', () => {
   server.create('/a');
   server.quota('/a', 'count=-1,bytes=-1=;byteHardLimit=-1;countHardLimit=2');
   server.create('/a/b');
-  const tree = copyOf(server.tree);
+  const tree = cloneTree(server.tree);
   assert.equal(tree.quotas.check('/a/c', 0, 1), 'hardExceeded');
   const stats = tree.get('/zookeeper/quota/a/zookeeper_stats');
   assert.equal(Buffer.from(stats?.data ?? []).toString(), 'count=2,bytes=0');
@@ -141,32 +141,32 @@ test('a quota can be set and loaded on a znode with 150,000 children', () => {
   for (let i = 0; i < 150_000; i += 1) server.create(`/w/${i}`);
   server.quota('/w', 'count=1000000,bytes=-1');
   assert.equal(server.stats('/w'), 'count=150001,bytes=0');
-  assert.equal(copyOf(server.tree).get('/w')?.numChildren, 150_000);
+  assert.equal(cloneTree(server.tree).get('/w')?.numChildren, 150_000);
 });
 
 test('an unrelated quota does not make writes to a deep path quadratic', () => {
   const path = '/a'.repeat(3000);
   const server = new Server();
   for (let at = 2; at <= path.length; at += 2) server.create(path.slice(0, at));
-  const setMs = (): number => {
-    const startedMs = processorMs();
+  const measureSetDataMs = (): number => {
+    const startedMs = cpuTimeMs();
     for (let i = 0; i < 500; i += 1) assert.equal(server.set(path, `${i}`), 0);
-    return processorMs() - startedMs;
+    return cpuTimeMs() - startedMs;
   };
-  setMs();
-  const without = setMs();
+  measureSetDataMs();
+  const baselineMs = measureSetDataMs();
   server.quota('/osgi', 'count=10,bytes=-1');
-  const withQuota = setMs();
-  assert.ok(withQuota < 5 * without + 200, `${withQuota} ms instead of ${without} ms`);
+  const quotaMs = measureSetDataMs();
+  assert.ok(quotaMs < 5 * baselineMs + 200, `${quotaMs} ms instead of ${baselineMs} ms`);
 });
 
 test('a megabyte of limits is parsed only once', () => {
   const server = new Server();
   server.create('/a');
   server.quota('/a', `count=99999999,bytes=-1;${','.repeat(1_000_000)}`);
-  const startedMs = processorMs();
+  const startedMs = cpuTimeMs();
   for (let i = 0; i < 300; i += 1) assert.equal(server.create(`/a/${i}`), 0);
-  assert.ok(processorMs() - startedMs < 3_000);
+  assert.ok(cpuTimeMs() - startedMs < 3_000);
 });
 
 test('recreating a quota does not scan its subtree', () => {
@@ -175,11 +175,11 @@ test('recreating a quota does not scan its subtree', () => {
   for (let i = 0; i < 20_000; i += 1) server.create(`/w/${i}`, 'x');
   server.quota('/w', 'count=-1,bytes=-1');
   const stats = '/zookeeper/quota/w/zookeeper_stats';
-  const startedMs = processorMs();
+  const startedMs = cpuTimeMs();
   for (let i = 0; i < 3_000; i += 1) {
     server.delete(stats);
     server.create(stats);
   }
-  assert.ok(processorMs() - startedMs < 8_000);
+  assert.ok(cpuTimeMs() - startedMs < 8_000);
   assert.equal(server.stats('/w'), 'count=20001,bytes=20000');
 });

@@ -4,7 +4,7 @@ import { ErrorCode } from '../../../../node/core/request/error-code.ts';
 import { checkAcl, fixupAcl, maskDigest } from '../../../../node/core/tree/acl/access.ts';
 import { type Acl, ANYONE, Perms } from '../../../../node/core/tree/acl/acl.ts';
 import { rangeBits } from '../../../../node/core/tree/acl/ip-match.ts';
-import { processorMs } from '../../../helpers/system/processor-time.ts';
+import { cpuTimeMs } from '../../../helpers/system/processor-time.ts';
 
 function entry(scheme: string, id: string, perms: number = Perms.all): Acl {
   return { perms, id: { scheme, id } };
@@ -106,7 +106,7 @@ test("auth expands to the connection's authenticated ids", () => {
   ]);
 });
 
-const INVALID: Readonly<Record<string, readonly Acl[] | null>> = {
+const INVALID_ACLS: Readonly<Record<string, readonly Acl[] | null>> = {
   'that is null': null,
   'that is empty': [],
   'with auth on an unauthenticated connection': [entry('auth', '')],
@@ -118,8 +118,8 @@ const INVALID: Readonly<Record<string, readonly Acl[] | null>> = {
   'with an invalid address': [entry('ip', '10.0.0')],
   'with super': [entry('super', 'x')],
 };
-for (const [what, acl] of Object.entries(INVALID)) {
-  test(`an ACL ${what} is invalid`, () => {
+for (const [title, acl] of Object.entries(INVALID_ACLS)) {
+  test(`an ACL ${title} is invalid`, () => {
     assert.equal(fixupAcl(acl, [HOST, { scheme: 'super', id: '' }]), ErrorCode.invalidAcl);
   });
 }
@@ -132,10 +132,10 @@ test('hashes are masked and other ids are not', () => {
 });
 
 test('a digest id with many colons is validated in linear time', () => {
-  const startedMs = processorMs();
+  const startedMs = cpuTimeMs();
   const result = fixupAcl([entry('digest', `${':'.repeat(200_000)}x`)], []);
   assert.equal(result, ErrorCode.invalidAcl);
-  assert.ok(processorMs() - startedMs < 2_000);
+  assert.ok(cpuTimeMs() - startedMs < 2_000);
 });
 
 test('a digest id has two parts, and trailing colons are ignored', () => {
@@ -148,10 +148,10 @@ test('a digest id has two parts, and trailing colons are ignored', () => {
 
 test('an ACL with many addresses is indexed only once', () => {
   const acl = Array.from({ length: 30_000 }, (_, i) => entry('ip', `10.9.${i >> 8}.${i & 255}`));
-  const startedMs = processorMs();
+  const startedMs = cpuTimeMs();
   for (let i = 0; i < 2_000; i += 1) {
     // Each request that a learner forwards has a new array of ids.
     assert.equal(checkAcl(acl, Perms.read, [{ scheme: 'ip', id: '10.8.0.1' }]), false);
   }
-  assert.ok(processorMs() - startedMs < 5_000);
+  assert.ok(cpuTimeMs() - startedMs < 5_000);
 });

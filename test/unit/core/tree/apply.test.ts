@@ -118,15 +118,15 @@ test('equal ACLs are stored once', () => {
 
 test('an ACL is released with the last znode that uses it', () => {
   const tree = new DataTree();
-  const own = tree.aclListCount;
+  const initialCount = tree.aclListCount;
   const acl = () => [{ perms: 1, id: { scheme: 'digest', id: 'a:b' } }];
   tree.apply(header(1), { ...createTxn('/a', 1), acl: acl() });
   tree.apply(header(2), { ...createTxn('/b', 2), acl: acl() });
   tree.apply(header(3), { type: OpCode.setAcl, path: '/a', acl: acl(), aversion: 1 });
-  assert.equal(tree.aclListCount, own + 1);
+  assert.equal(tree.aclListCount, initialCount + 1);
   tree.apply(header(4), { type: OpCode.setAcl, path: '/a', acl: OPEN_ACL_UNSAFE, aversion: 2 });
   tree.apply(header(5), { type: OpCode.delete, path: '/b' });
-  assert.equal(tree.aclListCount, own);
+  assert.equal(tree.aclListCount, initialCount);
 });
 
 test('ACLs that differ only in a string boundary are distinct', () => {
@@ -140,7 +140,7 @@ test('ACLs that differ only in a string boundary are distinct', () => {
 test('containers and TTL znodes do not show their markers', () => {
   const tree = new DataTree();
   const body = { data: null, acl: OPEN_ACL_UNSAFE };
-  const box = { type: OpCode.createContainer, path: '/box', parentCversion: 1, ...body } as const;
+  const container = { type: OpCode.createContainer, path: '/box', parentCversion: 1, ...body } as const;
   const ttl = {
     type: OpCode.createTtl,
     path: '/ttl',
@@ -148,7 +148,7 @@ test('containers and TTL znodes do not show their markers', () => {
     ttlMs: 5,
     ...body,
   } as const;
-  assert.equal(tree.apply(header(1), box).stat?.ephemeralOwner, NO_SESSION);
+  assert.equal(tree.apply(header(1), container).stat?.ephemeralOwner, NO_SESSION);
   assert.equal(tree.apply(header(2), ttl).stat?.ephemeralOwner, NO_SESSION);
   assert.equal(tree.get('/box')?.ephemeralOwner.toString(), '0x8000000000000000');
   assert.equal(tree.get('/ttl')?.ephemeralOwner.toString(), '0xff00000000000005');
@@ -197,7 +197,7 @@ test('a multi applies all its operations with one zxid', () => {
   });
   assert.equal(result.err, 0);
   assert.deepEqual(
-    result.results?.map((one) => [one.type, one.err, one.path, one.stat?.numChildren]),
+    result.results?.map((opResult) => [opResult.type, opResult.err, opResult.path, opResult.stat?.numChildren]),
     [
       [OpCode.create2, 0, '/a', 0],
       [OpCode.create2, 0, '/a/b', 0],
@@ -221,13 +221,13 @@ const FAILED_MULTIS: Readonly<Record<string, readonly SingleTxn[]>> = {
     createTxn('/b', 2),
   ],
 };
-for (const [how, txns] of Object.entries(FAILED_MULTIS)) {
-  test(`a failed multi changes nothing, ${how}`, () => {
+for (const [title, txns] of Object.entries(FAILED_MULTIS)) {
+  test(`a failed multi changes nothing, ${title}`, () => {
     const tree = new DataTree();
     const before = Array.from(tree.all(), (node) => node.path);
     const result = tree.apply(header(1), { type: OpCode.multi, txns });
     assert.deepEqual(
-      result.results?.map((one) => [one.type, one.err]),
+      result.results?.map((opResult) => [opResult.type, opResult.err]),
       [
         [-1, 0],
         [-1, -110],
@@ -245,15 +245,15 @@ for (const [how, txns] of Object.entries(FAILED_MULTIS)) {
 test('a listener is called after each change, in operation order', () => {
   const tree = new DataTree();
   const events: string[] = [];
-  const note =
-    (what: string) => (path: string, node: { version: number }, head: { zxid: number }) => {
-      events.push(`${what} ${path} v${node.version} ${head.zxid} ${tree.get(path) !== undefined}`);
+  const recordAs =
+    (label: string) => (path: string, node: { version: number }, head: { zxid: number }) => {
+      events.push(`${label} ${path} v${node.version} ${head.zxid} ${tree.get(path) !== undefined}`);
     };
   tree.listener = {
-    created: note('created'),
-    deleted: note('deleted'),
-    dataChanged: note('data'),
-    aclChanged: note('acl'),
+    created: recordAs('created'),
+    deleted: recordAs('deleted'),
+    dataChanged: recordAs('data'),
+    aclChanged: recordAs('acl'),
   };
   tree.apply(header(1), {
     type: OpCode.multi,
@@ -280,7 +280,7 @@ test('setConfig writes the configuration with version -1', () => {
   assert.deepEqual([node?.version, node?.mzxid, tree.lastZxid], [-1, 0x100000000, 0]);
 });
 
-const DIVERGED: Readonly<Record<string, SingleTxn>> = {
+const DIVERGENT_TXNS: Readonly<Record<string, SingleTxn>> = {
   'creates an existing znode': createTxn('/a', 3),
   'creates under a missing parent': createTxn('/x/y', 1),
   'deletes a missing znode': { type: OpCode.delete, path: '/x' },
@@ -293,8 +293,8 @@ const DIVERGED: Readonly<Record<string, SingleTxn>> = {
   },
   'sets the ACL of a missing znode': { type: OpCode.setAcl, path: '/x', acl: [], aversion: 1 },
 };
-for (const [what, txn] of Object.entries(DIVERGED)) {
-  test(`a transaction that ${what} is a divergence`, () => {
+for (const [label, txn] of Object.entries(DIVERGENT_TXNS)) {
+  test(`a transaction that ${label} is a divergence`, () => {
     const tree = new DataTree();
     tree.apply(header(1), createTxn('/a', 1));
     tree.apply(header(2), createTxn('/a/b', 1));

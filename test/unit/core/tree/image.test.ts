@@ -64,7 +64,7 @@ test('special znodes missing from an image get their initial values', () => {
   assert.deepEqual(tree.get('/zookeeper/config')?.acl, fresh?.acl);
 });
 
-const BAD: Readonly<Record<string, readonly [RegExp, (image: TreeImage) => void]>> = {
+const INVALID_IMAGES: Readonly<Record<string, readonly [RegExp, (image: TreeImage) => void]>> = {
   'a znode before its parent': [/parent/, (image) => image.addNode(record('/a/b'))],
   'a duplicate znode': [/twice/, (image) => image.addNode(record('/'))],
   'an invalid path': [/relative/, (image) => image.addNode(record('/..'))],
@@ -87,8 +87,8 @@ const BAD: Readonly<Record<string, readonly [RegExp, (image: TreeImage) => void]
   'a negative timeout': [/timeout/, (image) => image.addSession(SESSION, -1)],
   'a negative zxid': [/zxid/, (image) => image.finish(-1)],
 };
-for (const [what, [message, build]] of Object.entries(BAD)) {
-  test(`an image with ${what} is refused`, () => {
+for (const [title, [message, build]] of Object.entries(INVALID_IMAGES)) {
+  test(`an image with ${title} is refused`, () => {
     const image = new TreeImage();
     image.addNode(record('/'));
     assert.throws(

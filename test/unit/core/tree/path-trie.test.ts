@@ -4,25 +4,25 @@ import { Prng } from '../../../../node/core/prng.ts';
 import { PathTrie } from '../../../../node/core/tree/watches/path-trie.ts';
 
 /** Reference implementation that compares whole ancestor paths. */
-function membersAbove(members: ReadonlySet<string>, path: string): readonly string[] {
-  const found: string[] = [];
+function findAncestors(members: ReadonlySet<string>, path: string): readonly string[] {
+  const ancestors: string[] = [];
   for (let at = path; at !== ''; at = at.slice(0, at.lastIndexOf('/'))) {
-    if (members.has(at)) found.unshift(at);
+    if (members.has(at)) ancestors.unshift(at);
   }
-  if (path !== '/' && members.has('/')) found.unshift('/');
-  return found;
+  if (path !== '/' && members.has('/')) ancestors.unshift('/');
+  return ancestors;
 }
 
 test('above() matches a search through all ancestors', () => {
   const prng = new Prng(7);
   const trie = new PathTrie();
   const members = new Set<string>();
-  const somePath = () => {
+  const randomPath = () => {
     const names = Array.from({ length: prng.below(6) }, () => prng.pick(['a', 'b', 'ab']));
     return `/${names.join('/')}`;
   };
   for (let step = 0; step < 5_000; step += 1) {
-    const path = somePath();
+    const path = randomPath();
     if (prng.oneIn(2)) {
       trie.add(path);
       members.add(path);
@@ -30,16 +30,16 @@ test('above() matches a search through all ancestors', () => {
       trie.delete(path);
       members.delete(path);
     }
-    const asked = somePath();
-    const expected = membersAbove(members, asked);
-    assert.deepEqual([...trie.above(asked)], expected, asked);
-    assert.equal(trie.longestAbove(asked), expected.at(-1) ?? null);
+    const lookupPath = randomPath();
+    const expected = findAncestors(members, lookupPath);
+    assert.deepEqual([...trie.ancestorsOf(lookupPath)], expected, lookupPath);
+    assert.equal(trie.longestAncestor(lookupPath), expected.at(-1) ?? null);
     assert.equal(trie.size, members.size);
     if (step % 500 === 0) assert.deepEqual([...trie].sort(), [...members].sort());
   }
   trie.clear();
   assert.deepEqual([...trie], []);
-  assert.equal(trie.longestAbove('/a'), null);
+  assert.equal(trie.longestAncestor('/a'), null);
 });
 
 test('non-members, including the root, are never returned', () => {
@@ -48,8 +48,8 @@ test('non-members, including the root, are never returned', () => {
   trie.delete('/a');
   trie.delete('/a/b/c');
   assert.equal(trie.size, 1);
-  assert.equal(trie.longestAbove('/a'), null);
-  assert.equal(trie.longestAbove('/'), null);
-  assert.equal(trie.longestAbove('/a/bc'), null);
-  assert.equal(trie.longestAbove('/a/b'), '/a/b');
+  assert.equal(trie.longestAncestor('/a'), null);
+  assert.equal(trie.longestAncestor('/'), null);
+  assert.equal(trie.longestAncestor('/a/bc'), null);
+  assert.equal(trie.longestAncestor('/a/b'), '/a/b');
 });

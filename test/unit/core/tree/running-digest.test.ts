@@ -11,13 +11,13 @@ import {
   DigestLog,
   RECENT_MAX,
 } from '../../../../node/core/tree/digest/digest-log.ts';
-import { digestText, RunningDigest } from '../../../../node/core/tree/digest/running-digest.ts';
+import { formatDigest, RunningDigest } from '../../../../node/core/tree/digest/running-digest.ts';
 import { FuzzyReplay } from '../../../../node/core/tree/fuzzy-replay.ts';
 import { randomRequest } from '../../../helpers/tree/random-requests.ts';
-import { bytes, copyOf, header, TreeDriver } from '../../../helpers/tree/tree-driver.ts';
+import { bytes, cloneTree, header, TreeDriver } from '../../../helpers/tree/tree-driver.ts';
 
-function assertCorrect(tree: DataTree, what: string): void {
-  assert.equal(tree.digest.text, treeDigest(tree).toString(16).padStart(16, '0'), what);
+function assertCorrect(tree: DataTree, message: string): void {
+  assert.equal(tree.digest.text, treeDigest(tree).toString(16).padStart(16, '0'), message);
   for (const node of tree.all()) {
     if (!node.path.startsWith('/zookeeper/')) assert.ok(RunningDigest.verify(node), node.path);
   }
@@ -33,7 +33,7 @@ describe('the digest of a tree', () => {
         driver.write(request, { session });
         assertCorrect(driver.tree, `seed ${seed}, transaction ${i}`);
       }
-      const image = copyOf(driver.tree);
+      const image = cloneTree(driver.tree);
       assertCorrect(image, `image of seed ${seed}`);
       assert.equal(image.digest.text, driver.tree.digest.text);
     }
@@ -43,14 +43,14 @@ describe('the digest of a tree', () => {
     for (let seed = 1; seed <= 40; seed += 1) {
       const prng = new Prng(seed);
       const driver = new TreeDriver();
-      const replay = new FuzzyReplay(copyOf(driver.tree));
+      const replay = new FuzzyReplay(cloneTree(driver.tree));
       const txns: { zxid: number; txn: ReturnType<TreeDriver['propose']> }[] = [];
       let fuzzy = driver.tree;
       for (let i = 0; i < 200; i += 1) {
         const { request, session } = randomRequest(prng);
         txns.push({ zxid: i + 1, txn: driver.propose(request, { session }) });
         driver.commit();
-        if (i === 100) fuzzy = copyOf(driver.tree);
+        if (i === 100) fuzzy = cloneTree(driver.tree);
       }
       assert.notEqual(fuzzy, driver.tree);
       for (const { zxid, txn } of txns) replay.apply(header(zxid), txn);
@@ -82,9 +82,9 @@ describe('the digest of a tree', () => {
     const node = driver.tree.get('/a');
     assert.ok(node?.data instanceof Uint8Array);
     const before = driver.tree.digest.text;
-    const altered = new Uint8Array(node.data);
-    altered[0] = (altered[0] ?? 0) ^ 4;
-    node.data = altered;
+    const corrupted = new Uint8Array(node.data);
+    corrupted[0] = (corrupted[0] ?? 0) ^ 4;
+    node.data = corrupted;
     assert.equal(driver.tree.digest.text, before);
     assert.equal(RunningDigest.verify(node), false);
   });
@@ -95,7 +95,7 @@ describe('the digest log', () => {
     const log = new DigestLog();
     const { digest } = new DataTree();
     const last = 128 * (CHECKPOINTS_MAX + 3) + 5;
-    for (let zxid = 0; zxid <= last; zxid += 1) log.note(zxid, digest);
+    for (let zxid = 0; zxid <= last; zxid += 1) log.record(zxid, digest);
     assert.equal(log.at(last), digest.text);
     assert.equal(log.at(last - RECENT_MAX + 1), digest.text);
     assert.equal(log.at(last - RECENT_MAX - 1), undefined);
@@ -110,8 +110,8 @@ describe('the digest log', () => {
   });
 });
 
-it('digestText joins the two halves of the sum', () => {
-  assert.equal(digestText(1, 0xffffffff), '00000001ffffffff');
+it('formatDigest joins the two halves of the sum', () => {
+  assert.equal(formatDigest(1, 0xffffffff), '00000001ffffffff');
 });
 
 it("CRC-32 matches zlib's", () => {

@@ -6,7 +6,7 @@ import { SessionId } from '../../../../node/core/session-id.ts';
 import { CONTAINER_OWNER, ownerKind, ttlOf, ttlOwner } from '../../../../node/core/tree/owner.ts';
 import { SessionIdGenerator } from '../../../../node/core/tree/sessions/session-id-generator.ts';
 import { sessionPassword } from '../../../../node/core/tree/sessions/session-password.ts';
-import { ClientBench } from '../../../helpers/clients/client-bench.ts';
+import { ClientServiceHarness } from '../../../helpers/clients/client-bench.ts';
 
 /** The output of java.util.Random for these ids (OpenJDK 17). */
 const PASSWORDS: readonly (readonly [bigint, string])[] = [
@@ -38,11 +38,11 @@ test('the count carries into the upper half', () => {
 });
 
 test('the id of a live session is skipped', () => {
-  const bench = new ClientBench();
+  const bench = new ClientServiceHarness();
   const generator = new SessionIdGenerator(1, bench.clock.wallMs());
-  const taken = generator.next();
-  bench.apply(taken, 0, { type: OpCode.createSession, timeoutMs: 1000 });
-  assert.equal(bench.caller().session.toString(), generator.next().toString());
+  const usedId = generator.next();
+  bench.apply(usedId, 0, { type: OpCode.createSession, timeoutMs: 1000 });
+  assert.equal(bench.client().session.toString(), generator.next().toString());
 });
 
 test('the container marker and 0 are never used as session ids', () => {

@@ -17,8 +17,8 @@ test('a session expires at the tick after its timeout', () => {
   const tracker = new SessionTracker(TICK);
   tracker.track(A, 2500, 100);
   assert.equal(tracker.nextDeadlineMs(), 3000);
-  assert.deepEqual(tracker.expired(2999), []);
-  assert.deepEqual(ids(tracker.expired(3000)), [`${A}`]);
+  assert.deepEqual(tracker.takeExpired(2999), []);
+  assert.deepEqual(ids(tracker.takeExpired(3000)), [`${A}`]);
 });
 
 test('a timeout that ends on a tick is rounded up to the next', () => {
@@ -43,8 +43,8 @@ test('an expired session is reported once, and can write until its close is prop
   const tracker = new SessionTracker(TICK);
   tracker.track(A, 1000, 0);
   tracker.check(A, 1);
-  tracker.expired(5000);
-  assert.deepEqual(tracker.expired(9000), []);
+  tracker.takeExpired(5000);
+  assert.deepEqual(tracker.takeExpired(9000), []);
   assert.equal(tracker.nextDeadlineMs(), null);
   assert.equal(tracker.touch(A, null, 5000), false);
   assert.equal(tracker.setOwner(A, 2), false);
@@ -59,8 +59,8 @@ test('a touch restarts the timeout', () => {
   const tracker = new SessionTracker(TICK);
   tracker.track(A, 2000, 0);
   assert.equal(tracker.touch(A, null, 1500), true);
-  assert.deepEqual(tracker.expired(3999), []);
-  assert.deepEqual(ids(tracker.expired(4000)), [`${A}`]);
+  assert.deepEqual(tracker.takeExpired(3999), []);
+  assert.deepEqual(ids(tracker.takeExpired(4000)), [`${A}`]);
 });
 
 test('a touch can override the timeout', () => {
@@ -89,7 +89,7 @@ test('sessions expire by deadline, then by id', () => {
   tracker.track(B, 1000, 0);
   tracker.track(A, 1000, 0);
   tracker.track(new SessionId(9, 9), 0, 0);
-  assert.deepEqual(ids(tracker.expired(60000)), [`${new SessionId(9, 9)}`, `${A}`, `${B}`, `${C}`]);
+  assert.deepEqual(ids(tracker.takeExpired(60000)), [`${new SessionId(9, 9)}`, `${A}`, `${B}`, `${C}`]);
 });
 
 test('postpone extends the deadlines without rounding them up each time', () => {
@@ -99,8 +99,8 @@ test('postpone extends the deadlines without rounding them up each time', () => 
   tracker.track(C, 1000, 0);
   tracker.setClosing(C);
   for (let i = 0; i < 10; i += 1) tracker.postpone(150);
-  assert.deepEqual(tracker.expired(3499), []);
-  assert.deepEqual(ids(tracker.expired(3500)), [`${A}`]);
+  assert.deepEqual(tracker.takeExpired(3499), []);
+  assert.deepEqual(ids(tracker.takeExpired(3500)), [`${A}`]);
   assert.equal(tracker.touch(B, null, 5000), true);
   assert.equal(tracker.nextDeadlineMs(), 9000);
 });
@@ -112,7 +112,7 @@ test('a closed session does not expire', () => {
   tracker.setClosing(A);
   assert.equal(tracker.check(A, 1), ErrorCode.sessionExpired);
   tracker.remove(A);
-  assert.deepEqual([tracker.size, ids(tracker.expired(60000))], [1, [`${B}`]]);
+  assert.deepEqual([tracker.size, ids(tracker.takeExpired(60000))], [1, [`${B}`]]);
 });
 
 test('the first server to be checked owns the session, and others are rejected', () => {
@@ -140,5 +140,5 @@ test('clear removes all sessions', () => {
   const tracker = new SessionTracker(TICK);
   tracker.track(A, 1000, 0);
   tracker.clear();
-  assert.deepEqual([tracker.size, tracker.nextDeadlineMs(), tracker.expired(9999)], [0, null, []]);
+  assert.deepEqual([tracker.size, tracker.nextDeadlineMs(), tracker.takeExpired(9999)], [0, null, []]);
 });

@@ -11,7 +11,7 @@ import { TTL_MAX_MS } from '../../../../node/core/tree/owner.ts';
 import { TransientScan } from '../../../../node/core/tree/transient-nodes.ts';
 import { TxnAges } from '../../../../node/core/tree/txn-ages.ts';
 
-const ALL = 1000;
+const NO_LIMIT = 1000;
 
 class Bench {
   readonly tree = new DataTree();
@@ -30,9 +30,9 @@ class Bench {
     return err;
   }
 
-  due(nowMs: number, { neverUsedMs = 0, dueMax = ALL } = {}): readonly string[] {
+  findExpired(nowMs: number, { neverUsedMs = 0, dueMax = NO_LIMIT } = {}): readonly string[] {
     const scan = new TransientScan(this.tree, { neverUsedMs });
-    return scan.next((zxid) => this.ages.ageOf(zxid, nowMs), dueMax, ALL);
+    return scan.next((zxid) => this.ages.ageOf(zxid, nowMs), dueMax, NO_LIMIT);
   }
 }
 
@@ -46,50 +46,50 @@ const remove = (path: string): WriteRequest => ({ type: OpCode.delete, path, ver
 test('a container expires when its last child is deleted, but not before it had one', () => {
   const bench = new Bench();
   bench.write(create('/c', OpCode.createContainer));
-  assert.deepEqual(bench.due(1e9), []);
+  assert.deepEqual(bench.findExpired(1e9), []);
   bench.write(create('/c/a'));
-  assert.deepEqual(bench.due(1e9), []);
+  assert.deepEqual(bench.findExpired(1e9), []);
   bench.write(remove('/c/a'));
-  assert.deepEqual(bench.due(0), ['/c']);
+  assert.deepEqual(bench.findExpired(0), ['/c']);
 });
 
 test('an unused container expires after neverUsedMs, if that is set', () => {
   const bench = new Bench();
   bench.write(create('/c', OpCode.createContainer), 1000);
   bench.write({ type: OpCode.setData, path: '/c', data: null, version: -1 }, 1400);
-  assert.deepEqual(bench.due(1500, { neverUsedMs: 500 }), []);
-  assert.deepEqual(bench.due(1501, { neverUsedMs: 500 }), ['/c']);
+  assert.deepEqual(bench.findExpired(1500, { neverUsedMs: 500 }), []);
+  assert.deepEqual(bench.findExpired(1501, { neverUsedMs: 500 }), ['/c']);
 });
 
 test('a TTL znode expires when it is unmodified for its TTL and has no children', () => {
   const bench = new Bench();
   bench.write(create('/t', OpCode.createTtl, 100), 1000);
-  assert.deepEqual(bench.due(1100), []);
-  assert.deepEqual(bench.due(1101), ['/t']);
+  assert.deepEqual(bench.findExpired(1100), []);
+  assert.deepEqual(bench.findExpired(1101), ['/t']);
   bench.write({ type: OpCode.setData, path: '/t', data: null, version: -1 }, 1200);
-  assert.deepEqual(bench.due(1300), []);
+  assert.deepEqual(bench.findExpired(1300), []);
   bench.write(create('/t/child'), 1200);
-  assert.deepEqual(bench.due(9999), []);
+  assert.deepEqual(bench.findExpired(9999), []);
 });
 
 test('the maximum TTL is honored', () => {
   const bench = new Bench();
   bench.write(create('/t', OpCode.createTtl, TTL_MAX_MS), 7);
-  assert.deepEqual(bench.due(7 + TTL_MAX_MS), []);
-  assert.deepEqual(bench.due(8 + TTL_MAX_MS), ['/t']);
+  assert.deepEqual(bench.findExpired(7 + TTL_MAX_MS), []);
+  assert.deepEqual(bench.findExpired(8 + TTL_MAX_MS), ['/t']);
 });
 
 test('a scan returns at most the requested number of paths', () => {
   const bench = new Bench();
   for (let i = 0; i < 5; i += 1) bench.write(create(`/t${i}`, OpCode.createTtl, 1));
-  assert.deepEqual(bench.due(100, { dueMax: 2 }), ['/t0', '/t1']);
+  assert.deepEqual(bench.findExpired(100, { dueMax: 2 }), ['/t0', '/t1']);
 });
 
 test('a scan resumes where it stopped despite creates and deletes, then restarts', () => {
   const bench = new Bench();
   for (let i = 0; i < 5; i += 1) bench.write(create(`/t${i}`, OpCode.createTtl, 1));
   const scan = new TransientScan(bench.tree, { neverUsedMs: 0 });
-  const next = (dueMax = ALL): readonly string[] => scan.next(() => 100, dueMax, 2);
+  const next = (dueMax = NO_LIMIT): readonly string[] => scan.next(() => 100, dueMax, 2);
   assert.deepEqual(next(), ['/t0', '/t1']);
   bench.write(remove('/t0'));
   bench.write(remove('/t2'));
@@ -103,15 +103,15 @@ test('a scan resumes where it stopped despite creates and deletes, then restarts
 test('deleteContainer is rejected if a child was added or the znode was replaced', () => {
   const bench = new Bench();
   const { tree } = bench;
-  const purge = (path: string): WriteRequest => ({ type: OpCode.deleteContainer, path });
+  const deleteContainer = (path: string): WriteRequest => ({ type: OpCode.deleteContainer, path });
   bench.write(create('/c', OpCode.createContainer));
   bench.write(create('/c/a'));
-  assert.equal(bench.write(purge('/c')), ErrorCode.notEmpty);
+  assert.equal(bench.write(deleteContainer('/c')), ErrorCode.notEmpty);
   bench.write(create('/plain'));
-  assert.equal(bench.write(purge('/plain')), ErrorCode.badVersion);
-  assert.equal(bench.write(purge('/none')), ErrorCode.noNode);
+  assert.equal(bench.write(deleteContainer('/plain')), ErrorCode.badVersion);
+  assert.equal(bench.write(deleteContainer('/none')), ErrorCode.noNode);
   bench.write(remove('/c/a'));
-  assert.equal(bench.write(purge('/c')), ErrorCode.ok);
+  assert.equal(bench.write(deleteContainer('/c')), ErrorCode.ok);
   assert.equal(tree.get('/c'), undefined);
   assert.deepEqual([...tree.transientNodes()], []);
 });

@@ -8,16 +8,16 @@ const HOUR_MS = 3_600_000;
 const YEAR_MS = 365 * 24 * HOUR_MS;
 
 /** Ranges from bursts within a millisecond to pauses of weeks. */
-function pause(prng: Prng, longestMs: number): number {
+function randomGapMs(prng: Prng, longestMs: number): number {
   return prng.oneIn(4) ? 0 : prng.below(1 + prng.below(1 + prng.below(longestMs)));
 }
 
 /** An age is never overestimated, and is underestimated only within the documented bound. */
-function check(ages: TxnAges, zxid: number, trueAgeMs: number, nowMs: number): void {
+function assertAge(ages: TxnAges, zxid: number, trueAgeMs: number, nowMs: number): void {
   const ageMs = ages.ageOf(zxid, nowMs);
-  const facts = `zxid ${zxid}: ${ageMs} for ${trueAgeMs}`;
-  assert.ok(ageMs <= trueAgeMs, `too old: ${facts}`);
-  assert.ok(trueAgeMs - ageMs <= Math.max(100, trueAgeMs / 100), `too young: ${facts}`);
+  const details = `zxid ${zxid}: ${ageMs} for ${trueAgeMs}`;
+  assert.ok(ageMs <= trueAgeMs, `too old: ${details}`);
+  assert.ok(trueAgeMs - ageMs <= Math.max(100, trueAgeMs / 100), `too young: ${details}`);
 }
 
 test('ages match an exact record within the error bound', () => {
@@ -29,18 +29,18 @@ test('ages match an exact record within the error bound', () => {
     let nowMs = 0;
     let zxid = 0;
     for (let txn = 0; txn < 8000; txn += 1) {
-      nowMs += pause(prng, longestMs);
+      nowMs += randomGapMs(prng, longestMs);
       // Several transactions are applied together, and occasionally a new epoch starts.
       const first = zxid + (prng.oneIn(500) ? 2 ** 32 : 1);
       zxid = first + prng.below(3);
-      for (let each = first; each <= zxid; each += 1) times.set(each, nowMs);
+      for (let txnZxid = first; txnZxid <= zxid; txnZxid += 1) times.set(txnZxid, nowMs);
       ages.applied(zxid, nowMs);
       // Simulate a restart.
       if (prng.oneIn(3000)) ages = new TxnAges(ages.points);
     }
     assert.ok(ages.points.length <= POINTS_MAX, `seed ${seed}: ${ages.points.length} points`);
-    nowMs += pause(prng, longestMs);
-    for (const [each, atMs] of times) check(ages, each, nowMs - atMs, nowMs);
+    nowMs += randomGapMs(prng, longestMs);
+    for (const [txnZxid, atMs] of times) assertAge(ages, txnZxid, nowMs - atMs, nowMs);
   }
 });
 
@@ -57,7 +57,7 @@ test('twenty years of continuous writes fit in the point limit', () => {
   }
   assert.ok(times.length > 1.5 * POINTS_MAX);
   assert.ok(ages.points.length <= POINTS_MAX, `${ages.points.length} points`);
-  for (const [zxid, atMs] of times) check(ages, zxid, nowMs - atMs, nowMs);
+  for (const [zxid, atMs] of times) assertAge(ages, zxid, nowMs - atMs, nowMs);
 });
 
 test('an unknown transaction has age 0', () => {
@@ -74,14 +74,14 @@ test('an unknown transaction has age 0', () => {
 test('a cut resets the age of later transactions and keeps earlier ones', () => {
   const ages = new TxnAges();
   for (const zxid of [10, 20, 30]) ages.applied(zxid, zxid * 100);
-  ages.cut(30);
+  ages.truncate(30);
   assert.equal(ages.points.length, 3);
-  ages.cut(15);
+  ages.truncate(15);
   assert.equal(ages.ageOf(5, 9000), 8000);
   assert.equal(ages.ageOf(15, 9000), 7000);
   assert.equal(ages.ageOf(16, 9000), 0);
   ages.applied(25, 8000);
   assert.equal(ages.ageOf(20, 9000), 1000);
-  ages.cut(0);
+  ages.truncate(0);
   assert.deepEqual(ages.points, []);
 });

@@ -8,33 +8,33 @@ import type { TreeWalk } from '../../../../node/core/tree/tree-walk.ts';
 import { randomRequest } from '../../../helpers/tree/random-requests.ts';
 import { CLOSE, create, remove, setData, TreeDriver } from '../../../helpers/tree/tree-driver.ts';
 
-function byPath(nodes: readonly ZnodeRecord[]): readonly ZnodeRecord[] {
+function sortByPath(nodes: readonly ZnodeRecord[]): readonly ZnodeRecord[] {
   return [...nodes].sort((a, b) => (a.path < b.path ? -1 : 1));
 }
 
-function rest(walk: TreeWalk, limit = 3): ZnodeRecord[] {
+function drain(walk: TreeWalk, limit = 3): ZnodeRecord[] {
   const out: ZnodeRecord[] = [];
   for (;;) {
-    const some = walk.next(limit);
-    assert.ok(some.length <= limit);
-    if (some.length === 0) return out;
-    out.push(...some);
+    const slice = walk.next(limit);
+    assert.ok(slice.length <= limit);
+    if (slice.length === 0) return out;
+    out.push(...slice);
   }
 }
 
-function copyOf(tree: DataTree): ZnodeRecord[] {
+function copyRecords(tree: DataTree): ZnodeRecord[] {
   return Array.from(tree.all(), recordOf);
 }
 
-function populated(): TreeDriver {
+function createPopulatedTree(): TreeDriver {
   const driver = new TreeDriver();
   for (const path of ['/a', '/a/b', '/a/b/c', '/d', '/e']) driver.write(create(path));
   return driver;
 }
 
 test('a walk of an idle tree yields every znode once, parents first', () => {
-  const { tree } = populated();
-  assert.deepEqual(rest(tree.startWalk()), copyOf(tree));
+  const { tree } = createPopulatedTree();
+  assert.deepEqual(drain(tree.startWalk()), copyRecords(tree));
 });
 
 test('a walk has the zxid and the sessions of its start', () => {
@@ -50,65 +50,65 @@ test('a walk has the zxid and the sessions of its start', () => {
 });
 
 test('a znode changed before it is visited is yielded unchanged, after its ancestors', () => {
-  const driver = populated();
-  const before = copyOf(driver.tree);
+  const driver = createPopulatedTree();
+  const before = copyRecords(driver.tree);
   const walk = driver.tree.startWalk();
   driver.write(setData('/a/b/c', 'new'));
-  const walked = rest(walk);
+  const walked = drain(walk);
   assert.deepEqual(
     walked.slice(0, 4).map((node) => node.path),
     ['/', '/a', '/a/b', '/a/b/c'],
   );
-  assert.deepEqual(byPath(walked), byPath(before));
+  assert.deepEqual(sortByPath(walked), sortByPath(before));
 });
 
 test('a walk omits znodes created after its start, and their effect on the parent', () => {
-  const driver = populated();
-  const before = copyOf(driver.tree);
+  const driver = createPopulatedTree();
+  const before = copyRecords(driver.tree);
   const walk = driver.tree.startWalk();
   driver.write(create('/d/new'));
-  assert.deepEqual(byPath(rest(walk)), byPath(before));
+  assert.deepEqual(sortByPath(drain(walk)), sortByPath(before));
 });
 
 test('a deleted and recreated znode is yielded in its original state', () => {
-  const driver = populated();
-  const before = copyOf(driver.tree);
+  const driver = createPopulatedTree();
+  const before = copyRecords(driver.tree);
   const walk = driver.tree.startWalk();
   walk.next(1);
   driver.write(remove('/e'));
   driver.write(create('/e'));
   driver.write(setData('/e', 'again'));
-  assert.deepEqual(byPath([...before.slice(1)]), byPath(rest(walk)));
+  assert.deepEqual(sortByPath([...before.slice(1)]), sortByPath(drain(walk)));
 });
 
 test('a walk does not see a configuration written after its start', () => {
-  const { tree } = populated();
-  const before = copyOf(tree);
+  const { tree } = createPopulatedTree();
+  const before = copyRecords(tree);
   const walk = tree.startWalk();
   tree.setConfig('version=1', 1);
-  assert.deepEqual(byPath(rest(walk)), byPath(before));
+  assert.deepEqual(sortByPath(drain(walk)), sortByPath(before));
 });
 
 test('a closed walk yields nothing and is detached from the tree', () => {
-  const driver = populated();
+  const driver = createPopulatedTree();
   const walk = driver.tree.startWalk();
   walk.close();
   driver.write(setData('/a', 'x'));
   assert.deepEqual(walk.next(10), []);
 });
 
-interface Running {
+interface ActiveWalk {
   readonly walk: TreeWalk;
   readonly expected: readonly ZnodeRecord[];
-  readonly got: ZnodeRecord[];
+  readonly actual: ZnodeRecord[];
 }
 
-function verify({ walk, expected, got }: Running, seed: number): void {
-  const where = `seed ${seed}, walk at ${walk.zxid}`;
-  assert.deepEqual(byPath(got), byPath(expected), where);
+function verify({ walk, expected, actual }: ActiveWalk, seed: number): void {
+  const context = `seed ${seed}, walk at ${walk.zxid}`;
+  assert.deepEqual(sortByPath(actual), sortByPath(expected), context);
   const seen = new Set<string>();
-  for (const { path } of got) {
-    assert.ok(path === '/' || seen.has(parentOf(path)), `${where}: ${path} before its parent`);
+  for (const { path } of actual) {
+    assert.ok(path === '/' || seen.has(parentOf(path)), `${context}: ${path} before its parent`);
     seen.add(path);
   }
 }
@@ -117,22 +117,22 @@ for (let seed = 1; seed <= 60; seed += 1) {
   test(`walks are exact while the tree changes, seed ${seed}`, () => {
     const prng = new Prng(seed);
     const driver = new TreeDriver();
-    const running: Running[] = [];
+    const activeWalks: ActiveWalk[] = [];
     let finished = 0;
-    for (let step = 0; step < 400 || running.length > 0; step += 1) {
+    for (let step = 0; step < 400 || activeWalks.length > 0; step += 1) {
       const { request, session } = randomRequest(prng);
       driver.write(request, { session });
-      if (step < 400 && running.length < 3 && prng.oneIn(15)) {
+      if (step < 400 && activeWalks.length < 3 && prng.oneIn(15)) {
         const walk = driver.tree.startWalk();
-        running.push({ walk, expected: copyOf(driver.tree), got: [] });
+        activeWalks.push({ walk, expected: copyRecords(driver.tree), actual: [] });
       }
-      for (const one of [...running]) {
+      for (const active of [...activeWalks]) {
         if (prng.oneIn(2)) continue;
-        const some = one.walk.next(1 + prng.below(3));
-        one.got.push(...some);
-        if (some.length > 0) continue;
-        verify(one, seed);
-        running.splice(running.indexOf(one), 1);
+        const slice = active.walk.next(1 + prng.below(3));
+        active.actual.push(...slice);
+        if (slice.length > 0) continue;
+        verify(active, seed);
+        activeWalks.splice(activeWalks.indexOf(active), 1);
         finished += 1;
       }
     }

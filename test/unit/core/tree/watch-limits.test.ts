@@ -11,17 +11,17 @@ import { WatchTable } from '../../../../node/core/tree/watches/watches.ts';
 import { create, TreeDriver } from '../../../helpers/tree/tree-driver.ts';
 
 /** The cost of the only watch on a two-character path. */
-const ONE = WATCH_BYTES + WATCHED_PATH_BYTES + 2;
-const watcher = () => ({ deliver: () => undefined });
+const WATCH_COST = WATCH_BYTES + WATCHED_PATH_BYTES + 2;
+const createWatcher = () => ({ deliver: () => undefined });
 
-function tableFor(own: number, all: number): WatchTable {
-  const limits = { connectionWatchBytesMax: own * ONE, watchBytesMax: all * ONE };
+function createTable(perConnection: number, total: number): WatchTable {
+  const limits = { connectionWatchBytesMax: perConnection * WATCH_COST, watchBytesMax: total * WATCH_COST };
   return new WatchTable(() => undefined, limits);
 }
 
 test('watches are limited per connection and in total', () => {
-  const watches = tableFor(3, 5);
-  const [first, second] = [watcher(), watcher()];
+  const watches = createTable(3, 5);
+  const [first, second] = [createWatcher(), createWatcher()];
   for (const path of ['/a', '/b', '/c']) assert.equal(watches.addData(path, first), true);
   assert.equal(watches.addData('/d', first), false);
   assert.equal(watches.addChild('/a', first), false);
@@ -35,65 +35,65 @@ test('watches are limited per connection and in total', () => {
   assert.equal(watches.addChild('/d', second), true);
   assert.equal(watches.addData('/d', second), true);
   assert.equal(watches.addData('/e', second), false, 'the total limit is reached');
-  assert.deepEqual([watches.count, watches.bytes], [5, 5 * ONE]);
+  assert.deepEqual([watches.count, watches.bytes], [5, 5 * WATCH_COST]);
 });
 
 test('a path with several watchers counts once toward the total', () => {
-  const watches = tableFor(10, 20);
-  const clients = [watcher(), watcher(), watcher()] as const;
+  const watches = createTable(10, 20);
+  const clients = [createWatcher(), createWatcher(), createWatcher()] as const;
   for (const client of clients) watches.addData('/a', client);
-  assert.equal(watches.bytes, ONE + 2 * WATCH_BYTES);
+  assert.equal(watches.bytes, WATCH_COST + 2 * WATCH_BYTES);
   for (const [i, client] of clients.entries()) {
     watches.removeWatcher(client);
-    assert.equal(watches.bytes, i === 2 ? 0 : ONE + (1 - i) * WATCH_BYTES);
+    assert.equal(watches.bytes, i === 2 ? 0 : WATCH_COST + (1 - i) * WATCH_BYTES);
   }
 });
 
 test('the watches of a closed connection are purged to make space for new ones', () => {
-  const watches = tableFor(4, 4);
-  const [before, after] = [watcher(), watcher()];
+  const watches = createTable(4, 4);
+  const [closedWatcher, newWatcher] = [createWatcher(), createWatcher()];
   const paths = ['/a', '/b', '/c', '/d'];
-  for (const path of paths) watches.addData(path, before);
-  assert.equal(watches.removeWatcher(before, 1), false);
+  for (const path of paths) watches.addData(path, closedWatcher);
+  assert.equal(watches.removeWatcher(closedWatcher, 1), false);
   assert.equal(watches.count, 3);
-  for (const path of paths) assert.equal(watches.addData(path, after), true);
-  assert.equal(watches.countOf(before), 0);
-  assert.equal(watches.bytes, 4 * ONE);
+  for (const path of paths) assert.equal(watches.addData(path, newWatcher), true);
+  assert.equal(watches.countOf(closedWatcher), 0);
+  assert.equal(watches.bytes, 4 * WATCH_COST);
 });
 
 test('long paths count by their length', () => {
-  const watches = tableFor(100, 200);
-  assert.equal(watches.addData(`/${'x'.repeat(100 * ONE)}`, watcher()), false);
+  const watches = createTable(100, 200);
+  assert.equal(watches.addData(`/${'x'.repeat(100 * WATCH_COST)}`, createWatcher()), false);
   assert.deepEqual([watches.count, watches.bytes], [0, 0]);
 });
 
 test('a path that is too long to create cannot be watched', () => {
-  const watches = tableFor(10_000, 20_000);
+  const watches = createTable(10_000, 20_000);
   const longest = `/${'x'.repeat(PATH_LENGTH_MAX - 1)}`;
-  assert.equal(watches.addData(longest, watcher()), true);
-  assert.equal(watches.addData(`${longest}x`, watcher()), false);
+  assert.equal(watches.addData(longest, createWatcher()), true);
+  assert.equal(watches.addData(`${longest}x`, createWatcher()), false);
 });
 
 test('a persistent watch is in both tables or in none', () => {
-  const watches = tableFor(3, 6);
-  const client = watcher();
+  const watches = createTable(3, 6);
+  const client = createWatcher();
   assert.equal(watches.addData('/a', client), true);
   assert.equal(watches.addPersistent('/a', client, false), true);
   assert.equal(watches.addPersistent('/b', client, false), false);
-  assert.deepEqual([watches.count, watches.bytes], [2, 2 * ONE]);
+  assert.deepEqual([watches.count, watches.bytes], [2, 2 * WATCH_COST]);
   assert.equal(watches.hasWatch('/b', WatcherType.any, client), false);
   assert.equal(watches.hasWatch('/a', WatcherType.persistent, client), true);
 });
 
 test('memory is released when a watch fires, is removed, or loses its connection', () => {
   const driver = new TreeDriver();
-  const watches = tableFor(2, 4);
+  const watches = createTable(2, 4);
   driver.tree.listener = watches;
-  const client = watcher();
+  const client = createWatcher();
   watches.addData('/a', client);
   watches.addData('/b', client);
   driver.write(create('/a'));
-  assert.equal(watches.bytes, ONE);
+  assert.equal(watches.bytes, WATCH_COST);
   assert.equal(watches.addChild('/c', client), true);
   assert.equal(watches.removeWatch('/c', WatcherType.children, client), true);
   assert.equal(watches.addPersistent('/d', client, true), true);
@@ -106,11 +106,11 @@ test('setWatches reports when it cannot set all watches', () => {
   const none: string[] = [];
   const lists = { dataWatches: none, childWatches: none, recursiveWatches: none };
   const request = { ...lists, relativeZxid: 0, persistentWatches: none };
-  const watches = tableFor(2, 4);
+  const watches = createTable(2, 4);
   const existWatches = ['/a', '/b'];
-  assert.equal(watches.setWatches({ ...request, existWatches }, driver.tree, watcher()), true);
+  assert.equal(watches.setWatches({ ...request, existWatches }, driver.tree, createWatcher()), true);
   for (const kind of ['existWatches', 'persistentWatches', 'recursiveWatches']) {
     const paths = { existWatches: none, [kind]: ['/a', '/b', '/c'] };
-    assert.equal(watches.setWatches({ ...request, ...paths }, driver.tree, watcher()), false);
+    assert.equal(watches.setWatches({ ...request, ...paths }, driver.tree, createWatcher()), false);
   }
 });

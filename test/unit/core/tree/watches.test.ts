@@ -6,7 +6,7 @@ import type { AclList } from '../../../../node/core/tree/acl/acl.ts';
 import { WatchBudget } from '../../../../node/core/tree/watches/watch-budget.ts';
 import { WatchIndex, WatchMode } from '../../../../node/core/tree/watches/watch-index.ts';
 import { WatchTable } from '../../../../node/core/tree/watches/watches.ts';
-import { processorMs } from '../../../helpers/system/processor-time.ts';
+import { cpuTimeMs } from '../../../helpers/system/processor-time.ts';
 import {
   CLOSE,
   create,
@@ -16,7 +16,7 @@ import {
   setData,
   TreeDriver,
 } from '../../../helpers/tree/tree-driver.ts';
-import { NAME_OF, setUp, WatchRecorder } from '../../../helpers/tree/watch-recorder.ts';
+import { EVENT_NAMES, setUp, WatchRecorder } from '../../../helpers/tree/watch-recorder.ts';
 
 test('a data watch on a missing path fires when it is created', () => {
   const { driver, watches, client } = setUp();
@@ -84,8 +84,8 @@ test('setAcl fires nothing', () => {
 
 test('an event carries the ACL of its znode', () => {
   const { driver, watches, client } = setUp();
-  const [mine, other] = [listOf('127.0.0.1'), listOf('127.0.0.0/8')];
-  driver.write(create('/p', 0, mine));
+  const [parentAcl, other] = [ipAcl('127.0.0.1'), ipAcl('127.0.0.0/8')];
+  driver.write(create('/p', 0, parentAcl));
   watches.addPersistent('/p', client, false);
   watches.addPersistent('/p/c', client, false);
   driver.write(create('/p/c', 0, other));
@@ -98,23 +98,23 @@ test('an event carries the ACL of its znode', () => {
       ...['deleted /p/c', 'childrenChanged /p'],
     ],
   );
-  assert.deepEqual(client.acls, [other, mine, other, other, mine]);
+  assert.deepEqual(client.acls, [other, parentAcl, other, other, parentAcl]);
 });
 
 test('events synthesized by setWatches carry no ACL', () => {
   const { driver, watches, client } = setUp('/a');
-  const nothing = {
+  const emptyLists = {
     existWatches: [],
     childWatches: [],
     persistentWatches: [],
     recursiveWatches: [],
   };
   const dataWatches = ['/a', '/gone'];
-  watches.setWatches({ relativeZxid: 0, dataWatches, ...nothing }, driver.tree, client);
+  watches.setWatches({ relativeZxid: 0, dataWatches, ...emptyLists }, driver.tree, client);
   assert.deepEqual(client.acls, [null, null]);
 });
 
-function listOf(address: string): AclList {
+function ipAcl(address: string): AclList {
   return [{ perms: 31, id: { scheme: 'ip', id: address } }];
 }
 
@@ -338,7 +338,7 @@ test('reports list data watches by path and by connection, and omit child watche
 test('the table reports the number of triggered watchers, unless it is zero', () => {
   const driver = new TreeDriver();
   const fired: (readonly [string | undefined, number])[] = [];
-  const watches = new WatchTable((type, watchers) => fired.push([NAME_OF[type], watchers]));
+  const watches = new WatchTable((type, watchers) => fired.push([EVENT_NAMES[type], watchers]));
   driver.tree.listener = watches;
   const client = new WatchRecorder();
   driver.write(create('/a'));
@@ -359,7 +359,7 @@ test('a trigger is linear in the path length with recursive watches at every dep
   for (let length = 2; length <= path.length; length += 2) {
     index.add(path.slice(0, length), 'client', WatchMode.recursive);
   }
-  const startedMs = processorMs();
+  const startedMs = cpuTimeMs();
   for (let i = 0; i < 200; i += 1) assert.equal(index.trigger(path).size, 1);
-  assert.ok(processorMs() - startedMs < 10_000);
+  assert.ok(cpuTimeMs() - startedMs < 10_000);
 });

@@ -30,26 +30,26 @@ describe('a peer without a vote', () => {
   it('does not elect itself, even as the only participant', () => {
     const driver = new PeerDriver({ participants: 1, log: '1.1-2', hasVote: false });
     driver.start();
-    driver.after(10_000);
+    driver.advance(10_000);
     assert.equal(driver.peer.state, PeerState.looking);
   });
 
   it('does not lead on votes cast before it lost its data', () => {
     const driver = new PeerDriver({ log: '1.1-2', hasVote: false });
     driver.start();
-    const mine = { leader: 1, zxid: parseZxid('1.2'), peerEpoch: 1, state: PeerState.following };
-    for (const sid of [2, 3]) driver.receiveVote(sid, mine);
+    const ownVote = { leader: 1, zxid: parseZxid('1.2'), peerEpoch: 1, state: PeerState.following };
+    for (const sid of [2, 3]) driver.receiveVote(sid, ownVote);
     assert.equal(driver.peer.state, PeerState.looking);
   });
 
   it('sends a promise that is not counted', () => {
     const driver = new LearnerDriver({ log: '1.1-2', hasVote: false });
-    assert.deepEqual(driver.promised(2), ['send 5: ACKEPOCH current epoch -1, last 1.2']);
+    assert.deepEqual(driver.promiseEpoch(2), ['send 5: ACKEPOCH current epoch -1, last 1.2']);
   });
 
   it('sends ACKs once the others commit a proposal made after its UPTODATE', () => {
     const driver = new LearnerDriver({ log: '1.1-2', hasVote: false });
-    driver.serving(2);
+    driver.startServing(2);
     driver.receive(leaderMessage('PROPOSAL 2.1'));
     assert.deepEqual(driver.durable(), []);
     driver.receive(leaderMessage('PROPOSAL 2.2'));
@@ -66,7 +66,7 @@ describe('a peer without a vote', () => {
 
   it('does not regain its vote from the COMMIT of an earlier proposal', () => {
     const driver = new LearnerDriver({ log: '1.1-2', hasVote: false });
-    driver.promised(2);
+    driver.promiseEpoch(2);
     driver.receive(
       { type: 'diff', zxid: parseZxid('1.2') },
       newLeader(2),
@@ -80,7 +80,7 @@ describe('a peer without a vote', () => {
 
   it('starts over with the next leader', () => {
     const driver = new LearnerDriver({ log: '1.1-2', hasVote: false });
-    driver.serving(2);
+    driver.startServing(2);
     driver.receive(leaderMessage('PROPOSAL 2.1'));
     driver.step({ type: 'linkDown', link: 5, reason: 'gone' });
     assert.equal(driver.peer.history.hasVote, false);
@@ -89,31 +89,31 @@ describe('a peer without a vote', () => {
 });
 
 describe('a peer whose disk lost acknowledged data', () => {
-  const infoWith = (acknowledged: string) => ({
+  const buildLeaderInfo = (acknowledged: string) => ({
     ...leaderInfo(2),
     acknowledged: parseZxid(acknowledged),
   });
 
-  function introduced(acknowledged: string): string[] {
+  function handshake(acknowledged: string): string[] {
     const driver = new LearnerDriver({ log: '1.1-2' });
     driver.follow();
     driver.connect();
-    return [...driver.receive(infoWith(acknowledged)), ...driver.durable()];
+    return [...driver.receive(buildLeaderInfo(acknowledged)), ...driver.durable()];
   }
 
   it('gives up its vote before it promises anything', () => {
-    const [first, ...others] = introduced('1.3');
+    const [first, ...others] = handshake('1.3');
     assert.equal(first, 'append #1: no vote (known committed: 0.0)');
     assert.doesNotMatch(others.join(), /promise|ACKEPOCH/);
     // The peer had joined this epoch and acknowledged its NEWLEADER.
-    assert.equal(introduced('2.0')[0], 'append #1: no vote (known committed: 0.0)');
+    assert.equal(handshake('2.0')[0], 'append #1: no vote (known committed: 0.0)');
   });
 
   it('reports that to the leader before anything is counted', () => {
     const driver = new LearnerDriver({ log: '1.1-2' });
     driver.follow();
     driver.connect();
-    driver.receive(infoWith('1.3'));
+    driver.receive(buildLeaderInfo('1.3'));
     assert.equal(driver.peer.state, PeerState.looking);
     driver.follow();
     const outputs = driver.peer.step(driver.nowMs + 1000, { type: 'tick' });
@@ -126,12 +126,12 @@ describe('a peer whose disk lost acknowledged data', () => {
 
   it('is not confused with a peer that has all its data', () => {
     const promise = 'append #1: promise 2 (known committed: 0.0)';
-    for (const known of ['1.2', '1.0']) assert.equal(introduced(known)[0], promise);
+    for (const acknowledged of ['1.2', '1.0']) assert.equal(handshake(acknowledged)[0], promise);
   });
 
   it('is detected by a leader that remembers its ACKs, even in a second term', () => {
     const driver = new PeerDriver({ log: '1.1-2' });
-    driver.established();
+    driver.establish();
     driver.propose('2.1');
     driver.durable();
     driver.ack(20, '2.1');
@@ -146,9 +146,9 @@ describe('a peer whose disk lost acknowledged data', () => {
       link: 21,
       message: { ...message, protocolVersion: 0x10000, configVersion: 0 },
     });
-    const [answer] = outputs.filter(({ type }) => type === 'send');
-    assert.ok(answer?.type === 'send' && answer.message.type === 'leaderInfo');
-    assert.equal(answer.message.acknowledged, parseZxid('2.1'));
+    const [response] = outputs.filter(({ type }) => type === 'send');
+    assert.ok(response?.type === 'send' && response.message.type === 'leaderInfo');
+    assert.equal(response.message.acknowledged, parseZxid('2.1'));
     driver.step({ type: 'resign', reason: 'asked' });
     assert.deepEqual([...driver.peer.history.entriesAfter(parseZxid('2.0'))].length, 2);
   });
@@ -158,15 +158,15 @@ describe('a leader', () => {
   it('does not establish an epoch with an amnesiac peer', () => {
     const driver = new PeerDriver({ log: '1.1-6' });
     driver.elect();
-    assert.deepEqual(driver.learner(20, 2, 0, false, AMNESIAC), []);
-    assert.deepEqual(driver.learner(30, 3, 1), ['append #1: promise 2 (known committed: 0.0)']);
+    assert.deepEqual(driver.connectLearner(20, 2, 0, false, AMNESIAC), []);
+    assert.deepEqual(driver.connectLearner(30, 3, 1), ['append #1: promise 2 (known committed: 0.0)']);
   });
 
   it("does not count an amnesiac peer's ACK of NEWLEADER", () => {
     const driver = new PeerDriver({ log: '1.1-6' });
     driver.elect();
-    driver.learner(20, 2, 0, false, AMNESIAC);
-    driver.learner(30, 3, 1);
+    driver.connectLearner(20, 2, 0, false, AMNESIAC);
+    driver.connectLearner(30, 3, 1);
     driver.durable();
     driver.ackEpoch(30, 1, '1.6');
     driver.durable();
@@ -179,13 +179,13 @@ describe('a leader', () => {
 
   it('steps down when only an amnesiac peer is left', () => {
     const driver = new PeerDriver({ log: '1.1-6' });
-    driver.established();
-    driver.learner(30, 3, 0, false, AMNESIAC);
+    driver.establish();
+    driver.connectLearner(30, 3, 0, false, AMNESIAC);
     driver.ackEpoch(30, -1, '0.0');
     driver.ack(30, '2.0');
     driver.step({ type: 'linkDown', link: 20, reason: 'gone' });
     for (let i = 0; i < 30; i += 1) {
-      driver.after(100);
+      driver.advance(100);
       driver.step({ type: 'linkActive', link: 30 });
     }
     assert.equal(driver.peer.state, PeerState.looking);
@@ -193,14 +193,14 @@ describe('a leader', () => {
 });
 
 describe('the first start', () => {
-  const empty = { leader: 2, zxid: 0, peerEpoch: 0 };
+  const emptyVote = { leader: 2, zxid: 0, peerEpoch: 0 };
 
   it('requires every participant, and gives each its vote', () => {
     const driver = new PeerDriver(AMNESIAC);
     driver.elect();
-    assert.deepEqual(driver.learner(20, 2, 0, false, AMNESIAC), []);
+    assert.deepEqual(driver.connectLearner(20, 2, 0, false, AMNESIAC), []);
     const promise = 'append #1: promise 1 (known committed: 0.0)';
-    assert.deepEqual(driver.learner(30, 3, 0, false, AMNESIAC), [promise]);
+    assert.deepEqual(driver.connectLearner(30, 3, 0, false, AMNESIAC), [promise]);
     driver.durable();
     assert.deepEqual(driver.ackEpoch(20, 0, '0.0'), []);
     assert.equal(
@@ -214,7 +214,7 @@ describe('the first start', () => {
 
   it('gives a follower its vote as it joins an empty leader', () => {
     const driver = new LearnerDriver(AMNESIAC);
-    assert.deepEqual(driver.promised(1), ['send 5: ACKEPOCH current epoch 0, last 0.0']);
+    assert.deepEqual(driver.promiseEpoch(1), ['send 5: ACKEPOCH current epoch 0, last 0.0']);
     assert.deepEqual(driver.receive({ type: 'diff', zxid: 0 }, newLeader(1)), [
       'append #2: vote, epoch 1 from 0.0 (known committed: 0.0)',
     ]);
@@ -222,7 +222,7 @@ describe('the first start', () => {
 
   it('gives no vote to a peer whose leader has transactions', () => {
     const driver = new LearnerDriver(AMNESIAC);
-    driver.promised(1);
+    driver.promiseEpoch(1);
     driver.receive(
       { type: 'diff', zxid: 0 },
       leaderMessage('PROPOSAL 1.1'),
@@ -237,7 +237,7 @@ describe('the first start', () => {
   it('is ruled out as soon as any peer has transactions', () => {
     const driver = new PeerDriver(AMNESIAC);
     driver.start();
-    driver.receiveVote(2, empty);
+    driver.receiveVote(2, emptyVote);
     assert.deepEqual(driver.receiveVote(3, { leader: 3, zxid: parseZxid('1.9'), peerEpoch: 1 }), [
       'role: looking',
       'notify 2: LOOKING votes for 1 at none of epoch 0, round 2',
@@ -248,16 +248,16 @@ describe('the first start', () => {
   it('requires operator action with db.autocreate=false', () => {
     const driver = new PeerDriver({ ...AMNESIAC, config: { mayStartEmpty: false } });
     assert.match(driver.start().join(), /votes for 1 at none/);
-    driver.receiveVote(2, empty);
-    driver.receiveVote(3, empty);
+    driver.receiveVote(2, emptyVote);
+    driver.receiveVote(3, emptyVote);
     assert.equal(driver.peer.state, PeerState.looking);
   });
 
   it('can be retried after an interruption that left a vote but no transactions', () => {
     const driver = new PeerDriver({ currentEpoch: 1 });
     driver.elect();
-    driver.learner(20, 2, 1, false, AMNESIAC);
-    driver.learner(30, 3, 1, false, AMNESIAC);
+    driver.connectLearner(20, 2, 1, false, AMNESIAC);
+    driver.connectLearner(30, 3, 1, false, AMNESIAC);
     driver.durable();
     driver.ackEpoch(20, 0, '0.0');
     assert.match(driver.ackEpoch(30, 0, '0.0')[0] ?? '', /epoch 2 from 0.0/);

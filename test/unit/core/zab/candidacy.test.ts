@@ -9,7 +9,7 @@ test('a lone peer on a degraded board leads again', () => {
   driver.elect();
   driver.step({ type: 'boardDegraded', isDegraded: true });
   driver.step({ type: 'resign', reason: 'a flush took too long' });
-  driver.after(1000);
+  driver.advance(1000);
   assert.equal(driver.peer.state, PeerState.leading);
 });
 

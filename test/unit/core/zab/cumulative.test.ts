@@ -15,31 +15,31 @@ const PICKET: Trailer = { isCumulative: true };
 
 it('support for cumulative ACKs is announced in the trailer', () => {
   assert.deepEqual(decodeTrailer(encodeTrailer(PICKET)), PICKET);
-  const lie = encodeTrailer({ isCumulative: 1 } as unknown as Trailer);
-  assert.deepEqual(decodeTrailer(lie), {});
+  const malformed = encodeTrailer({ isCumulative: 1 } as unknown as Trailer);
+  assert.deepEqual(decodeTrailer(malformed), {});
 });
 
 describe('a leader', () => {
   /** The messages sent to peer 2 when one ACK commits three proposals. */
-  function commits(trailer: Trailer): string[] {
+  function collectCommits(trailer: Trailer): string[] {
     const driver = new PeerDriver({ log: '1.1-6' });
-    driver.established(trailer);
+    driver.establish(trailer);
     for (const zxid of ['2.1', '2.2', '2.3']) driver.propose(zxid);
     driver.durable();
     return driver.ack(20, '2.3').filter((output) => output.startsWith('send 20'));
   }
 
   it('sends only the last COMMIT to a learner that supports cumulative COMMITs', () => {
-    assert.deepEqual(commits(PICKET), ['send 20: COMMIT 2.3']);
+    assert.deepEqual(collectCommits(PICKET), ['send 20: COMMIT 2.3']);
     assert.deepEqual(
-      commits({}),
+      collectCommits({}),
       ['2.1', '2.2', '2.3'].map((zxid) => `send 20: COMMIT ${zxid}`),
     );
   });
 });
 
 describe('a follower', () => {
-  function serving(trailer: Trailer): LearnerDriver {
+  function startFollower(trailer: Trailer): LearnerDriver {
     const driver = new LearnerDriver({ log: '1.1-6', committed: '1.6' });
     driver.follow();
     driver.connect();
@@ -57,27 +57,27 @@ describe('a follower', () => {
   }
 
   it('sends one ACK per flush, or one per transaction to a ZooKeeper leader', () => {
-    assert.deepEqual(serving(PICKET).durable(), ['send 5: ACK 2.3']);
+    assert.deepEqual(startFollower(PICKET).durable(), ['send 5: ACK 2.3']);
     assert.deepEqual(
-      serving({}).durable(),
+      startFollower({}).durable(),
       ['2.1', '2.2', '2.3'].map((z) => `send 5: ACK ${z}`),
     );
   });
 
   it('acknowledges nothing that is not durable yet', () => {
-    const driver = serving(PICKET);
+    const driver = startFollower(PICKET);
     assert.deepEqual(driver.durable(driver.lastToken - 1), ['send 5: ACK 2.2']);
   });
 
   it('applies everything up to a COMMIT, but halts if a ZooKeeper leader skips one', () => {
-    assert.deepEqual(serving(PICKET).receive(leaderMessage('COMMIT 2.2')), ['apply 2.1-2']);
-    assert.match(serving({}).receive(leaderMessage('COMMIT 2.2')).join(), /HALT/);
+    assert.deepEqual(startFollower(PICKET).receive(leaderMessage('COMMIT 2.2')), ['apply 2.1-2']);
+    assert.match(startFollower({}).receive(leaderMessage('COMMIT 2.2')).join(), /HALT/);
   });
 
   it('halts on a COMMIT of an already committed or never proposed zxid', () => {
     for (const zxid of ['1.6', '2.4']) {
       assert.match(
-        serving(PICKET)
+        startFollower(PICKET)
           .receive(leaderMessage(`COMMIT ${zxid}`))
           .join(),
         /HALT/,

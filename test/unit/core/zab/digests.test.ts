@@ -58,7 +58,7 @@ describe('the codec', () => {
 
 describe('a learner', () => {
   /** A learner that serves under a leader whose trailer has `digests`. */
-  function serving(digests: number | undefined): LearnerDriver {
+  function startLearner(digests: number | undefined): LearnerDriver {
     const driver = new LearnerDriver({ log: '1.1-6', committed: '1.6' });
     driver.follow();
     driver.connect();
@@ -72,24 +72,24 @@ describe('a learner', () => {
 
   it('reports digests only to a leader that supports them', () => {
     const toLeader = { type: 'toLeader', message: report } as const;
-    assert.deepEqual(serving(1).step(toLeader), [`send 5: DIGEST 2.128 ${digest}`]);
-    assert.deepEqual(serving(2).step(toLeader), []);
-    assert.deepEqual(serving(undefined).step(toLeader), []);
+    assert.deepEqual(startLearner(1).step(toLeader), [`send 5: DIGEST 2.128 ${digest}`]);
+    assert.deepEqual(startLearner(2).step(toLeader), []);
+    assert.deepEqual(startLearner(undefined).step(toLeader), []);
   });
 });
 
 describe('a peer whose tree may be corrupt', () => {
-  function suspect(): LearnerDriver {
+  function createCorruptLearner(): LearnerDriver {
     return new LearnerDriver({ log: '1.1-6', committed: '1.6', mustResync: true });
   }
 
   it('promises with its real history, but rejects a DIFF', () => {
-    const driver = suspect();
-    assert.deepEqual(driver.promised(2), ['send 5: ACKEPOCH current epoch 1, last 1.6']);
+    const driver = createCorruptLearner();
+    assert.deepEqual(driver.promiseEpoch(2), ['send 5: ACKEPOCH current epoch 1, last 1.6']);
     assert.deepEqual(driver.receive(leaderMessage('DIFF 1.6')).slice(0, 1), [
       "close 5: this server's tree may be corrupt",
     ]);
-    assert.deepEqual(driver.after(100), ['dial 2, attempt 2']);
+    assert.deepEqual(driver.advance(100), ['dial 2, attempt 2']);
     driver.connect(2);
     assert.deepEqual(driver.receive(leaderInfo(2)), [
       'send 5: ACKEPOCH current epoch -1, last none',
@@ -105,13 +105,13 @@ describe('a peer whose tree may be corrupt', () => {
   });
 
   it('does not lead, even with the most recent history', () => {
-    const driver = suspect();
+    const driver = createCorruptLearner();
     driver.start();
     for (const from of [2, 3]) {
       const vote = { leader: 1, zxid: makeZxid(1, 6), peerEpoch: 1 };
       driver.receiveVote(from, { ...vote, state: PeerState.looking, electionEpoch: 1 });
     }
-    driver.after(1000);
+    driver.advance(1000);
     assert.notEqual(driver.peer.state, PeerState.leading);
   });
 });

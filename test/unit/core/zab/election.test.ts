@@ -10,18 +10,18 @@ import {
 import { PeerDriver } from '../../../helpers/zab/zab-driver.ts';
 import { parseZxid } from '../../../helpers/zab/zab-text.ts';
 
-const MINE = 'LOOKING votes for 1 at 1.6 of epoch 1, round 1';
+const OWN_VOTE = 'LOOKING votes for 1 at 1.6 of epoch 1, round 1';
 
 /** Peer 1 of three with zxid 1.6, looking in round 1. */
-function looking(participants = 3): PeerDriver {
+function startLooking(participants = 3): PeerDriver {
   const driver = new PeerDriver({ participants, log: '1.1-6' });
   driver.start();
   return driver;
 }
 
-const better = { leader: 3, zxid: parseZxid('1.7'), peerEpoch: 1 };
-const worse = { leader: 2, zxid: parseZxid('1.5'), peerEpoch: 1 };
-const same = { leader: 1, zxid: parseZxid('1.6'), peerEpoch: 1 };
+const betterVote = { leader: 3, zxid: parseZxid('1.7'), peerEpoch: 1 };
+const worseVote = { leader: 2, zxid: parseZxid('1.5'), peerEpoch: 1 };
+const sameVote = { leader: 1, zxid: parseZxid('1.6'), peerEpoch: 1 };
 
 describe('the order of votes', () => {
   it('is by epoch, then zxid, then sid', () => {
@@ -37,24 +37,24 @@ describe('the order of votes', () => {
   });
 
   it('puts currentEpoch before the zxid when histories are compared', () => {
-    const of = (currentEpoch: number, last: string) => ({
+    const summary = (currentEpoch: number, last: string) => ({
       currentEpoch,
       lastZxid: parseZxid(last),
     });
-    assert.equal(isMoreRecent(of(6, '4.50'), of(5, '5.100')), true);
-    assert.equal(isMoreRecent(of(5, '5.100'), of(6, '4.50')), false);
-    assert.equal(isMoreRecent(of(5, '5.2'), of(5, '5.1')), true);
-    assert.equal(isMoreRecent(of(5, '5.1'), of(5, '5.1')), false);
+    assert.equal(isMoreRecent(summary(6, '4.50'), summary(5, '5.100')), true);
+    assert.equal(isMoreRecent(summary(5, '5.100'), summary(6, '4.50')), false);
+    assert.equal(isMoreRecent(summary(5, '5.2'), summary(5, '5.1')), true);
+    assert.equal(isMoreRecent(summary(5, '5.1'), summary(5, '5.1')), false);
     // The start of an epoch that both have joined is not more recent than the leader.
-    assert.equal(isMoreRecent(of(5, '5.0'), of(5, '4.9')), false);
-    assert.equal(isMoreRecent(of(6, '6.0'), of(5, '5.9')), true);
+    assert.equal(isMoreRecent(summary(5, '5.0'), summary(5, '4.9')), false);
+    assert.equal(isMoreRecent(summary(6, '6.0'), summary(5, '5.9')), true);
   });
 });
 
 describe('a peer that enters LOOKING', () => {
   it('votes for itself and notifies every other participant', () => {
     const driver = new PeerDriver({ log: '1.1-6' });
-    assert.deepEqual(driver.start(), ['role: looking', `notify 2: ${MINE}`, `notify 3: ${MINE}`]);
+    assert.deepEqual(driver.start(), ['role: looking', `notify 2: ${OWN_VOTE}`, `notify 3: ${OWN_VOTE}`]);
   });
 
   it('votes with currentEpoch, regardless of the epoch of its last transaction', () => {
@@ -83,58 +83,58 @@ describe('a peer that enters LOOKING', () => {
   });
 
   it('resends its vote after 200 ms, then with exponential backoff up to the limit', () => {
-    const driver = looking();
-    const repeats: number[] = [];
+    const driver = startLooking();
+    const resendTimesMs: number[] = [];
     while (driver.nowMs < 9000) {
-      const outputs = driver.after(driver.peer.deadlineMs - driver.nowMs);
-      assert.deepEqual(outputs, [`notify 2: ${MINE}`, `notify 3: ${MINE}`]);
-      repeats.push(driver.nowMs);
+      const outputs = driver.advance(driver.peer.deadlineMs - driver.nowMs);
+      assert.deepEqual(outputs, [`notify 2: ${OWN_VOTE}`, `notify 3: ${OWN_VOTE}`]);
+      resendTimesMs.push(driver.nowMs);
     }
-    assert.deepEqual(repeats, [1200, 1600, 2400, 4000, 6000, 8000, 10000]);
+    assert.deepEqual(resendTimesMs, [1200, 1600, 2400, 4000, 6000, 8000, 10000]);
   });
 });
 
 describe('a vote from another LOOKING peer', () => {
   it('is adopted and broadcast if it is better', () => {
-    const driver = looking(5);
+    const driver = startLooking(5);
     const text = 'LOOKING votes for 3 at 1.7 of epoch 1, round 1';
     assert.deepEqual(
-      driver.receiveVote(3, better),
+      driver.receiveVote(3, betterVote),
       [2, 3, 4, 5].map((to) => `notify ${to}: ${text}`),
     );
   });
 
   it('is answered once with the better vote if it is worse', () => {
     // The sender may have just entered LOOKING and missed the earlier vote.
-    const driver = looking();
-    assert.deepEqual(driver.receiveVote(2, worse), [`notify 2: ${MINE}`]);
-    assert.deepEqual(driver.receiveVote(2, worse), []);
+    const driver = startLooking();
+    assert.deepEqual(driver.receiveVote(2, worseVote), [`notify 2: ${OWN_VOTE}`]);
+    assert.deepEqual(driver.receiveVote(2, worseVote), []);
   });
 
   it('is not answered if it is for the same candidate', () => {
-    assert.deepEqual(looking().receiveVote(2, same), []);
+    assert.deepEqual(startLooking().receiveVote(2, sameVote), []);
   });
 
   it('is ignored if its zxid is -1, which marks a peer without a vote', () => {
-    assert.deepEqual(looking().receiveVote(3, { ...better, zxid: -1, electionEpoch: 9 }), []);
+    assert.deepEqual(startLooking().receiveVote(3, { ...betterVote, zxid: -1, electionEpoch: 9 }), []);
   });
 
   it('is answered but not counted if it is from an earlier round', () => {
-    const driver = looking();
-    driver.receiveVote(2, { ...worse, electionEpoch: 5 });
-    const answer = 'notify 3: LOOKING votes for 1 at 1.6 of epoch 1, round 5';
-    assert.deepEqual(driver.receiveVote(3, same), [answer]);
+    const driver = startLooking();
+    driver.receiveVote(2, { ...worseVote, electionEpoch: 5 });
+    const response = 'notify 3: LOOKING votes for 1 at 1.6 of epoch 1, round 5';
+    assert.deepEqual(driver.receiveVote(3, sameVote), [response]);
     assert.equal(driver.peer.deadlineMs, 1200, 'no quorum is pending');
   });
 
   it('clears the received votes if it is from a later round', () => {
-    const driver = looking();
-    driver.receiveVote(3, better);
+    const driver = startLooking();
+    driver.receiveVote(3, betterVote);
     // The old round's best vote is discarded, so this peer's 1.6 beats 1.5.
-    const mine = 'LOOKING votes for 1 at 1.6 of epoch 1, round 2';
-    assert.deepEqual(driver.receiveVote(2, { ...worse, electionEpoch: 2 }), [
-      `notify 2: ${mine}`,
-      `notify 3: ${mine}`,
+    const ownVote = 'LOOKING votes for 1 at 1.6 of epoch 1, round 2';
+    assert.deepEqual(driver.receiveVote(2, { ...worseVote, electionEpoch: 2 }), [
+      `notify 2: ${ownVote}`,
+      `notify 3: ${ownVote}`,
     ]);
     assert.equal(driver.peer.state, PeerState.looking);
   });
@@ -142,118 +142,118 @@ describe('a vote from another LOOKING peer', () => {
   it('is ignored if its candidate is not a participant', () => {
     const driver = new PeerDriver({ observers: 1, log: '1.1-6' });
     driver.start();
-    assert.deepEqual(driver.receiveVote(2, { ...better, leader: 4 }), []);
+    assert.deepEqual(driver.receiveVote(2, { ...betterVote, leader: 4 }), []);
   });
 
   it('is answered but never counted if it is from an observer', () => {
     const driver = new PeerDriver({ observers: 2, log: '1.1-6' });
     driver.start();
     assert.deepEqual(driver.receiveVote(4, { ...NO_VOTE, electionEpoch: 9 }), [
-      `notify 4: ${MINE}`,
+      `notify 4: ${OWN_VOTE}`,
     ]);
-    assert.deepEqual(driver.receiveVote(5, same), [`notify 5: ${MINE}`]);
+    assert.deepEqual(driver.receiveVote(5, sameVote), [`notify 5: ${OWN_VOTE}`]);
     assert.equal(driver.peer.deadlineMs, 1200, 'two observers and this peer are not a quorum');
   });
 
   it('is answered with a rate limit if it is from an unknown server', () => {
-    const driver = looking();
-    assert.deepEqual(driver.receiveVote(9, worse), [`notify 9: ${MINE}`]);
+    const driver = startLooking();
+    assert.deepEqual(driver.receiveVote(9, worseVote), [`notify 9: ${OWN_VOTE}`]);
     // An unknown server that considers this peer a participant responds to the response.
-    assert.deepEqual(driver.wait(5).receiveVote(9, worse), []);
-    assert.deepEqual(driver.wait(195).receiveVote(9, worse), [`notify 9: ${MINE}`]);
+    assert.deepEqual(driver.wait(5).receiveVote(9, worseVote), []);
+    assert.deepEqual(driver.wait(195).receiveVote(9, worseVote), [`notify 9: ${OWN_VOTE}`]);
   });
 });
 
 describe('a quorum of equal votes', () => {
   it('becomes final after 200 ms', () => {
-    const driver = looking(5);
-    assert.deepEqual(driver.receiveVote(2, same), []);
-    assert.deepEqual(driver.receiveVote(3, same), []);
+    const driver = startLooking(5);
+    assert.deepEqual(driver.receiveVote(2, sameVote), []);
+    assert.deepEqual(driver.receiveVote(3, sameVote), []);
     assert.equal(driver.peer.deadlineMs, 1200);
-    assert.deepEqual(driver.after(199), []);
-    driver.after(1);
+    assert.deepEqual(driver.advance(199), []);
+    driver.advance(1);
     assert.equal(driver.peer.state, PeerState.leading);
   });
 
   it('is overridden by a better vote within that time', () => {
-    const driver = looking(5);
-    driver.receiveVote(2, same);
-    driver.receiveVote(3, same);
-    driver.wait(100).receiveVote(4, { ...better, leader: 4 });
-    driver.after(100);
+    const driver = startLooking(5);
+    driver.receiveVote(2, sameVote);
+    driver.receiveVote(3, sameVote);
+    driver.wait(100).receiveVote(4, { ...betterVote, leader: 4 });
+    driver.advance(100);
     assert.equal(driver.peer.state, PeerState.looking);
     assert.equal(driver.peer.deadlineMs, 1600, 'only the resend is due');
   });
 
   it('is final immediately when all participants agree', () => {
-    const driver = looking();
-    driver.receiveVote(2, same);
-    assert.deepEqual(driver.receiveVote(3, same), []);
+    const driver = startLooking();
+    driver.receiveVote(2, sameVote);
+    assert.deepEqual(driver.receiveVote(3, sameVote), []);
     assert.equal(driver.peer.state, PeerState.leading);
   });
 
   it('makes a follower dial the peer it has elected', () => {
-    const driver = looking();
-    driver.receiveVote(3, better);
-    assert.deepEqual(driver.receiveVote(2, better), ['dial 3, attempt 1']);
+    const driver = startLooking();
+    driver.receiveVote(3, betterVote);
+    assert.deepEqual(driver.receiveVote(2, betterVote), ['dial 3, attempt 1']);
     assert.equal(driver.peer.state, PeerState.following);
   });
 });
 
 describe('a participant whose connection is lost', () => {
-  const lose = (driver: PeerDriver, sid: number): string[] =>
+  const disconnect = (driver: PeerDriver, sid: number): string[] =>
     driver.step({ type: 'electionLink', sid, isUp: false });
 
   it('is not waited for once all others have agreed', () => {
-    const driver = looking();
-    driver.receiveVote(2, same);
+    const driver = startLooking();
+    driver.receiveVote(2, sameVote);
     assert.equal(driver.peer.state, PeerState.looking);
-    lose(driver, 3);
+    disconnect(driver, 3);
     assert.equal(driver.peer.state, PeerState.leading);
   });
 
   it('is not waited for if it disconnected before the vote', () => {
-    const driver = looking();
-    lose(driver, 3);
+    const driver = startLooking();
+    disconnect(driver, 3);
     assert.equal(driver.peer.state, PeerState.looking);
-    driver.receiveVote(2, same);
+    driver.receiveVote(2, sameVote);
     assert.equal(driver.peer.state, PeerState.leading);
   });
 
   it('is waited for again once it reconnects or sends a vote', () => {
-    const back = looking();
-    lose(back, 3);
-    back.step({ type: 'electionLink', sid: 3, isUp: true });
-    back.receiveVote(2, same);
-    assert.equal(back.peer.state, PeerState.looking);
-    const voted = looking();
-    lose(voted, 3);
-    voted.receiveVote(3, worse);
-    voted.receiveVote(2, same);
+    const reconnected = startLooking();
+    disconnect(reconnected, 3);
+    reconnected.step({ type: 'electionLink', sid: 3, isUp: true });
+    reconnected.receiveVote(2, sameVote);
+    assert.equal(reconnected.peer.state, PeerState.looking);
+    const voted = startLooking();
+    disconnect(voted, 3);
+    voted.receiveVote(3, worseVote);
+    voted.receiveVote(2, sameVote);
     assert.equal(voted.peer.state, PeerState.looking);
   });
 
   it('does not count toward a quorum', () => {
-    const driver = looking(5);
-    for (const sid of [3, 4, 5]) lose(driver, sid);
-    driver.receiveVote(2, same);
+    const driver = startLooking(5);
+    for (const sid of [3, 4, 5]) disconnect(driver, sid);
+    driver.receiveVote(2, sameVote);
     assert.equal(driver.peer.state, PeerState.looking);
   });
 });
 
 describe('votes of peers that have a leader', () => {
-  const formed = { leader: 3, zxid: parseZxid('1.2'), peerEpoch: 7, electionEpoch: 4 };
-  const following = { ...formed, state: PeerState.following };
-  const leading = { ...formed, state: PeerState.leading };
+  const leaderVote = { leader: 3, zxid: parseZxid('1.2'), peerEpoch: 7, electionEpoch: 4 };
+  const following = { ...leaderVote, state: PeerState.following };
+  const leading = { ...leaderVote, state: PeerState.leading };
 
   it('are adopted when a quorum and the leader itself confirm them', () => {
-    const driver = looking();
+    const driver = startLooking();
     assert.deepEqual(driver.receiveVote(2, following), []);
     assert.deepEqual(driver.receiveVote(3, leading), ['dial 3, attempt 1']);
   });
 
   it('are not adopted until the leader reports that it leads', () => {
-    const driver = looking(5);
+    const driver = startLooking(5);
     assert.deepEqual(driver.receiveVote(2, following), []);
     assert.deepEqual(driver.receiveVote(4, following), []);
     assert.deepEqual(driver.receiveVote(5, following), []);
@@ -261,20 +261,20 @@ describe('votes of peers that have a leader', () => {
   });
 
   it('need not agree on zxid and round, which differ within one ensemble', () => {
-    const driver = looking();
+    const driver = startLooking();
     driver.receiveVote(2, { ...following, zxid: parseZxid('1.1'), electionEpoch: 2 });
     assert.deepEqual(driver.receiveVote(3, leading), ['dial 3, attempt 1']);
   });
 
   it('need the same epoch', () => {
-    const driver = looking();
+    const driver = startLooking();
     driver.receiveVote(2, { ...following, peerEpoch: 6 });
     assert.deepEqual(driver.receiveVote(3, leading), []);
     assert.equal(driver.peer.state, PeerState.looking);
   });
 
   it('need only the same leader if one has notification version 0', () => {
-    const driver = looking();
+    const driver = startLooking();
     driver.receiveVote(2, { ...following, peerEpoch: 0, version: 0 });
     assert.deepEqual(driver.receiveVote(3, leading), ['dial 3, attempt 1']);
   });
@@ -289,47 +289,47 @@ describe('votes of peers that have a leader', () => {
   });
 
   it('that name this peer as leader count only in its current round', () => {
-    const stale = { ...same, state: PeerState.following, electionEpoch: 4 };
-    const driver = looking();
+    const stale = { ...sameVote, state: PeerState.following, electionEpoch: 4 };
+    const driver = startLooking();
     driver.receiveVote(2, stale);
     driver.receiveVote(3, stale);
     assert.equal(driver.peer.state, PeerState.looking);
   });
 
   it('are not mixed with votes of LOOKING peers (ZOOKEEPER-3537)', () => {
-    const driver = looking(5);
-    const early = { ...better, electionEpoch: 1 };
-    driver.receiveVote(4, early);
+    const driver = startLooking(5);
+    const firstRoundVote = { ...betterVote, electionEpoch: 1 };
+    driver.receiveVote(4, firstRoundVote);
     // A later round: the votes from the first round no longer count.
-    driver.receiveVote(2, { ...worse, electionEpoch: 5 });
-    driver.receiveVote(5, { ...early, state: PeerState.following });
-    driver.receiveVote(3, { ...early, state: PeerState.leading });
+    driver.receiveVote(2, { ...worseVote, electionEpoch: 5 });
+    driver.receiveVote(5, { ...firstRoundVote, state: PeerState.following });
+    driver.receiveVote(3, { ...firstRoundVote, state: PeerState.leading });
     assert.equal(driver.peer.state, PeerState.looking, '4 has not reported that it follows');
-    driver.receiveVote(4, { ...early, state: PeerState.following });
+    driver.receiveVote(4, { ...firstRoundVote, state: PeerState.following });
     assert.equal(driver.peer.state, PeerState.following);
   });
 });
 
 describe('a peer that has a leader', () => {
-  function follower(sid = 1, observers = 0): PeerDriver {
+  function startFollower(sid = 1, observers = 0): PeerDriver {
     const driver = new PeerDriver({ sid, observers, log: '1.1-6' });
     driver.start();
     for (const from of [2, 3]) {
       const state = from === 3 ? PeerState.leading : PeerState.following;
-      driver.receiveVote(from, { ...better, state });
+      driver.receiveVote(from, { ...betterVote, state });
     }
     assert.notEqual(driver.peer.state, PeerState.looking);
     return driver;
   }
 
   it('reports the leader to a LOOKING peer', () => {
-    assert.deepEqual(follower().receiveVote(2, { ...worse, electionEpoch: 9 }), [
+    assert.deepEqual(startFollower().receiveVote(2, { ...worseVote, electionEpoch: 9 }), [
       'notify 2: FOLLOWING votes for 3 at 1.7 of epoch 1, round 1',
     ]);
   });
 
   it('does not answer another peer that has a leader', () => {
-    assert.deepEqual(follower().receiveVote(2, { ...better, state: PeerState.following }), []);
+    assert.deepEqual(startFollower().receiveVote(2, { ...betterVote, state: PeerState.following }), []);
   });
 
   it('gets no answer from a LOOKING peer if it is an observer', () => {
@@ -337,11 +337,11 @@ describe('a peer that has a leader', () => {
     driver.start();
     // An observer that has found the leader responds to a peer that is still LOOKING. Answering
     // that response would loop at network speed until this peer finds the leader too.
-    assert.deepEqual(driver.receiveVote(4, { ...better, state: PeerState.observing }), []);
+    assert.deepEqual(driver.receiveVote(4, { ...betterVote, state: PeerState.observing }), []);
   });
 
   it('does not answer if it is an observer, whose vote is never counted', () => {
-    assert.deepEqual(follower(4, 1).receiveVote(2, { ...worse, electionEpoch: 9 }), []);
+    assert.deepEqual(startFollower(4, 1).receiveVote(2, { ...worseVote, electionEpoch: 9 }), []);
   });
 });
 
@@ -349,14 +349,14 @@ describe('a LOOKING observer', () => {
   it('does not answer votes from earlier rounds, which would loop forever', () => {
     const driver = new PeerDriver({ sid: 4, observers: 1 });
     driver.start();
-    driver.receiveVote(1, { ...same, electionEpoch: 9 });
-    assert.deepEqual(driver.receiveVote(2, worse), []);
+    driver.receiveVote(1, { ...sameVote, electionEpoch: 9 });
+    assert.deepEqual(driver.receiveVote(2, worseVote), []);
   });
 
   it('polls at least every two seconds, because it is not notified of a new leader', () => {
     const driver = new PeerDriver({ sid: 4, observers: 1 });
     driver.start();
-    for (let seconds = 0; seconds < 30; seconds += 1) driver.after(1000);
+    for (let seconds = 0; seconds < 30; seconds += 1) driver.advance(1000);
     assert.ok(driver.peer.deadlineMs <= driver.nowMs + 2000);
   });
 
@@ -365,11 +365,11 @@ describe('a LOOKING observer', () => {
     driver.start();
     const text = 'LOOKING votes for 3 at 1.7 of epoch 1, round 1';
     assert.deepEqual(
-      driver.receiveVote(2, better),
+      driver.receiveVote(2, betterVote),
       [1, 2, 3].map((to) => `notify ${to}: ${text}`),
     );
-    assert.deepEqual(driver.receiveVote(3, better), []);
-    assert.deepEqual(driver.after(200), ['dial 3, attempt 1']);
+    assert.deepEqual(driver.receiveVote(3, betterVote), []);
+    assert.deepEqual(driver.advance(200), ['dial 3, attempt 1']);
     assert.equal(driver.peer.state, PeerState.observing);
   });
 });

@@ -7,27 +7,27 @@ import { LearnerDriver, PeerDriver } from '../../../helpers/zab/zab-driver.ts';
 /** The incarnation that sends the dying gasp. */
 const BOOT = 'run-1';
 
-function stops(driver: PeerDriver, sid: number, boot = BOOT): string[] {
+function sendDyingGasp(driver: PeerDriver, sid: number, boot = BOOT): string[] {
   return driver.step({ type: 'failStop', sid, boot, reason: 'power' });
 }
 
 /** Peer 1 follows peer 2, whose current incarnation is `boot`. */
-function following(boot: string | null = BOOT): LearnerDriver {
+function startFollower(boot: string | null = BOOT): LearnerDriver {
   const driver = new LearnerDriver({ log: '1.1-2' });
-  driver.serving(2, boot === null ? {} : { boot });
+  driver.startServing(2, boot === null ? {} : { boot });
   return driver;
 }
 
 /** Peer 1 leads with peer 2. */
-function leading(boot = BOOT): PeerDriver {
+function startLeader(boot = BOOT): PeerDriver {
   const driver = new PeerDriver({ log: '1.1-6' });
-  driver.established({ boot });
+  driver.establish({ boot });
   return driver;
 }
 
 describe('when its leader stops, a follower', () => {
   it('starts an election immediately', () => {
-    assert.deepEqual(stops(following(), 2), [
+    assert.deepEqual(sendDyingGasp(startFollower(), 2), [
       'close 5: leader 2 is stopping: power',
       'role: looking',
       'notify 2: LOOKING votes for 1 at 1.2 of epoch 2, round 2',
@@ -36,8 +36,8 @@ describe('when its leader stops, a follower', () => {
   });
 
   it('elects without waiting for it', () => {
-    const driver = following();
-    stops(driver, 2);
+    const driver = startFollower();
+    sendDyingGasp(driver, 2);
     driver.receiveVote(3, {
       leader: 1,
       zxid: driver.peer.history.last,
@@ -48,8 +48,8 @@ describe('when its leader stops, a follower', () => {
   });
 
   it('waits for it if it has voted since', () => {
-    const driver = following();
-    stops(driver, 2);
+    const driver = startFollower();
+    sendDyingGasp(driver, 2);
     driver.receiveVote(2, { leader: 2, zxid: 0, peerEpoch: 0 });
     driver.receiveVote(3, {
       leader: 1,
@@ -66,27 +66,27 @@ describe('when its leader stops, a follower', () => {
       [1, BOOT],
       [2, 'run-0'],
     ] as const) {
-      const driver = following();
-      assert.deepEqual(stops(driver, sid, boot), []);
+      const driver = startFollower();
+      assert.deepEqual(sendDyingGasp(driver, sid, boot), []);
       assert.equal(driver.peer.isServing, true);
     }
   });
 
   it('ignores a dying gasp if the leader sent no incarnation, as with ZooKeeper', () => {
-    assert.deepEqual(stops(following(null), 2), []);
+    assert.deepEqual(sendDyingGasp(startFollower(null), 2), []);
   });
 });
 
 describe('when a follower stops, its leader', () => {
   it('continues if a quorum is left', () => {
-    const driver = leading();
-    driver.joined(30, 3, driver.peer.history.last);
-    assert.deepEqual(stops(driver, 2), ['close 20: it is stopping: power']);
+    const driver = startLeader();
+    driver.joinLearner(30, 3, driver.peer.history.last);
+    assert.deepEqual(sendDyingGasp(driver, 2), ['close 20: it is stopping: power']);
     assert.equal(driver.peer.isServing, true);
   });
 
   it('steps down immediately if no quorum is left', () => {
-    assert.deepEqual(stops(leading(), 2).slice(0, 2), [
+    assert.deepEqual(sendDyingGasp(startLeader(), 2).slice(0, 2), [
       'close 20: it is stopping: power',
       'role: looking',
     ]);
@@ -97,8 +97,8 @@ describe('when a follower stops, its leader', () => {
       [2, 'run-0'],
       [1, BOOT],
     ] as const) {
-      const driver = leading();
-      assert.deepEqual(stops(driver, sid, boot), []);
+      const driver = startLeader();
+      assert.deepEqual(sendDyingGasp(driver, sid, boot), []);
       assert.equal(driver.peer.isServing, true);
     }
   });

@@ -4,29 +4,29 @@ import { it } from 'node:test';
 import { History } from '../../../../node/core/zab/history.ts';
 import { lastBeforeLoss } from '../../../../node/core/zab/lost-writes.ts';
 import { ZabCluster } from '../../../helpers/zab/zab-cluster.ts';
-import { type DriverOptions, stateOf } from '../../../helpers/zab/zab-driver.ts';
+import { type DriverOptions, buildHistoryState } from '../../../helpers/zab/zab-driver.ts';
 import { parseZxid, zxidText } from '../../../helpers/zab/zab-text.ts';
 
 const { PICKET_ID_SEEDS: SEEDS = '120' } = process.env;
 
 /** Returns the ids that were ever proposed. */
-function agree(seed: number, participants: number, hasRollbacks: boolean): Set<string> {
+function runAgreement(seed: number, participants: number, hasDowngrades: boolean): Set<string> {
   const cluster = new ZabCluster({ seed, participants, observers: seed % 2 });
   const { prng, time, nodes } = cluster;
   const [proposed, settled] = [new Set<string>(), new Set<string>()];
-  let isCalm = false;
-  const anyone = (): number => 1 + prng.below(nodes.size);
+  let areFaultsDisabled = false;
+  const randomSid = (): number => 1 + prng.below(nodes.size);
   const restart = (sid: number): void => {
     cluster.crash(sid);
     time.at(time.nowMs + prng.below(2500), () => {
       if (cluster.node(sid).peer !== null) return;
-      cluster.node(sid).usesIds = isCalm || !hasRollbacks || !prng.oneIn(3);
+      cluster.node(sid).usesIds = areFaultsDisabled || !hasDowngrades || !prng.oneIn(3);
       cluster.start(sid);
     });
   };
-  const strike = (sid: number): void => {
-    if (isCalm) return;
-    if (prng.oneIn(8)) for (const each of nodes.keys()) restart(each);
+  const injectFault = (sid: number): void => {
+    if (areFaultsDisabled) return;
+    if (prng.oneIn(8)) for (const memberSid of nodes.keys()) restart(memberSid);
     else if (!prng.oneIn(3)) restart(sid);
     else {
       for (const other of nodes.keys()) if (other !== sid) cluster.partition(sid, other);
@@ -37,17 +37,17 @@ function agree(seed: number, participants: number, hasRollbacks: boolean): Set<s
     (isSettled ? settled : proposed).add(id);
     if (settled.size > 1) cluster.fail(`${sid} settles on a second id`);
     if (prng.oneIn(4)) return;
-    const victim = prng.oneIn(3) ? anyone() : sid;
-    time.at(time.nowMs + prng.below(25), () => strike(victim));
+    const victim = prng.oneIn(3) ? randomSid() : sid;
+    time.at(time.nowMs + prng.below(25), () => injectFault(victim));
   };
   for (const node of nodes.values()) node.usesIds = true;
   cluster.startAll();
   for (let round = 0; round < 8; round += 1) {
     cluster.runFor(1000);
     cluster.propose('write');
-    if (hasRollbacks) strike(anyone());
+    if (hasDowngrades) injectFault(randomSid());
   }
-  isCalm = true;
+  areFaultsDisabled = true;
   cluster.heal();
   for (const node of nodes.values()) if (!node.usesIds) restart(node.sid);
   const isDone = (): boolean =>
@@ -56,29 +56,29 @@ function agree(seed: number, participants: number, hasRollbacks: boolean): Set<s
   return proposed;
 }
 
-for (const hasRollbacks of [false, true]) {
-  it(`all members settle on one id${hasRollbacks ? ', even across downgrades' : ''}`, () => {
-    let contested = 0;
+for (const hasDowngrades of [false, true]) {
+  it(`all members settle on one id${hasDowngrades ? ', even across downgrades' : ''}`, () => {
+    let contestedRuns = 0;
     for (let seed = 1; seed <= Number(SEEDS); seed += 1) {
-      if (agree(seed, seed % 5 === 0 ? 5 : 3, hasRollbacks).size > 1) contested += 1;
+      if (runAgreement(seed, seed % 5 === 0 ? 5 : 3, hasDowngrades).size > 1) contestedRuns += 1;
     }
-    assert.ok(contested > Number(SEEDS) / 20, `leaders competed in only ${contested} runs`);
+    assert.ok(contestedRuns > Number(SEEDS) / 20, `leaders competed in only ${contestedRuns} runs`);
   });
 }
 
 it('a leader infers lost writes only from its transactions and from non-empty epochs', () => {
-  const loss = (committed: string, options: DriverOptions): string | null => {
-    const zxid = lastBeforeLoss(new History(stateOf(options)), parseZxid(committed));
+  const findLoss = (committed: string, options: DriverOptions): string | null => {
+    const zxid = lastBeforeLoss(new History(buildHistoryState(options)), parseZxid(committed));
     return zxid === null ? null : zxidText(zxid);
   };
   const epoch = (number: number, base: string) => ({ epoch: number, base: parseZxid(base) });
-  assert.equal(loss('1.3', { log: '1.1-3 3.1' }), null);
-  assert.equal(loss('1.4', { log: '1.1-3 3.1' }), '1.3');
-  assert.equal(loss('2.1', { log: '1.1-3 3.1' }), '1.3');
-  assert.equal(loss('2.0', { log: '1.1-3 3.1' }), null);
+  assert.equal(findLoss('1.3', { log: '1.1-3 3.1' }), null);
+  assert.equal(findLoss('1.4', { log: '1.1-3 3.1' }), '1.3');
+  assert.equal(findLoss('2.1', { log: '1.1-3 3.1' }), '1.3');
+  assert.equal(findLoss('2.0', { log: '1.1-3 3.1' }), null);
   const purged = { base: '3.9', committed: '3.9', log: '3.10' };
-  assert.equal(loss('1.4', { ...purged, ancestry: [epoch(3, '1.3')] }), '1.3');
-  assert.equal(loss('1.4', { ...purged, ancestry: [epoch(2, '1.3'), epoch(3, '2.5')] }), '1.3');
-  assert.equal(loss('1.3', { ...purged, ancestry: [epoch(3, '1.3')] }), null);
-  assert.equal(loss('1.4', { ...purged, ancestry: [epoch(2, '1.3'), epoch(3, '1.4')] }), null);
+  assert.equal(findLoss('1.4', { ...purged, ancestry: [epoch(3, '1.3')] }), '1.3');
+  assert.equal(findLoss('1.4', { ...purged, ancestry: [epoch(2, '1.3'), epoch(3, '2.5')] }), '1.3');
+  assert.equal(findLoss('1.3', { ...purged, ancestry: [epoch(3, '1.3')] }), null);
+  assert.equal(findLoss('1.4', { ...purged, ancestry: [epoch(2, '1.3'), epoch(3, '1.4')] }), null);
 });

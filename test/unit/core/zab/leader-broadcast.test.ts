@@ -8,14 +8,14 @@ import { type DriverOptions, PeerDriver } from '../../../helpers/zab/zab-driver.
 import { parseZxid } from '../../../helpers/zab/zab-text.ts';
 
 /** Peer 1 leads epoch 2; peer 2 follows on link 20 and, if there are five, peer 3 on link 30. */
-function serving(options: DriverOptions = {}): PeerDriver {
+function startLeader(options: DriverOptions = {}): PeerDriver {
   const driver = new PeerDriver({ log: '1.1-2', ...options });
   if (options.participants !== 5) {
-    driver.established();
+    driver.establish();
     return driver;
   }
   driver.elect();
-  for (const sid of [2, 3]) driver.learner(sid * 10, sid, 1);
+  for (const sid of [2, 3]) driver.connectLearner(sid * 10, sid, 1);
   driver.durable();
   for (const sid of [2, 3]) driver.ackEpoch(sid * 10, 1, '1.2');
   driver.durable();
@@ -24,11 +24,11 @@ function serving(options: DriverOptions = {}): PeerDriver {
   return driver;
 }
 
-const committed = (zxid: string): string[] => [`send 20: COMMIT ${zxid}`, `apply ${zxid}`];
+const commitOutputs = (zxid: string): string[] => [`send 20: COMMIT ${zxid}`, `apply ${zxid}`];
 
 describe('a proposal', () => {
   it("is sent to every follower and to the leader's journal", () => {
-    assert.deepEqual(serving({ participants: 5 }).propose('2.1'), [
+    assert.deepEqual(startLeader({ participants: 5 }).propose('2.1'), [
       'send 20: PROPOSAL 2.1',
       'send 30: PROPOSAL 2.1',
       'append #3: 2.1 (known committed: 1.2)',
@@ -36,7 +36,7 @@ describe('a proposal', () => {
   });
 
   it('takes the zxids of the epoch in order', () => {
-    const driver = serving();
+    const driver = startLeader();
     assert.equal(driver.peer.nextZxid(), parseZxid('2.1'));
     driver.propose('2.1');
     assert.equal(driver.peer.nextZxid(), parseZxid('2.2'));
@@ -44,7 +44,7 @@ describe('a proposal', () => {
   });
 
   it('is not made after the last counter of the epoch (ZOOKEEPER-1277)', () => {
-    const driver = serving();
+    const driver = startLeader();
     // A test cannot make 2^32 proposals, so set the leader's counter directly.
     const { leading } = driver.peer;
     assert.ok(leading);
@@ -56,29 +56,29 @@ describe('a proposal', () => {
 
   it('is not made before the history is established', () => {
     const driver = new PeerDriver({ log: '1.1-2' });
-    driver.discovered();
+    driver.runDiscovery();
     assert.throws(() => driver.peer.nextZxid(), InvariantError);
   });
 });
 
 describe('a proposal is committed', () => {
   it("by the leader's journal and one follower of two", () => {
-    const driver = serving();
+    const driver = startLeader();
     driver.propose('2.1');
     assert.deepEqual(driver.durable(), []);
-    assert.deepEqual(driver.ack(20, '2.1'), committed('2.1'));
+    assert.deepEqual(driver.ack(20, '2.1'), commitOutputs('2.1'));
   });
 
   it("only after the leader's write is durable, if the quorum needs it", () => {
-    const driver = serving();
+    const driver = startLeader();
     driver.propose('2.1');
     assert.deepEqual(driver.ack(20, '2.1'), []);
-    assert.deepEqual(driver.durable(), committed('2.1'));
+    assert.deepEqual(driver.durable(), commitOutputs('2.1'));
   });
 
   it('by followers alone if they are a quorum', () => {
-    const driver = serving({ participants: 5 });
-    driver.joined(40, 4, parseZxid('1.2'));
+    const driver = startLeader({ participants: 5 });
+    driver.joinLearner(40, 4, parseZxid('1.2'));
     driver.propose('2.1');
     driver.ack(20, '2.1');
     driver.ack(30, '2.1');
@@ -91,7 +91,7 @@ describe('a proposal is committed', () => {
   });
 
   it('only by a majority', () => {
-    const driver = serving({ participants: 5 });
+    const driver = startLeader({ participants: 5 });
     driver.propose('2.1');
     driver.durable();
     assert.deepEqual(driver.ack(20, '2.1'), []);
@@ -100,17 +100,17 @@ describe('a proposal is committed', () => {
   });
 
   it('together with all earlier ones, because ACKs are cumulative', () => {
-    const driver = serving();
+    const driver = startLeader();
     for (const zxid of ['2.1', '2.2', '2.3']) driver.propose(zxid);
     const tokens = [driver.lastToken - 2, driver.lastToken - 1, driver.lastToken];
     assert.deepEqual(driver.ack(20, '2.3'), []);
-    assert.deepEqual(driver.durable(tokens[0]), committed('2.1'));
-    assert.deepEqual(driver.durable(tokens[1]), committed('2.2'));
-    assert.deepEqual(driver.durable(tokens[2]), committed('2.3'));
+    assert.deepEqual(driver.durable(tokens[0]), commitOutputs('2.1'));
+    assert.deepEqual(driver.durable(tokens[1]), commitOutputs('2.2'));
+    assert.deepEqual(driver.durable(tokens[2]), commitOutputs('2.3'));
   });
 
   it('in zxid order', () => {
-    const driver = serving();
+    const driver = startLeader();
     driver.propose('2.1');
     driver.propose('2.2');
     driver.durable(driver.lastToken - 1);
@@ -123,8 +123,8 @@ describe('a proposal is committed', () => {
   });
 
   it('without counting observers, which get an INFORM', () => {
-    const driver = serving({ observers: 1 });
-    driver.joined(40, 4, parseZxid('1.2'), true);
+    const driver = startLeader({ observers: 1 });
+    driver.joinLearner(40, 4, parseZxid('1.2'), true);
     driver.propose('2.1');
     driver.durable();
     assert.deepEqual(driver.ack(40, '2.1'), []);
@@ -136,8 +136,8 @@ describe('a proposal is committed', () => {
   });
 
   it('without counting a participant that connected as an observer', () => {
-    const driver = serving({ participants: 5 });
-    driver.joined(40, 4, parseZxid('1.2'), true);
+    const driver = startLeader({ participants: 5 });
+    driver.joinLearner(40, 4, parseZxid('1.2'), true);
     driver.propose('2.1');
     driver.ack(20, '2.1');
     driver.ack(30, '2.1');
@@ -146,7 +146,7 @@ describe('a proposal is committed', () => {
   });
 
   it('without counting an ACK from a closed link', () => {
-    const driver = serving({ participants: 5 });
+    const driver = startLeader({ participants: 5 });
     driver.propose('2.1');
     driver.durable();
     driver.ack(20, '2.1');
@@ -156,11 +156,11 @@ describe('a proposal is committed', () => {
   });
 
   it('without counting a voter that has not joined the epoch on its current link', () => {
-    const driver = serving({ participants: 5 });
+    const driver = startLeader({ participants: 5 });
     driver.propose('2.1');
     driver.durable();
     driver.ack(20, '2.1');
-    driver.learner(21, 2, 2);
+    driver.connectLearner(21, 2, 2);
     driver.ackEpoch(21, -1, '2.1');
     assert.deepEqual(driver.ack(30, '2.1'), []);
     driver.ack(21, '2.0');
@@ -170,14 +170,14 @@ describe('a proposal is committed', () => {
 
 describe('an ACK', () => {
   it('of a zxid that was never proposed closes the link', () => {
-    const driver = serving();
+    const driver = startLeader();
     driver.propose('2.1');
     const reason = 'ACK of an unproposed zxid';
     assert.deepEqual(driver.ack(20, '2.2'), [`close 20: ${reason}`]);
   });
 
   it('of UPTODATE or of a committed zxid has no effect', () => {
-    const driver = serving();
+    const driver = startLeader();
     assert.deepEqual(driver.ack(20, '2.0'), []);
     assert.deepEqual(driver.ack(20, '1.2'), []);
   });
@@ -185,16 +185,16 @@ describe('an ACK', () => {
 
 describe('sync', () => {
   it('completes immediately if nothing is outstanding', () => {
-    assert.deepEqual(serving().step({ type: 'sync', token: 7 }), ['sync 7 is done']);
+    assert.deepEqual(startLeader().step({ type: 'sync', token: 7 }), ['sync 7 is done']);
   });
 
   it('waits only for the proposals made before it', () => {
-    const driver = serving();
+    const driver = startLeader();
     driver.propose('2.1');
     assert.deepEqual(driver.step({ type: 'sync', token: 7 }), []);
     driver.propose('2.2');
     driver.durable(driver.lastToken - 1);
-    assert.deepEqual(driver.ack(20, '2.1'), [...committed('2.1'), 'sync 7 is done']);
+    assert.deepEqual(driver.ack(20, '2.1'), [...commitOutputs('2.1'), 'sync 7 is done']);
   });
 });
 
@@ -202,15 +202,15 @@ describe('a follower', () => {
   const ping = { type: 'ping', zxid: 0, sessions: [] } as const;
 
   it('is pinged twice per tick', () => {
-    const driver = serving();
-    assert.deepEqual(driver.after(99), []);
-    assert.deepEqual(driver.after(1), ['send 20: PING 2.0']);
+    const driver = startLeader();
+    assert.deepEqual(driver.advance(99), []);
+    assert.deepEqual(driver.advance(1), ['send 20: PING 2.0']);
     driver.propose('2.1');
-    assert.deepEqual(driver.after(100), ['send 20: PING 2.1']);
+    assert.deepEqual(driver.advance(100), ['send 20: PING 2.1']);
   });
 
   it('has its pings passed to the runtime, and is disconnected for sending SYNC', () => {
-    const driver = serving();
+    const driver = startLeader();
     assert.deepEqual(driver.message(20, ping), ['from learner 2 on 20: PING 0.0']);
     assert.deepEqual(driver.message(20, { type: 'sync' }), [
       'close 20: unexpected sync from a learner',
@@ -218,8 +218,8 @@ describe('a follower', () => {
   });
 
   it('may not send requests before UPTODATE', () => {
-    const driver = serving();
-    driver.learner(30, 3, 1);
+    const driver = startLeader();
+    driver.connectLearner(30, 3, 1);
     const session = new SessionId(0, 1);
     assert.deepEqual(driver.message(30, { type: 'revalidate', session, timeoutMs: 1 }), [
       'close 30: revalidate before UPTODATE',
@@ -227,12 +227,12 @@ describe('a follower', () => {
   });
 
   it('is disconnected if it sends no ACK within syncLimit, even if it answers pings', () => {
-    const driver = serving({ participants: 5 });
+    const driver = startLeader({ participants: 5 });
     driver.propose('2.1');
     driver.ack(30, '2.1');
     const closed: string[] = [];
     for (let ms = 0; ms < 1000; ms += 100) {
-      closed.push(...driver.after(100).filter((line) => line.startsWith('close 20')));
+      closed.push(...driver.advance(100).filter((line) => line.startsWith('close 20')));
       if (ms < 900) assert.deepEqual(closed, []);
       for (const link of [20, 30]) driver.message(link, ping);
     }
@@ -240,10 +240,10 @@ describe('a follower', () => {
   });
 
   it('stays connected if it lags but keeps acknowledging', () => {
-    const driver = serving();
+    const driver = startLeader();
     for (let i = 1; i <= 30; i += 1) {
       driver.propose(`2.${i}`);
-      assert.deepEqual(driver.after(100), [`send 20: PING 2.${i}`]);
+      assert.deepEqual(driver.advance(100), [`send 20: PING 2.${i}`]);
       // Eight proposals behind: each waits 800 ms.
       if (i > 8) driver.ack(20, `2.${i - 8}`);
       else driver.message(20, ping);
@@ -251,13 +251,13 @@ describe('a follower', () => {
   });
 
   it('is disconnected if it does not respond within syncLimit', () => {
-    const driver = serving({ participants: 5 });
-    driver.joined(40, 4, parseZxid('1.2'));
+    const driver = startLeader({ participants: 5 });
+    driver.joinLearner(40, 4, parseZxid('1.2'));
     for (let ms = 0; ms < 1000; ms += 100) {
-      driver.after(100);
+      driver.advance(100);
       for (const link of [30, 40]) driver.message(link, ping);
     }
-    assert.deepEqual(driver.after(100), [
+    assert.deepEqual(driver.advance(100), [
       'close 20: no response for 1100 ms',
       'send 30: PING 2.0',
       'send 40: PING 2.0',
@@ -265,9 +265,9 @@ describe('a follower', () => {
   });
 
   it('does not time out while a large packet is in transit', () => {
-    const driver = serving();
+    const driver = startLeader();
     for (let ms = 0; ms < 3000; ms += 100) {
-      assert.deepEqual(driver.after(100), ['send 20: PING 2.0']);
+      assert.deepEqual(driver.advance(100), ['send 20: PING 2.0']);
       driver.step({ type: 'linkActive', link: 20 });
     }
   });
@@ -275,10 +275,10 @@ describe('a follower', () => {
 
 describe('a leader that loses its quorum', () => {
   it('steps down within a tick', () => {
-    const driver = serving();
+    const driver = startLeader();
     driver.step({ type: 'linkDown', link: 20, reason: 'reset' });
     const text = 'LOOKING votes for 1 at 1.2 of epoch 2, round 2';
-    assert.deepEqual(driver.after(100), [
+    assert.deepEqual(driver.advance(100), [
       'role: looking',
       `notify 2: ${text}`,
       `notify 3: ${text}`,
@@ -287,18 +287,18 @@ describe('a leader that loses its quorum', () => {
   });
 
   it('does not count an observer toward the quorum', () => {
-    const driver = serving({ observers: 1 });
-    driver.joined(40, 4, parseZxid('1.2'), true);
+    const driver = startLeader({ observers: 1 });
+    driver.joinLearner(40, 4, parseZxid('1.2'), true);
     driver.step({ type: 'linkDown', link: 20, reason: 'reset' });
-    assert.equal(driver.after(100)[1], 'close 40: lost contact with a quorum of learners');
+    assert.equal(driver.advance(100)[1], 'close 40: lost contact with a quorum of learners');
   });
 
   it('keeps its proposals and votes with them', () => {
-    const driver = serving();
+    const driver = startLeader();
     driver.propose('2.1');
     driver.step({ type: 'linkDown', link: 20, reason: 'reset' });
     const text = 'LOOKING votes for 1 at 2.1 of epoch 2, round 2';
-    assert.deepEqual(driver.after(100), [
+    assert.deepEqual(driver.advance(100), [
       'role: looking',
       `notify 2: ${text}`,
       `notify 3: ${text}`,
@@ -309,7 +309,7 @@ describe('a leader that loses its quorum', () => {
 
 describe('a peer that stops', () => {
   it('closes its links and ignores all further inputs', () => {
-    const driver = serving();
+    const driver = startLeader();
     assert.deepEqual(driver.step({ type: 'stop' }), ['close 20: this server is stopping']);
     assert.deepEqual(driver.start(), []);
     assert.deepEqual(driver.ack(20, '2.1'), []);

@@ -4,7 +4,7 @@ import { describe, it } from 'node:test';
 import { type DriverOptions, PeerDriver } from '../../../helpers/zab/zab-driver.ts';
 
 const HEARTBEAT = { heartbeatMs: 20, heartbeatLimitMs: 100 };
-const STARTS_ELECTION = [
+const ELECTION_OUTPUTS = [
   'role: looking',
   'notify 2: LOOKING votes for 1 at 1.6 of epoch 2, round 2',
   'notify 3: LOOKING votes for 1 at 1.6 of epoch 2, round 2',
@@ -12,106 +12,106 @@ const STARTS_ELECTION = [
 const LOST_QUORUM = 'lost contact with a quorum of learners';
 
 /** Peer 1 leads epoch 2 with peer 2, which supports heartbeats. */
-function established(options: DriverOptions = {}, heartbeatMs = 20): PeerDriver {
+function startLeader(options: DriverOptions = {}, heartbeatMs = 20): PeerDriver {
   const driver = new PeerDriver({ log: '1.1-6', config: HEARTBEAT, ...options });
-  driver.established(heartbeatMs === 0 ? {} : { heartbeatMs });
+  driver.establish(heartbeatMs === 0 ? {} : { heartbeatMs });
   return driver;
 }
 
 /** The outputs of ticks every 20 ms. */
-function beats(driver: PeerDriver, ms: number): string[] {
+function runTicks(driver: PeerDriver, ms: number): string[] {
   const outputs: string[] = [];
-  for (let passedMs = 0; passedMs < ms; passedMs += 20) outputs.push(...driver.after(20));
+  for (let elapsedMs = 0; elapsedMs < ms; elapsedMs += 20) outputs.push(...driver.advance(20));
   return outputs;
 }
 
 describe('a learner is pinged', () => {
   it('at the announced interval if it supports heartbeats', () => {
-    const driver = established();
-    assert.deepEqual(driver.after(20), ['send 20: PING 2.0']);
-    assert.deepEqual(driver.after(19), []);
+    const driver = startLeader();
+    assert.deepEqual(driver.advance(20), ['send 20: PING 2.0']);
+    assert.deepEqual(driver.advance(19), []);
     assert.equal(driver.peer.deadlineMs, driver.nowMs + 1);
-    assert.deepEqual(driver.after(1), ['send 20: PING 2.0']);
+    assert.deepEqual(driver.advance(1), ['send 20: PING 2.0']);
   });
 
   it('twice per tick if it does not support heartbeats', () => {
-    const driver = established();
-    driver.joined(30, 3, driver.peer.history.last);
-    driver.after(100);
-    const pings = beats(driver, 200);
+    const driver = startLeader();
+    driver.joinLearner(30, 3, driver.peer.history.last);
+    driver.advance(100);
+    const pings = runTicks(driver, 200);
     assert.equal(pings.filter((output) => output === 'send 20: PING 2.0').length, 10);
     assert.equal(pings.filter((output) => output === 'send 30: PING 2.0').length, 2);
   });
 
   it('twice per tick if the leader has heartbeats disabled', () => {
-    const driver = established({ config: { heartbeatMs: 0 } });
-    assert.deepEqual(beats(driver, 200), ['send 20: PING 2.0', 'send 20: PING 2.0']);
+    const driver = startLeader({ config: { heartbeatMs: 0 } });
+    assert.deepEqual(runTicks(driver, 200), ['send 20: PING 2.0', 'send 20: PING 2.0']);
   });
 });
 
 describe('a leader keeps serving', () => {
   it('until no quorum has responded within the heartbeat timeout', () => {
-    const driver = established();
-    beats(driver, 100);
-    assert.deepEqual(driver.after(20), [
+    const driver = startLeader();
+    runTicks(driver, 100);
+    assert.deepEqual(driver.advance(20), [
       'send 20: PING 2.0',
       `close 20: ${LOST_QUORUM}`,
-      ...STARTS_ELECTION,
+      ...ELECTION_OUTPUTS,
     ]);
   });
 
   it('while any data arrives from a quorum', () => {
-    const driver = established();
+    const driver = startLeader();
     for (let i = 0; i < 5; i += 1) {
-      beats(driver, 80);
+      runTicks(driver, 80);
       driver.step({ type: 'linkActive', link: 20 });
     }
     assert.equal(driver.peer.isServing, true);
   });
 
   it('until syncLimit if the learner does not support heartbeats', () => {
-    const driver = established({}, 0);
-    beats(driver, 1000);
+    const driver = startLeader({}, 0);
+    runTicks(driver, 1000);
     assert.equal(driver.peer.isServing, true);
-    beats(driver, 100);
+    runTicks(driver, 100);
     assert.equal(driver.peer.isServing, false);
   });
 
   it('for at least four heartbeats, however short the timeout', () => {
-    const driver = established({ config: { heartbeatMs: 40, heartbeatLimitMs: 50 } });
-    beats(driver, 160);
+    const driver = startLeader({ config: { heartbeatMs: 40, heartbeatLimitMs: 50 } });
+    runTicks(driver, 160);
     assert.equal(driver.peer.isServing, true);
-    beats(driver, 40);
+    runTicks(driver, 40);
     assert.equal(driver.peer.isServing, false);
   });
 
   it('after a stall of its own process, during which it read nothing', () => {
-    const driver = established();
-    assert.deepEqual(driver.after(500), ['send 20: PING 2.0']);
+    const driver = startLeader();
+    assert.deepEqual(driver.advance(500), ['send 20: PING 2.0']);
     // The cause of the stall, such as a large transaction, stalls its learners a little later.
-    beats(driver, 100);
+    runTicks(driver, 100);
     assert.equal(driver.peer.isServing, true);
-    assert.deepEqual(driver.after(20), [
+    assert.deepEqual(driver.advance(20), [
       'send 20: PING 2.0',
       `close 20: ${LOST_QUORUM}`,
-      ...STARTS_ELECTION,
+      ...ELECTION_OUTPUTS,
     ]);
   });
 
   it('only until syncLimit, however often it stalls', () => {
-    const driver = established();
-    for (let i = 0; i < 12; i += 1) driver.after(80);
+    const driver = startLeader();
+    for (let i = 0; i < 12; i += 1) driver.advance(80);
     assert.equal(driver.peer.isServing, true);
-    driver.after(80);
+    driver.advance(80);
     assert.equal(driver.peer.isServing, false);
   });
 
   it('only with responses from voters, not from observers', () => {
-    const driver = established({ observers: 1 });
-    driver.joined(40, 4, driver.peer.history.last, true);
+    const driver = startLeader({ observers: 1 });
+    driver.joinLearner(40, 4, driver.peer.history.last, true);
     for (let i = 0; i < 7 && driver.peer.isServing; i += 1) {
       driver.step({ type: 'linkActive', link: 40 });
-      driver.after(20);
+      driver.advance(20);
     }
     assert.equal(driver.peer.isServing, false);
   });
@@ -121,7 +121,7 @@ it('LEADERINFO announces the heartbeat interval only if heartbeats are enabled',
   for (const heartbeatMs of [20, 0]) {
     const driver = new PeerDriver({ log: '1.1-6', config: { heartbeatMs } });
     driver.elect();
-    driver.learner(20, 2, 1);
+    driver.connectLearner(20, 2, 1);
     const outputs = driver.peer.step(driver.nowMs, { type: 'durable', token: driver.lastToken });
     const sent = outputs.map((output) => (output.type === 'send' ? output.message : null));
     const features = {

@@ -7,18 +7,18 @@ import { type DriverOptions, LearnerDriver } from '../../../helpers/zab/zab-driv
 const HEARTBEAT = { heartbeatMs: 20, heartbeatLimitMs: 100 };
 
 /** Peer 1 follows peer 2 in epoch 2. The leader announces `heartbeatMs`. */
-function serving(heartbeatMs?: number, config: DriverOptions['config'] = HEARTBEAT): LearnerDriver {
+function startFollower(heartbeatMs?: number, config: DriverOptions['config'] = HEARTBEAT): LearnerDriver {
   const driver = new LearnerDriver({ log: '1.1-2', config });
-  driver.serving(2, heartbeatMs === undefined ? {} : { heartbeatMs });
+  driver.startServing(2, heartbeatMs === undefined ? {} : { heartbeatMs });
   return driver;
 }
 
 /** Advances time in steps of 20 ms. */
-function silent(driver: LearnerDriver, ms: number): void {
-  for (let passedMs = 0; passedMs < ms; passedMs += 20) assert.deepEqual(driver.after(20), []);
+function advanceWithoutOutput(driver: LearnerDriver, ms: number): void {
+  for (let elapsedMs = 0; elapsedMs < ms; elapsedMs += 20) assert.deepEqual(driver.advance(20), []);
 }
 
-const timedOut = (ms: number): string[] => [
+const timeoutOutputs = (ms: number): string[] => [
   `close 5: leader 2 did not respond for ${ms} ms`,
   'role: looking',
   'notify 2: LOOKING votes for 1 at 1.2 of epoch 2, round 2',
@@ -27,42 +27,42 @@ const timedOut = (ms: number): string[] => [
 
 describe('a leader that has announced heartbeats', () => {
   it('is abandoned after the heartbeat timeout', () => {
-    const driver = serving(20);
-    silent(driver, 100);
-    assert.deepEqual(driver.after(1), timedOut(101));
+    const driver = startFollower(20);
+    advanceWithoutOutput(driver, 100);
+    assert.deepEqual(driver.advance(1), timeoutOutputs(101));
   });
 
   it('is checked as soon as the timeout expires', () => {
-    const driver = serving(20);
+    const driver = startFollower(20);
     assert.equal(driver.peer.deadlineMs, driver.nowMs + 101);
   });
 
   it('is kept alive by any incoming data', () => {
-    const driver = serving(20);
-    silent(driver, 80);
+    const driver = startFollower(20);
+    advanceWithoutOutput(driver, 80);
     driver.receive({ type: 'ping', zxid: 0, sessions: [] });
-    silent(driver, 80);
+    advanceWithoutOutput(driver, 80);
     driver.step({ type: 'linkActive', link: 5 });
-    silent(driver, 100);
-    assert.deepEqual(driver.after(1), timedOut(101));
+    advanceWithoutOutput(driver, 100);
+    assert.deepEqual(driver.advance(1), timeoutOutputs(101));
   });
 
   it('may miss four heartbeats, however short the timeout', () => {
-    const driver = serving(50);
-    silent(driver, 200);
-    assert.deepEqual(driver.after(1), timedOut(201));
+    const driver = startFollower(50);
+    advanceWithoutOutput(driver, 200);
+    assert.deepEqual(driver.advance(1), timeoutOutputs(201));
   });
 
   it('has at most syncLimit, however long the timeout', () => {
-    const driver = serving(20, { heartbeatMs: 20, heartbeatLimitMs: 60_000 });
-    silent(driver, 1000);
-    assert.deepEqual(driver.after(1), timedOut(1001));
+    const driver = startFollower(20, { heartbeatMs: 20, heartbeatLimitMs: 60_000 });
+    advanceWithoutOutput(driver, 1000);
+    assert.deepEqual(driver.advance(1), timeoutOutputs(1001));
   });
 
   it('is not waited for in the election that follows', () => {
-    const driver = serving(20);
-    silent(driver, 100);
-    driver.after(1);
+    const driver = startFollower(20);
+    advanceWithoutOutput(driver, 100);
+    driver.advance(1);
     driver.receiveVote(3, {
       leader: 1,
       zxid: driver.peer.history.last,
@@ -73,34 +73,34 @@ describe('a leader that has announced heartbeats', () => {
   });
 
   it('gets a new timeout after this process has stalled', () => {
-    const driver = serving(20);
-    assert.deepEqual(driver.after(500), [], 'a stall is not a leader timeout');
-    silent(driver, 100);
-    assert.deepEqual(driver.after(1), timedOut(601));
+    const driver = startFollower(20);
+    assert.deepEqual(driver.advance(500), [], 'a stall is not a leader timeout');
+    advanceWithoutOutput(driver, 100);
+    assert.deepEqual(driver.advance(1), timeoutOutputs(601));
   });
 
   it('gets no extension beyond syncLimit', () => {
-    assert.deepEqual(serving(20).after(1001), timedOut(1001));
+    assert.deepEqual(startFollower(20).advance(1001), timeoutOutputs(1001));
   });
 });
 
 describe('the timeout is syncLimit', () => {
   it('if the leader has not announced heartbeats', () => {
-    const driver = serving();
-    silent(driver, 1000);
-    assert.deepEqual(driver.after(1), timedOut(1001));
+    const driver = startFollower();
+    advanceWithoutOutput(driver, 1000);
+    assert.deepEqual(driver.advance(1), timeoutOutputs(1001));
   });
 
   it('if this peer has heartbeats disabled', () => {
-    const driver = serving(20, { heartbeatMs: 0, heartbeatLimitMs: 100 });
-    silent(driver, 1000);
-    assert.deepEqual(driver.after(1), timedOut(1001));
+    const driver = startFollower(20, { heartbeatMs: 0, heartbeatLimitMs: 100 });
+    advanceWithoutOutput(driver, 1000);
+    assert.deepEqual(driver.advance(1), timeoutOutputs(1001));
   });
 });
 
 it("before UPTODATE, the leader's timeout is initLimit", () => {
   const driver = new LearnerDriver({ log: '1.1-2', config: HEARTBEAT });
-  driver.promised(2, { heartbeatMs: 20 });
-  silent(driver, 2000);
-  assert.equal(driver.after(1)[0], 'close 5: leader 2 did not respond for 2001 ms');
+  driver.promiseEpoch(2, { heartbeatMs: 20 });
+  advanceWithoutOutput(driver, 2000);
+  assert.equal(driver.advance(1)[0], 'close 5: leader 2 did not respond for 2001 ms');
 });

@@ -5,15 +5,15 @@ import { type DriverOptions, PeerDriver } from '../../../helpers/zab/zab-driver.
 import { parseZxid } from '../../../helpers/zab/zab-text.ts';
 
 /** Peer 1 of three with 1.1-6, of which 1.4 is known to be committed; peer 2 has LEADERINFO. */
-function discovered(options: DriverOptions = {}): PeerDriver {
+function startSynchronizingLeader(options: DriverOptions = {}): PeerDriver {
   const driver = new PeerDriver({ log: '1.1-6', committed: '1.4', ...options });
-  driver.discovered();
+  driver.runDiscovery();
   return driver;
 }
 
 describe('the difference', () => {
   it('is everything the learner lacks, each with its COMMIT, then NEWLEADER', () => {
-    assert.deepEqual(discovered().ackEpoch(20, 1, '1.4'), [
+    assert.deepEqual(startSynchronizingLeader().ackEpoch(20, 1, '1.4'), [
       'append #2: epoch 2 from 1.6 (known committed: 1.4)',
       'send 20: DIFF 1.6',
       'send 20: PROPOSAL 1.5',
@@ -25,7 +25,7 @@ describe('the difference', () => {
   });
 
   it('is a SNAP of the applied tree, followed by the remaining transactions', () => {
-    const driver = discovered({ base: '1.2', log: '1.3-6' });
+    const driver = startSynchronizingLeader({ base: '1.2', log: '1.3-6' });
     assert.deepEqual(driver.ackEpoch(20, 1, '1.1'), [
       'append #2: epoch 2 from 1.6 (known committed: 1.4)',
       'send 20: SNAP of the tree',
@@ -38,9 +38,9 @@ describe('the difference', () => {
   });
 
   it('is the same for an observer while the history is not established', () => {
-    const driver = discovered({ observers: 1 });
+    const driver = startSynchronizingLeader({ observers: 1 });
     driver.ackEpoch(20, 1, '1.6');
-    driver.learner(40, 4, 0, true);
+    driver.connectLearner(40, 4, 0, true);
     assert.deepEqual(driver.ackEpoch(40, 0, '1.5'), [
       'send 40: DIFF 1.6',
       'send 40: PROPOSAL 1.6',
@@ -51,41 +51,41 @@ describe('the difference', () => {
 });
 
 describe('the history is established', () => {
-  const served = ['apply 1.5-6', 'role: leading, leader 1, epoch 2', 'send 20: UPTODATE'];
+  const establishedOutputs = ['apply 1.5-6', 'role: leading, leader 1, epoch 2', 'send 20: UPTODATE'];
 
   it("by a quorum's ACKs of NEWLEADER, and only then is UPTODATE sent", () => {
-    const driver = discovered();
+    const driver = startSynchronizingLeader();
     driver.ackEpoch(20, 1, '1.6');
     assert.deepEqual(driver.durable(), [], 'the leader alone is not a quorum');
     assert.equal(driver.peer.isServing, false);
-    assert.deepEqual(driver.ack(20, '2.0'), served);
+    assert.deepEqual(driver.ack(20, '2.0'), establishedOutputs);
     assert.equal(driver.peer.isServing, true);
     assert.equal(driver.peer.history.confirmed, parseZxid('1.6'));
   });
 
   it("only after the leader's own epoch is durable", () => {
-    const driver = discovered();
+    const driver = startSynchronizingLeader();
     driver.ackEpoch(20, 1, '1.6');
     assert.deepEqual(driver.ack(20, '2.0'), []);
-    assert.deepEqual(driver.durable(), served);
+    assert.deepEqual(driver.durable(), establishedOutputs);
   });
 
   it('without counting the ACK of an observer', () => {
-    const driver = discovered({ observers: 1 });
+    const driver = startSynchronizingLeader({ observers: 1 });
     driver.ackEpoch(20, 1, '1.6');
     driver.durable();
-    driver.learner(40, 4, 0, true);
+    driver.connectLearner(40, 4, 0, true);
     driver.ackEpoch(40, 0, '1.6');
     assert.deepEqual(driver.ack(40, '2.0'), []);
     assert.deepEqual(driver.ack(20, '2.0'), [
-      ...served.slice(0, 2),
+      ...establishedOutputs.slice(0, 2),
       ...['20', '40'].map((it) => `send ${it}: UPTODATE`),
     ]);
   });
 
   it('without counting an ACK from a closed link', () => {
-    const driver = discovered({ participants: 5 });
-    driver.learner(30, 3, 1);
+    const driver = startSynchronizingLeader({ participants: 5 });
+    driver.connectLearner(30, 3, 1);
     driver.ackEpoch(20, 1, '1.6');
     driver.ackEpoch(30, 1, '1.6');
     driver.durable();
@@ -95,27 +95,27 @@ describe('the history is established', () => {
   });
 
   it('without counting the ACK of another epoch or of a proposal', () => {
-    const driver = discovered();
+    const driver = startSynchronizingLeader();
     driver.ackEpoch(20, 1, '1.4');
     driver.durable();
     assert.deepEqual(driver.ack(20, '1.0'), []);
     assert.deepEqual(driver.ack(20, '1.6'), []);
-    assert.deepEqual(driver.ack(20, '2.0'), served);
+    assert.deepEqual(driver.ack(20, '2.0'), establishedOutputs);
   });
 
   it('and confirms an adopted snapshot, even if nothing new is committed', () => {
     const driver = new PeerDriver({ base: '1.6', confirmed: '1.2', currentEpoch: 1 });
-    driver.established();
+    driver.establish();
     assert.equal(driver.peer.history.confirmed, parseZxid('1.6'));
   });
 
   it('within initLimit, or the leader gives up', () => {
-    const driver = discovered();
+    const driver = startSynchronizingLeader();
     driver.ackEpoch(20, 1, '1.6');
     driver.durable();
     driver.wait(2000);
     const text = 'LOOKING votes for 1 at 1.6 of epoch 2, round 2';
-    assert.deepEqual(driver.after(0), [
+    assert.deepEqual(driver.advance(0), [
       'close 20: no quorum of learners within initLimit during synchronization',
       'role: looking',
       `notify 2: ${text}`,
@@ -133,9 +133,9 @@ describe('the history is established', () => {
 
 describe('a learner that joins late', () => {
   /** Established with peer 2; 2.1 is committed, 2.2 is not. */
-  function serving(options: DriverOptions = {}): PeerDriver {
+  function startLeader(options: DriverOptions = {}): PeerDriver {
     const driver = new PeerDriver({ log: '1.1-2', ...options });
-    driver.established();
+    driver.establish();
     driver.propose('2.1');
     driver.durable();
     driver.ack(20, '2.1');
@@ -144,8 +144,8 @@ describe('a learner that joins late', () => {
   }
 
   it('gets outstanding proposals without COMMIT, and UPTODATE after its ACK', () => {
-    const driver = serving();
-    assert.deepEqual(driver.learner(30, 3, 1), ['send 30: LEADERINFO epoch 2']);
+    const driver = startLeader();
+    assert.deepEqual(driver.connectLearner(30, 3, 1), ['send 30: LEADERINFO epoch 2']);
     assert.deepEqual(driver.ackEpoch(30, 1, '1.2'), [
       'send 30: DIFF 2.1',
       'send 30: PROPOSAL 2.1',
@@ -157,8 +157,8 @@ describe('a learner that joins late', () => {
   });
 
   it('gets an INFORM instead of outstanding proposals if it is an observer', () => {
-    const driver = serving({ observers: 1 });
-    driver.learner(40, 4, 1, true);
+    const driver = startLeader({ observers: 1 });
+    driver.connectLearner(40, 4, 1, true);
     assert.deepEqual(driver.ackEpoch(40, 1, '2.1'), [
       'send 40: DIFF 2.1',
       'send 40: NEWLEADER epoch 2',
@@ -172,8 +172,8 @@ describe('a learner that joins late', () => {
   });
 
   it('is truncated to the committed zxid and gets the rest again', () => {
-    const driver = serving();
-    driver.learner(21, 2, 2);
+    const driver = startLeader();
+    driver.connectLearner(21, 2, 2);
     assert.deepEqual(driver.ackEpoch(21, -1, '2.2'), [
       'send 21: TRUNC 2.1',
       'send 21: PROPOSAL 2.2',
@@ -182,8 +182,8 @@ describe('a learner that joins late', () => {
   });
 
   it('gets proposals and commits after NEWLEADER while it synchronizes', () => {
-    const driver = serving();
-    driver.learner(30, 3, 1);
+    const driver = startLeader();
+    driver.connectLearner(30, 3, 1);
     driver.ackEpoch(30, 1, '2.1');
     assert.deepEqual(driver.propose('2.3'), [
       'send 20: PROPOSAL 2.3',
@@ -199,8 +199,8 @@ describe('a learner that joins late', () => {
   });
 
   it('has all its ACKs counted once it acknowledges NEWLEADER (ZOOKEEPER-4685)', () => {
-    const driver = serving();
-    driver.learner(30, 3, 1);
+    const driver = startLeader();
+    driver.connectLearner(30, 3, 1);
     driver.ackEpoch(30, 1, '2.1');
     driver.durable();
     assert.deepEqual(driver.ack(30, '2.2'), [], 'it has not joined the epoch yet');
@@ -213,19 +213,19 @@ describe('a learner that joins late', () => {
   });
 
   it('has its ACK timeout start only when it acknowledges NEWLEADER', () => {
-    const driver = serving();
+    const driver = startLeader();
     driver.durable();
     driver.ack(20, '2.2');
-    driver.learner(30, 3, 1);
+    driver.connectLearner(30, 3, 1);
     driver.ackEpoch(30, 1, '2.1');
     driver.propose('2.3');
     driver.ack(20, '2.3');
     // Writing a large snapshot takes 1500 ms: more than syncLimit (1000), less than initLimit.
     for (let ms = 0; ms < 1500; ms += 100) {
-      driver.after(100);
+      driver.advance(100);
       driver.message(20, { type: 'ping', zxid: 0, sessions: [] });
     }
     driver.ack(30, '2.0');
-    assert.deepEqual(driver.after(100), ['send 20: PING 2.3', 'send 30: PING 2.3']);
+    assert.deepEqual(driver.advance(100), ['send 20: PING 2.3', 'send 30: PING 2.3']);
   });
 });

@@ -7,20 +7,20 @@ import { type DriverOptions, LearnerDriver, PeerDriver } from '../../../helpers/
 
 const REASON = 'leadership transfer: shutdown';
 
-function established(options: DriverOptions = {}): PeerDriver {
+function startLeader(options: DriverOptions = {}): PeerDriver {
   const driver = new PeerDriver({ log: '1.1-6', ...options });
-  driver.established();
+  driver.establish();
   return driver;
 }
 
-function transfer(driver: PeerDriver, forMs = 5000): string[] {
-  return driver.step({ type: 'handOver', reason: 'shutdown', untilMs: driver.nowMs + forMs });
+function transfer(driver: PeerDriver, durationMs = 5000): string[] {
+  return driver.step({ type: 'handOver', reason: 'shutdown', untilMs: driver.nowMs + durationMs });
 }
 
-const LAST = 'no more proposals';
+const LAST_PROPOSAL = 'no more proposals';
 
 /** The outputs of entering LOOKING without being a candidate. */
-const startsElection = (...links: number[]): string[] => [
+const electionOutputs = (...links: number[]): string[] => [
   ...links.map((link) => `close ${link}: ${REASON}`),
   'role: looking',
   'notify 2: LOOKING votes for nobody, round 2',
@@ -29,57 +29,57 @@ const startsElection = (...links: number[]): string[] => [
 
 describe('a leadership transfer by election', () => {
   it('starts immediately if a follower has everything', () => {
-    assert.deepEqual(transfer(established()), [LAST, ...startsElection(20)]);
+    assert.deepEqual(transfer(startLeader()), [LAST_PROPOSAL, ...electionOutputs(20)]);
   });
 
   it('waits until all proposals are committed and a follower has them', () => {
-    const driver = established();
+    const driver = startLeader();
     driver.propose('2.1');
-    assert.deepEqual(transfer(driver), [LAST]);
+    assert.deepEqual(transfer(driver), [LAST_PROPOSAL]);
     driver.durable();
     assert.deepEqual(driver.ack(20, '2.1'), [
       'send 20: COMMIT 2.1',
       'apply 2.1',
-      ...startsElection(20),
+      ...electionOutputs(20),
     ]);
   });
 
   it("also completes if the leader's own write finishes last", () => {
-    const driver = established();
+    const driver = startLeader();
     driver.propose('2.1');
     transfer(driver);
     driver.ack(20, '2.1');
-    const outputs = [...driver.durable(), ...driver.after(100)];
-    assert.deepEqual(outputs.slice(-3), startsElection());
+    const outputs = [...driver.durable(), ...driver.advance(100)];
+    assert.deepEqual(outputs.slice(-3), electionOutputs());
     assert.ok(outputs.includes('apply 2.1'));
   });
 
   it('waits for a follower that lacks the last transaction', () => {
-    const driver = established();
-    driver.joined(30, 3, driver.peer.history.last);
+    const driver = startLeader();
+    driver.joinLearner(30, 3, driver.peer.history.last);
     driver.propose('2.1');
     driver.durable();
     driver.ack(20, '2.1');
     driver.step({ type: 'linkDown', link: 20, reason: 'reset' });
-    assert.deepEqual(transfer(driver), [LAST]);
-    assert.deepEqual(driver.ack(30, '2.1'), startsElection(30));
+    assert.deepEqual(transfer(driver), [LAST_PROPOSAL]);
+    assert.deepEqual(driver.ack(30, '2.1'), electionOutputs(30));
   });
 
   it('does not count an observer', () => {
-    const driver = established({ observers: 1 });
-    driver.joined(40, 4, driver.peer.history.last, true);
+    const driver = startLeader({ observers: 1 });
+    driver.joinLearner(40, 4, driver.peer.history.last, true);
     driver.step({ type: 'linkDown', link: 20, reason: 'reset' });
-    assert.deepEqual(transfer(driver), [LAST]);
+    assert.deepEqual(transfer(driver), [LAST_PROPOSAL]);
   });
 
   it('starts after one second in any case', () => {
-    const driver = established();
+    const driver = startLeader();
     driver.propose('2.1');
     transfer(driver);
     assert.ok(driver.peer.deadlineMs <= driver.nowMs + 1000);
-    driver.after(999);
+    driver.advance(999);
     assert.equal(driver.peer.isServing, true);
-    assert.equal(driver.after(1).at(-3), 'role: looking');
+    assert.equal(driver.advance(1).at(-3), 'role: looking');
   });
 });
 
@@ -87,9 +87,9 @@ describe('a leadership transfer to a successor', () => {
   const SUPPORTS_TRANSFER: Trailer = { followsSuccessor: true };
 
   /** A leader that has sent SUCCESSOR to peer 2 on link 20. */
-  function announced(): PeerDriver {
+  function announceSuccessor(): PeerDriver {
     const driver = new PeerDriver({ log: '1.1-6' });
-    driver.established(SUPPORTS_TRANSFER);
+    driver.establish(SUPPORTS_TRANSFER);
     assert.deepEqual(transfer(driver), [
       'append #3: promise 3 (known committed: 1.6)',
       'send 20: SUCCESSOR 2 in epoch 3',
@@ -97,16 +97,16 @@ describe('a leadership transfer to a successor', () => {
     return driver;
   }
 
-  const dialed = (driver: PeerDriver): string[] =>
+  const completeDial = (driver: PeerDriver): string[] =>
     driver.step({ type: 'linkUp', attempt: 1, link: 6 });
 
   it('completes when a quorum has promised the epoch and everything is committed', () => {
-    const driver = announced();
+    const driver = announceSuccessor();
     driver.propose('2.1');
     assert.deepEqual(driver.durable(3), ['dial 2, attempt 1']);
-    dialed(driver);
+    completeDial(driver);
     assert.deepEqual(driver.ack(20, '2.0'), [], 'that was the ACK of UPTODATE');
-    assert.deepEqual(driver.ack(20, '3.0'), [LAST]);
+    assert.deepEqual(driver.ack(20, '3.0'), [LAST_PROPOSAL]);
     driver.durable();
     assert.deepEqual(driver.ack(20, '2.1'), [
       'send 20: COMMIT 2.1',
@@ -118,17 +118,17 @@ describe('a leadership transfer to a successor', () => {
   });
 
   it("waits for the leader's own durable promise and its link to the successor", () => {
-    const driver = announced();
+    const driver = announceSuccessor();
     assert.deepEqual(driver.ack(20, '3.0'), []);
     assert.deepEqual(driver.durable(3), ['dial 2, attempt 1']);
-    assert.deepEqual(dialed(driver).slice(1), [LAST, 'send 20: SUCCEED 1.6', 'role: looking']);
+    assert.deepEqual(completeDial(driver).slice(1), [LAST_PROPOSAL, 'send 20: SUCCEED 1.6', 'role: looking']);
     // The link lets this peer detect a hung successor quickly.
-    for (let i = 0; i < 21; i += 1) driver.after(50);
+    for (let i = 0; i < 21; i += 1) driver.advance(50);
     assert.equal(driver.peer.state, PeerState.looking);
   });
 
   it('completes even if dialing the successor fails, because it may just be late', () => {
-    const driver = announced();
+    const driver = announceSuccessor();
     driver.ack(20, '3.0');
     driver.durable(3);
     const outputs = driver.step({ type: 'dialFailed', attempt: 1, reason: 'refused' });
@@ -140,22 +140,22 @@ describe('a leadership transfer to a successor', () => {
   });
 
   it('drops proposals in its final phase', () => {
-    const driver = announced();
+    const driver = announceSuccessor();
     driver.propose('2.1');
     driver.durable(3);
-    dialed(driver);
+    completeDial(driver);
     driver.ack(20, '3.0');
     assert.deepEqual(driver.propose('2.2'), []);
   });
 
   it('falls back to an election if the promises do not arrive', () => {
-    const driver = announced();
+    const driver = announceSuccessor();
     driver.durable(3);
     driver.propose('2.1');
     assert.ok(driver.peer.deadlineMs <= driver.nowMs + 250);
-    driver.after(249);
+    driver.advance(249);
     assert.equal(driver.peer.isServing, true);
-    assert.ok(driver.after(1).includes(LAST));
+    assert.ok(driver.advance(1).includes(LAST_PROPOSAL));
     driver.durable();
     assert.ok(driver.ack(20, '2.1').includes('notify 3: LOOKING votes for nobody, round 2'));
   });
@@ -163,48 +163,48 @@ describe('a leadership transfer to a successor', () => {
   it('does not count a promise that a follower made before it reconnected', () => {
     const driver = new PeerDriver({ log: '1.1-6', participants: 5 });
     driver.elect();
-    for (const sid of [2, 3, 4]) driver.learner(sid * 10, sid, 1, false, SUPPORTS_TRANSFER);
+    for (const sid of [2, 3, 4]) driver.connectLearner(sid * 10, sid, 1, false, SUPPORTS_TRANSFER);
     driver.durable();
     for (const link of [20, 30, 40]) driver.ackEpoch(link, 1, '1.6');
     driver.durable();
     for (const link of [20, 30, 40]) driver.ack(link, '2.0');
     transfer(driver);
     driver.durable(3);
-    dialed(driver);
+    completeDial(driver);
     for (const link of [20, 30]) driver.ack(link, '3.0');
     // Its disk was replaced: it is synchronized, and could promise the epoch to any other peer.
     driver.step({ type: 'linkDown', link: 30, reason: 'reset' });
-    driver.learner(31, 3, 0, false, { ...SUPPORTS_TRANSFER, hasVote: false });
+    driver.connectLearner(31, 3, 0, false, { ...SUPPORTS_TRANSFER, hasVote: false });
     driver.ackEpoch(31, -1, '0.0');
     driver.ack(31, '2.0');
     driver.propose('2.1');
     driver.durable();
     for (const link of [20, 40, 31]) driver.ack(link, '2.1');
-    assert.ok(driver.after(250).includes('notify 3: LOOKING votes for nobody, round 2'));
+    assert.ok(driver.advance(250).includes('notify 3: LOOKING votes for nobody, round 2'));
   });
 
   it('falls back to an election if the successor disconnects', () => {
-    const driver = announced();
-    driver.joined(30, 3, driver.peer.history.last);
+    const driver = announceSuccessor();
+    driver.joinLearner(30, 3, driver.peer.history.last);
     driver.durable(3);
     driver.step({ type: 'linkDown', link: 20, reason: 'reset' });
-    assert.ok(driver.after(250).includes('notify 2: LOOKING votes for nobody, round 2'));
+    assert.ok(driver.advance(250).includes('notify 2: LOOKING votes for nobody, round 2'));
   });
 });
 
 describe('a peer that has transferred leadership', () => {
   it('votes for others', () => {
-    const driver = established();
+    const driver = startLeader();
     transfer(driver);
-    const theirs = { leader: 3, zxid: driver.peer.history.last, peerEpoch: 2, electionEpoch: 2 };
-    driver.receiveVote(2, theirs);
-    driver.receiveVote(3, theirs);
+    const otherVote = { leader: 3, zxid: driver.peer.history.last, peerEpoch: 2, electionEpoch: 2 };
+    driver.receiveVote(2, otherVote);
+    driver.receiveVote(3, otherVote);
     assert.equal(driver.peer.state, PeerState.following);
     assert.equal(driver.peer.leaderSid, 3);
   });
 
   it('brings a restarted candidate into its round', () => {
-    const driver = established();
+    const driver = startLeader();
     transfer(driver);
     const zxid = driver.peer.history.last;
     // Peer 3 has restarted and lost its round, and peer 2 is offline.
@@ -218,12 +218,12 @@ describe('a peer that has transferred leadership', () => {
   });
 
   it('becomes a candidate again when a quorum repeatedly declines to lead', () => {
-    const driver = established();
+    const driver = startLeader();
     transfer(driver, 30_000);
-    const nobody = { ...NO_VOTE, electionEpoch: 2 };
-    assert.deepEqual(driver.receiveVote(3, nobody), []);
+    const declinedVote = { ...NO_VOTE, electionEpoch: 2 };
+    assert.deepEqual(driver.receiveVote(3, declinedVote), []);
     const text = 'LOOKING votes for 1 at 1.6 of epoch 2, round 3';
-    assert.deepEqual(driver.receiveVote(3, nobody), [
+    assert.deepEqual(driver.receiveVote(3, declinedVote), [
       'role: looking',
       `notify 2: ${text}`,
       `notify 3: ${text}`,
@@ -231,27 +231,27 @@ describe('a peer that has transferred leadership', () => {
   });
 
   it('keeps voting for a candidate even if others decline', () => {
-    const driver = established();
+    const driver = startLeader();
     transfer(driver, 30_000);
     const { last } = driver.peer.history;
     driver.receiveVote(2, { leader: 2, zxid: last, peerEpoch: 2, electionEpoch: 2 });
-    const nobody = { ...NO_VOTE, electionEpoch: 2 };
-    assert.deepEqual([driver.receiveVote(3, nobody), driver.receiveVote(3, nobody)], [[], []]);
+    const declinedVote = { ...NO_VOTE, electionEpoch: 2 };
+    assert.deepEqual([driver.receiveVote(3, declinedVote), driver.receiveVote(3, declinedVote)], [[], []]);
   });
 
   it('becomes a candidate again exactly at untilMs', () => {
-    const driver = established();
+    const driver = startLeader();
     transfer(driver, 5000);
     const untilMs = driver.nowMs + 5000;
     while (driver.nowMs < untilMs - 50) {
       assert.ok(driver.peer.deadlineMs <= untilMs);
-      const outputs = driver.after(50);
+      const outputs = driver.advance(50);
       assert.ok(
         outputs.every((output) => output.includes('votes for nobody')),
         `${outputs}`,
       );
     }
-    assert.deepEqual(driver.after(50), [
+    assert.deepEqual(driver.advance(50), [
       'role: looking',
       'notify 2: LOOKING votes for 1 at 1.6 of epoch 2, round 3',
       'notify 3: LOOKING votes for 1 at 1.6 of epoch 2, round 3',
@@ -267,20 +267,20 @@ describe('a transfer request is ignored', () => {
     driver.durable();
     assert.equal(driver.peer.isServing, true);
     assert.deepEqual(transfer(driver), []);
-    assert.deepEqual(driver.after(2000), []);
+    assert.deepEqual(driver.advance(2000), []);
     assert.equal(driver.peer.isServing, true);
   });
 
   it('by a follower', () => {
     const driver = new LearnerDriver({ log: '1.1-6' });
-    driver.serving(2);
+    driver.startServing(2);
     assert.deepEqual(transfer(driver), []);
     assert.equal(driver.peer.isServing, true);
   });
 
   it('by a leader that is not established yet', () => {
     const driver = new PeerDriver({ log: '1.1-6' });
-    driver.discovered();
+    driver.runDiscovery();
     assert.deepEqual(transfer(driver), []);
     assert.equal(driver.peer.state, PeerState.leading);
   });

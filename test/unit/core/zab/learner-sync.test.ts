@@ -12,29 +12,29 @@ import {
 import { parseZxid, zxidText } from '../../../helpers/zab/zab-text.ts';
 
 /** Peer 1 with 1.1-6, of which 1.4 is committed; it has promised epoch 2. */
-function promised(options: DriverOptions = {}): LearnerDriver {
+function startSynchronizing(options: DriverOptions = {}): LearnerDriver {
   const driver = new LearnerDriver({ log: '1.1-6', committed: '1.4', ...options });
-  driver.promised(2);
+  driver.promiseEpoch(2);
   return driver;
 }
 
 const upToDate = { type: 'upToDate' } as const;
-const acked = ['send 5: ACK 2.0'];
-const following = 'role: following, leader 2, epoch 2';
+const newLeaderAck = ['send 5: ACK 2.0'];
+const followingOutput = 'role: following, leader 2, epoch 2';
 
 describe('DIFF', () => {
   it('that is empty: logs the epoch, acknowledges NEWLEADER, then applies everything', () => {
-    const driver = promised();
+    const driver = startSynchronizing();
     assert.deepEqual(driver.receive(leaderMessage('DIFF 1.6')), []);
     assert.deepEqual(driver.receive(newLeader(2)), [
       'append #2: epoch 2 from 1.6 (known committed: 1.4)',
     ]);
-    assert.deepEqual(driver.durable(), acked);
-    assert.deepEqual(driver.receive(upToDate), ['send 5: ACK 2.0', 'apply 1.5-6', following]);
+    assert.deepEqual(driver.durable(), newLeaderAck);
+    assert.deepEqual(driver.receive(upToDate), ['send 5: ACK 2.0', 'apply 1.5-6', followingOutput]);
   });
 
   it('with entries: history and then epoch, in one append', () => {
-    const driver = promised();
+    const driver = startSynchronizing();
     for (const zxid of ['1.7', '1.8']) {
       if (zxid === '1.7') driver.receive(leaderMessage('DIFF 1.8'));
       assert.deepEqual(driver.receive(leaderMessage(`PROPOSAL ${zxid}`)), []);
@@ -43,19 +43,19 @@ describe('DIFF', () => {
     assert.deepEqual(driver.receive(newLeader(2)), [
       'append #2: 1.7-8, epoch 2 from 1.8 (known committed: 1.4)',
     ]);
-    assert.deepEqual(driver.durable(), acked);
-    assert.deepEqual(driver.receive(upToDate), ['send 5: ACK 2.0', 'apply 1.5-8', following]);
+    assert.deepEqual(driver.durable(), newLeaderAck);
+    assert.deepEqual(driver.receive(upToDate), ['send 5: ACK 2.0', 'apply 1.5-8', followingOutput]);
   });
 
   it('names the committed zxid, and nothing beyond it is applied', () => {
-    const driver = promised();
+    const driver = startSynchronizing();
     driver.receive(leaderMessage('DIFF 1.5'), newLeader(2));
     driver.durable();
-    assert.deepEqual(driver.receive(upToDate), ['send 5: ACK 2.0', 'apply 1.5', following]);
+    assert.deepEqual(driver.receive(upToDate), ['send 5: ACK 2.0', 'apply 1.5', followingOutput]);
   });
 
   it('with uncommitted proposals: each is logged after the epoch and acknowledged', () => {
-    const driver = promised();
+    const driver = startSynchronizing();
     driver.receive(
       leaderMessage('DIFF 1.6'),
       leaderMessage('PROPOSAL 1.7'),
@@ -66,9 +66,9 @@ describe('DIFF', () => {
       'append #2: 1.7, epoch 2 from 1.7 (known committed: 1.4)',
       'append #3: 1.8 (known committed: 1.4)',
     ]);
-    assert.deepEqual(driver.durable(2), acked);
+    assert.deepEqual(driver.durable(2), newLeaderAck);
     assert.deepEqual(driver.durable(3), ['send 5: ACK 1.8']);
-    assert.deepEqual(driver.receive(upToDate), ['send 5: ACK 2.0', 'apply 1.5-7', following]);
+    assert.deepEqual(driver.receive(upToDate), ['send 5: ACK 2.0', 'apply 1.5-7', followingOutput]);
   });
 
   it('from the same leader again logs no second epoch, but the ACK waits for the disk', () => {
@@ -79,11 +79,11 @@ describe('DIFF', () => {
     assert.deepEqual(driver.receive(leaderMessage('DIFF 1.6'), newLeader(2)), [
       'append #1: promise 2 (known committed: 0.0)',
     ]);
-    assert.deepEqual(driver.durable(), acked);
+    assert.deepEqual(driver.durable(), newLeaderAck);
   });
 
   it('for an observer: only NEWLEADER is acknowledged', () => {
-    const driver = promised({ sid: 4, observers: 1 });
+    const driver = startSynchronizing({ sid: 4, observers: 1 });
     driver.receive(
       leaderMessage('DIFF 1.6'),
       leaderMessage('PROPOSAL 1.7'),
@@ -91,7 +91,7 @@ describe('DIFF', () => {
       leaderMessage('PROPOSAL 1.8'),
     );
     driver.receive(newLeader(2));
-    assert.deepEqual([...driver.durable(2), ...driver.durable(3)], acked);
+    assert.deepEqual([...driver.durable(2), ...driver.durable(3)], newLeaderAck);
     const role = 'role: observing, leader 2, epoch 2';
     assert.deepEqual(driver.receive(upToDate), ['send 5: ACK 2.0', 'apply 1.5-7', role]);
   });
@@ -99,7 +99,7 @@ describe('DIFF', () => {
 
 describe('TRUNC', () => {
   it('logs the truncation, the history and the epoch in one append', () => {
-    const driver = promised();
+    const driver = startSynchronizing();
     driver.receive(
       leaderMessage('TRUNC 1.5'),
       leaderMessage('PROPOSAL 2.1'),
@@ -108,19 +108,19 @@ describe('TRUNC', () => {
     assert.deepEqual(driver.receive(newLeader(2)), [
       'append #2: truncate to 1.5, 2.1, epoch 2 from 2.1 (known committed: 1.4)',
     ]);
-    assert.deepEqual(driver.durable(), acked);
-    assert.deepEqual(driver.receive(upToDate), ['send 5: ACK 2.0', 'apply 1.5 2.1', following]);
+    assert.deepEqual(driver.durable(), newLeaderAck);
+    assert.deepEqual(driver.receive(upToDate), ['send 5: ACK 2.0', 'apply 1.5 2.1', followingOutput]);
   });
 
   it('changes nothing before NEWLEADER', () => {
-    const driver = promised();
+    const driver = startSynchronizing();
     driver.receive(leaderMessage('TRUNC 1.5'), leaderMessage('PROPOSAL 2.1'));
     const closed = driver.step({ type: 'linkDown', link: 5, reason: 'reset' });
     assert.equal(closed[1], 'notify 2: LOOKING votes for 1 at 1.6 of epoch 1, round 2');
   });
 
   it('to the last zxid truncates nothing', () => {
-    const driver = promised();
+    const driver = startSynchronizing();
     driver.receive(leaderMessage('TRUNC 1.6'));
     assert.deepEqual(driver.receive(newLeader(2)), [
       'append #2: epoch 2 from 1.6 (known committed: 1.4)',
@@ -128,13 +128,13 @@ describe('TRUNC', () => {
   });
 
   it('below the committed zxid halts the peer', () => {
-    assert.deepEqual(promised().receive(leaderMessage('TRUNC 1.3')), [
+    assert.deepEqual(startSynchronizing().receive(leaderMessage('TRUNC 1.3')), [
       'HALT lostWrites: this server holds acknowledged writes that its ensemble has lost',
     ]);
   });
 
   it('to (epoch, 0) keeps the initial history of that epoch', () => {
-    const driver = promised({ log: '1.1-6 2.1-2', acceptedEpoch: 1, currentEpoch: 1 });
+    const driver = startSynchronizing({ log: '1.1-6 2.1-2', acceptedEpoch: 1, currentEpoch: 1 });
     driver.receive(leaderMessage('TRUNC 2.0'));
     assert.deepEqual(driver.receive(newLeader(2)), [
       'append #2: truncate to 1.6, epoch 2 from 1.6 (known committed: 1.4)',
@@ -149,7 +149,7 @@ describe('TRUNC', () => {
         currentEpoch: 4,
         ancestry: [{ epoch: 4, base: parseZxid('1.6') }],
       });
-      driver.promised(5);
+      driver.promiseEpoch(5);
       const [closed = '', ...rest] = driver.receive(leaderMessage(`TRUNC ${zxid}`));
       assert.match(closed, /^close 5: TRUNC to 0x[0-9a-f]+, which is not in this log$/);
       assert.deepEqual(rest, []);
@@ -168,11 +168,11 @@ describe('a difference that does not apply', () => {
   };
 
   it('makes the learner request a snapshot on a new link, without a promise', () => {
-    const driver = promised(unconfirmed);
+    const driver = startSynchronizing(unconfirmed);
     assert.deepEqual(driver.receive(leaderMessage('TRUNC 1.4')), [
       'close 5: TRUNC to 0x100000004, which is not in this log',
     ]);
-    assert.deepEqual(driver.after(100), ['dial 2, attempt 2']);
+    assert.deepEqual(driver.advance(100), ['dial 2, attempt 2']);
     assert.deepEqual(driver.connect(2), ['send 5: FOLLOWERINFO sid 1, accepted epoch 2']);
     assert.deepEqual(driver.receive(leaderInfo(2)), [
       'send 5: ACKEPOCH current epoch -1, last none',
@@ -184,7 +184,7 @@ describe('a difference that does not apply', () => {
 
   it('includes a DIFF that lacks the transaction that it names', () => {
     for (const entries of [[], ['1.7'], ['2.1']]) {
-      const driver = promised();
+      const driver = startSynchronizing();
       driver.receive(
         leaderMessage('DIFF 1.8'),
         ...entries.map((zxid) => leaderMessage(`PROPOSAL ${zxid}`)),
@@ -193,51 +193,51 @@ describe('a difference that does not apply', () => {
       assert.deepEqual(driver.receive(newLeader(2)), [
         `close 5: DIFF to 0x100000008 leaves this history at ${formatZxid(parseZxid(last))}`,
       ]);
-      assert.deepEqual(driver.after(100), ['dial 2, attempt 2']);
+      assert.deepEqual(driver.advance(100), ['dial 2, attempt 2']);
       driver.connect(2);
-      const asked = driver.receive(leaderInfo(2));
-      assert.deepEqual(asked, ['send 5: ACKEPOCH current epoch -1, last none']);
+      const outputs = driver.receive(leaderInfo(2));
+      assert.deepEqual(outputs, ['send 5: ACKEPOCH current epoch -1, last none']);
     }
   });
 
   it('does not include a DIFF that names the start of an epoch', () => {
-    const driver = promised();
+    const driver = startSynchronizing();
     assert.deepEqual(driver.receive(leaderMessage('DIFF 2.0'), newLeader(2)), [
       'append #2: epoch 2 from 1.6 (known committed: 1.4)',
     ]);
   });
 
   it('does not include a DIFF that names a zxid in the local snapshot', () => {
-    const driver = promised({ log: '1.5-6', base: '1.4', committed: '1.4' });
+    const driver = startSynchronizing({ log: '1.5-6', base: '1.4', committed: '1.4' });
     assert.deepEqual(driver.receive(leaderMessage('DIFF 1.3'), newLeader(2)), [
       'append #2: epoch 2 from 1.6 (known committed: 1.4)',
     ]);
   });
 
   it('does not change the history that a new promise reports', () => {
-    const driver = promised(unconfirmed);
+    const driver = startSynchronizing(unconfirmed);
     driver.receive(leaderMessage('TRUNC 1.4'));
     driver.step({ type: 'resign', reason: 'test' });
     driver.follow();
-    driver.after(100);
+    driver.advance(100);
     driver.connect(2);
     driver.receive(leaderInfo(3));
     assert.deepEqual(driver.durable(), ['send 5: ACKEPOCH current epoch 1, last 1.6']);
   });
 
   it('includes a PROPOSAL that leaves a gap', () => {
-    const driver = promised();
+    const driver = startSynchronizing();
     driver.receive(leaderMessage('DIFF 1.9'));
     assert.deepEqual(driver.receive(leaderMessage('PROPOSAL 1.8')), [
       'close 5: PROPOSAL 0x100000008 does not follow 0x100000006',
     ]);
-    assert.deepEqual(driver.after(100), ['dial 2, attempt 2']);
+    assert.deepEqual(driver.advance(100), ['dial 2, attempt 2']);
   });
 
   it('includes a DIFF after a snapshot was requested', () => {
-    const driver = promised(unconfirmed);
+    const driver = startSynchronizing(unconfirmed);
     driver.receive(leaderMessage('TRUNC 1.4'));
-    driver.after(100);
+    driver.advance(100);
     driver.connect(2);
     driver.receive(leaderInfo(2));
     assert.equal(
@@ -247,10 +247,10 @@ describe('a difference that does not apply', () => {
   });
 
   it('is retried for at most five attempts', () => {
-    const driver = promised(unconfirmed);
+    const driver = startSynchronizing(unconfirmed);
     for (let attempt = 2; attempt <= 5; attempt += 1) {
       driver.receive(leaderMessage('TRUNC 1.4'));
-      assert.deepEqual(driver.after(100), [`dial 2, attempt ${attempt}`]);
+      assert.deepEqual(driver.advance(100), [`dial 2, attempt ${attempt}`]);
       driver.connect(attempt);
       driver.receive(leaderInfo(2));
     }
@@ -260,7 +260,7 @@ describe('a difference that does not apply', () => {
 
 describe('SNAP', () => {
   /** SNAP 2.3, then 2.4 committed and 2.5 not. */
-  function received(driver: LearnerDriver): string[] {
+  function receiveSnapshot(driver: LearnerDriver): string[] {
     driver.receive(
       leaderMessage('SNAP 2.3'),
       leaderMessage('PROPOSAL 2.4'),
@@ -271,23 +271,23 @@ describe('SNAP', () => {
   }
 
   it('is written with the commits that follow it, logged with the epoch, then acknowledged', () => {
-    const driver = promised();
-    assert.deepEqual(received(driver), ['install #2: 2.3 [tree 2.3] + [2.4] as snapshot 2.4']);
-    const logged = driver.step({ type: 'snapshotInstalled', token: 2 });
-    assert.deepEqual(logged, [
+    const driver = startSynchronizing();
+    assert.deepEqual(receiveSnapshot(driver), ['install #2: 2.3 [tree 2.3] + [2.4] as snapshot 2.4']);
+    const outputs = driver.step({ type: 'snapshotInstalled', token: 2 });
+    assert.deepEqual(outputs, [
       'adopt #2: snapshot 2.4',
       'append #3: reset to snapshot 2.4, epoch 2 from 2.4 (known committed: 1.4)',
       'append #4: 2.5 (known committed: 1.4)',
     ]);
-    assert.deepEqual(driver.durable(3), acked);
+    assert.deepEqual(driver.durable(3), newLeaderAck);
     assert.deepEqual(driver.durable(4), ['send 5: ACK 2.5']);
-    assert.deepEqual(driver.receive(upToDate), ['send 5: ACK 2.0', following]);
+    assert.deepEqual(driver.receive(upToDate), ['send 5: ACK 2.0', followingOutput]);
     assert.equal(zxidText(driver.peer.history.confirmed), '2.4');
   });
 
   it('confirms nothing before UPTODATE, because the leader may fail', () => {
-    const driver = promised();
-    received(driver);
+    const driver = startSynchronizing();
+    receiveSnapshot(driver);
     driver.step({ type: 'snapshotInstalled', token: 2 });
     driver.durable(3);
     const { committed, confirmed } = driver.peer.history;
@@ -295,7 +295,7 @@ describe('SNAP', () => {
   });
 
   it('may be followed by transactions that it already contains', () => {
-    const driver = promised();
+    const driver = startSynchronizing();
     driver.receive(
       leaderMessage('SNAP 2.3'),
       leaderMessage('PROPOSAL 2.3'),
@@ -308,8 +308,8 @@ describe('SNAP', () => {
   });
 
   it('accepts proposals and commits while it is written', () => {
-    const driver = promised();
-    received(driver);
+    const driver = startSynchronizing();
+    receiveSnapshot(driver);
     assert.deepEqual(
       driver.receive(leaderMessage('COMMIT 2.5')),
       [],
@@ -324,21 +324,21 @@ describe('SNAP', () => {
     ]);
     assert.deepEqual(
       [...driver.durable(3), ...driver.durable(4), ...driver.durable(5)],
-      [...acked, 'send 5: ACK 2.5', 'send 5: ACK 2.6'],
+      [...newLeaderAck, 'send 5: ACK 2.5', 'send 5: ACK 2.6'],
     );
-    assert.deepEqual(driver.receive(upToDate), ['send 5: ACK 2.0', 'apply 2.5', following]);
+    assert.deepEqual(driver.receive(upToDate), ['send 5: ACK 2.0', 'apply 2.5', followingOutput]);
   });
 
   it('is discarded if the link closes before it is written', () => {
-    const driver = promised();
-    received(driver);
+    const driver = startSynchronizing();
+    receiveSnapshot(driver);
     driver.step({ type: 'linkDown', link: 5, reason: 'reset' });
     assert.deepEqual(driver.step({ type: 'snapshotInstalled', token: 2 }), []);
     assert.equal(zxidText(driver.peer.history.last), '1.6');
   });
 
   it('that lacks locally committed transactions halts the peer', () => {
-    const driver = promised();
+    const driver = startSynchronizing();
     driver.receive(
       leaderMessage('SNAP 1.2'),
       leaderMessage('PROPOSAL 1.3'),
@@ -352,32 +352,32 @@ describe('SNAP', () => {
 
 describe('between NEWLEADER and UPTODATE', () => {
   /** NEWLEADER has arrived; nothing is durable yet. */
-  function logging(): LearnerDriver {
-    const driver = promised();
+  function receiveNewLeader(): LearnerDriver {
+    const driver = startSynchronizing();
     driver.receive(leaderMessage('DIFF 1.6'), newLeader(2));
     return driver;
   }
 
   it('a proposal is logged, and acknowledged after NEWLEADER (ZOOKEEPER-4685)', () => {
-    const driver = logging();
+    const driver = receiveNewLeader();
     assert.deepEqual(driver.receive(leaderMessage('PROPOSAL 2.1')), [
       'append #3: 2.1 (known committed: 1.4)',
     ]);
-    assert.deepEqual(driver.durable(2), acked);
+    assert.deepEqual(driver.durable(2), newLeaderAck);
     assert.deepEqual(driver.durable(3), ['send 5: ACK 2.1']);
   });
 
   it('a COMMIT is kept until UPTODATE (ZOOKEEPER-4394)', () => {
-    const driver = logging();
+    const driver = receiveNewLeader();
     driver.receive(leaderMessage('PROPOSAL 2.1'));
     assert.deepEqual(driver.receive(leaderMessage('COMMIT 2.1')), []);
     driver.durable(2);
     assert.deepEqual(driver.durable(3), ['send 5: ACK 2.1']);
-    assert.deepEqual(driver.receive(upToDate), ['send 5: ACK 2.0', 'apply 1.5-6 2.1', following]);
+    assert.deepEqual(driver.receive(upToDate), ['send 5: ACK 2.0', 'apply 1.5-6 2.1', followingOutput]);
   });
 
   it('no clients are served', () => {
-    const driver = logging();
+    const driver = receiveNewLeader();
     assert.equal(driver.peer.isServing, false);
     driver.durable();
     assert.equal(driver.peer.isServing, false);
@@ -386,24 +386,24 @@ describe('between NEWLEADER and UPTODATE', () => {
   });
 
   it('a COMMIT of a zxid that was not proposed closes the link', () => {
-    const driver = logging();
+    const driver = receiveNewLeader();
     const reason = 'COMMIT of 0x200000001, which was not proposed';
     assert.equal(driver.receive(leaderMessage('COMMIT 2.1'))[0], `close 5: ${reason}`);
   });
 
   it('UPTODATE before the ACK of NEWLEADER closes the link', () => {
     const reason = 'UPTODATE before the ACK of NEWLEADER';
-    assert.equal(logging().receive(upToDate)[0], `close 5: ${reason}`);
+    assert.equal(receiveNewLeader().receive(upToDate)[0], `close 5: ${reason}`);
   });
 
   it('a second NEWLEADER closes the link (ZOOKEEPER-1324)', () => {
-    const driver = logging();
+    const driver = receiveNewLeader();
     const reason = 'unexpected NEWLEADER of epoch 2';
     assert.equal(driver.receive(newLeader(2))[0], `close 5: ${reason}`);
   });
 
   it('a ping is answered once NEWLEADER is acknowledged', () => {
-    const driver = logging();
+    const driver = receiveNewLeader();
     const ping = { type: 'ping', zxid: parseZxid('1.6'), sessions: [] } as const;
     assert.deepEqual(driver.receive(ping), []);
     driver.durable();
@@ -411,13 +411,13 @@ describe('between NEWLEADER and UPTODATE', () => {
   });
 
   it('requests are not forwarded', () => {
-    const driver = logging();
+    const driver = receiveNewLeader();
     driver.durable();
     assert.deepEqual(driver.step({ type: 'toLeader', message: { type: 'sync' } }), []);
   });
 
   it('a write that completes after the link has closed is not acknowledged', () => {
-    const driver = logging();
+    const driver = receiveNewLeader();
     driver.step({ type: 'linkDown', link: 5, reason: 'reset' });
     assert.deepEqual(driver.durable(2), []);
   });
@@ -425,18 +425,18 @@ describe('between NEWLEADER and UPTODATE', () => {
 
 describe('NEWLEADER', () => {
   it('with a different epoch than LEADERINFO closes the link', () => {
-    const driver = promised();
+    const driver = startSynchronizing();
     driver.receive(leaderMessage('DIFF 1.6'));
     assert.equal(driver.receive(newLeader(3))[0], 'close 5: unexpected NEWLEADER of epoch 3');
   });
 
   it('without DIFF, TRUNC or SNAP closes the link', () => {
     const reason = 'NEWLEADER before DIFF, TRUNC or SNAP';
-    assert.equal(promised().receive(newLeader(2))[0], `close 5: ${reason}`);
+    assert.equal(startSynchronizing().receive(newLeader(2))[0], `close 5: ${reason}`);
   });
 
   it('is not awaited after a second DIFF, which closes the link', () => {
-    const driver = promised();
+    const driver = startSynchronizing();
     driver.receive(leaderMessage('DIFF 1.6'));
     assert.equal(driver.receive(leaderMessage('DIFF 1.6'))[0], 'close 5: unexpected DIFF');
   });

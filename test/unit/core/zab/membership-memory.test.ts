@@ -3,10 +3,10 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { MembershipMemory } from '../../../../node/core/zab/membership-memory.ts';
 import { createQuorumVerifier } from '../../../../node/core/zab/quorum-verifier.ts';
-import { verifierOf, voterListIn, voterListOf } from '../../../../node/core/zab/voter-list.ts';
+import { parseVoterList, voterListFromConfig, voterListOf } from '../../../../node/core/zab/voter-list.ts';
 
-function memory(own: string, remembered: readonly string[], sid = 1) {
-  const verifier = verifierOf(own);
+function createMemory(own: string, remembered: readonly string[], sid = 1) {
+  const verifier = parseVoterList(own);
   assert.ok(verifier !== null);
   let token = 0;
   return new MembershipMemory(sid, verifier, remembered, () => {
@@ -29,36 +29,36 @@ describe('a list of voters as text', () => {
     const layout = { version: 0, participants, observers: [9], groups, weights };
     const list = voterListOf(createQuorumVerifier(layout));
     assert.equal(list, '1:2:3|5:6*2');
-    const rule = verifierOf(list);
-    assert.equal(rule?.containsQuorum(new Set([1, 2, 6])), true);
-    assert.equal(rule?.containsQuorum(new Set([1, 2, 5])), false);
+    const verifier = parseVoterList(list);
+    assert.equal(verifier?.containsQuorum(new Set([1, 2, 6])), true);
+    assert.equal(verifier?.containsQuorum(new Set([1, 2, 5])), false);
   });
 
   it('is extracted from a configuration, without observers and addresses', () => {
     const text = 'server.2=b:2888:3888:participant;0.0.0.0:2181\nserver.1=a:1:2:participant\n';
-    assert.equal(voterListIn(`${text}server.3=c:1:2:observer;2181\nversion=0`), '1:2');
-    assert.equal(voterListIn(`${text}group.1=1\ngroup.2=2\nweight.2=3\nversion=0`), '1|2*3');
-    assert.equal(voterListIn('version=0'), null);
+    assert.equal(voterListFromConfig(`${text}server.3=c:1:2:observer;2181\nversion=0`), '1:2');
+    assert.equal(voterListFromConfig(`${text}group.1=1\ngroup.2=2\nweight.2=3\nversion=0`), '1|2*3');
+    assert.equal(voterListFromConfig('version=0'), null);
   });
 
   it('is rejected if it is malformed', () => {
     for (const text of ['', '1:', ':1', 'a', '1:2\n3', '1,2', '1*'])
-      assert.equal(verifierOf(text), null);
+      assert.equal(parseVoterList(text), null);
   });
 });
 
 describe('a quorum while the lists change', () => {
   it("is a majority of the peer's own list and of each remembered list", () => {
-    const two = new Set([1, 2]);
-    assert.equal(memory('1:2:3', ['1:2:3']).isQuorum(two), true);
-    assert.equal(memory('1:2:3', ['1:2:3:4:5']).isQuorum(two), false);
-    assert.equal(memory('1:2:3', ['1:2:3:4:5']).isQuorum(new Set([1, 2, 5])), true);
+    const sids = new Set([1, 2]);
+    assert.equal(createMemory('1:2:3', ['1:2:3']).isQuorum(sids), true);
+    assert.equal(createMemory('1:2:3', ['1:2:3:4:5']).isQuorum(sids), false);
+    assert.equal(createMemory('1:2:3', ['1:2:3:4:5']).isQuorum(new Set([1, 2, 5])), true);
   });
 
   it('excludes peers that lack a majority of a list that they remember', () => {
-    const members = memory('1:2:3', ['1:2:3']);
-    const two = new Set([1, 2]);
-    assert.equal(members.isQuorum(two, new Map([[2, ['1:2:3:4:5']]])), false);
+    const members = createMemory('1:2:3', ['1:2:3']);
+    const sids = new Set([1, 2]);
+    assert.equal(members.isQuorum(sids, new Map([[2, ['1:2:3:4:5']]])), false);
     // 3 is excluded because 4 and 5 are missing, and then 2 because 3 is excluded.
     const chain = new Map([
       [2, ['2:3']],
@@ -68,25 +68,25 @@ describe('a quorum while the lists change', () => {
   });
 
   it('requires the new list on disk, and keeps the old one until the new one serves', () => {
-    const members = memory('1:2:3', ['1:2']);
-    const done: string[] = [];
-    members.joins('1:2:3', () => done.push('kept'));
-    assert.deepEqual([members.remembered, done], [['1:2', '1:2:3'], []]);
+    const members = createMemory('1:2:3', ['1:2']);
+    const completions: string[] = [];
+    members.joins('1:2:3', () => completions.push('kept'));
+    assert.deepEqual([members.remembered, completions], [['1:2', '1:2:3'], []]);
     members.kept(1);
-    assert.deepEqual(done, ['kept']);
+    assert.deepEqual(completions, ['kept']);
     members.serves('1:2:3');
     assert.deepEqual(members.remembered, ['1:2:3']);
   });
 
   it('waits for the list under the next leader too, if the first failed during the write', () => {
-    const members = memory('1:2:3', ['1:2']);
-    const done: string[] = [];
-    members.joins('1:2:3', () => done.push('first'));
+    const members = createMemory('1:2:3', ['1:2']);
+    const completions: string[] = [];
+    members.joins('1:2:3', () => completions.push('first'));
     members.leaveRole();
-    members.joins('1:2:3', () => done.push('next'));
-    assert.equal(done.length, 0);
+    members.joins('1:2:3', () => completions.push('next'));
+    assert.equal(completions.length, 0);
     members.kept(1);
-    assert.deepEqual(done, ['next']);
+    assert.deepEqual(completions, ['next']);
   });
 });
 
@@ -94,7 +94,7 @@ it("a learner reports its leader's lower version only if the voters are the same
   const layout = { participants: [1, 2, 3], observers: [], groups: new Map(), weights: new Map() };
   const verifier = createQuorumVerifier({ ...layout, version: 0x100000000 });
   const members = new MembershipMemory(1, verifier, [], () => 0);
-  members.noteConfig(2, 'server.1=a\nserver.2=b\nserver.3=c\nversion=5');
-  members.noteConfig(3, 'server.1=a\nserver.3=c\nversion=5');
+  members.recordConfig(2, 'server.1=a\nserver.2=b\nserver.3=c\nversion=5');
+  members.recordConfig(3, 'server.1=a\nserver.3=c\nversion=5');
   assert.deepEqual([members.versionFor(2), members.versionFor(3)], [5, 0x100000000]);
 });

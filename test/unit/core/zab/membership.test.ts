@@ -23,9 +23,9 @@ class Ensemble extends ZabCluster {
     super({ seed, participants: BOARDS, legacy: new Set([legacy]) });
     this.legacy = legacy;
     this.lists.push(voters);
-    this.giveAll(voters);
+    this.configureAll(voters);
     this.startAll();
-    this.untilServed();
+    this.runUntilCommitted();
   }
 
   get list(): readonly number[] {
@@ -39,15 +39,15 @@ class Ensemble extends ZabCluster {
     return super.fail(`${reason}; lists: ${this.lists.join(' | ')}; ${lists.join('; ')}`);
   }
 
-  giveAll(voters: readonly number[]): void {
+  configureAll(voters: readonly number[]): void {
     for (const node of this.nodes.values()) node.voters = voters;
   }
 
-  /** The file omits boards with a sid above `lastKnown`. */
-  restart(sid: number, voters: readonly number[], lastKnown = BOARDS): void {
+  /** The file omits boards with a sid above `highestListedSid`. */
+  restart(sid: number, voters: readonly number[], highestListedSid = BOARDS): void {
     this.crash(sid);
     this.node(sid).voters = voters;
-    this.node(sid).lastKnown = lastKnown;
+    this.node(sid).highestListedSid = highestListedSid;
     this.start(sid);
   }
 
@@ -56,16 +56,16 @@ class Ensemble extends ZabCluster {
     this.propose(`w${this.writes}`);
   }
 
-  /** Runs until a write is committed and every board in `among` has it. */
-  untilServed(among: readonly number[] = [...this.nodes.keys()], limitMs = 60_000): void {
+  /** Runs until a write is committed and every board in `expectedSids` has it. */
+  runUntilCommitted(expectedSids: readonly number[] = [...this.nodes.keys()], limitMs = 60_000): void {
     const before = this.agreed.length;
-    const isServed = (): boolean => {
+    const isCommitted = (): boolean => {
       if (this.agreed.length === before) this.write();
       const last = this.agreed.length;
-      return last > before && among.every((sid) => this.node(sid).tree.length === last);
+      return last > before && expectedSids.every((sid) => this.node(sid).tree.length === last);
     };
     const end = this.nowMs + limitMs;
-    while (!isServed()) {
+    while (!isCommitted()) {
       if (this.nowMs >= end) this.fail(`no write within ${limitMs} ms`);
       this.runFor(50);
     }
@@ -73,27 +73,27 @@ class Ensemble extends ZabCluster {
 
   /** Changes to this list with a rolling restart, as an operator or a playbook would. */
   change(voters: readonly number[], offline: readonly number[] = []): void {
-    const present = [...this.nodes.keys()].filter((sid) => !offline.includes(sid));
+    const onlineSids = [...this.nodes.keys()].filter((sid) => !offline.includes(sid));
     const before = this.list;
-    this.replaceLeader(voters, present);
+    this.replaceLeader(voters, onlineSids);
     const isNew = (sid: number): boolean => voters.includes(sid) && !before.includes(sid);
     const leader = this.leaderNode()?.sid;
     const rank = (sid: number): number => (isNew(sid) ? 0 : sid === leader ? 2 : 1);
     this.lists.push(voters);
-    for (const sid of present.sort((a, b) => rank(a) - rank(b))) {
+    for (const sid of onlineSids.sort((a, b) => rank(a) - rank(b))) {
       this.restart(sid, voters);
-      this.untilServed(present);
+      this.runUntilCommitted(onlineSids);
     }
   }
 
   /** Replaces a leader that is about to lose its vote, which an earlier version could not find. */
-  private replaceLeader(voters: readonly number[], present: readonly number[]): void {
+  private replaceLeader(voters: readonly number[], onlineSids: readonly number[]): void {
     const leader = this.leaderNode()?.sid;
     if (leader === undefined || voters.includes(leader)) return;
     this.crash(leader);
-    this.untilServed(without(present, leader));
+    this.runUntilCommitted(without(onlineSids, leader));
     this.start(leader);
-    this.untilServed(present);
+    this.runUntilCommitted(onlineSids);
   }
 }
 
@@ -102,10 +102,10 @@ function without(list: readonly number[], sid: number): number[] {
 }
 
 /** The list with one voter added or removed. */
-function neighbor({ prng }: Ensemble, list: readonly number[]): number[] {
+function randomAdjacentList({ prng }: Ensemble, list: readonly number[]): number[] {
   const others = [1, 2, 3, 4, 5].filter((sid) => !list.includes(sid));
-  const grows = others.length > 0 && (list.length <= 3 || prng.oneIn(2));
-  return grows ? [...list, prng.pick(others)].sort() : without(list, prng.pick([...list]));
+  const shouldGrow = others.length > 0 && (list.length <= 3 || prng.oneIn(2));
+  return shouldGrow ? [...list, prng.pick(others)].sort() : without(list, prng.pick([...list]));
 }
 
 /** Crashes, partitions and restarts boards with files of any age, while clients write. */
@@ -115,14 +115,14 @@ function injectFaults(ensemble: Ensemble): void {
   for (let step = 0; step < 25; step += 1) {
     ensemble.write();
     const sid = prng.pick(sids);
-    const what = prng.below(4);
-    if (what === 0) ensemble.crash(sid);
-    else if (what === 1) {
+    const faultKind = prng.below(4);
+    if (faultKind === 0) ensemble.crash(sid);
+    else if (faultKind === 1) {
       // Nothing protects the others from an earlier version with an outdated file.
       const list = sid === ensemble.legacy ? ensemble.list : prng.pick(lists);
       const last = Math.max(sid, ...list);
       ensemble.restart(sid, list, prng.oneIn(2) ? last : BOARDS);
-    } else if (what === 2) ensemble.partition(sid, prng.pick(without(sids, sid)));
+    } else if (faultKind === 2) ensemble.partition(sid, prng.pick(without(sids, sid)));
     else ensemble.heal();
     ensemble.runFor(prng.below(1500));
   }
@@ -132,20 +132,20 @@ function injectFaults(ensemble: Ensemble): void {
 function runScenario(ensemble: Ensemble): void {
   const { prng } = ensemble;
   for (let change = 1 + prng.below(4); change > 0; change -= 1) {
-    const voters = neighbor(ensemble, ensemble.list);
-    const spare = ensemble.list.filter((sid) => voters.includes(sid));
+    const voters = randomAdjacentList(ensemble, ensemble.list);
+    const commonVoters = ensemble.list.filter((sid) => voters.includes(sid));
     // An earlier version only joins the others if all of them are online.
-    const canSpare = ensemble.list.length > 3 && voters.length > 3 && ensemble.legacy === -1;
-    const offline = canSpare && prng.oneIn(2) ? [prng.pick(spare)] : [];
+    const canTakeOneOffline = ensemble.list.length > 3 && voters.length > 3 && ensemble.legacy === -1;
+    const offline = canTakeOneOffline && prng.oneIn(2) ? [prng.pick(commonVoters)] : [];
     for (const sid of offline) ensemble.crash(sid);
     ensemble.change(voters, offline);
     for (const sid of offline) ensemble.restart(sid, voters);
-    ensemble.untilServed();
+    ensemble.runUntilCommitted();
   }
   injectFaults(ensemble);
   ensemble.heal();
   for (const sid of ensemble.nodes.keys()) ensemble.restart(sid, ensemble.list);
-  ensemble.untilServed();
+  ensemble.runUntilCommitted();
 }
 
 describe('voter lists', () => {
@@ -164,9 +164,9 @@ describe('voter lists', () => {
     const ensemble = new Ensemble(1, [1, 2, 3, 4]);
     ensemble.crash(3);
     for (const sid of [1, 2, 4]) ensemble.restart(sid, [1, 3, 4]);
-    ensemble.untilServed([1, 4]);
+    ensemble.runUntilCommitted([1, 4]);
     ensemble.start(3);
-    ensemble.untilServed([1, 3, 4]);
+    ensemble.runUntilCommitted([1, 3, 4]);
   });
 
   test('two boards with the old list of three cannot outvote the other three of five', () => {
@@ -174,7 +174,7 @@ describe('voter lists', () => {
     ensemble.change([1, 2, 3, 4]);
     ensemble.change([1, 2, 3, 4, 5]);
     for (const sid of [1, 2]) ensemble.restart(sid, [1, 2, 3], 3);
-    ensemble.untilServed([3, 4, 5]);
+    ensemble.runUntilCommitted([3, 4, 5]);
     ensemble.runFor(1000);
     const before = ensemble.agreed.length;
     ensemble.runFor(20_000);
@@ -206,14 +206,14 @@ describe('voter lists', () => {
       const ensemble = new Ensemble(2, from);
       for (const sid of ensemble.nodes.keys()) ensemble.crash(sid);
       ensemble.lists.push(to);
-      ensemble.giveAll(to);
+      ensemble.configureAll(to);
       ensemble.startAll();
-      ensemble.untilServed();
+      ensemble.runUntilCommitted();
       // From now on the old list does not matter.
-      const gone = [1, 2, 3, 4, 5].filter((sid) => !to.some((voter) => voter === sid));
-      const lost = [...gone, to[0]];
-      for (const sid of lost) ensemble.crash(sid);
-      ensemble.untilServed([1, 2, 3, 4, 5].filter((sid) => !lost.includes(sid)));
+      const removedSids = [1, 2, 3, 4, 5].filter((sid) => !to.some((voter) => voter === sid));
+      const crashedSids = [...removedSids, to[0]];
+      for (const sid of crashedSids) ensemble.crash(sid);
+      ensemble.runUntilCommitted([1, 2, 3, 4, 5].filter((sid) => !crashedSids.includes(sid)));
     });
   }
 
@@ -222,7 +222,7 @@ describe('voter lists', () => {
     ensemble.restart(3, [3, 4, 5]);
     ensemble.runFor(10_000);
     ensemble.restart(3, [1, 2, 3]);
-    ensemble.untilServed();
+    ensemble.runUntilCommitted();
   });
 });
 
@@ -231,14 +231,14 @@ describe('a new voter with the highest sid does not block an election', () => {
     for (let seed = FIRST; seed < FIRST + SEEDS; seed += 1) {
       const ensemble = new Ensemble(seed, [1, 2]);
       ensemble.restart(3, [1, 2, 3]);
-      ensemble.untilServed();
+      ensemble.runUntilCommitted();
       ensemble.runFor(1000);
       // Server 1 receives the new voter's vote first.
       ensemble.partition(1, 2);
       ensemble.restart(1, [1, 2, 3]);
       ensemble.runFor(ensemble.prng.below(20_000));
       ensemble.heal();
-      ensemble.untilServed([1, 2, 3]);
+      ensemble.runUntilCommitted([1, 2, 3]);
     }
   });
 
@@ -248,12 +248,12 @@ describe('a new voter with the highest sid does not block an election', () => {
       const leader = ensemble.leaderNode()?.sid ?? 0;
       for (const sid of [4, ensemble.prng.pick(without([1, 2, 3], leader))]) {
         ensemble.restart(sid, [1, 2, 3, 4]);
-        ensemble.untilServed();
+        ensemble.runUntilCommitted();
       }
       ensemble.write();
       ensemble.runFor(ensemble.prng.pick([1, 3, 10, 1000]));
       ensemble.crash(leader);
-      ensemble.untilServed(without([1, 2, 3, 4], leader));
+      ensemble.runUntilCommitted(without([1, 2, 3, 4], leader));
     }
   });
 });

@@ -39,12 +39,12 @@ function subsets(sids: readonly number[]): Set<number>[] {
 
 /** Follows the definition literally, with fractions instead of doubled integers. */
 function oracle(groups: number[][], weights: Record<number, number>, set: Set<number>): boolean {
-  const weigh = (sids: number[]): number => sids.reduce((sum, sid) => sum + (weights[sid] ?? 1), 0);
-  const counting = groups.filter((group) => weigh(group) > 0);
-  const won = counting.filter((group) => {
-    return weigh(group.filter((sid) => set.has(sid))) / weigh(group) > 0.5;
+  const totalWeight = (sids: number[]): number => sids.reduce((sum, sid) => sum + (weights[sid] ?? 1), 0);
+  const weightedGroups = groups.filter((group) => totalWeight(group) > 0);
+  const majorityGroups = weightedGroups.filter((group) => {
+    return totalWeight(group.filter((sid) => set.has(sid))) / totalWeight(group) > 0.5;
   });
-  return won.length / counting.length > 0.5;
+  return majorityGroups.length / weightedGroups.length > 0.5;
 }
 
 describe('a majority quorum', () => {
@@ -113,8 +113,8 @@ describe('a hierarchical quorum', () => {
     for (const [groups, weights] of layouts) {
       const verifier = createQuorumVerifier(hierarchy(groups, weights));
       for (const set of subsets(groups.flat())) {
-        const what = JSON.stringify([groups, weights, [...set]]);
-        assert.equal(verifier.containsQuorum(set), oracle(groups, weights, set), what);
+        const message = JSON.stringify([groups, weights, [...set]]);
+        assert.equal(verifier.containsQuorum(set), oracle(groups, weights, set), message);
         assert.equal(
           verifier.containsQuorum(new Set([...set, 90, 99])),
           verifier.containsQuorum(set),
@@ -147,7 +147,7 @@ describe('a hierarchical quorum', () => {
 
   it('refuses groups that do not cover the participants exactly once', () => {
     const layout = hierarchy([[1, 2], [3]]);
-    const wrong: Partial<QuorumLayout>[] = [
+    const invalidLayouts: Partial<QuorumLayout>[] = [
       { groups: new Map([[1, [1, 2]]]) },
       {
         groups: new Map([
@@ -165,7 +165,7 @@ describe('a hierarchical quorum', () => {
       },
       { weights: new Map([[1, -1]]) },
     ];
-    for (const change of wrong) {
+    for (const change of invalidLayouts) {
       assert.throws(() => new HierarchicalVerifier({ ...layout, ...change }), InvariantError);
     }
   });

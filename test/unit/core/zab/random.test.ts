@@ -15,12 +15,12 @@ function runSeed(seed: number, participants: number, observers: number): ZabClus
   const { prng } = cluster;
   const sids = [...cluster.nodes.keys()];
   // Vary the fault rate and pace by seed, so that the seeds explore different behavior.
-  const faultEvery = 2 + prng.below(12);
+  const faultPeriod = 2 + prng.below(12);
   const stepMs = 20 + prng.below(200);
   cluster.startAll();
   for (let step = 0; step < 120; step += 1) {
     for (let i = prng.below(4); i > 0; i -= 1) cluster.propose(`t${step}.${i}`);
-    if (prng.oneIn(faultEvery)) {
+    if (prng.oneIn(faultPeriod)) {
       const kind = prng.below(5);
       const [a, b] = [prng.pick(sids), prng.pick(sids)];
       if (kind === 0) cluster.crash(a);
@@ -39,9 +39,9 @@ function runSeed(seed: number, participants: number, observers: number): ZabClus
   const before = cluster.agreed.length;
   assert.ok(cluster.propose('last'));
   cluster.runUntil(() => cluster.agreed.length > before && cluster.isSettled(), 10_000, 'a commit');
-  const agreed = cluster.agreed.map(entryOf);
+  const agreed = cluster.agreed.map(toEntry);
   for (const { sid, tree } of cluster.nodes.values()) {
-    assert.deepEqual(tree.map(entryOf), agreed, `seed ${seed}: the tree of peer ${sid}`);
+    assert.deepEqual(tree.map(toEntry), agreed, `seed ${seed}: the tree of peer ${sid}`);
   }
   const zxids = new Set(cluster.agreed.map((entry) => entry.zxid));
   for (const zxid of cluster.acknowledged) {
@@ -51,7 +51,7 @@ function runSeed(seed: number, participants: number, observers: number): ZabClus
 }
 
 /** Strips the extra fields of a journal record. */
-function entryOf({ zxid, txn }: HistoryEntry): HistoryEntry {
+function toEntry({ zxid, txn }: HistoryEntry): HistoryEntry {
   return { zxid, txn };
 }
 

@@ -9,26 +9,26 @@ import {
   PeerDriver,
 } from '../../../helpers/zab/zab-driver.ts';
 
-const STALL = { stallLimitMs: 300 };
+const STALL_CONFIG = { stallLimitMs: 300 };
 
-function established(config: DriverOptions['config'] = STALL): PeerDriver {
+function startLeader(config: DriverOptions['config'] = STALL_CONFIG): PeerDriver {
   const driver = new PeerDriver({ log: '1.1-6', config });
-  driver.established();
+  driver.establish();
   return driver;
 }
 
 /** Advances time while the follower stays responsive. */
-function pass(driver: PeerDriver, ms: number): string[] {
+function advanceTime(driver: PeerDriver, ms: number): string[] {
   driver.step({ type: 'linkActive', link: 20 });
-  return driver.after(ms).filter((output) => !output.includes('PING'));
+  return driver.advance(ms).filter((output) => !output.includes('PING'));
 }
 
 describe('a leader', () => {
   it('steps down when its journal has been stalled for the limit', () => {
-    const driver = established();
+    const driver = startLeader();
     driver.propose('2.1');
-    assert.deepEqual(pass(driver, 299), []);
-    assert.deepEqual(pass(driver, 1), [
+    assert.deepEqual(advanceTime(driver, 299), []);
+    assert.deepEqual(advanceTime(driver, 1), [
       'close 20: the journal has been stalled for 300 ms',
       'role: looking',
       'notify 2: LOOKING votes for nobody, round 2',
@@ -37,49 +37,49 @@ describe('a leader', () => {
   });
 
   it('checks its journal as soon as the limit expires', () => {
-    const driver = established();
+    const driver = startLeader();
     driver.propose('2.1');
     const stalledAtMs = driver.nowMs + 300;
-    while (driver.peer.deadlineMs < stalledAtMs) pass(driver, 50);
+    while (driver.peer.deadlineMs < stalledAtMs) advanceTime(driver, 50);
     assert.equal(driver.peer.deadlineMs, stalledAtMs);
   });
 
   it('counts from the oldest append that is not durable', () => {
-    const driver = established();
+    const driver = startLeader();
     driver.propose('2.1');
     const first = driver.lastToken;
-    pass(driver, 200);
+    advanceTime(driver, 200);
     driver.propose('2.2');
-    pass(driver, 90);
+    advanceTime(driver, 90);
     driver.durable(first);
-    assert.deepEqual(pass(driver, 200), []);
+    assert.deepEqual(advanceTime(driver, 200), []);
     assert.equal(driver.peer.isServing, true);
-    assert.equal(pass(driver, 10)[0], 'close 20: the journal has been stalled for 300 ms');
+    assert.equal(advanceTime(driver, 10)[0], 'close 20: the journal has been stalled for 300 ms');
   });
 
   it('keeps serving if the limit is disabled', () => {
-    const driver = established({ stallLimitMs: 0 });
+    const driver = startLeader({ stallLimitMs: 0 });
     driver.propose('2.1');
-    for (let i = 0; i < 9; i += 1) pass(driver, 100);
+    for (let i = 0; i < 9; i += 1) advanceTime(driver, 100);
     assert.equal(driver.peer.isServing, true);
   });
 
   it('keeps serving if it is the only participant', () => {
-    const driver = new PeerDriver({ participants: 1, config: STALL });
+    const driver = new PeerDriver({ participants: 1, config: STALL_CONFIG });
     driver.elect();
     driver.durable();
     driver.durable();
     driver.propose('1.1');
-    driver.after(5000);
+    driver.advance(5000);
     assert.equal(driver.peer.isServing, true);
   });
 });
 
 describe('a LOOKING peer', () => {
   it('becomes a candidate when its journal recovers', () => {
-    const driver = established();
+    const driver = startLeader();
     driver.propose('2.1');
-    pass(driver, 300);
+    advanceTime(driver, 300);
     assert.deepEqual(driver.durable(), [
       'role: looking',
       'notify 2: LOOKING votes for 1 at 2.1 of epoch 2, round 3',
@@ -88,12 +88,12 @@ describe('a LOOKING peer', () => {
   });
 
   it('is not a candidate while another append is still stalled', () => {
-    const driver = established();
+    const driver = startLeader();
     driver.propose('2.1');
     const first = driver.lastToken;
-    pass(driver, 100);
+    advanceTime(driver, 100);
     driver.propose('2.2');
-    pass(driver, 200);
+    advanceTime(driver, 200);
     assert.equal(driver.peer.state, PeerState.looking);
     driver.wait(100);
     assert.deepEqual(driver.durable(first), [], 'the second append is stalled by now');
@@ -102,9 +102,9 @@ describe('a LOOKING peer', () => {
 });
 
 it('a follower with a stalled journal keeps following, because it acknowledges only durable writes', () => {
-  const driver = new LearnerDriver({ log: '1.1-2', config: STALL });
-  driver.serving(2);
+  const driver = new LearnerDriver({ log: '1.1-2', config: STALL_CONFIG });
+  driver.startServing(2);
   driver.receive(leaderMessage('PROPOSAL 2.1'));
-  assert.deepEqual(driver.after(900), []);
+  assert.deepEqual(driver.advance(900), []);
   assert.equal(driver.peer.isServing, true);
 });

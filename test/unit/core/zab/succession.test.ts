@@ -12,9 +12,9 @@ import {
 import { parseZxid } from '../../../helpers/zab/zab-text.ts';
 
 describe('during a leadership transfer, a follower', () => {
-  function withSuccessor(sid: number): LearnerDriver {
+  function announceSuccessor(sid: number): LearnerDriver {
     const driver = new LearnerDriver({ log: '1.1-6', sid: 1, committed: '1.6' });
-    driver.serving(2);
+    driver.startServing(2);
     assert.deepEqual(driver.receive({ type: 'successor', sid, epoch: 3 }), [
       'append #3: promise 3 (known committed: 1.6)',
     ]);
@@ -24,9 +24,9 @@ describe('during a leadership transfer, a follower', () => {
   const succeed = (zxid: string): ZabMessage => ({ type: 'succeed', zxid: parseZxid(zxid) });
 
   it('leads if it is the successor, and admits learners that connected early', () => {
-    const driver = withSuccessor(1);
+    const driver = announceSuccessor(1);
     assert.deepEqual(driver.durable(), ['send 5: ACK 3.0']);
-    assert.deepEqual(driver.learner(30, 3, 3), []);
+    assert.deepEqual(driver.connectLearner(30, 3, 3), []);
     assert.deepEqual(driver.receive(succeed('1.6')), [
       'close 5: leader 2 transferred leadership',
       'role: looking',
@@ -45,39 +45,39 @@ describe('during a leadership transfer, a follower', () => {
   });
 
   it('waits for the ACKEPOCH of a learner that connects later', () => {
-    const driver = withSuccessor(1);
+    const driver = announceSuccessor(1);
     driver.durable();
     driver.receive(succeed('1.6'));
-    assert.deepEqual(driver.learner(30, 3, 3), ['send 30: LEADERINFO epoch 3']);
+    assert.deepEqual(driver.connectLearner(30, 3, 3), ['send 30: LEADERINFO epoch 3']);
     assert.equal(driver.ackEpoch(30, -1, '1.4')[0], 'send 30: DIFF 1.6');
   });
 
   it('gives its followers a grace period, and steps down if they do not join', () => {
-    const driver = withSuccessor(1);
+    const driver = announceSuccessor(1);
     driver.durable();
     driver.receive(succeed('1.6'));
-    driver.learner(30, 3, 3);
+    driver.connectLearner(30, 3, 3);
     driver.ackEpoch(30, -1, '1.6');
-    let passedMs = 0;
-    for (; driver.peer.isServing; passedMs += 50) driver.after(50);
-    assert.ok(passedMs >= 600 && passedMs <= 1600, `${passedMs}`);
+    let elapsedMs = 0;
+    for (; driver.peer.isServing; elapsedMs += 50) driver.advance(50);
+    assert.ok(elapsedMs >= 600 && elapsedMs <= 1600, `${elapsedMs}`);
   });
 
   it('follows the successor over the link that it opened in advance', () => {
-    const driver = withSuccessor(3);
+    const driver = announceSuccessor(3);
     assert.deepEqual(driver.durable(), ['dial 3, attempt 2']);
     assert.deepEqual(driver.step({ type: 'linkUp', attempt: 2, link: 6 }), [
       'send 6: FOLLOWERINFO sid 1, accepted epoch 3',
       'send 5: ACK 3.0',
     ]);
     // The successor received SUCCEED first.
-    const early = [
+    const earlyMessages = [
       leaderInfo(3),
       leaderMessage('DIFF 1.6'),
       newLeader(3),
       leaderMessage('PROPOSAL 3.1'),
     ];
-    for (const message of early) assert.deepEqual(driver.message(6, message), []);
+    for (const message of earlyMessages) assert.deepEqual(driver.message(6, message), []);
     assert.deepEqual(driver.receive(succeed('1.6')), [
       'close 5: leader 2 transferred leadership',
       'role: looking',
@@ -97,18 +97,18 @@ describe('during a leadership transfer, a follower', () => {
   it('detects a hung successor sooner than a hung elected leader', () => {
     const config = { heartbeatMs: 50, initLimitTicks: 100 };
     const driver = new LearnerDriver({ log: '1.1-6', committed: '1.6', config });
-    driver.serving(2);
+    driver.startServing(2);
     driver.receive({ type: 'successor', sid: 3, epoch: 3 });
     driver.durable();
     driver.step({ type: 'linkUp', attempt: 2, link: 6 });
     driver.receive(succeed('1.6'));
     assert.equal(driver.peer.leaderSid, 3);
-    for (let i = 0; i < 13; i += 1) driver.after(50);
+    for (let i = 0; i < 13; i += 1) driver.advance(50);
     assert.equal(driver.peer.state, PeerState.looking);
   });
 
   it('closes the link to a successor that sends too much data early', () => {
-    const driver = withSuccessor(3);
+    const driver = announceSuccessor(3);
     driver.durable();
     driver.step({ type: 'linkUp', attempt: 2, link: 6 });
     const txn = new Uint8Array(600_000);
@@ -120,15 +120,15 @@ describe('during a leadership transfer, a follower', () => {
   });
 
   it('does not keep its leader waiting if dialing the successor fails', () => {
-    const driver = withSuccessor(3);
+    const driver = announceSuccessor(3);
     driver.durable();
-    const failed = { type: 'dialFailed', attempt: 2, reason: 'refused' } as const;
-    assert.deepEqual(driver.step(failed), ['send 5: ACK 3.0']);
+    const dialFailure = { type: 'dialFailed', attempt: 2, reason: 'refused' } as const;
+    assert.deepEqual(driver.step(dialFailure), ['send 5: ACK 3.0']);
     assert.equal(driver.receive(succeed('1.6')).at(-1), 'dial 3, attempt 3');
   });
 
   it('starts an election if it is behind', () => {
-    const driver = withSuccessor(1);
+    const driver = announceSuccessor(1);
     driver.durable();
     driver.receive(leaderMessage('PROPOSAL 2.1'));
     const outputs = driver.receive(succeed('2.1'));
@@ -136,18 +136,18 @@ describe('during a leadership transfer, a follower', () => {
   });
 
   it('finds the successor if SUCCEED is lost', () => {
-    const driver = withSuccessor(3);
+    const driver = announceSuccessor(3);
     driver.durable();
     driver.step({ type: 'linkDown', link: 5, reason: 'reset' });
-    const theirs = { state: PeerState.leading, leader: 3, zxid: driver.peer.history.last };
-    driver.receiveVote(3, { ...theirs, peerEpoch: 2 });
+    const successorVote = { state: PeerState.leading, leader: 3, zxid: driver.peer.history.last };
+    driver.receiveVote(3, { ...successorVote, peerEpoch: 2 });
     assert.equal(driver.peer.state, PeerState.looking, 'the successor leads another epoch');
-    assert.deepEqual(driver.receiveVote(3, { ...theirs, peerEpoch: 3 }), ['dial 3, attempt 3']);
+    assert.deepEqual(driver.receiveVote(3, { ...successorVote, peerEpoch: 3 }), ['dial 3, attempt 3']);
     assert.equal(driver.peer.leaderSid, 3);
   });
 
   it('does not lead an epoch that another peer has established in the meantime', () => {
-    const driver = withSuccessor(1);
+    const driver = announceSuccessor(1);
     driver.durable();
     // Its leader fails, and a quorum that never received SUCCESSOR establishes epoch 3 under peer
     // 2.
@@ -164,17 +164,17 @@ describe('during a leadership transfer, a follower', () => {
   });
 
   it('does not promise an epoch again', () => {
-    const driver = withSuccessor(1);
+    const driver = announceSuccessor(1);
     assert.deepEqual(driver.receive({ type: 'successor', sid: 3, epoch: 3 }), []);
   });
 
   it('starts an election if the successor turns out to be LOOKING', () => {
-    const driver = withSuccessor(3);
+    const driver = announceSuccessor(3);
     driver.durable();
     driver.step({ type: 'linkUp', attempt: 2, link: 6 });
     driver.receive(succeed('1.6'));
-    const theirs = { leader: 3, zxid: driver.peer.history.last, peerEpoch: 2 };
-    assert.deepEqual(driver.receiveVote(3, { ...theirs, electionEpoch: 1 }).length, 1);
-    assert.ok(driver.receiveVote(3, { ...theirs, electionEpoch: 2 }).includes('role: looking'));
+    const successorVote = { leader: 3, zxid: driver.peer.history.last, peerEpoch: 2 };
+    assert.deepEqual(driver.receiveVote(3, { ...successorVote, electionEpoch: 1 }).length, 1);
+    assert.ok(driver.receiveVote(3, { ...successorVote, electionEpoch: 2 }).includes('role: looking'));
   });
 });

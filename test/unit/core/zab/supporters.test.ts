@@ -6,7 +6,7 @@ import { PeerDriver } from '../../../helpers/zab/zab-driver.ts';
 
 describe('a leader that is not established', () => {
   it('gives up when the remaining voters are not a quorum (ZOOKEEPER-3109)', () => {
-    const driver = elected();
+    const driver = electLeader();
     driver.receiveVote(2, { leader: 3 });
     assert.equal(driver.peer.state, PeerState.leading);
     const outputs = driver.receiveVote(3, { leader: 3 });
@@ -15,14 +15,14 @@ describe('a leader that is not established', () => {
   });
 
   it('gives up when they are LOOKING in a later round, even if they vote for it', () => {
-    const driver = elected();
+    const driver = electLeader();
     driver.receiveVote(2, { leader: 1, electionEpoch: 2 });
     const outputs = driver.receiveVote(3, { leader: 1, electionEpoch: 2 });
     assert.ok(outputs.includes('role: looking'), `${outputs}`);
   });
 
   it('waits for voters that are still resending the same vote', () => {
-    const driver = elected();
+    const driver = electLeader();
     for (let i = 0; i < 3; i += 1) {
       driver.receiveVote(2, { leader: 1 });
       driver.receiveVote(3, { leader: 1 });
@@ -31,30 +31,30 @@ describe('a leader that is not established', () => {
   });
 
   it('waits for one voter when it is enough', () => {
-    const driver = elected();
+    const driver = electLeader();
     for (let i = 0; i < 3; i += 1) driver.receiveVote(2, { leader: 3 });
     assert.equal(driver.peer.state, PeerState.leading);
   });
 
   it('continues with the voters that have connected, regardless of the others', () => {
-    const driver = elected();
+    const driver = electLeader();
     driver.receiveVote(2, { leader: 3 });
-    driver.learner(20, 2, 0);
+    driver.connectLearner(20, 2, 0);
     driver.receiveVote(3, { leader: 3 });
     assert.equal(driver.peer.state, PeerState.leading);
   });
 
   it('does not count the still open link of a voter that is LOOKING again', () => {
-    const driver = elected();
+    const driver = electLeader();
     driver.receiveVote(3, { leader: 3 });
-    driver.learner(20, 2, 0);
+    driver.connectLearner(20, 2, 0);
     assert.equal(driver.peer.state, PeerState.leading);
     driver.receiveVote(2, { leader: 2, electionEpoch: 2 });
     assert.equal(driver.peer.state, PeerState.looking);
   });
 
   it('does not count a link that has not sent FOLLOWERINFO', () => {
-    const driver = elected();
+    const driver = electLeader();
     driver.step({ type: 'linkAccepted', link: 20 });
     driver.receiveVote(2, { leader: 3 });
     driver.receiveVote(3, { leader: 3 });
@@ -64,14 +64,14 @@ describe('a leader that is not established', () => {
 
 it('an established leader ignores LOOKING peers and relies on its heartbeat timeout', () => {
   const driver = new PeerDriver();
-  driver.established();
+  driver.establish();
   driver.step({ type: 'linkDown', link: 20, reason: 'reset' });
   driver.receiveVote(2, { leader: 3, electionEpoch: 2 });
   driver.receiveVote(3, { leader: 3, electionEpoch: 2 });
   assert.equal(driver.peer.state, PeerState.leading);
 });
 
-function elected(): PeerDriver {
+function electLeader(): PeerDriver {
   const driver = new PeerDriver();
   driver.elect();
   return driver;

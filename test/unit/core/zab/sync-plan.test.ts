@@ -8,17 +8,17 @@ import { Prng } from '../../../../node/core/prng.ts';
 import { History } from '../../../../node/core/zab/history.ts';
 import { planSync } from '../../../../node/core/zab/leader/sync-plan.ts';
 import { counterOf, makeZxid, type Zxid } from '../../../../node/core/zxid.ts';
-import { stateOf } from '../../../helpers/zab/zab-driver.ts';
+import { buildHistoryState } from '../../../helpers/zab/zab-driver.ts';
 import { entry, parseZxid, zxidText } from '../../../helpers/zab/zab-text.ts';
 
-interface Grown {
+interface PeerHistory {
   list: Zxid[];
   ancestry: { epoch: number; base: Zxid }[];
 }
 
 /** Runs six peers through up to five epochs. Each epoch's leader continues from its own history. */
-function grow(prng: Prng): Grown[] {
-  const peers: Grown[] = Array.from({ length: 6 }, () => ({ list: [], ancestry: [] }));
+function generateHistories(prng: Prng): PeerHistory[] {
+  const peers: PeerHistory[] = Array.from({ length: 6 }, () => ({ list: [], ancestry: [] }));
   const epochs = 1 + prng.below(5);
   for (let epoch = 1; epoch <= epochs; epoch += 1) {
     const { list, ancestry } = prng.pick(peers);
@@ -34,17 +34,17 @@ function grow(prng: Prng): Grown[] {
   return peers;
 }
 
-/** The leader's history, with a window that starts after `forgotten` transactions. */
-function historyOf({ list, ancestry }: Grown, forgotten: number, isNamedByEpoch: boolean): History {
-  let base = list[forgotten - 1] ?? 0;
+/** The leader's history, with a window that starts after `evictedCount` transactions. */
+function buildHistory({ list, ancestry }: PeerHistory, evictedCount: number, usesEpochZxid: boolean): History {
+  let base = list[evictedCount - 1] ?? 0;
   // A snapshot that a ZooKeeper leader sends before its first transaction has zxid (epoch, 0).
-  const named = ancestry.findLast((joined) => joined.base === base);
-  if (isNamedByEpoch && named !== undefined) base = makeZxid(named.epoch, 0);
-  const entries = list.slice(forgotten).map((zxid) => entry(zxid));
+  const matchingEpoch = ancestry.findLast((joined) => joined.base === base);
+  if (usesEpochZxid && matchingEpoch !== undefined) base = makeZxid(matchingEpoch.epoch, 0);
+  const entries = list.slice(evictedCount).map((zxid) => entry(zxid));
   return new History({
     acceptedEpoch: 9,
     currentEpoch: ancestry.at(-1)?.epoch ?? 0,
-    ancestry: ancestry.filter((joined) => joined.base >= base || isNamedByEpoch),
+    ancestry: ancestry.filter((joined) => joined.base >= base || usesEpochZxid),
     committed: base,
     confirmed: base,
     base,
@@ -60,26 +60,26 @@ function commonLength(a: readonly Zxid[], b: readonly Zxid[]): number {
 }
 
 /** The zxid that the learner reports: its last one, or the start of its epoch if that is empty. */
-function lastZxidOf({ list, ancestry }: Grown, isNamedByEpoch: boolean): Zxid {
+function lastZxidOf({ list, ancestry }: PeerHistory, usesEpochZxid: boolean): Zxid {
   const joined = ancestry.at(-1);
   const last = list.at(-1) ?? 0;
-  if (isNamedByEpoch && joined !== undefined && joined.base === last) {
+  if (usesEpochZxid && joined !== undefined && joined.base === last) {
     return makeZxid(joined.epoch, 0);
   }
   return last;
 }
 
-function checkPair(prng: Prng, leader: Grown, learner: Grown, counts: Map<string, number>): void {
-  const forgotten = prng.below(leader.list.length + 1);
-  const history = historyOf(leader, forgotten, prng.oneIn(3));
-  const syncIndex = forgotten + prng.below(leader.list.length - forgotten + 1);
+function checkPair(prng: Prng, leader: PeerHistory, learner: PeerHistory, counts: Map<string, number>): void {
+  const evictedCount = prng.below(leader.list.length + 1);
+  const history = buildHistory(leader, evictedCount, prng.oneIn(3));
+  const syncIndex = evictedCount + prng.below(leader.list.length - evictedCount + 1);
   const syncPoint =
-    syncIndex === forgotten ? history.windowBase : (leader.list[syncIndex - 1] ?? 0);
+    syncIndex === evictedCount ? history.windowBase : (leader.list[syncIndex - 1] ?? 0);
   const lastZxid = lastZxidOf(learner, prng.oneIn(3));
   const plan = planSync(history, lastZxid, syncPoint);
   counts.set(plan.type, (counts.get(plan.type) ?? 0) + 1);
-  const about =
-    `leader [${leader.list.map(zxidText)}] from ${forgotten}, ` +
+  const context =
+    `leader [${leader.list.map(zxidText)}] from ${evictedCount}, ` +
     `learner [${learner.list.map(zxidText)}] at ${zxidText(lastZxid)}, ` +
     `sync point ${zxidText(syncPoint)}: ${JSON.stringify(plan)}`;
   const common = commonLength(leader.list, learner.list);
@@ -87,20 +87,20 @@ function checkPair(prng: Prng, leader: Grown, learner: Grown, counts: Map<string
     // A snapshot is never sent if a few transactions would do.
     const isNeeded = !history.contains(lastZxid) || history.windowBase > lastZxid;
     const isCutToEpochStart = counterOf(Math.min(lastZxid, syncPoint)) === 0;
-    assert.ok(isNeeded || isCutToEpochStart, about);
+    assert.ok(isNeeded || isCutToEpochStart, context);
     return;
   }
   const kept = plan.type === 'trunc' ? learner.list.filter((it) => it <= plan.zxid) : learner.list;
-  assert.ok(kept.length <= common, `keeps what the leader does not have: ${about}`);
-  assert.ok(plan.from <= syncPoint || plan.type === 'diff', `commits too much: ${about}`);
+  assert.ok(kept.length <= common, `keeps what the leader does not have: ${context}`);
+  assert.ok(plan.from <= syncPoint || plan.type === 'diff', `commits too much: ${context}`);
   if (plan.type === 'trunc') {
     assert.ok(
       learner.list.includes(plan.zxid),
-      `truncates to a zxid that the learner lacks: ${about}`,
+      `truncates to a zxid that the learner lacks: ${context}`,
     );
-  } else assert.equal(plan.zxid, syncPoint, about);
+  } else assert.equal(plan.zxid, syncPoint, context);
   const sent = history.entriesAfter(plan.from).map(({ zxid }) => zxid);
-  assert.deepEqual([...kept, ...sent], leader.list, about);
+  assert.deepEqual([...kept, ...sent], leader.list, context);
 }
 
 describe('the synchronization plan', () => {
@@ -108,18 +108,18 @@ describe('the synchronization plan', () => {
     const prng = new Prng(11);
     const counts = new Map<string, number>();
     for (let round = 0; round < 4000; round += 1) {
-      const peers = grow(prng);
+      const peers = generateHistories(prng);
       checkPair(prng, prng.pick(peers), prng.pick(peers), counts);
     }
     for (const type of ['diff', 'trunc', 'snap']) assert.ok((counts.get(type) ?? 0) > 100, type);
   });
 
   /** The plan for a learner whose last zxid is `last`. */
-  function plan(log: string, last: string, syncPoint: string, more: object = {}): string {
-    const history = new History(stateOf({ log, ...more }));
-    const made = planSync(history, parseZxid(last), parseZxid(syncPoint));
-    if (made.type === 'snap') return 'SNAP';
-    return `${made.type.toUpperCase()} ${zxidText(made.zxid)} from ${zxidText(made.from)}`;
+  function plan(log: string, last: string, syncPoint: string, options: object = {}): string {
+    const history = new History(buildHistoryState({ log, ...options }));
+    const result = planSync(history, parseZxid(last), parseZxid(syncPoint));
+    if (result.type === 'snap') return 'SNAP';
+    return `${result.type.toUpperCase()} ${zxidText(result.zxid)} from ${zxidText(result.from)}`;
   }
 
   it("is a DIFF from the learner's last zxid", () => {

@@ -1,11 +1,11 @@
 /** The ensemble's health summary, then a card for each board, least healthy first. */
 import type { VNode } from 'preact';
-import { durationText } from '../../../../core/boards/board-format.ts';
+import { formatAge } from '../../../../core/boards/board-format.ts';
 import type { BoardRole, BoardView } from '../../../../core/boards/board-report.ts';
 import { printable } from '../../../../core/printable.ts';
 import type { BoardsResponse } from '../../api-types.ts';
 import { boards, outage } from '../live.ts';
-import { cardText, counted, sentence } from '../parts/format.ts';
+import { cardText, pluralize, toSentence } from '../parts/format.ts';
 import { Ago } from '../parts/time.tsx';
 import { ensembleHealth, stateOf, TONES } from './health.ts';
 
@@ -21,12 +21,12 @@ const ROLES: Readonly<Record<BoardRole, string>> = {
 export function BoardsView(): VNode {
   const view = boards.value;
   if (view === null) return <p class="empty late">Loading…</p>;
-  const lost = {
+  const disconnectedState = {
     tone: 'unknown',
     title: `Lost connection to server ${view.askedSid}`,
     text: 'Showing the last known state. Try the web UI of another server.',
   };
-  const { tone, title, text } = outage.value === null ? ensembleHealth(view) : lost;
+  const { tone, title, text } = outage.value === null ? ensembleHealth(view) : disconnectedState;
   const rank = (board: BoardView): number => TONES.indexOf(stateOf(board, view).tone);
   return (
     <>
@@ -45,7 +45,7 @@ export function BoardsView(): VNode {
         <section class="card">
           <h2>Single points of failure</h2>
           {view.risks.map((risk) => (
-            <p key={risk}>{sentence(risk)}</p>
+            <p key={risk}>{toSentence(risk)}</p>
           ))}
         </section>
       )}
@@ -58,9 +58,9 @@ function BoardCard({ board, view }: { board: BoardView; view: BoardsResponse }):
   const { tone, title } = stateOf(board, view);
   const { rejoinsAtMs } = board;
   // Another server can be known to have failed only from its dying gasp.
-  const isPast = board.health === 'failed' && sid !== view.askedSid && reason !== '';
-  const why =
-    (isPast ? `halt reason: ${reason}` : reason) ||
+  const isHaltReason = board.health === 'failed' && sid !== view.askedSid && reason !== '';
+  const explanation =
+    (isHaltReason ? `halt reason: ${reason}` : reason) ||
     (tone === 'bad' ? 'No contact. Check its power supply and network cable' : '');
   const { supply, ...hardware } = facts;
   return (
@@ -74,16 +74,16 @@ function BoardCard({ board, view }: { board: BoardView; view: BoardsResponse }):
         {printable(host)}
         {sid === view.askedSid && ' · this server'}
       </p>
-      {why !== '' && (
+      {explanation !== '' && (
         <p class="reason">
-          {sentence(why)}{' '}
+          {toSentence(explanation)}{' '}
           {sinceMs !== null && (
             <span>
               Started <Ago timeMs={sinceMs} />.
             </span>
           )}
           {typeof rejoinsAtMs === 'number' &&
-            ` Rejoins in ${durationText(Math.max(0, rejoinsAtMs - view.timeMs))}.`}
+            ` Rejoins in ${formatAge(Math.max(0, rejoinsAtMs - view.timeMs))}.`}
         </p>
       )}
       <dl>
@@ -109,6 +109,6 @@ function Fact({ name, text }: { name: string; text: string | null | undefined })
   );
 }
 
-function lagText(behind: number): string {
-  return behind === 0 ? 'up to date' : `${counted(behind, 'change')} behind`;
+function lagText(lag: number): string {
+  return lag === 0 ? 'up to date' : `${pluralize(lag, 'change')} behind`;
 }

@@ -1,8 +1,8 @@
 /** Maps board and ensemble health to a color and a label. */
 import type { BoardView } from '../../../../core/boards/board-report.ts';
-import { serversText } from '../../../../core/boards/domains.ts';
+import { formatServers } from '../../../../core/boards/domains.ts';
 import type { BoardsResponse } from '../../api-types.ts';
-import { counted, sentence } from '../parts/format.ts';
+import { pluralize, toSentence } from '../parts/format.ts';
 
 /** The tones are ordered from most to least severe. */
 export const TONES = ['bad', 'warn', 'unknown', 'good'] as const;
@@ -28,10 +28,10 @@ export function ensembleHealth(view: BoardsResponse): State & { readonly text: s
   const { boards, leaderSid, mayFail, askedSid, waitsFor } = view;
   if (leaderSid === null) {
     const text = `No quorum. Server ${askedSid} has no leader and cannot accept writes.`;
-    const reason = sentence(waitsFor ?? 'An election is in progress');
+    const reason = toSentence(waitsFor ?? 'An election is in progress');
     return { tone: 'bad', title: 'Unhealthy', text: `${text} ${reason}` };
   }
-  const tolerance = mayFail === null ? '' : ` Tolerates ${counted(mayFail, 'failure')}.`;
+  const tolerance = mayFail === null ? '' : ` Tolerates ${pluralize(mayFail, 'failure')}.`;
   const text =
     boards.length === 1
       ? 'Standalone server: no failover.'
@@ -45,6 +45,6 @@ export function ensembleHealth(view: BoardsResponse): State & { readonly text: s
   }
   const state =
     affected.length === 1 ? `is ${stateOf(first, view).title.toLowerCase()}` : 'need attention';
-  const problem = sentence(`${serversText(affected.map(({ sid }) => sid))} ${state}`);
+  const problem = toSentence(`${formatServers(affected.map(({ sid }) => sid))} ${state}`);
   return { tone: 'warn', title: 'Degraded', text: `${problem} ${text}` };
 }

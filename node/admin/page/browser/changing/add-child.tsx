@@ -3,7 +3,7 @@ import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import { childPath } from '../../../../core/tree/path.ts';
 import { put } from '../api.ts';
-import { Form, finish } from '../parts/dialog.tsx';
+import { Form, finishDialog } from '../parts/dialog.tsx';
 import { Field, TextField } from '../parts/fields.tsx';
 
 export function AddChild({ parent }: { readonly parent: string }): VNode {
@@ -14,7 +14,7 @@ export function AddChild({ parent }: { readonly parent: string }): VNode {
       throw new Error('A name cannot contain a slash. Create one level at a time');
     const path = childPath(parent, name);
     await put('znode', { path }, { text });
-    finish(`Created ${path}`);
+    finishDialog(`Created ${path}`);
   };
   return (
     <Form action="Create" onSubmit={submit}>

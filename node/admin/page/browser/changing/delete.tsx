@@ -5,16 +5,16 @@ import { printable } from '../../../../core/printable.ts';
 import { parentOf } from '../../../../core/tree/path.ts';
 import type { SubtreeCount } from '../../api-types.ts';
 import { refresh, remove } from '../api.ts';
-import { Form, finish } from '../parts/dialog.tsx';
+import { Form, finishDialog } from '../parts/dialog.tsx';
 import { Loaded, useFetch } from '../parts/fetch.tsx';
 import { Field } from '../parts/fields.tsx';
-import { counted } from '../parts/format.ts';
+import { pluralize } from '../parts/format.ts';
 import { PathList } from '../parts/path-list.tsx';
 import { linkTo } from '../route.ts';
 
 export function DeleteSubtree({ path }: { readonly path: string }): VNode {
-  const answer = useFetch<SubtreeCount>('count', { path });
-  const [typed, setTyped] = useState('');
+  const result = useFetch<SubtreeCount>('count', { path });
+  const [confirmation, setTyped] = useState('');
   const submit = async (zxid: string): Promise<void> => {
     await remove('subtree', { path, zxid }).catch((error) => {
       // Recount and ask for confirmation again.
@@ -23,21 +23,21 @@ export function DeleteSubtree({ path }: { readonly path: string }): VNode {
       throw error;
     });
     location.hash = linkTo('tree', parentOf(path));
-    finish(`Deleted ${path}`);
+    finishDialog(`Deleted ${path}`);
   };
   return (
-    <Loaded answer={answer}>
+    <Loaded result={result}>
       {({ count, ephemerals, isUndoable, endsLogin, zxid }) => (
         <Form
-          action={`Delete ${counted(count, 'znode')}`}
+          action={`Delete ${pluralize(count, 'znode')}`}
           isDangerous
-          isDisabled={count > 1 && printable(typed) !== printable(path)}
+          isDisabled={count > 1 && printable(confirmation) !== printable(path)}
           onSubmit={() => submit(zxid)}
         >
           <p>
             {count === 1
               ? 'This znode has no children.'
-              : `This deletes the znode and its ${counted(count - 1, 'descendant')}.`}
+              : `This deletes the znode and its ${pluralize(count - 1, 'descendant')}.`}
           </p>
           {endsLogin && (
             <p class="note warn">
@@ -52,13 +52,13 @@ export function DeleteSubtree({ path }: { readonly path: string }): VNode {
           )}
           {ephemerals.length > 0 && (
             <p class="note warn">
-              Active clients own {counted(ephemerals.length, 'ephemeral znode')} here. They may lose
+              Active clients own {pluralize(ephemerals.length, 'ephemeral znode')} here. They may lose
               a lock or a registration. This cannot be undone.
             </p>
           )}
           <PathList paths={ephemerals} />
           {count > 1 && (
-            <Field label={`Type ${printable(path)} to confirm`} value={typed} onInput={setTyped} />
+            <Field label={`Type ${printable(path)} to confirm`} value={confirmation} onInput={setTyped} />
           )}
         </Form>
       )}

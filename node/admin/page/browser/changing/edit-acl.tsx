@@ -3,36 +3,36 @@ import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import { Perms } from '../../../../core/tree/acl/acl.ts';
 import type { AclEntry, ZnodeResponse } from '../../api-types.ts';
-import { me, put } from '../api.ts';
+import { currentUser, put } from '../api.ts';
 import { identityText, PERMISSIONS } from '../data/acl-format.ts';
 import { Diff } from '../data/diff.tsx';
-import { Form, finish } from '../parts/dialog.tsx';
+import { Form, finishDialog } from '../parts/dialog.tsx';
 import { Loaded, useFetch } from '../parts/fetch.tsx';
 import { Field } from '../parts/fields.tsx';
 
 export function EditAcl({ path }: { readonly path: string }): VNode {
-  const answer = useFetch<ZnodeResponse>('znode', { path });
-  return <Loaded answer={answer}>{(read) => <Editor key={read} read={read} />}</Loaded>;
+  const result = useFetch<ZnodeResponse>('znode', { path });
+  return <Loaded result={result}>{(znode) => <Editor key={znode} znode={znode} />}</Loaded>;
 }
 
-function Editor({ read }: { readonly read: ZnodeResponse }): VNode {
-  const { path, aversion: version, czxid } = read;
-  const [acl, setAcl] = useState(read.acl);
+function Editor({ znode }: { readonly znode: ZnodeResponse }): VNode {
+  const { path, aversion: version, czxid } = znode;
+  const [acl, setAcl] = useState(znode.acl);
   const [isReviewing, setReviewing] = useState(false);
   const save = async (): Promise<void> => {
     await put('acl', { path, version, czxid }, { acl });
-    finish(`Saved the ACL of ${path}`);
+    finishDialog(`Saved the ACL of ${path}`);
   };
   if (isReviewing) {
     return (
       <Form key="review" action="Save" onSubmit={save} onBack={() => setReviewing(false)}>
-        <Diff before={{ acl: read.acl }} after={{ acl }} />
+        <Diff before={{ acl: znode.acl }} after={{ acl }} />
         <p class="quiet">The ACL applies only to this znode, not to its children.</p>
       </Form>
     );
   }
   const additions: Readonly<Record<string, AclEntry>> = {
-    'Add me': { scheme: 'auth', id: me.value.user ?? '', perms: Perms.all },
+    'Add me': { scheme: 'auth', id: currentUser.value.user ?? '', perms: Perms.all },
     'Add a user': { scheme: 'digest', id: '', password: '', perms: Perms.read },
     'Add an IP address': { scheme: 'ip', id: '', perms: Perms.read },
     'Add anyone': { scheme: 'world', id: 'anyone', perms: Perms.read },

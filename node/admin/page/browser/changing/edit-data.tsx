@@ -6,26 +6,26 @@ import type { VNode } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
 import { jsonSyntaxError } from '../../../../http/json-syntax-error.ts';
 import type { Content, ZnodeResponse } from '../../api-types.ts';
-import { textOf } from '../../content.ts';
+import { decodeText } from '../../content.ts';
 import { WEB_UI_LIMITS } from '../../limits.ts';
 import { ApiError, get, put } from '../api.ts';
-import { type Bytes, base64Of, gzip, readAll, utf8Of } from '../data/bytes.ts';
-import { hexOf, indentedJson, parseHex } from '../data/data-format.ts';
+import { type Bytes, encodeBase64, gzip, readAll, encodeUtf8 } from '../data/bytes.ts';
+import { formatHex, indentJson, parseHex } from '../data/data-format.ts';
 import { Diff } from '../data/diff.tsx';
-import { type Unpacked, useUnpacked } from '../data/unpacked.ts';
-import { Form, finish } from '../parts/dialog.tsx';
+import { type Decompressed, useDecompressed } from '../data/unpacked.ts';
+import { Form, finishDialog } from '../parts/dialog.tsx';
 import { Loaded, useFetch } from '../parts/fetch.tsx';
 import { FileField, TextField } from '../parts/fields.tsx';
 import { sizeText } from '../parts/format.ts';
 
 export function EditData({ path }: { readonly path: string }): VNode {
-  const answer = useFetch<ZnodeResponse>('znode', { path });
-  const data = useUnpacked(answer.value ?? {});
-  return <Loaded answer={answer}>{(read) => data && <Editor read={read} {...data} />}</Loaded>;
+  const result = useFetch<ZnodeResponse>('znode', { path });
+  const data = useDecompressed(result.value ?? {});
+  return <Loaded result={result}>{(read) => data && <Editor read={read} {...data} />}</Loaded>;
 }
 
-function Editor({ read, stored, bytes }: Unpacked & { readonly read: ZnodeResponse }): VNode {
-  const notation = useMemo(() => notationOf(bytes), [bytes]);
+function Editor({ read, stored, bytes }: Decompressed & { readonly read: ZnodeResponse }): VNode {
+  const notation = useMemo(() => chooseNotation(bytes), [bytes]);
   const [text, setText] = useState(notation.text);
   const [file, setFile] = useState<File>();
   const [draft, setDraft] = useState<Content | null>(null);
@@ -34,34 +34,34 @@ function Editor({ read, stored, bytes }: Unpacked & { readonly read: ZnodeRespon
 
   const review = async (): Promise<void> => {
     if (file === undefined) {
-      const typed = notation.parse(text);
-      return setDraft({ base64: base64Of(bytes === stored ? typed : await gzip(typed)) });
+      const input = notation.parse(text);
+      return setDraft({ base64: encodeBase64(bytes === stored ? input : await gzip(input)) });
     }
     if (file.size > WEB_UI_LIMITS.subtreeBytesMax) {
       throw new Error(`A file of ${sizeText(file.size)} is too large for a znode`);
     }
-    setDraft({ base64: base64Of(await readAll(file)) });
+    setDraft({ base64: encodeBase64(await readAll(file)) });
   };
   const save = async (): Promise<void> => {
     try {
       await put('data', { path, version, czxid }, draft);
-      finish(`Saved ${path}`);
+      finishDialog(`Saved ${path}`);
     } catch (error) {
       if (!(error instanceof ApiError && error.status === 409)) throw error;
       setLatest(await get<ZnodeResponse>('znode', { path }));
     }
   };
-  const back = (): void => {
+  const goBack = (): void => {
     setDraft(null);
     setFile(undefined);
   };
 
-  const indented = indentedJson(text);
+  const indented = indentJson(text);
   if (draft === null) {
     return (
       <Form key="type" action="Review" onSubmit={review}>
         <TextField label={notation.label} value={text} onInput={setText} />
-        {indentedJson(notation.text) !== null && (
+        {indentJson(notation.text) !== null && (
           <div class="buttons">
             <button
               type="button"
@@ -77,14 +77,14 @@ function Editor({ read, stored, bytes }: Unpacked & { readonly read: ZnodeRespon
     );
   }
   const isConflict = latest.mzxid !== read.mzxid;
-  const breaksJson = !file && indentedJson(notation.text) !== null && indented === null;
+  const breaksJson = !file && indentJson(notation.text) !== null && indented === null;
   return (
     <Form
       key={latest.mzxid}
       action={isConflict ? 'Overwrite' : 'Save'}
       isDangerous={isConflict}
       onSubmit={save}
-      onBack={back}
+      onBack={goBack}
     >
       {isConflict && (
         <>
@@ -117,13 +117,13 @@ interface Notation {
 }
 
 /** A textarea normalizes line endings to LF, so text with mixed endings is edited as hex. */
-function notationOf(bytes: Bytes): Notation {
-  const text = textOf(bytes);
+function chooseNotation(bytes: Bytes): Notation {
+  const text = decodeText(bytes);
   const lineEnds = new Set(text?.match(/\r\n|\r|\n/g));
   if (text === null || lineEnds.size > 1) {
-    return { label: 'Data (hex)', text: hexOf(bytes), parse: parseHex };
+    return { label: 'Data (hex)', text: formatHex(bytes), parse: parseHex };
   }
   const [lineEnd = '\n'] = lineEnds;
-  const parse = (typed: string): Bytes => utf8Of(typed.replaceAll('\n', lineEnd));
+  const parse = (input: string): Bytes => encodeUtf8(input.replaceAll('\n', lineEnd));
   return { label: 'Data', text: text.replaceAll(lineEnd, '\n'), parse };
 }

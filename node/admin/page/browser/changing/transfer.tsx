@@ -8,24 +8,24 @@ import type { Export, ImportPlan } from '../../api-types.ts';
 import { WEB_UI_LIMITS } from '../../limits.ts';
 import { put } from '../api.ts';
 import { download } from '../data/bytes.ts';
-import { closeDialog, Form, finish } from '../parts/dialog.tsx';
+import { closeDialog, Form, finishDialog } from '../parts/dialog.tsx';
 import { Loaded, useFetch } from '../parts/fetch.tsx';
 import { FileField } from '../parts/fields.tsx';
-import { counted, sizeText } from '../parts/format.ts';
+import { pluralize, sizeText } from '../parts/format.ts';
 import { PathList } from '../parts/path-list.tsx';
 
 export function ExportSubtree({ path }: { readonly path: string }): VNode {
-  const answer = useFetch<Export>('subtree', { path });
+  const result = useFetch<Export>('subtree', { path });
   const save = (znodes: Export['znodes']): void => {
     const lines = znodes.map((znode) => JSON.stringify(znode)).join(',\n');
     download(`${nameOf(path) || 'root'}.json`, `{"znodes": [\n${lines}\n]}\n`);
     closeDialog();
   };
   return (
-    <Loaded answer={answer}>
+    <Loaded result={result}>
       {({ znodes, skipped }) => (
         <Form action="Download" onSubmit={() => save(znodes)}>
-          <p>The JSON file will contain {counted(znodes.length, 'znode')}.</p>
+          <p>The JSON file will contain {pluralize(znodes.length, 'znode')}.</p>
           {skipped.length > 0 && <p>Skipped (ephemeral, TTL, unreadable or internal):</p>}
           <PathList paths={skipped} />
         </Form>
@@ -39,7 +39,7 @@ export function ImportSubtree({ path }: { readonly path: string }): VNode {
   const [preview, setPreview] = useState<(ImportPlan & { readonly body: unknown }) | null>(null);
   if (preview === null) {
     const review = async (): Promise<void> => {
-      const body = file && (await jsonOf(file));
+      const body = file && (await readJsonFile(file));
       setPreview({ ...(await put<ImportPlan>('subtree', { path }, body)), body });
       setFile(undefined);
     };
@@ -54,7 +54,7 @@ export function ImportSubtree({ path }: { readonly path: string }): VNode {
   const count = created.length + changed.length;
   const save = async (): Promise<void> => {
     await put('subtree', { path, plan }, body);
-    finish(`Imported ${counted(count, 'znode')}`);
+    finishDialog(`Imported ${pluralize(count, 'znode')}`);
   };
   return (
     <Form
@@ -73,7 +73,7 @@ export function ImportSubtree({ path }: { readonly path: string }): VNode {
   );
 }
 
-async function jsonOf(file: File): Promise<unknown> {
+async function readJsonFile(file: File): Promise<unknown> {
   // Allow for indentation, which is not sent. The server enforces the exact limit.
   if (file.size > 4 * WEB_UI_LIMITS.subtreeBytesMax) {
     throw new Error(`A file of ${sizeText(file.size)} is too large: import it in parts`);

@@ -26,10 +26,10 @@ export function identityText({ scheme, id }: AclEntry): string {
 
 /** One line per entry. The hash prefix distinguishes entries that differ only in password. */
 export function aclText(acl: readonly AclEntry[]): string {
-  const lineOf = (entry: AclEntry): string => {
+  const formatEntry = (entry: AclEntry): string => {
     const hash = entry.scheme === 'digest' ? (entry.id.split(':')[1] ?? '') : '';
     const hashPrefix = hash.length > 1 ? ` (${hash.slice(0, 4)}…)` : '';
     return `${identityText(entry)}${hashPrefix}: ${permsText(entry.perms)}\n`;
   };
-  return acl.map(lineOf).join('');
+  return acl.map(formatEntry).join('');
 }

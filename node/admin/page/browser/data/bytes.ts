@@ -4,18 +4,18 @@ import type { Content } from '../../api-types.ts';
 export type Bytes = Uint8Array<ArrayBuffer>;
 
 /** One megabyte of gzip can decompress to a gigabyte. */
-const UNPACKED_BYTES_MAX = 4 * 1024 * 1024;
+const DECOMPRESSED_BYTES_MAX = 4 * 1024 * 1024;
 
-export function bytesOf({ text = '', base64 }: Content): Bytes {
-  if (base64 === undefined) return utf8Of(text);
+export function decodeContent({ text = '', base64 }: Content): Bytes {
+  if (base64 === undefined) return encodeUtf8(text);
   return Uint8Array.from(atob(base64), (char) => char.charCodeAt(0));
 }
 
-export function utf8Of(text: string): Bytes {
+export function encodeUtf8(text: string): Bytes {
   return new TextEncoder().encode(text);
 }
 
-export function base64Of(bytes: Bytes): string {
+export function encodeBase64(bytes: Bytes): string {
   return btoa(Array.from(bytes, (byte) => String.fromCharCode(byte)).join(''));
 }
 
@@ -29,17 +29,17 @@ export async function gunzip(bytes: Bytes): Promise<Bytes | null> {
   const limit = new TransformStream<Bytes, Bytes>({
     transform(part, output) {
       size += part.length;
-      if (size > UNPACKED_BYTES_MAX) output.error();
+      if (size > DECOMPRESSED_BYTES_MAX) output.error();
       else output.enqueue(part);
     },
   });
   // Feed small chunks, because each is fully decompressed before the limit is checked.
-  let at = 0;
+  let offset = 0;
   const parts = new ReadableStream<BufferSource>({
     pull(output) {
-      if (at >= bytes.length) return output.close();
-      output.enqueue(bytes.subarray(at, at + 4096));
-      at += 4096;
+      if (offset >= bytes.length) return output.close();
+      output.enqueue(bytes.subarray(offset, offset + 4096));
+      offset += 4096;
     },
   });
   try {

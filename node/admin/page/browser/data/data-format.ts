@@ -1,5 +1,5 @@
 /** Display and input formats for znode data: indented JSON and hex. */
-import { textOf } from '../../content.ts';
+import { decodeText } from '../../content.ts';
 import type { Bytes } from './bytes.ts';
 
 const BYTES_PER_LINE = 8;
@@ -10,7 +10,7 @@ const JSON_TOKEN = /"[^"\\]*(?:\\.[^"\\]*)*"|\{\s*\}|\[\s*\]|[{}[\],:]|\s+/g;
  * Null unless `text` is a JSON object or array. Changes only whitespace: parsing and reserializing
  * would round large numbers and drop duplicate keys.
  */
-export function indentedJson(text: string): string | null {
+export function indentJson(text: string): string | null {
   if (!/^\s*[{[]/.test(text)) return null;
   try {
     JSON.parse(text);
@@ -32,17 +32,17 @@ export function indentedJson(text: string): string | null {
 
 /** Offset, hex and ASCII columns, narrow enough for a phone. */
 export function hexDump(bytes: Bytes): string {
-  const charOf = (byte: number): string =>
+  const toAscii = (byte: number): string =>
     byte < 32 || byte > 126 ? '·' : String.fromCharCode(byte);
-  return linesOf(bytes, (line, at) => {
-    const chars = Array.from(line, charOf).join('');
+  return formatLines(bytes, (line, at) => {
+    const chars = Array.from(line, toAscii).join('');
     const offset = at.toString(16).padStart(4, '0');
-    return `${offset} ${pairsOf(line).padEnd(3 * BYTES_PER_LINE)}${chars}`;
+    return `${offset} ${formatHexBytes(line).padEnd(3 * BYTES_PER_LINE)}${chars}`;
   });
 }
 
-export function hexOf(bytes: Bytes): string {
-  return linesOf(bytes, pairsOf);
+export function formatHex(bytes: Bytes): string {
+  return formatLines(bytes, formatHexBytes);
 }
 
 export function parseHex(text: string): Bytes {
@@ -54,15 +54,15 @@ export function parseHex(text: string): Bytes {
 }
 
 /** Formats both values in the most readable way that still shows their difference. */
-export function comparable(before: Bytes, after: Bytes): readonly [string, string] {
-  const [oldText, newText] = [textOf(before), textOf(after)];
-  if (oldText === null || newText === null) return [hexOf(before), hexOf(after)];
-  const [oldJson, newJson] = [oldText && indentedJson(oldText), newText && indentedJson(newText)];
+export function formatForDiff(before: Bytes, after: Bytes): readonly [string, string] {
+  const [oldText, newText] = [decodeText(before), decodeText(after)];
+  if (oldText === null || newText === null) return [formatHex(before), formatHex(after)];
+  const [oldJson, newJson] = [oldText && indentJson(oldText), newText && indentJson(newText)];
   const isJson = oldJson !== null && newJson !== null && oldJson !== newJson;
   return isJson ? [oldJson, newJson] : [oldText, newText];
 }
 
-function linesOf(bytes: Bytes, write: (line: Bytes, at: number) => string): string {
+function formatLines(bytes: Bytes, write: (line: Bytes, at: number) => string): string {
   const lines: string[] = [];
   for (let at = 0; at < bytes.length; at += BYTES_PER_LINE) {
     lines.push(write(bytes.subarray(at, at + BYTES_PER_LINE), at));
@@ -70,6 +70,6 @@ function linesOf(bytes: Bytes, write: (line: Bytes, at: number) => string): stri
   return lines.join('\n');
 }
 
-function pairsOf(bytes: Bytes): string {
+function formatHexBytes(bytes: Bytes): string {
   return Array.from(bytes, (byte) => byte.toString(16).padStart(2, '0')).join(' ');
 }

@@ -4,10 +4,10 @@ import type { VNode } from 'preact';
 import { useMemo } from 'preact/hooks';
 import { printableLines } from '../../../../core/printable.ts';
 import type { Values } from '../../api-types.ts';
-import { counted } from '../parts/format.ts';
+import { pluralize } from '../parts/format.ts';
 import { aclText } from './acl-format.ts';
-import { comparable } from './data-format.ts';
-import { useUnpacked } from './unpacked.ts';
+import { formatForDiff } from './data-format.ts';
+import { useDecompressed } from './unpacked.ts';
 
 const CONTEXT_LINES = 3;
 const PART_LINES_MAX = 200;
@@ -20,30 +20,30 @@ interface Part {
 }
 
 export function Diff({ before, after }: { before: Values; after: Values }): VNode | null {
-  const from = useUnpacked(before.acl ? { text: aclText(before.acl) } : before)?.bytes;
-  const to = useUnpacked(after.acl ? { text: aclText(after.acl) } : after)?.bytes;
-  const parts = useMemo(() => from && to && partsOf(...comparable(from, to)), [from, to]);
+  const from = useDecompressed(before.acl ? { text: aclText(before.acl) } : before)?.bytes;
+  const to = useDecompressed(after.acl ? { text: aclText(after.acl) } : after)?.bytes;
+  const parts = useMemo(() => from && to && computeDiff(...formatForDiff(from, to)), [from, to]);
   if (parts === undefined) return null;
   if (!parts.some(({ added, removed }) => added || removed)) {
     return <p class="quiet">{to?.length === 0 ? 'No data.' : 'No changes.'}</p>;
   }
-  return <pre class="difference">{parts.map(linesOf)}</pre>;
+  return <pre class="difference">{parts.map(renderLines)}</pre>;
 }
 
 /** If there are too many edits, shows the whole text as replaced. */
-function partsOf(before: string, after: string): readonly Part[] {
-  const whole = [
+function computeDiff(before: string, after: string): readonly Part[] {
+  const fullReplacement = [
     { value: before, removed: true },
     { value: after, added: true },
   ];
-  return diffLines(before, after, { maxEditLength: EDITS_MAX }) ?? whole;
+  return diffLines(before, after, { maxEditLength: EDITS_MAX }) ?? fullReplacement;
 }
 
-function linesOf({ value, added, removed }: Part): VNode[] {
+function renderLines({ value, added, removed }: Part): VNode[] {
   const lines = value.replace(/\n$/, '').split('\n');
-  const kept = added || removed ? PART_LINES_MAX : CONTEXT_LINES;
-  const hidden = lines.length - 2 * kept;
-  if (hidden > 1) lines.splice(kept, hidden, `… ${counted(hidden, 'more line')} …`);
+  const visibleLines = added || removed ? PART_LINES_MAX : CONTEXT_LINES;
+  const hiddenLines = lines.length - 2 * visibleLines;
+  if (hiddenLines > 1) lines.splice(visibleLines, hiddenLines, `… ${pluralize(hiddenLines, 'more line')} …`);
   const Line = added ? 'ins' : removed ? 'del' : 'span';
   return lines.map((line, index) => <Line key={index}>{printableLines(line)}</Line>);
 }

@@ -1,26 +1,26 @@
 /** Decompresses gzipped znode data for display. */
 import { useEffect, useMemo, useState } from 'preact/hooks';
 import type { Content } from '../../api-types.ts';
-import { type Bytes, bytesOf, gunzip, isGzip } from './bytes.ts';
+import { type Bytes, decodeContent, gunzip, isGzip } from './bytes.ts';
 
-export interface Unpacked {
+export interface Decompressed {
   readonly stored: Bytes;
   /** The same array as `stored`, unless that was gzipped. */
   readonly bytes: Bytes;
 }
 
 /** Null while decompression is in progress. */
-export function useUnpacked(content: Content): Unpacked | null {
-  const stored = useMemo(() => bytesOf(content), [content.text, content.base64]);
-  const [done, setDone] = useState<Unpacked | null>(null);
+export function useDecompressed(content: Content): Decompressed | null {
+  const stored = useMemo(() => decodeContent(content), [content.text, content.base64]);
+  const [result, setResult] = useState<Decompressed | null>(null);
   useEffect(() => {
     if (!isGzip(stored)) return;
-    let isWanted = true;
-    void gunzip(stored).then((bytes) => isWanted && setDone({ stored, bytes: bytes ?? stored }));
+    let isMounted = true;
+    void gunzip(stored).then((bytes) => isMounted && setResult({ stored, bytes: bytes ?? stored }));
     return () => {
-      isWanted = false;
+      isMounted = false;
     };
   }, [stored]);
   if (!isGzip(stored)) return { stored, bytes: stored };
-  return done?.stored === stored ? done : null;
+  return result?.stored === stored ? result : null;
 }

@@ -1,26 +1,26 @@
 /** The dialog that shows one change as a diff, with an undo button. */
 import type { VNode } from 'preact';
 import type { ChangeDetail } from '../../api-types.ts';
-import { me, put, refresh } from '../api.ts';
+import { currentUser, put, refresh } from '../api.ts';
 import { Diff } from '../data/diff.tsx';
-import { Form, finish } from '../parts/dialog.tsx';
+import { Form, finishDialog } from '../parts/dialog.tsx';
 import { Loaded, useFetch } from '../parts/fetch.tsx';
-import { counted, sentence } from '../parts/format.ts';
-import { askForLogin } from '../parts/login.tsx';
+import { pluralize, toSentence } from '../parts/format.ts';
+import { promptLogin } from '../parts/login.tsx';
 import { Timestamp } from '../parts/time.tsx';
 import { linkTo } from '../route.ts';
 
 export function ChangeDialog({ id, path }: { readonly id: string; readonly path: string }): VNode {
-  const answer = useFetch<ChangeDetail>('change', { id, path });
-  return <Loaded answer={answer}>{(change) => <Detail change={change} />}</Loaded>;
+  const result = useFetch<ChangeDetail>('change', { id, path });
+  return <Loaded result={result}>{(change) => <Detail change={change} />}</Loaded>;
 }
 
 function Detail({ change }: { readonly change: ChangeDetail }): VNode {
   const { id, path, timeMs, session, before, after, now, version, isSuperseded } = change;
-  const { user, isWritable } = me.value;
+  const { user, isWritable } = currentUser.value;
   const obstacle = isWritable ? change.obstacle : 'The web UI is read-only';
   const undo = async (): Promise<void> => {
-    if (user === null) return askForLogin();
+    if (user === null) return promptLogin();
     // Skip the count check for a partial undo: each write evicts an entry, so it would always fail.
     await put('undo', { id, path, version, below: change.isPartial ? 0 : change.below }).catch(
       (error) => {
@@ -28,7 +28,7 @@ function Detail({ change }: { readonly change: ChangeDetail }): VNode {
         throw error;
       },
     );
-    finish(
+    finishDialog(
       `Undid the change to ${path}${change.isPartial ? ' as far as the history allowed' : ''}`,
     );
   };
@@ -45,7 +45,7 @@ function Detail({ change }: { readonly change: ChangeDetail }): VNode {
       </p>
       <Diff before={before ?? {}} after={after ?? {}} />
       <p>
-        {sentence(obstacle ?? undoText(change))}{' '}
+        {toSentence(obstacle ?? undoText(change))}{' '}
         {now !== null && <a href={linkTo('tree', path)}>Open the znode</a>}
       </p>
       {obstacle === null && change.isPartial && (
@@ -65,12 +65,12 @@ function Detail({ change }: { readonly change: ChangeDetail }): VNode {
 }
 
 function undoText({ kind, below, isPartial }: ChangeDetail): string {
-  const count = `${isPartial ? 'up to ' : ''}${counted(below, 'znode')}`;
-  const others = below === 0 ? '' : ` and ${count} deleted below it`;
+  const count = `${isPartial ? 'up to ' : ''}${pluralize(below, 'znode')}`;
+  const descendantsText = below === 0 ? '' : ` and ${count} deleted below it`;
   return {
     created: 'Undo deletes the znode',
     data: 'Undo restores the previous data',
     acl: 'Undo restores the previous ACL',
-    deleted: `Undo recreates the znode${others}`,
+    deleted: `Undo recreates the znode${descendantsText}`,
   }[kind];
 }

@@ -5,7 +5,7 @@ import type { ChangeKind, Changes, PeerEvent } from '../../api-types.ts';
 import { eventSerial, newestChange, useLive } from '../live.ts';
 import { openDialog } from '../parts/dialog.tsx';
 import { type FetchResult, Loaded, useFetch } from '../parts/fetch.tsx';
-import { sentence } from '../parts/format.ts';
+import { toSentence } from '../parts/format.ts';
 import { Freshness } from '../parts/freshness.tsx';
 import { RowList } from '../parts/row-list.tsx';
 import { Ago } from '../parts/time.tsx';
@@ -30,9 +30,9 @@ const EVENTS: Readonly<Record<PeerEvent['kind'], Label>> = {
 
 export function HistoryView({ path }: { readonly path: string }): VNode {
   useLive(path);
-  const answer = useFetch<Changes>('changes', { path });
+  const result = useFetch<Changes>('changes', { path });
   const newest = newestChange.value;
-  const isMissing = answer.value?.changes.every(({ id }) => id !== newest) === true;
+  const isMissing = result.value?.changes.every(({ id }) => id !== newest) === true;
   return (
     <>
       <div class="bar">
@@ -43,15 +43,15 @@ export function HistoryView({ path }: { readonly path: string }): VNode {
         <Freshness isStale={newest !== null && isMissing} />
       </div>
       <div class="halves">
-        <ChangesCard answer={answer} />
+        <ChangesCard result={result} />
         {path === '/' && <EventsCard />}
       </div>
     </>
   );
 }
 
-function ChangesCard({ answer }: { readonly answer: FetchResult<Changes> }): VNode {
-  const { changes = [], hasMore } = answer.value ?? {};
+function ChangesCard({ result }: { readonly result: FetchResult<Changes> }): VNode {
+  const { changes = [], hasMore } = result.value ?? {};
   const rows = changes.map(({ id, kind, path, timeMs }, index) => {
     const [label, tone] = CHANGES[kind];
     const open = (): void => openDialog(`${label}: ${path}`, <ChangeDialog id={id} path={path} />);
@@ -70,7 +70,7 @@ function ChangesCard({ answer }: { readonly answer: FetchResult<Changes> }): VNo
   return (
     <section class="card" aria-label="Recent changes">
       <h2>Recent changes</h2>
-      <Loaded answer={answer}>
+      <Loaded result={result}>
         {() =>
           rows.length === 0 ? (
             <p class="empty">No recent changes that you have permission to see.</p>
@@ -88,12 +88,12 @@ function ChangesCard({ answer }: { readonly answer: FetchResult<Changes> }): VNo
 }
 
 function EventsCard(): VNode {
-  const answer = useFetch<{ events: PeerEvent[] }>('events', {}, eventSerial.value);
+  const result = useFetch<{ events: PeerEvent[] }>('events', {}, eventSerial.value);
   return (
     <section class="card" aria-label="Faults, elections and warnings">
       <h2>Faults, elections and warnings</h2>
       <p class="quiet">Recorded by this server since it started.</p>
-      <Loaded answer={answer}>
+      <Loaded result={result}>
         {({ events }) => (
           <ul class="rows">
             {events.map(({ timeMs, kind, text, count }) => (
@@ -101,7 +101,7 @@ function EventsCard(): VNode {
                 <div>
                   <span class={`pill ${EVENTS[kind][1]}`}>{EVENTS[kind][0]}</span>
                   <span class="text">
-                    {sentence(text)} {count > 1 && <span class="quiet">{count} times</span>}
+                    {toSentence(text)} {count > 1 && <span class="quiet">{count} times</span>}
                   </span>
                   <span class="quiet age">
                     <Ago timeMs={timeMs} />

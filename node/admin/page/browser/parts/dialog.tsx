@@ -7,7 +7,7 @@ import type { ComponentChildren, VNode } from 'preact';
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { printable } from '../../../../core/printable.ts';
 import { refresh } from '../api.ts';
-import { Problem } from './fetch.tsx';
+import { ErrorNote } from './fetch.tsx';
 
 interface Entry {
   readonly title: string;
@@ -33,7 +33,7 @@ export function closeDialog(): void {
 }
 
 /** Call after a successful change: closes the dialog, shows a toast and reloads the view. */
-export function finish(message: string): void {
+export function finishDialog(message: string): void {
   closeDialog();
   toast.value = printable(message);
   clearTimeout(toastTimer);
@@ -57,11 +57,11 @@ export function Dialogs(): VNode {
 function Dialog({ entry }: { readonly entry: Entry }): VNode {
   const element = useRef<HTMLDialogElement>(null);
   useLayoutEffect(() => element.current?.showModal(), []);
-  const forget = (): void => {
+  const removeEntry = (): void => {
     entries.value = entries.value.filter((each) => each !== entry);
   };
   return (
-    <dialog ref={element} aria-label={entry.title} onClose={forget}>
+    <dialog ref={element} aria-label={entry.title} onClose={removeEntry}>
       <h2>{entry.title}</h2>
       {entry.body}
       <button type="button" class="close" aria-label="Close" onClick={closeDialog}>
@@ -97,15 +97,15 @@ export function Form(props: FormProps): VNode {
     setError(null);
     try {
       await onSubmit();
-    } catch (thrown) {
-      setError(thrown instanceof Error ? thrown : new Error(String(thrown)));
+    } catch (cause) {
+      setError(cause instanceof Error ? cause : new Error(String(cause)));
     }
     setBusy(false);
   };
   return (
     <form ref={form} onSubmit={submit} aria-busy={isBusy}>
       {children}
-      {error !== null && <Problem error={error} />}
+      {error !== null && <ErrorNote error={error} />}
       <div class="actions">
         <button type="button" onClick={onBack ?? closeDialog}>
           {onBack === undefined ? 'Cancel' : 'Back'}

@@ -2,7 +2,7 @@
 import type { ComponentChildren, VNode } from 'preact';
 import { useLayoutEffect, useState } from 'preact/hooks';
 import { type ApiError, authorization, get, type Query, revision } from '../api.ts';
-import { sentence } from './format.ts';
+import { toSentence } from './format.ts';
 
 export interface FetchResult<T> {
   readonly value?: T;
@@ -18,13 +18,13 @@ const TRANSIENT_STATUSES = [0, 502, 503, 504];
  * The previous response stays on screen in the meantime.
  */
 export function useFetch<T>(call: string, query: Query = {}, cause?: unknown): FetchResult<T> {
-  const [answer, setResult] = useState<FetchResult<T>>({});
+  const [result, setResult] = useState<FetchResult<T>>({});
   const [retries, setRetries] = useState(0);
   useLayoutEffect(() => {
-    if (!TRANSIENT_STATUSES.includes(answer.error?.status ?? 200)) return;
+    if (!TRANSIENT_STATUSES.includes(result.error?.status ?? 200)) return;
     const timer = setTimeout(() => setRetries(retries + 1), RETRY_MS);
     return () => clearTimeout(timer);
-  }, [answer]);
+  }, [result]);
   useLayoutEffect(() => {
     const controller = new AbortController();
     const update = (next: FetchResult<T>): void => {
@@ -36,26 +36,26 @@ export function useFetch<T>(call: string, query: Query = {}, cause?: unknown): F
     );
     return () => controller.abort();
   }, [call, JSON.stringify(query), cause, retries, authorization.value, revision.value]);
-  return answer;
+  return result;
 }
 
 interface LoadedProps<T> {
-  readonly answer: FetchResult<T>;
+  readonly result: FetchResult<T>;
   readonly children: (value: T) => ComponentChildren;
 }
 
 export function Loaded<T>({
-  answer: { value, error },
+  result: { value, error },
   children,
 }: LoadedProps<T>): ComponentChildren {
-  if (error !== undefined) return <Problem error={error} />;
+  if (error !== undefined) return <ErrorNote error={error} />;
   return value === undefined ? <p class="empty late">Loading…</p> : children(value);
 }
 
-export function Problem({ error }: { readonly error: Error }): VNode {
+export function ErrorNote({ error }: { readonly error: Error }): VNode {
   return (
     <p class="note warn" role="alert">
-      {sentence(error.message)}
+      {toSentence(error.message)}
     </p>
   );
 }

@@ -1,12 +1,12 @@
 /** Formats numbers, sizes and server messages for the web UI. */
 import { printable } from '../../../../core/printable.ts';
 
-export function counted(count: number, one: string, many = `${one}s`): string {
-  return `${count.toLocaleString('en')} ${count === 1 ? one : many}`;
+export function pluralize(count: number, singular: string, plural = `${singular}s`): string {
+  return `${count.toLocaleString('en')} ${count === 1 ? singular : plural}`;
 }
 
 export function sizeText(bytes: number): string {
-  if (bytes < 1000) return counted(bytes, 'byte');
+  if (bytes < 1000) return pluralize(bytes, 'byte');
   return bytes < 1e6 ? `${(bytes / 1e3).toFixed(1)} kB` : `${(bytes / 1e6).toFixed(1)} MB`;
 }
 
@@ -16,7 +16,7 @@ export function cardText(card: string): string {
 }
 
 /** Capitalizes `text` and adds a period. */
-export function sentence(text: string): string {
-  const whole = printable(/[.?]$/.test(text) ? text : `${text}.`);
-  return whole.replace(/^[a-z](?=[a-z]*[ ,])/, (letter) => letter.toUpperCase());
+export function toSentence(text: string): string {
+  const punctuated = printable(/[.?]$/.test(text) ? text : `${text}.`);
+  return punctuated.replace(/^[a-z](?=[a-z]*[ ,])/, (letter) => letter.toUpperCase());
 }

@@ -2,24 +2,24 @@
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import { printable } from '../../../../core/printable.ts';
-import { logIn, logOut, me } from '../api.ts';
+import { logIn, logOut, currentUser } from '../api.ts';
 import { boards } from '../live.ts';
 import { closeDialog, Form, openDialog } from './dialog.tsx';
 import { Field } from './fields.tsx';
 
 export function Account(): VNode {
-  const { user } = me.value;
+  const { user } = currentUser.value;
   return (
     <div class="account">
       {user !== null && <span>{printable(user)}</span>}
-      <button type="button" onClick={user === null ? () => askForLogin() : logOut}>
+      <button type="button" onClick={user === null ? () => promptLogin() : logOut}>
         {user === null ? 'Log in' : 'Log out'}
       </button>
     </div>
   );
 }
 
-export function askForLogin(onDone?: () => void): void {
+export function promptLogin(onDone?: () => void): void {
   openDialog('Log in', <Login onDone={onDone} />);
 }
 
@@ -32,14 +32,14 @@ interface ChangeButtonProps {
 }
 
 export function ChangeButton({ label, isAllowed, title, dialog }: ChangeButtonProps): VNode | null {
-  const { user, isWritable } = me.value;
+  const { user, isWritable } = currentUser.value;
   if (!isWritable) return null;
   const open = (): void => openDialog(title, dialog);
   return (
     <button
       type="button"
       disabled={boards.value?.tree !== 'current' || (user !== null && !isAllowed)}
-      onClick={user === null ? () => askForLogin(open) : open}
+      onClick={user === null ? () => promptLogin(open) : open}
     >
       {label}
     </button>

@@ -3,17 +3,17 @@ import type { ComponentChildren, VNode } from 'preact';
 
 export function RowList({ children }: { readonly children: ComponentChildren }): VNode {
   return (
-    <ul class="rows" onKeyDown={(event) => move(event, event.currentTarget)}>
+    <ul class="rows" onKeyDown={(event) => moveFocus(event, event.currentTarget)}>
       {children}
     </ul>
   );
 }
 
-function move(event: KeyboardEvent, list: HTMLElement): void {
+function moveFocus(event: KeyboardEvent, list: HTMLElement): void {
   const rows = [...list.querySelectorAll<HTMLElement>('a, button')];
-  const at = rows.findIndex((row) => row.matches(':focus'));
-  const to = { ArrowDown: at + 1, ArrowUp: at - 1, Home: 0, End: rows.length - 1 }[event.key];
-  if (to === undefined) return;
+  const current = rows.findIndex((row) => row.matches(':focus'));
+  const target = { ArrowDown: current + 1, ArrowUp: current - 1, Home: 0, End: rows.length - 1 }[event.key];
+  if (target === undefined) return;
   event.preventDefault();
-  rows[to]?.focus();
+  rows[target]?.focus();
 }

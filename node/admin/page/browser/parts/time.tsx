@@ -1,11 +1,11 @@
 /** Relative times, based on the server's clock: an offline board's date can be far off. */
 import type { VNode } from 'preact';
-import { durationText } from '../../../../core/boards/board-format.ts';
+import { formatAge } from '../../../../core/boards/board-format.ts';
 import { boards } from '../live.ts';
 
 export function Ago({ timeMs }: { readonly timeMs: number }): VNode {
   const ageMs = (boards.value?.timeMs ?? Date.now()) - timeMs;
-  const text = ageMs < 5000 ? 'just now' : `${durationText(ageMs)} ago`;
+  const text = ageMs < 5000 ? 'just now' : `${formatAge(ageMs)} ago`;
   return <time title={localTime(timeMs)}>{text}</time>;
 }
 

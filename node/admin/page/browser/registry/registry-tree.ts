@@ -7,12 +7,12 @@ export interface Entry {
   readonly path: string;
   readonly isHidden: boolean;
   readonly instance: Instance | undefined;
-  readonly below: Map<string, Entry>;
+  readonly children: Map<string, Entry>;
 }
 
 export interface Branch {
   readonly entry: Entry;
-  readonly shown: readonly Branch[];
+  readonly visibleChildren: readonly Branch[];
 }
 
 const REGISTRY_ROOT = '/ISoS';
@@ -20,17 +20,17 @@ const REGISTRY_ROOT = '/ISoS';
 export class RegistryTree {
   private readonly root = new Map<string, Entry>();
 
-  constructor(top: RegistryElement | null) {
-    if (top !== null) this.add(top);
+  constructor(rootElement: RegistryElement | null) {
+    if (rootElement !== null) this.add(rootElement);
   }
 
   apply({ path, gone, hidden, instance }: RegistryChange): void {
-    const siblings = this.below(parentOf(path));
+    const siblings = this.childrenAt(parentOf(path));
     const name = nameOf(path);
     const isHidden = hidden === true || instance?.hidden === true;
-    const below = (isHidden ? undefined : siblings?.get(name)?.below) ?? new Map();
+    const below = (isHidden ? undefined : siblings?.get(name)?.children) ?? new Map();
     if (gone) siblings?.delete(name);
-    else siblings?.set(name, { path, isHidden, instance, below });
+    else siblings?.set(name, { path, isHidden, instance, children: below });
   }
 
   get isHidden(): boolean {
@@ -40,8 +40,8 @@ export class RegistryTree {
   /** The number of systems, CES, services and instances. */
   counts(): number[] {
     const counts: number[] = [];
-    let level = [...(this.below(REGISTRY_ROOT)?.values() ?? [])];
-    for (; level.length > 0; level = level.flatMap(({ below }) => [...below.values()])) {
+    let level = [...(this.childrenAt(REGISTRY_ROOT)?.values() ?? [])];
+    for (; level.length > 0; level = level.flatMap(({ children: below }) => [...below.values()])) {
       counts.push(level.length);
     }
     return counts;
@@ -50,25 +50,25 @@ export class RegistryTree {
   /** The first `limit` leaves, sorted by name, whose path or endpoint contains `text`. */
   select(text: string, limit: number): { systems: Branch[]; hasMore: boolean } {
     const query = text.toLowerCase();
-    let found = 0;
+    let matchCount = 0;
     const isSelected = ({ path, instance }: Entry): boolean => {
       const searchable = `${path.slice(REGISTRY_ROOT.length)} ${instance?.endpoint ?? ''}`;
       if (!searchable.toLowerCase().includes(query)) return false;
-      found += 1;
-      return found <= limit;
+      matchCount += 1;
+      return matchCount <= limit;
     };
-    const branchesOf = (entries: ReadonlyMap<string, Entry>): Branch[] =>
+    const selectBranches = (entries: ReadonlyMap<string, Entry>): Branch[] =>
       [...entries.values()]
         .sort((a, b) => (a.path < b.path ? -1 : 1))
         .flatMap((entry) => {
-          if (found > limit) return [];
-          const shown = branchesOf(entry.below);
-          return (entry.below.size === 0 ? isSelected(entry) : shown.length > 0)
-            ? { entry, shown }
+          if (matchCount > limit) return [];
+          const visibleChildren = selectBranches(entry.children);
+          return (entry.children.size === 0 ? isSelected(entry) : visibleChildren.length > 0)
+            ? { entry, visibleChildren }
             : [];
         });
-    const systems = branchesOf(this.below(REGISTRY_ROOT) ?? new Map());
-    return { systems, hasMore: found > limit };
+    const systems = selectBranches(this.childrenAt(REGISTRY_ROOT) ?? new Map());
+    return { systems, hasMore: matchCount > limit };
   }
 
   private add(element: RegistryElement): void {
@@ -78,7 +78,7 @@ export class RegistryTree {
     for (const instance of instances) this.apply({ path: `${path}/${instance.id}`, instance });
   }
 
-  private below(path: string): Map<string, Entry> | undefined {
-    return path === '/' ? this.root : this.below(parentOf(path))?.get(nameOf(path))?.below;
+  private childrenAt(path: string): Map<string, Entry> | undefined {
+    return path === '/' ? this.root : this.childrenAt(parentOf(path))?.get(nameOf(path))?.children;
   }
 }

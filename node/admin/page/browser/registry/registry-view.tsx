@@ -5,7 +5,7 @@ import { printable } from '../../../../core/printable.ts';
 import { nameOf } from '../../../../core/tree/path.ts';
 import { WEB_UI_LIMITS } from '../../limits.ts';
 import { VERBATIM } from '../parts/fields.tsx';
-import { counted, sentence } from '../parts/format.ts';
+import { pluralize, toSentence } from '../parts/format.ts';
 import { linkTo } from '../route.ts';
 import { subscribe } from '../stream.ts';
 import { type Branch, type Entry, RegistryTree } from './registry-tree.ts';
@@ -32,9 +32,9 @@ export function RegistryView(): VNode {
   const [systemCount = 0, , services = 0, instances = 0] = tree?.counts() ?? [];
   const { systems = [], hasMore } = tree?.select(text, limit) ?? {};
   const counts = [
-    counted(systemCount, 'system'),
-    counted(services, 'service'),
-    counted(instances, 'instance'),
+    pluralize(systemCount, 'system'),
+    pluralize(services, 'service'),
+    pluralize(instances, 'instance'),
   ];
   return (
     <>
@@ -44,7 +44,7 @@ export function RegistryView(): VNode {
       </div>
       {problem !== undefined && (
         <p class="note warn" role="alert">
-          {sentence(problem)}
+          {toSentence(problem)}
         </p>
       )}
       {systemCount > 0 && (
@@ -100,7 +100,7 @@ function emptyText(tree: RegistryTree | undefined): string {
   return 'No services are registered. Set picket.isos.port=2058 in zoo.cfg to enable registration.';
 }
 
-function Element({ entry, shown, depth }: Branch & { readonly depth: number }): VNode {
+function Element({ entry, visibleChildren, depth }: Branch & { readonly depth: number }): VNode {
   const level = LEVELS[depth];
   if (level === undefined) return <InstanceLine entry={entry} />;
   return (
@@ -108,13 +108,13 @@ function Element({ entry, shown, depth }: Branch & { readonly depth: number }): 
       <div class="element">
         <span class="quiet">{level.kind}</span>
         <Name entry={entry} />
-        {entry.below.size === 0 && !entry.isHidden && (
+        {entry.children.size === 0 && !entry.isHidden && (
           <span class={`pill ${level.tone}`}>{level.emptyLabel}</span>
         )}
       </div>
-      {shown.length > 0 && (
+      {visibleChildren.length > 0 && (
         <ul class="branches">
-          {shown.map((branch) => (
+          {visibleChildren.map((branch) => (
             <li key={branch.entry.path}>
               <Element {...branch} depth={depth + 1} />
             </li>

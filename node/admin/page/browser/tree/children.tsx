@@ -5,22 +5,22 @@ import { nameOf } from '../../../../core/tree/path.ts';
 import type { Children, ZnodeResponse } from '../../api-types.ts';
 import { AddChild } from '../changing/add-child.tsx';
 import { type FetchResult, Loaded } from '../parts/fetch.tsx';
-import { counted } from '../parts/format.ts';
+import { pluralize } from '../parts/format.ts';
 import { ChangeButton } from '../parts/login.tsx';
 import { ZnodeRows } from './rows.tsx';
 
 interface Props {
   readonly znode: ZnodeResponse;
-  readonly answer: FetchResult<Children>;
+  readonly result: FetchResult<Children>;
   readonly pages: readonly string[];
   readonly onPages: (pages: readonly string[]) => void;
 }
 
-export function ChildrenCard({ znode, answer, pages, onPages }: Props): VNode {
+export function ChildrenCard({ znode, result, pages, onPages }: Props): VNode {
   const { path, perms, owner } = znode;
-  const { count, rows = [], hasMore = false } = answer.value ?? {};
+  const { count, rows = [], hasMore = false } = result.value ?? {};
   const last = nameOf(rows.at(-1)?.path ?? '');
-  const title = count === undefined ? 'Children' : counted(count, 'child', 'children');
+  const title = count === undefined ? 'Children' : pluralize(count, 'child', 'children');
   return (
     <section class="card" aria-label="Children">
       <div class="bar">
@@ -34,7 +34,7 @@ export function ChildrenCard({ znode, answer, pages, onPages }: Props): VNode {
           />
         )}
       </div>
-      <Loaded answer={answer}>
+      <Loaded result={result}>
         {() => rows.length > 0 && <ZnodeRows key={rows[0]?.path} rows={rows} labelOf={nameOf} />}
       </Loaded>
       {(hasMore || pages.length > 0) && (

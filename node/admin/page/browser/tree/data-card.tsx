@@ -5,11 +5,11 @@ import { printableLines } from '../../../../core/printable.ts';
 import { Perms } from '../../../../core/tree/acl/acl.ts';
 import { nameOf } from '../../../../core/tree/path.ts';
 import type { ZnodeResponse } from '../../api-types.ts';
-import { textOf } from '../../content.ts';
+import { decodeText } from '../../content.ts';
 import { EditData } from '../changing/edit-data.tsx';
 import { type Bytes, download } from '../data/bytes.ts';
-import { hexDump, indentedJson } from '../data/data-format.ts';
-import { type Unpacked, useUnpacked } from '../data/unpacked.ts';
+import { hexDump, indentJson } from '../data/data-format.ts';
+import { type Decompressed, useDecompressed } from '../data/unpacked.ts';
 import { sizeText } from '../parts/format.ts';
 import { ChangeButton } from '../parts/login.tsx';
 
@@ -18,7 +18,7 @@ const SHOWN_CHARS_MAX = 200_000;
 
 export function DataCard({ znode }: { readonly znode: ZnodeResponse }): VNode {
   const { path, perms } = znode;
-  const data = useUnpacked(znode);
+  const data = useDecompressed(znode);
   const isEmpty = data?.stored.length === 0;
   return (
     <section class="card" aria-label="Data">
@@ -36,10 +36,10 @@ export function DataCard({ znode }: { readonly znode: ZnodeResponse }): VNode {
   );
 }
 
-function Data({ stored, bytes, name }: Unpacked & { readonly name: string }): VNode {
-  const formats = useMemo(() => formatsOf(bytes), [bytes]);
-  const [chosen, choose] = useState('');
-  const [format, text = ''] = formats.find(([each]) => each === chosen) ?? formats[0] ?? [];
+function Data({ stored, bytes, name }: Decompressed & { readonly name: string }): VNode {
+  const formats = useMemo(() => renderFormats(bytes), [bytes]);
+  const [selected, setSelected] = useState('');
+  const [format, text = ''] = formats.find(([each]) => each === selected) ?? formats[0] ?? [];
   return (
     <>
       <pre class={format === 'Hex' ? 'hex' : ''}>
@@ -54,7 +54,7 @@ function Data({ stored, bytes, name }: Unpacked & { readonly name: string }): VN
               key={each}
               type="button"
               aria-pressed={each === format}
-              onClick={() => choose(each)}
+              onClick={() => setSelected(each)}
             >
               {each}
             </button>
@@ -69,11 +69,11 @@ function Data({ stored, bytes, name }: Unpacked & { readonly name: string }): VN
 }
 
 /** Returns the applicable formats, with the most readable one first. */
-function formatsOf(bytes: Bytes): [form: string, text: string][] {
+function renderFormats(bytes: Bytes): [form: string, text: string][] {
   const formats: [string, string][] = [['Hex', hexDump(bytes.subarray(0, SHOWN_CHARS_MAX / 4))]];
-  const text = textOf(bytes);
+  const text = decodeText(bytes);
   if (text === null) return formats;
   formats.unshift(['Text', text]);
-  const json = indentedJson(text);
+  const json = indentJson(text);
   return json === null ? formats : [['JSON', json], ...formats];
 }

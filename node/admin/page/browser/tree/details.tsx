@@ -1,9 +1,9 @@
 /** The ACL card and the details card of a znode, with the subtree actions. */
 import type { VNode } from 'preact';
-import { durationText } from '../../../../core/boards/board-format.ts';
+import { formatAge } from '../../../../core/boards/board-format.ts';
 import { Perms } from '../../../../core/tree/acl/acl.ts';
 import type { ZnodeResponse } from '../../api-types.ts';
-import { me } from '../api.ts';
+import { currentUser } from '../api.ts';
 import { DeleteSubtree } from '../changing/delete.tsx';
 import { EditAcl } from '../changing/edit-acl.tsx';
 import { ExportSubtree, ImportSubtree } from '../changing/transfer.tsx';
@@ -15,7 +15,7 @@ import { linkTo } from '../route.ts';
 
 export function AccessCard({ znode }: { readonly znode: ZnodeResponse }): VNode {
   const { path, acl, perms } = znode;
-  const { user, isWritable } = me.value;
+  const { user, isWritable } = currentUser.value;
   return (
     <section class="card" aria-label="Permissions">
       <div class="bar">
@@ -100,6 +100,6 @@ function kindText({ owner, session, ttlMs }: ZnodeResponse): string {
     none: 'Persistent',
     session: `Ephemeral (session ${session})`,
     container: 'Container (deleted with its last child)',
-    ttl: `TTL (expires ${durationText(ttlMs ?? 0)} after its last change, if it has no children)`,
+    ttl: `TTL (expires ${formatAge(ttlMs ?? 0)} after its last change, if it has no children)`,
   }[owner];
 }

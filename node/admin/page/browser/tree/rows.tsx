@@ -3,7 +3,7 @@ import type { VNode } from 'preact';
 import { printable } from '../../../../core/printable.ts';
 import type { Row } from '../../api-types.ts';
 import { changedPaths } from '../live.ts';
-import { counted, sizeText } from '../parts/format.ts';
+import { pluralize, sizeText } from '../parts/format.ts';
 import { RowList } from '../parts/row-list.tsx';
 import { linkTo } from '../route.ts';
 
@@ -22,7 +22,7 @@ export function ZnodeRows({ rows, labelOf }: Props): VNode {
           <a href={linkTo('tree', path)} tabIndex={index === 0 ? 0 : -1}>
             {isMarked(`${path}/`) && <span class="dot mark" role="img" aria-label="changed" />}
             <span class="name">{printable(labelOf(path))}</span>
-            <span class="quiet">{summaryOf(stat)}</span>
+            <span class="quiet">{summarize(stat)}</span>
           </a>
         </li>
       ))}
@@ -30,9 +30,9 @@ export function ZnodeRows({ rows, labelOf }: Props): VNode {
   );
 }
 
-function summaryOf(stat: Row['stat']): string {
+function summarize(stat: Row['stat']): string {
   if (stat === null) return 'no access';
-  if (stat.children > 0) return counted(stat.children, 'child', 'children');
+  if (stat.children > 0) return pluralize(stat.children, 'child', 'children');
   const size = stat.bytes === 0 ? 'empty' : sizeText(stat.bytes);
   return stat.isEphemeral ? `ephemeral · ${size}` : size;
 }

@@ -6,7 +6,7 @@ import { validatePath } from '../../../../core/tree/path.ts';
 import type { Rows } from '../../api-types.ts';
 import { Loaded, useFetch } from '../parts/fetch.tsx';
 import { VERBATIM } from '../parts/fields.tsx';
-import { counted } from '../parts/format.ts';
+import { pluralize } from '../parts/format.ts';
 import { StaleTreeWarning } from '../parts/freshness.tsx';
 import { linkTo } from '../route.ts';
 import { ZnodeRows } from './rows.tsx';
@@ -39,20 +39,20 @@ export function SearchBox({ path, search }: Props): VNode {
 }
 
 export function SearchResults({ path, search }: Props): VNode {
-  const answer = useFetch<Rows>('search', { path, text: search });
+  const result = useFetch<Rows>('search', { path, text: search });
   return (
     <section class="card" aria-label="Search results">
       {validatePath(search, false) === null && (
         <a href={linkTo('tree', search)}>Go to {printable(search)}</a>
       )}
-      <Loaded answer={answer}>
+      <Loaded result={result}>
         {({ rows, hasMore }) => (
           <>
             <StaleTreeWarning />
             <div class="bar">
               <h2>
                 {hasMore && 'First '}
-                {counted(rows.length, 'znode')} matching “{printable(search)}”
+                {pluralize(rows.length, 'znode')} matching “{printable(search)}”
               </h2>
               <a href={linkTo('tree', path)}>Clear</a>
             </div>

@@ -34,12 +34,12 @@ export function TreeView({ path }: { readonly path: string }): VNode {
       {search !== '' ? (
         <SearchResults key={search} path={path} search={search} />
       ) : (
-        <Loaded answer={znode}>
+        <Loaded result={znode}>
           {(value) => (
             <>
               <StaleTreeWarning />
               <div class="columns">
-                <ChildrenCard znode={value} answer={children} pages={pages} onPages={setPages} />
+                <ChildrenCard znode={value} result={children} pages={pages} onPages={setPages} />
                 <div class="stack">
                   <DataCard znode={value} />
                   <AccessCard znode={value} />
